@@ -67,7 +67,9 @@ async fn read_then_change() -> Outcome {
         done??;
     }
     ensure_eq!(single(&mut a, "SELECT n FROM accounts WHERE id = 1").await?, "40", "every step");
-    ensure_eq!(single(&mut a, "SELECT count(*) FROM pg_locks WHERE locktype = 'tuple'").await?, "0", "no lock is left");
+    // A superuser sees the locks of all tenants, and other trials share the server.
+    let locks = "SELECT count(*) FROM pg_locks JOIN pg_database d ON d.oid = database WHERE datname = current_database()";
+    ensure_eq!(single(&mut a, locks).await?, "0", "no lock is left");
     Ok(())
 }
 
