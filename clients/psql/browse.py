@@ -164,8 +164,11 @@ def complete():
     if pid == 0:
         os.environ.update(TERM="xterm", PAGER="cat", INPUTRC="/dev/null")
         os.execvp("psql", ["psql", "-X"])
-    time.sleep(0.5)
-    read(terminal)
+    # What is typed before the prompt is lost, and a Ctrl-C ends psql: nothing would be recorded, and nobody told.
+    deadline, said = time.monotonic() + 30, b""
+    while b"=#" not in said:
+        assert time.monotonic() < deadline, f"psql shows no prompt: {said}"
+        said += read(terminal)
     for words in WORDS:
         os.write(terminal, words.encode() + b"\t\t")
         read(terminal)
