@@ -19,20 +19,28 @@ MEMORY_GIB = 4
 class Server:
     """A Sightline server of its own, with the limits that the peers have, too."""
 
-    def __init__(self, **settings):
-        self.data = CACHE / "data"
+    def __init__(self, name="server", **settings):
+        self.data = CACHE / f"{name}-data"
         shutil.rmtree(self.data, ignore_errors=True)
         CACHE.mkdir(parents=True, exist_ok=True)
+        self.log = open(CACHE / f"{name}.log", "wb")
+        self.start(settings)
+
+    def restart(self, **settings):
+        """The same rows under other settings."""
+        self.halt()
+        self.start(settings)
+
+    def start(self, settings):
         limits = {"MEMORY_LIMIT": f"{MEMORY_GIB}GiB", "THREADS": str(THREADS), "RESULT_CACHE_SIZE": "0"} | settings
         environment = os.environ | {f"SIGHTLINE_{k}": v for k, v in limits.items()}
         command = [os.environ["SIGHTLINE_BINARY"], "serve", "--data-dir", str(self.data)]
         command += ["--pg-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
-        self.log = open(CACHE / "server.log", "wb")
         self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=self.log, env=environment, text=True)
         ready = self.process.stdout.readline()
         found = re.search(r"postgres://[^@]*@([^:/]+):(\d+)/", ready)
         if not found:
-            raise SystemExit(f"bench: the server did not start, see {CACHE / 'server.log'}")
+            raise SystemExit(f"bench: the server did not start, see {self.log.name}")
         self.host, self.port = found[1], int(found[2])
 
     def flushed(self):

@@ -75,7 +75,7 @@ def main():
     sums.append(measure("lineitem", file, create, pieces(texts), "FORMAT csv, HEADER true"))
     total = [sum(column) for column in zip(*sums)]
     print_line("total", total, f"; {load()}")
-    verdict("of step 3: total to DuckDB", total[0] / total[1], 0.9)
+    verdict("total to DuckDB", total[0] / total[1], 0.75)
 
 
 if __name__ == "__main__":

@@ -3,11 +3,14 @@
 Engines alternate query by query; one warm-up and the best of three count, in three rounds; of these the median."""
 
 import io
+import itertools
 import math
 import multiprocessing
 import os
 import statistics
 import sys
+
+import psycopg
 
 import answers
 from common import MEMORY_GIB, THREADS, Server, best, copy_in, load, peak_rss_mib
@@ -16,18 +19,21 @@ ROUNDS = 3
 # Added to each time before the geometric mean is taken: what nobody notices shall not weigh.
 SHIFT_S = 0.010
 CSV_ROWS = 16384
-# With SIGHTLINE_BENCH_STATE=hot the newest rows are not flushed yet: what comes in small pieces stays in the hot tier, if
-# that may grow.
-HOT = os.environ.get("SIGHTLINE_BENCH_STATE") == "hot"
+# What comes in small pieces stays in the hot tier, if that may grow.
 HOT_SHARE, HOT_ROWS = 0.1, 4096
-HOT_SETTINGS = {"FLUSH_BYTES": "3GiB", "HOT_BYTES_MAX": "3GiB"} if HOT else {}
+HOT_SETTINGS = {"FLUSH_BYTES": "3GiB", "HOT_BYTES_MAX": "3GiB"}
+# The limit under which `limited` tries the queries.
+SMALL_MEMORY = "1GiB"
 
 
 class Sightline:
+    """A server whose rows are all in parts."""
+
     name = "sightline"
 
     def __init__(self, **settings):
-        self.server = Server(**(HOT_SETTINGS | settings))
+        self.server = Server(self.name, **settings)
+        self.asked = itertools.count()
         self.connection = self.server.connect()
         self.pid = self.server.process.pid
 
@@ -48,33 +54,63 @@ class Sightline:
                 yield piece
 
         took = copy_in(self.connection, f"COPY {table} FROM STDIN ({options})", counted())
-        print(f"sightline: COPY {table}: {size / 1e6:.0f} MB in {took:.1f} s, {size / 1e6 / took:.0f} MB/s; {load()}", flush=True)
+        print(f"{self.name}: COPY {table}: {size / 1e6:.0f} MB in {took:.1f} s, {size / 1e6 / took:.0f} MB/s; {load()}", flush=True)
 
     def load_parquet(self, table, path):
-        """The rows of a file, all of them flushed, or the last tenth hot."""
-        import pyarrow.parquet
+        """The rows of a file."""
+        self.load(table, csv(path, 0, rows_in(path)))
 
-        rows = pyarrow.parquet.ParquetFile(path).metadata.num_rows
-        cold = rows - int(rows * HOT_SHARE) if HOT else rows
-        self.load(table, csv(path, 0, cold))
-        for at in range(cold, rows, HOT_ROWS):
-            copy_in(self.connection, f"COPY {table} FROM STDIN (FORMAT csv)", csv(path, at, min(at + HOT_ROWS, rows)))
+    def tell_tiers(self):
         where = self.rows("SELECT tier, count(*), sum(rows), sum(bytes) FROM sys.parts GROUP BY tier ORDER BY tier")
-        print("sightline: " + ", ".join(f"{tier}: {n} parts, {r} rows, {int(b) >> 20} MiB" for tier, n, r, b in where), flush=True)
+        print(f"{self.name}: " + ", ".join(f"{tier}: {n} parts, {r} rows, {int(b) >> 20} MiB" for tier, n, r, b in where), flush=True)
 
     def rows(self, sql):
         with self.connection.cursor() as cursor:
             return cursor.execute(sql).fetchall()
 
     def best(self, sql):
-        return best(lambda: self.rows(sql))
+        # Each time another text, as with other literals: no plan is used again.
+        return best(lambda: self.rows(f"/* {next(self.asked)} */ {sql}"))
 
     def stop(self):
         self.connection.close()
         self.server.stop()
 
 
-def csv(path, start, end):
+class Changed(Sightline):
+    """A server in use: of each table the newest tenth is hot, and one row in a hundred of the others is deleted."""
+
+    name = "changed"
+
+    def __init__(self):
+        super().__init__(**HOT_SETTINGS)
+
+    def load_parquet(self, table, path):
+        rows = rows_in(path)
+        cold = rows - int(rows * HOT_SHARE)
+        self.load(table, csv(path, 0, cold))
+        # Deleted and written anew, so that the answers stay those of the peers.
+        first = self.connection.execute(f"SELECT * FROM {table} LIMIT 0").description[0].name
+        self.execute(f"UPDATE {table} SET {first} = {first} WHERE random() < 0.01")
+        for piece in csv(path, cold, rows, HOT_ROWS):
+            copy_in(self.connection, f"COPY {table} FROM STDIN (FORMAT csv)", [piece])
+
+
+def rows_in(path):
+    import pyarrow.parquet
+
+    return pyarrow.parquet.ParquetFile(path).metadata.num_rows
+
+
+def fill(engine, schema, tables):
+    """Loads the tables, which are Parquet files by name."""
+    engine.execute(schema)
+    for table, path in tables.items():
+        engine.load_parquet(table, path)
+    engine.tell_tiers()
+
+
+def csv(path, start, end, piece_rows=CSV_ROWS):
     """Rows of a Parquet file as csv, in pieces: no file is written for them."""
     import pyarrow.csv
     import pyarrow.parquet
@@ -85,7 +121,7 @@ def csv(path, start, end):
     firsts = [sum(groups[:i]) for i in range(len(groups))]
     wanted = [i for i, first in enumerate(firsts) if first < end and first + groups[i] > start]
     at = firsts[wanted[0]] if wanted else 0
-    for batch in file.iter_batches(CSV_ROWS, row_groups=wanted):
+    for batch in file.iter_batches(piece_rows, row_groups=wanted):
         rows = batch.slice(max(0, start - at), max(0, min(batch.num_rows, end - at) - max(0, start - at)))
         at += batch.num_rows
         if rows.num_rows:
@@ -200,9 +236,10 @@ def check(engines, queries):
     for name, numbers in wrong.items():
         right = len(queries) - len(numbers)
         print(f"{name}: {right} of {len(queries)} answers equal DuckDB's" + (f", wrong: {numbers}" if numbers else ""), flush=True)
-    if wrong["sightline"] and not os.environ.get("SIGHTLINE_BENCH_WRONG"):
+    ours = {number for e in others if isinstance(e, Sightline) for number in wrong[e.name]}
+    if ours and not os.environ.get("SIGHTLINE_BENCH_WRONG"):
         raise SystemExit("bench: wrong answers have no speed (SIGHTLINE_BENCH_WRONG=1 measures the others)")
-    return {n: q for n, q in queries.items() if n not in wrong["sightline"]}
+    return {n: q for n, q in queries.items() if n not in ours}
 
 
 def measure(engines, queries):
@@ -226,21 +263,23 @@ def geomean(times):
 
 
 def report(engines, rounds):
-    """Prints all; answers the ratio of our total to each peer's, the median of the rounds."""
+    """Prints all; answers the ratio of our total to each peer's, the median of the rounds. Of our states the worse counts."""
+    ours = [e.name for e in engines if isinstance(e, Sightline)]
+    worse = max(ours, key=lambda name: statistics.median(sum(r[name].values()) for r in rounds))
     names = [e.name for e in engines]
     line = lambda what, values, ratios: print(f"{what:>8}" + "".join(f"{values[n] * 1000:12.1f}" for n in names) + ratios)
     ratios = lambda ours, other: f"{ours / other['datafusion']:13.2f}{ours / other['duckdb']:9.2f}"
     print(f"\n{'ms':>8}" + "".join(f"{name:>12}" for name in names) + f"{'/datafusion':>13}{'/duckdb':>9}")
     for query in rounds[0][names[0]]:
         values = {n: statistics.median(r[n][query] for r in rounds) for n in names}
-        line(f"q{query}", values, ratios(values["sightline"], values))
+        line(f"q{query}", values, ratios(values[worse], values))
     verdicts = {}
     for what, one in [("total", lambda times: sum(times.values())), ("geomean", geomean)]:
         values = {n: statistics.median(one(r[n]) for r in rounds) for n in names}
-        by_round = {n: statistics.median(one(r["sightline"]) / one(r[n]) for r in rounds) for n in names}
+        by_round = {n: statistics.median(one(r[worse]) / one(r[n]) for r in rounds) for n in names}
         line(what, values, f"{by_round['datafusion']:13.2f}{by_round['duckdb']:9.2f}")
         verdicts[what] = by_round
-    print(f"{load()}; peak RSS: " + ", ".join(f"{e.name} {peak_rss_mib(e.pid)} MiB" for e in engines))
+    print(f"ratios are those of {worse}; {load()}; peak RSS: " + ", ".join(f"{e.name} {peak_rss_mib(e.pid)} MiB" for e in engines))
     return verdicts["total"]
 
 
@@ -258,16 +297,38 @@ def explain(engine, queries):
             print("  " + line)
 
 
-def run(engines, queries):
-    """Checks, measures and reports; stops the engines in any case."""
+def limited(engine, queries):
+    """Starts the server again with little memory, and tells which queries run to their end."""
+    engine.server.restart(MEMORY_LIMIT=SMALL_MEMORY)
+    refused = []
+    with engine.server.connect() as connection:
+        for number, query in queries.items():
+            try:
+                connection.execute(query.text).fetchall()
+            except psycopg.errors.OutOfMemory:
+                refused.append(number)
+    print(f"with memory_limit = {SMALL_MEMORY}: {len(queries) - len(refused)} of {len(queries)} queries answer"
+          + (f", 53200: {refused}" if refused else "") + f"; peak RSS {peak_rss_mib(engine.server.process.pid)} MiB", flush=True)
+
+
+def run(schema, tables, queries, file=None):
+    """Loads, checks, measures and reports; stops the engines in any case. `file` is where DuckDB keeps its tables."""
     queries = chosen(queries)
+    engines = peers(tables, file)
     try:
+        for state in (Changed, Sightline):
+            engines.insert(0, state())
+            fill(engines[0], schema, tables)
         if os.environ.get("SIGHTLINE_BENCH_EXPLAIN"):
             explain(engines[0], queries)
-        return report(engines, measure(engines, check(engines, queries)))
+        ratios = report(engines, measure(engines, check(engines, queries)))
+        limited(engines[0], queries)
+        return ratios
     finally:
         for engine in engines:
             engine.stop()
+        if file:
+            file.unlink(missing_ok=True)
 
 
 def verdict(what, ratio, goal, at_least=False):

@@ -16,15 +16,8 @@ FILE = CACHE / "events" / f"events-{ROWS}.parquet"
 def main():
     print(f"events: {ROWS} rows, {THREADS} threads, {MEMORY_GIB} GiB each, {os.cpu_count()} cores; {load()}", flush=True)
     generated(FILE, "events_data.py")
-    database = CACHE / "events" / "events.duckdb"
-    peers = engines.peers({"events": FILE}, database)
-    try:
-        ours = engines.Sightline()
-        ours.execute(events_data.CREATE)
-        ours.load_parquet("events", FILE)
-        engines.run([ours, *peers], answers.read(HERE / "events/queries.sql", {"last": events_data.LAST}))
-    finally:
-        database.unlink(missing_ok=True)
+    queries = answers.read(HERE / "events/queries.sql", {"last": events_data.LAST})
+    engines.run(events_data.CREATE, {"events": FILE}, queries, CACHE / "events" / "events.duckdb")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import subprocess
 
 import engines
 from answers import Query
-from common import CACHE, HERE, MEMORY_GIB, SCALE, THREADS, load, pieces
+from common import CACHE, HERE, MEMORY_GIB, SCALE, THREADS, load
 
 TABLES = ["region", "nation", "supplier", "customer", "part", "partsupp", "orders", "lineitem"]
 
@@ -33,14 +33,9 @@ def generate(form, *tables):
 
 def main():
     print(f"TPC-H scale {SCALE:g}, {THREADS} threads, {MEMORY_GIB} GiB each, {os.cpu_count()} cores; {load()}", flush=True)
-    files, texts = generate("parquet"), generate("csv")
-    peers = engines.peers({table: files / f"{table}.parquet" for table in TABLES})
-    ours = engines.Sightline()
-    ours.execute((HERE / "tpch/schema.sql").read_text())
-    for table in TABLES:
-        ours.load(table, pieces(texts / f"{table}.csv"), "FORMAT csv, HEADER true")
-    ratios = engines.run([ours, *peers], queries())
-    engines.verdict("of step 3: total to DataFusion on Parquet", ratios["datafusion"], 1.05)
+    files = generate("parquet")
+    ratios = engines.run((HERE / "tpch/schema.sql").read_text(), {t: files / f"{t}.parquet" for t in TABLES}, queries())
+    engines.verdict("total to DataFusion on Parquet", ratios["datafusion"], 0.8)
 
 
 if __name__ == "__main__":

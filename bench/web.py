@@ -21,16 +21,9 @@ def queries():
 def main():
     print(f"web: {ROWS} rows, {THREADS} threads, {MEMORY_GIB} GiB each, {os.cpu_count()} cores; {load()}", flush=True)
     generated(FILE, "web_data.py")
-    database = CACHE / "web" / "hits.duckdb"
-    peers = engines.peers({"hits": FILE}, database)
-    try:
-        ours = engines.Sightline()
-        ours.execute(web_data.CREATE)
-        ours.load_parquet("hits", FILE)
-        ratios = engines.run([ours, *peers], queries())
-        engines.verdict("of step 3: total to DataFusion on Parquet", ratios["datafusion"], 1.0)
-    finally:
-        database.unlink(missing_ok=True)
+    ratios = engines.run(web_data.CREATE, {"hits": FILE}, queries(), CACHE / "web" / "hits.duckdb")
+    engines.verdict("total to DataFusion on Parquet", ratios["datafusion"], 1.0)
+    engines.verdict("total to DuckDB", ratios["duckdb"], 1.2)
 
 
 if __name__ == "__main__":
