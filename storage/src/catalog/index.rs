@@ -30,7 +30,7 @@ pub struct IndexDef {
     pub nulls_not_distinct: bool,
     /// Set for the index of a constraint; it is unique then, over columns only, and without predicate.
     pub constraint: Option<KeyConstraint>,
-    /// The access method as said: `btree`, `hash`, `gin` …; shown, and nothing else.
+    /// The access method as said: `btree`, `hash`, `gin` …; see [`TableDef::has_skip_index`].
     pub method: String,
     /// WITH (…): shown, and nothing else.
     pub options: Vec<(String, String)>,

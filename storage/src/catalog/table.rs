@@ -131,6 +131,13 @@ impl TableDef {
         self.columns.iter().find(|c| c.id == id)
     }
 
+    /// Whether CREATE INDEX has asked for values of the column to be found quickly: parts get a bloom filter of it. Keys have
+    /// their hashes instead, and `brin` means the bounds that every column has.
+    pub fn has_skip_index(&self, id: ColumnId) -> bool {
+        let skipping = self.indexes.iter().filter(|index| !index.unique && index.method != "brin");
+        skipping.flat_map(|index| &index.columns).any(|column| column.column() == Some(id))
+    }
+
     /// The schema queries see: live columns under their current names, each field carrying its SQL type.
     pub fn arrow_schema(&self) -> SchemaRef {
         let fields = self.columns.iter().map(|c| c.ty.field(&c.name, !c.not_null)).collect::<Vec<_>>();

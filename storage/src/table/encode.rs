@@ -43,6 +43,8 @@ const PAGE_ROWS: usize = 20_000;
 const DICTIONARY_SHARE: f64 = 0.1;
 /// How often a bloom filter says in vain that a value may be there: about 6 bits a value.
 const BLOOM_FPP: f64 = 0.05;
+/// The same where somebody has asked for an index: about 10 bits a value.
+const BLOOM_FPP_INDEXED: f64 = 0.01;
 /// Shorter values have no bloom filter.
 const BLOOM_BYTES_MIN: u64 = 16;
 /// Text has none if more than one value in so many has a blank in it.
@@ -274,15 +276,18 @@ fn properties(
             continue;
         }
         let distinct = distinct_estimate(values, rows)?;
-        if distinct > rows as f64 * DICTIONARY_SHARE {
+        let repeats = distinct <= rows as f64 * DICTIONARY_SHARE;
+        if !repeats {
             properties = properties.set_column_dictionary_enabled(path.clone(), false);
-            if def.cluster_by.first() != Some(&column.id) && wants_bloom_filter(values) {
-                let distinct = (distinct as u64).clamp(1, rows.min(ROW_GROUP_ROWS) as u64);
-                properties = properties
-                    .set_column_bloom_filter_enabled(path.clone(), true)
-                    .set_column_bloom_filter_fpp(path.clone(), BLOOM_FPP)
-                    .set_column_bloom_filter_max_ndv(path.clone(), distinct);
-            }
+        }
+        // An interval is written as text, which is not the same for equal ones.
+        let indexed = def.has_skip_index(column.id) && !matches!(values.data_type(), DataType::Interval(_));
+        if def.cluster_by.first() != Some(&column.id) && (indexed || !repeats && wants_bloom_filter(values)) {
+            let distinct = (distinct as u64).clamp(1, rows.min(ROW_GROUP_ROWS) as u64);
+            properties = properties
+                .set_column_bloom_filter_enabled(path.clone(), true)
+                .set_column_bloom_filter_fpp(path.clone(), if indexed { BLOOM_FPP_INDEXED } else { BLOOM_FPP })
+                .set_column_bloom_filter_max_ndv(path.clone(), distinct);
         }
         if matches!(values.data_type(), DataType::Interval(_)) {
             properties = properties.set_column_statistics_enabled(path, EnabledStatistics::None);

@@ -15,6 +15,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("reading::parts_by_partition_and_zone_map", parts));
     trials.push(trial("reading::row_groups_and_pages", row_groups));
     trials.push(trial("reading::bloom_filters", bloom_filters));
+    trials.push(trial("reading::an_index_skips_row_groups", skip_index));
     trials.push(trial("reading::filters_while_decoding", filters));
     trials.push(trial("reading::decoded_columns", decoded));
 }
@@ -128,6 +129,20 @@ async fn bloom_filters() -> Outcome {
     ensure!(with < 30_000_000, "the part has {with} bytes");
     let plan = analyzed(&mut client, "SELECT id FROM t WHERE short = 'none'").await?;
     ensure!(!plan.contains("row_groups_pruned_bloom_filter=2 total → 0"), "short text has no filter: {plan}");
+    Ok(())
+}
+
+async fn skip_index() -> Outcome {
+    let server = Server::fresh_with(PARQUET_ONLY)?;
+    let mut client = server.connect().await?;
+    client.simple("CREATE TABLE t (indexed bigint, plain bigint); CREATE INDEX ON t (indexed)").await?;
+    client.simple("INSERT INTO t SELECT 2 * i, 2 * i FROM generate_series(1, 20000) g(i)").await?;
+    client.simple("OPTIMIZE TABLE t").await?;
+    for (column, left) in [("indexed", "0"), ("plain", "1")] {
+        let plan = analyzed(&mut client, &format!("SELECT * FROM t WHERE {column} = 4711")).await?;
+        ensure_eq!(metric(&plan, "row_groups_pruned_bloom_filter")?, pair("1", left), "{column}: {plan}");
+    }
+    ensure_eq!(single(&mut client, "SELECT plain FROM t WHERE indexed = 4712").await?, "4712", "what is there");
     Ok(())
 }
 
