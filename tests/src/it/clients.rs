@@ -10,13 +10,14 @@ use std::process::{Command, ExitCode};
 use libtest_mimic::Trial;
 
 use crate::server::Server;
-use crate::support::{Outcome, ensure, repository, trial};
+use crate::support::{Outcome, ensure, repository, sized, trial};
 
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("clients::psql", psql));
     trials.push(trial("clients::psycopg", psycopg));
     trials.push(trial("clients::node_postgres", node_postgres));
+    trials.push(trial("clients::recorded_statements", recorded));
     for driver in DRIVERS {
         trials.push(trial(format!("clients::like_postgresql::{driver}"), move || like_postgresql(driver)));
     }
@@ -30,6 +31,13 @@ const DRIVERS: [&str; 8] =
 async fn like_postgresql(driver: &'static str) -> Outcome {
     let mut command = scenarios()?;
     command.arg(driver);
+    ask(command).await
+}
+
+/// What clients send by themselves, on both servers: some statements of each, or in a soak all.
+async fn recorded() -> Outcome {
+    let mut command = scenarios()?;
+    command.arg("--corpus").args(sized(Some("--brief"), None));
     ask(command).await
 }
 
