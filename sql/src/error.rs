@@ -10,6 +10,7 @@ use sightline_functions::error::FunctionError;
 use sightline_storage::error::{Error, SqlState};
 use sightline_storage::objects::fault::Fault;
 
+use crate::parser::NAME_BYTES_MAX;
 use crate::plan::column_shown;
 
 /// Our error as DataFusion carries it: [`from_datafusion`] gives it back unchanged.
@@ -242,13 +243,10 @@ fn meant(field: &Column, name: &str, valid: &[Column]) -> Option<String> {
     }
 }
 
-/// The bytes of a name in PostgreSQL.
-const NAME_BYTES: usize = 63;
-
 /// How many letters must be put in, taken out or changed to make one text of the other.
 pub(crate) fn levenshtein(a: &str, b: &str) -> usize {
     // Names are not longer than this; a text that is resembles none.
-    if a.len().max(b.len()) > 4 * NAME_BYTES {
+    if a.len().max(b.len()) > 4 * NAME_BYTES_MAX {
         return a.len().max(b.len());
     }
     let b = b.chars().collect::<Vec<_>>();

@@ -21,6 +21,7 @@ pub mod settings;
 pub mod statement;
 mod tally;
 pub mod trigger;
+mod walk;
 pub mod work;
 
 /// The encodings of clients.

@@ -30,11 +30,6 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(5);
 /// Tenants share so many locks for the order of their commits.
 const ORDERS: usize = 16;
 
-/// As much of a name as a channel has, in whole characters.
-pub(crate) fn channel_name(written: &str) -> &str {
-    &written[..written.floor_char_boundary(CHANNEL_BYTES_MAX)]
-}
-
 /// A message that has arrived.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notification {

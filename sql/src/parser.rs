@@ -1,6 +1,6 @@
 //! From a query string to statements: ours and those that sqlparser does not know by hand, the rest by sqlparser.
 //!
-//! 1. [`split`] cuts the string at its semicolons, as psql does.
+//! 1. [`split`] cuts the string at its semicolons, as PostgreSQL's own terminal does.
 //! 2. Each piece is tokenised by sqlparser's PostgreSQL dialect, and [`depth`] refuses what would nest too deep.
 //! 3. The leading words choose a rule of [`definition`], [`utility`], [`copy`] or [`tenant`]; all of them read the tokens
 //!    through sqlparser's own `Parser`, so expressions, names and queries are parsed in one way only.
@@ -108,6 +108,8 @@ pub struct Statement {
     /// Its plans, if it is a query that comes again.
     pub plans: KeptPlans,
     pub(crate) shape: OnceLock<Arc<Shape>>,
+    /// Names in it that are too long, as they were written: the tree has them cut.
+    pub(crate) long_names: Vec<String>,
 }
 
 impl Statement {
@@ -311,28 +313,49 @@ fn parse_one(text: &str, offset: usize) -> Result<Statement> {
     if let Some(query) = shown::query(text, offset)? {
         return parse_one(&query, offset);
     }
+    let mut long_names = Vec::new();
     let mut body = match insert::of_many(text, offset) {
         Some(insert) => Body::Insert(insert),
-        None => with_parser(text, offset, |p| body(p, text, offset))?,
+        None => with_parser_noting(text, offset, &mut long_names, |p| body(p, text, offset))?,
     };
     key::find_places(&mut body, text);
     let redacted = if let Body::Role(statement) = &body { statement.redacted() } else { None };
     let text = redacted.unwrap_or_else(|| text.to_string());
     let (before, source) = (String::new(), Arc::default());
-    Ok(Statement { text, offset, before, source, body, plans: KeptPlans::default(), shape: OnceLock::new() })
+    Ok(Statement {
+        text,
+        offset,
+        before,
+        source,
+        body,
+        plans: KeptPlans::default(),
+        shape: OnceLock::new(),
+        long_names,
+    })
 }
 
 /// Runs a rule over the whole text.
 fn with_parser<T>(text: &str, offset: usize, rule: impl FnOnce(&mut Parser) -> Result<T, ParserError>) -> Result<T> {
+    with_parser_noting(text, offset, &mut Vec::new(), rule)
+}
+
+/// As [`with_parser`], and notes the names that were cut.
+fn with_parser_noting<T>(
+    text: &str,
+    offset: usize,
+    long_names: &mut Vec<String>,
+    rule: impl FnOnce(&mut Parser) -> Result<T, ParserError>,
+) -> Result<T> {
     let dialect = PostgreSqlDialect {};
     let text = &*unicode::plain(text, offset)?;
     let tokens = Tokenizer::new(&dialect, text).tokenize_with_location();
-    let tokens = tokens.map_err(|e| {
+    let mut tokens = tokens.map_err(|e| {
         let position = offset + char_position(text, e.location.line, e.location.column);
         let at = text.chars().skip(position - 1 - offset).take(20).collect::<String>();
         Error::new(SqlState::SYNTAX_ERROR, format!("syntax error at or near \"{at}\"")).position(position).source(e)
     })?;
     depth::check(&tokens)?;
+    long_names.extend(tokens.iter_mut().filter_map(|token| cut_long_name(&mut token.token)));
     let tokens = as_of::plain(tokens);
     if let Some(fault) = grammar::check(&tokens) {
         return Err(grammar_error(&fault, &tokens, text, offset));
@@ -357,6 +380,26 @@ fn with_parser<T>(text: &str, offset: usize, rule: impl FnOnce(&mut Parser) -> R
         _ => parser.expected("end of statement", parser.peek_token()),
     });
     parsed.map_err(|e| syntax_error(e, parser, text, offset))
+}
+
+/// The most bytes of a name: PostgreSQL's `NAMEDATALEN - 1`. That is 21 Chinese characters.
+pub(crate) const NAME_BYTES_MAX: usize = 63;
+
+/// As much of a name as counts, in whole characters.
+pub fn cut_name(name: &str) -> &str {
+    &name[..name.floor_char_boundary(NAME_BYTES_MAX)]
+}
+
+/// Cuts a name where PostgreSQL's lexer does, so that what was made by a long name is found by it. Answers what it was.
+fn cut_long_name(token: &mut Token) -> Option<String> {
+    let Token::Word(word) = token else { return None };
+    // Names that we make ourselves have marks, which no user writes, and which tell them apart.
+    if word.value.len() <= NAME_BYTES_MAX || word.value.contains(|c| c < '\t') {
+        return None;
+    }
+    let whole = if word.quote_style.is_some() { word.value.clone() } else { word.value.to_ascii_lowercase() };
+    word.value = cut_name(&whole).to_string();
+    Some(whole)
 }
 
 /// A fault of [`grammar`] in PostgreSQL's words.

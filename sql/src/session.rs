@@ -53,7 +53,7 @@ use crate::authorize::Allowed;
 use crate::database::{Database, Registered, Requested, Running};
 use crate::exec::point::Known;
 use crate::memory;
-use crate::parser::{Body, Statement, utility};
+use crate::parser::{Body, Statement, cut_name, utility};
 use crate::plan::{Planned, QueryContext};
 use crate::sequence::Drawn;
 use crate::settings::{self, Acting, Actor, Settings};
@@ -379,6 +379,10 @@ impl Session {
         self.text_bytes = prepared.statement.text.len();
         if !self.is_active() {
             self.begin_statement(&prepared.statement);
+        }
+        for name in &prepared.statement.long_names {
+            let text = format!("identifier \"{name}\" will be truncated to \"{}\"", cut_name(name));
+            self.notice(Notice::new(SqlState::new("42622"), text));
         }
         let answer = Box::pin(self.run(prepared, parameters)).await;
         if answer.is_err() {

@@ -311,6 +311,63 @@ fn nothing_is_left_over() {
     assert_none(ours.flat_map(|(path, text)| check_leftovers(path, text)).collect());
 }
 
+/// What the server does must not hang on who asks.
+const CLIENTS: [&str; 18] = [
+    "psql",
+    "psycopg",
+    "psycopg2",
+    "asyncpg",
+    "sqlalchemy",
+    "pandas",
+    "knex",
+    "pgjdbc",
+    "jdbc",
+    "adbc",
+    "odbc",
+    "grafana",
+    "metabase",
+    "dbeaver",
+    "pgadmin",
+    "pgcli",
+    "dbt",
+    "npgsql",
+];
+
+/// A longer literal that names the system catalog is a client's query, which is matched or answered by heart.
+const CATALOG_LITERAL_MAX: usize = 80;
+
+fn check_no_client(path: &str, text: &str) -> Vec<String> {
+    // PostgreSQL's own hints for COPY recommend it, and ours have its words.
+    let lower = text.to_lowercase().replace(r"psql's \\copy", "");
+    let words = lower.split(|c: char| !c.is_ascii_alphanumeric());
+    let of_several_words = ["node-postgres", "postgres.js"].into_iter().filter(|name| lower.contains(name));
+    let named =
+        words.filter(|word| CLIENTS.contains(word)).map(str::to_string).chain(of_several_words.map(str::to_string));
+    let named = named.map(|client| format!("{path}: names the client {client}"));
+    let code = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect::<Vec<_>>().join("\n");
+    let code = code.replace(r"\\", "_").replace("\\\"", "_").replace("'\"'", "_");
+    let literals = code.split('"').skip(1).step_by(2);
+    let long = literals.filter(|l| l.chars().count() > CATALOG_LITERAL_MAX && l.contains("pg_catalog."));
+    named.chain(long.map(|literal| format!("{path}: holds a query of the catalog: {literal}"))).collect()
+}
+
+#[test]
+fn no_client_is_known_by_name_or_by_its_queries() {
+    let files = files();
+    let product = |path: &str| (path.starts_with("sql/") || path.starts_with("server/")) && !path.ends_with("tests.rs");
+    let sources = with_extension(&files, "rs").into_iter().filter(|(path, _)| product(path)).collect::<Vec<_>>();
+    assert!(!sources.is_empty());
+    assert_none(sources.into_iter().flat_map(|(path, text)| check_no_client(path, text)).collect());
+}
+
+#[test]
+fn clients_can_fail() {
+    assert_eq!(check_no_client("a.rs", "if name == \"Grafana\" {}").len(), 1);
+    let query = format!("const Q: &str = \"SELECT {} FROM pg_catalog.pg_class\";", "relname, ".repeat(8));
+    assert_eq!(check_no_client("a.rs", &query).len(), 1);
+    assert!(check_no_client("a.rs", "let name = \"pg_catalog.pg_class\";").is_empty());
+}
+
 #[test]
 fn sources_can_fail() {
     assert_none(check_source("a.rs", "//! What it is for.\n"));

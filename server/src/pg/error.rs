@@ -40,8 +40,8 @@ pub(super) fn response(e: &Error, severity: Severity) -> ErrorResponse {
     ErrorResponse::new(fields)
 }
 
-/// The function of PostgreSQL's that reports such an error, where drivers ask for it: after these pgjdbc, asyncpg and
-/// postgres.js prepare the statement again and repeat it.
+/// The function of PostgreSQL's that reports such an error, where drivers ask for it: after these they
+/// prepare the statement again and repeat it.
 fn routine(e: &Error) -> Option<&'static str> {
     match (e.code(), e.message()) {
         (SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type") => Some("RevalidateCachedQuery"),

@@ -13,6 +13,7 @@ use pgwire::messages::startup::{
 };
 use sightline_sql::codec::scalar::text_of;
 use sightline_sql::database::Database;
+use sightline_sql::parser::cut_name;
 use sightline_sql::session::{Session, Startup};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -222,8 +223,8 @@ fn session_startup(parameters: Vec<(String, String)>, peer: SocketAddr) -> Resul
     let mut startup = Startup { peer: Some(peer), ..Startup::default() };
     for (name, value) in parameters {
         match name.as_str() {
-            "user" => startup.user = value,
-            "database" => startup.database = value,
+            "user" => startup.user = cut_name(&value).to_string(),
+            "database" => startup.database = cut_name(&value).to_string(),
             "options" => startup.parameters.extend(options(&value)?),
             "replication" if matches!(value.as_str(), "false" | "off" | "no" | "0") => {}
             "replication" => return Err(Error::unsupported("replication connections are not supported")),

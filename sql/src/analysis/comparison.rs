@@ -9,6 +9,7 @@ use super::Analysis;
 use super::expression::{Value, bare};
 use super::overload::{Found, choose_operator};
 use super::types::{BOOL, Context, OPEN, RECORD, Ty, UNKNOWN, array_of, can_cast, common_type, element, shown};
+use crate::walk;
 
 /// The items of `(a, b)` and `ROW(a, b)`.
 pub(super) fn row_items(expr: &Expr) -> Option<Vec<&Expr>> {
@@ -114,7 +115,7 @@ impl<'a> Analysis<'a> {
     fn has_column(&self, value: &Value<'a>) -> bool {
         let Some(expr) = value.expr else { return true };
         let mut found = false;
-        let _ = ast::visit_expressions(expr, |e| {
+        let _ = walk::expressions(expr, |e| {
             found |= matches!(e, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
             std::ops::ControlFlow::<()>::Continue(())
         });

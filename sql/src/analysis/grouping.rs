@@ -3,13 +3,14 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Spanned, Visit, Visitor,
+    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Spanned, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
 
 use super::Analysis;
 use super::scope::Place;
+use crate::walk;
 
 /// An expression's text, its columns by what they mean. Two of the same text mean the same.
 pub(super) type Meaning = String;
@@ -30,7 +31,7 @@ impl<'a> Analysis<'a> {
     pub(super) fn meaning(&self, expr: &Expr) -> Meaning {
         let expr = bare(expr);
         let mut places = Vec::new();
-        let _ = ast::visit_expressions(expr, |e| {
+        let _ = walk::expressions(expr, |e| {
             if matches!(e, Expr::Identifier(_) | Expr::CompoundIdentifier(_)) {
                 places.push(self.meant.get(&address(e)).copied());
             }
@@ -38,7 +39,7 @@ impl<'a> Analysis<'a> {
         });
         let mut copy = expr.clone();
         let mut next = places.into_iter();
-        let _ = ast::visit_expressions_mut(&mut copy, |e| {
+        let _ = walk::expressions_mut(&mut copy, |e| {
             match e {
                 Expr::Identifier(_) | Expr::CompoundIdentifier(_) => {
                     if let Some(Some(place)) = next.next() {
@@ -74,7 +75,7 @@ impl<'a> Analysis<'a> {
         for expr in exprs {
             let mut search =
                 Search { analysis: self, level, columns: &columns, others: &others, determined, inside: 0, queries: 0 };
-            if let ControlFlow::Break(error) = Visit::visit(*expr, &mut search) {
+            if let ControlFlow::Break(error) = walk::tree(*expr, &mut search) {
                 return Err(error);
             }
         }
@@ -93,7 +94,7 @@ impl<'a> Analysis<'a> {
 
     /// Where the first column of a query stands in an expression.
     pub(super) fn first_column(&self, expr: &Expr, level: usize) -> Option<Location> {
-        let found = ast::visit_expressions(expr, |e| match self.meant.get(&address(e)) {
+        let found = walk::expressions(expr, |e| match self.meant.get(&address(e)) {
             Some(place) if place.level == level => ControlFlow::Break(self.places.start(e)),
             _ => ControlFlow::Continue(()),
         });

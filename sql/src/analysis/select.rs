@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use datafusion::sql::sqlparser::ast::{
     Cte, Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, Ident, LimitClause, ObjectName,
     OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, SetOperator,
-    Spanned, UnaryOperator, Value as Literal, Values, With, visit_relations,
+    Spanned, UnaryOperator, Value as Literal, Values, With,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Result, SqlState};
@@ -19,6 +19,7 @@ use super::{Analysis, Clause, types};
 use crate::parser::chain::is_write;
 use crate::parser::{clauses, frames, grouping, starred};
 use crate::plan::{column_name, fold};
+use crate::walk;
 
 /// The columns of a query; none if they are not known here.
 pub(super) type Columns = Option<Vec<Column>>;
@@ -524,10 +525,9 @@ impl<'a> Analysis<'a> {
     }
 
     fn may_group(&self, item: &'a Expr) -> Result<()> {
-        use datafusion::sql::sqlparser::ast::visit_expressions;
         use std::ops::ControlFlow;
         let level = self.scopes.len() - 1;
-        let found = visit_expressions(item, |e| {
+        let found = walk::expressions(item, |e| {
             let Expr::Function(f) = e else { return ControlFlow::Continue(()) };
             let aggregate = self.aggregates.get(&(std::ptr::from_ref(e) as usize)) == Some(&level);
             match (aggregate, f.over.is_some()) {
@@ -811,7 +811,7 @@ fn item(body: &SetExpr, n: usize) -> Option<&Expr> {
 
 /// Whether a relation of this name stands in FROM.
 fn names_itself(query: &Query, name: &str) -> bool {
-    let found = visit_relations(query, |relation| match relation.0.as_slice() {
+    let found = walk::relations(query, |relation| match relation.0.as_slice() {
         [part] if part.as_ident().is_some_and(|i| fold(i) == name) => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     });

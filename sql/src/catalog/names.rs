@@ -7,10 +7,8 @@ use sightline_storage::error::{Error, Result, SqlState};
 
 use super::pg_catalog::{pg_proc, pg_type};
 use super::{objects, system_index};
+use crate::parser::NAME_BYTES_MAX;
 use crate::plan::{QueryContext, sql_type_in};
-
-/// Names are cut after so many bytes.
-pub(super) const NAME_BYTES_MAX: usize = 63;
 
 /// Splits `a."B".c` as written into its folded parts.
 ///

@@ -15,13 +15,12 @@ use sightline_storage::types::SqlType;
 use crate::codec::Style;
 use crate::codec::faithful::{Faithful, Form, Fractions, Number, Shape};
 use crate::codec::input::parse_text_styled;
+use crate::parser::NAME_BYTES_MAX;
 
 /// Rows that tell how fields stand apart.
 const ROWS_LOOKED_AT: usize = 500;
 /// Values that a preview shows of a column.
 const SAMPLES: usize = 5;
-/// Bytes of a column's name, as in PostgreSQL.
-const NAME_BYTES_MAX: usize = 63;
 
 /// How rows and fields stand apart.
 #[derive(Clone, Debug, PartialEq, Eq)]

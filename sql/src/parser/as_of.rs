@@ -13,6 +13,7 @@ use datafusion::sql::sqlparser::parser::Parser;
 use datafusion::sql::sqlparser::tokenizer::{Token, TokenWithSpan, Word};
 
 use super::NESTING_MAX;
+use crate::walk;
 
 /// The first argument, which no user can write.
 const MARK: &str = "\u{1}as of";
@@ -93,7 +94,7 @@ fn expression_end(tokens: &[TokenWithSpan], start: usize) -> Option<usize> {
 
 /// Makes the arguments the version of their relation, as `timestamptz`.
 pub(super) fn taken(node: &mut impl VisitMut) {
-    let _: ControlFlow<()> = node.visit(&mut Pass);
+    let _: ControlFlow<()> = walk::tree_mut(node, &mut Pass);
 }
 
 struct Pass;

@@ -12,6 +12,7 @@ use datafusion::sql::sqlparser::tokenizer::Span;
 
 use super::{Body, change, overriding, query, with_both};
 use crate::plan::{fold, given_name};
+use crate::walk;
 
 /// The statements, in order.
 #[derive(Clone, Debug)]
@@ -76,7 +77,7 @@ fn returned(link: usize) -> Box<ast::Query> {
     let text = format!("SELECT * FROM \"{}\"", given_name(link));
     let mut query = query(&text).expect("a constant but for a number");
     // Places of another text would mean something else in this one.
-    let _: ControlFlow<()> = ast::visit_expressions_mut(&mut query, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(&mut query, |e| {
         if let Expr::Identifier(ident) = e {
             ident.span = Span::empty();
         }

@@ -1,4 +1,4 @@
-//! COPY, in its present form and the one before PostgreSQL 9, which psql's `\copy` passes on.
+//! COPY, in its present form and the one before PostgreSQL 9, which a client's `\copy` passes on.
 
 use datafusion::sql::sqlparser::ast;
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};

@@ -10,6 +10,8 @@ use datafusion::sql::sqlparser::keywords::Keyword;
 use datafusion::sql::sqlparser::tokenizer::{Token, TokenWithSpan};
 use sightline_storage::error::{Error, Result, SqlState};
 
+use crate::walk;
+
 /// Operators one after another in one expression, AND and OR aside.
 const OPERATORS_MAX: usize = 300;
 /// ANDs and ORs one after another.
@@ -89,7 +91,7 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> Result<()> {
 
 /// Makes balanced trees of all chains of AND and OR inside: they mean the same, and are as deep as their logarithm.
 pub(super) fn balance(tree: &mut impl VisitMut) {
-    let _: ControlFlow<()> = tree.visit(&mut Balance);
+    let _: ControlFlow<()> = walk::tree_mut(tree, &mut Balance);
 }
 
 struct Balance;

@@ -146,7 +146,7 @@ impl Heads {
         let text = text[..found.end].to_string();
         let body = Body::Insert(Insert { head, rows: Some(found.rows(source.clone())), whole: OnceLock::new() });
         let (before, plans, shape) = (String::new(), KeptPlans::default(), OnceLock::new());
-        Some(Statement { text, offset, before, source, body, plans, shape })
+        Some(Statement { long_names: Vec::new(), text, offset, before, source, body, plans, shape })
     }
 
     fn keep(&self, key: &str, head: &Arc<Head>) {

@@ -13,6 +13,7 @@ use datafusion::sql::sqlparser::tokenizer::Token;
 use super::chain::Chain;
 use super::overriding::Overriding;
 use super::{Body, as_of, chain, depth, precedence, tokens};
+use crate::walk;
 
 /// The name of the column that `merge_action()` stands for.
 pub(crate) const ACTION_NAME: &str = "\u{2}merge_action";
@@ -157,7 +158,7 @@ fn with_action(item: &mut SelectItem) {
         *item = SelectItem::ExprWithAlias { expr: column(), alias: Ident::new("merge_action") };
         return;
     }
-    let _: ControlFlow<()> = ast::visit_expressions_mut(item, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(item, |e| {
         if is_call(e) {
             *e = column();
         }

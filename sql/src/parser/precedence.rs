@@ -6,9 +6,11 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr, UnaryOperator, Value, VisitMut, VisitorMut};
 
+use crate::walk;
+
 /// Mends all expressions in it.
 pub(super) fn mended(node: &mut impl VisitMut) {
-    let _: ControlFlow<()> = node.visit(&mut Pass { found: false });
+    let _: ControlFlow<()> = walk::tree_mut(node, &mut Pass { found: false });
 }
 
 struct Pass {

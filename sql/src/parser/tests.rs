@@ -3,6 +3,7 @@
 use sightline_storage::error::SqlState;
 
 use super::*;
+use crate::walk;
 
 fn texts(sql: &str) -> Vec<String> {
     parse(sql).expect("parses").iter().map(|s| s.text.clone()).collect()
@@ -220,7 +221,7 @@ fn heads_of_inserts_are_parsed_once() {
 
 fn places(insert: &ast::Insert) -> Vec<String> {
     let mut places = Vec::new();
-    let _: std::ops::ControlFlow<()> = ast::visit_expressions(insert, |e| {
+    let _: std::ops::ControlFlow<()> = walk::expressions(insert, |e| {
         match e {
             ast::Expr::Value(value) => places.push(format!("{} {:?}", value.value, value.span)),
             ast::Expr::Identifier(ident) => places.push(format!("{} {:?}", ident.value, ident.span)),

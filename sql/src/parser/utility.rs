@@ -431,5 +431,5 @@ fn inner(p: &mut Parser, text: &str, offset: usize) -> Result<Arc<Statement>, Pa
     let text = text.chars().skip(skipped).collect::<String>();
     let (source, plans) = (text.as_str().into(), KeptPlans::default());
     let (offset, shape) = (offset + skipped, OnceLock::new());
-    Ok(Arc::new(Statement { source, text, offset, before, body, plans, shape }))
+    Ok(Arc::new(Statement { long_names: Vec::new(), source, text, offset, before, body, plans, shape }))
 }

@@ -232,7 +232,7 @@ fn any(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, filters: bool) ->
     }
 }
 
-/// A subquery behind a condition of CASE runs only for rows where that holds: asyncpg asks so of all types what few have.
+/// A subquery behind a condition of CASE runs only for rows where that holds: drivers ask so of all types what few have.
 fn guarded(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     expr.transform_down(|e| {
         let Expr::Case(mut case) = e else { return Ok(Transformed::no(e)) };

@@ -23,7 +23,7 @@ use datafusion::logical_expr::expr::Placeholder;
 use datafusion::logical_expr::{
     Expr, LogicalPlan, TableProviderFilterPushDown, TableScan, TableSource, Volatility, WindowFunctionDefinition,
 };
-use datafusion::sql::sqlparser::ast::{self, Visit, Visitor};
+use datafusion::sql::sqlparser::ast::{self, Visitor};
 use parking_lot::Mutex;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::error;
@@ -35,6 +35,7 @@ use crate::answer::Column;
 use crate::authorize::{Action, authorize};
 use crate::catalog::table::Table;
 use crate::error::from_datafusion;
+use crate::walk;
 
 /// Plans that a statement may have: one for each tenant, role and the like that it comes from.
 const PLANS_MAX: usize = 8;
@@ -315,5 +316,5 @@ pub(super) fn has_time(query: &ast::Query) -> bool {
             }
         }
     }
-    query.visit(&mut Literals).is_break()
+    walk::tree(query, &mut Literals).is_break()
 }

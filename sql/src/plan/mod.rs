@@ -103,6 +103,7 @@ use crate::memory::StatementMemory;
 use crate::sequence::Drawn;
 use crate::session::{Identity, Limits};
 use crate::settings::Settings;
+use crate::walk;
 
 pub(crate) use advisory::NAMES as ADVISORY_FUNCTIONS;
 pub(crate) use cast::assignable;
@@ -617,7 +618,7 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
     user_types::resolve(ctx, &ctx.relation_path(), &mut expr);
     rewrite::rewrite_expr(&mut expr).check()?;
     let mut subquery = false;
-    let _: ControlFlow<()> = ast::visit_expressions(&expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(&expr, |e| {
         subquery |= matches!(e, ast::Expr::Subquery(_) | ast::Expr::Exists { .. } | ast::Expr::InSubquery { .. });
         ControlFlow::Continue(())
     });

@@ -21,6 +21,7 @@ use sightline_storage::error::{Error, SqlState};
 use super::names::fold;
 use super::{elements, json, repeated};
 use crate::error::to_datafusion;
+use crate::walk;
 
 #[derive(Debug)]
 pub(super) struct Relations;
@@ -276,7 +277,7 @@ fn keyed<'a>(plan: LogicalPlan, keys: impl Iterator<Item = &'a Column>, side: &s
 /// The merged columns that a query names.
 pub(super) fn asked(query: &ast::Query) -> Vec<Column> {
     let mut all = Vec::new();
-    let _: ControlFlow<()> = ast::visit_expressions(query, |e| {
+    let _: ControlFlow<()> = walk::expressions(query, |e| {
         if let ast::Expr::CompoundIdentifier(parts) = e
             && let [table, column] = parts.as_slice()
             && table.value.starts_with(MERGED)

@@ -120,7 +120,8 @@ fn with_parameters(plan: LogicalPlan, parameters: Vec<ScalarValue>) -> Result<Lo
 
 /// Columns of a `reg*` type leave as names, vectors as their items. `told` are the columns that the client was told of.
 fn shown_names(ctx: &Arc<QueryContext>, plan: LogicalPlan, told: &[Column]) -> Result<LogicalPlan> {
-    if !is_shown_otherwise(&plan) && told.iter().all(|c| printer(&c.ty).is_none()) {
+    // Rows of a subquery are told to nobody: the query around it goes on with their numbers.
+    if told.is_empty() || !is_shown_otherwise(&plan) && told.iter().all(|c| printer(&c.ty).is_none()) {
         return Ok(plan);
     }
     let type_of = |n: usize, field: &FieldRef| match told.get(n).map(|c| &c.ty) {

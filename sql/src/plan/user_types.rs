@@ -15,6 +15,7 @@ use sightline_storage::types::SqlType;
 use super::QueryContext;
 use super::names::{SYSTEM_SCHEMAS, TEMPORARY, find_relation, parts};
 use super::types::sql_type;
+use crate::walk;
 
 /// The type of this name through `path`. None for one that is built in, or that nobody made.
 pub(super) fn find(ctx: &QueryContext, path: &[String], name: &[String]) -> Option<Arc<TypeDef>> {
@@ -78,7 +79,7 @@ pub fn user_type(ctx: &QueryContext, name: &ObjectName) -> Result<Arc<TypeDef>> 
 /// Puts types that users have made into a query or an expression. Answers the OIDs of those it found.
 pub(super) fn resolve(ctx: &QueryContext, path: &[String], tree: &mut impl VisitMut) -> Vec<u32> {
     let mut resolver = Resolver { ctx, path, used: Vec::new(), relations: true };
-    let _: ControlFlow<()> = tree.visit(&mut resolver);
+    let _: ControlFlow<()> = walk::tree_mut(tree, &mut resolver);
     resolver.used.sort_unstable();
     resolver.used.dedup();
     resolver.used

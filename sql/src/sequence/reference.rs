@@ -10,6 +10,7 @@ use sightline_storage::ids::SequenceId;
 
 use crate::catalog::{relation_shown, split_name};
 use crate::plan::{QueryContext, Relation, fold, resolve_relation};
+use crate::walk;
 
 /// The text of a DEFAULT that draws from the sequence.
 pub(crate) fn written(id: SequenceId) -> String {
@@ -74,7 +75,7 @@ fn pieces(text: &str) -> impl Iterator<Item = (&str, Option<u32>)> {
 /// # Errors
 /// 42P01.
 pub(crate) fn resolve(ctx: &QueryContext, expr: &mut ast::Expr) -> Result<()> {
-    let found = ast::visit_expressions_mut(expr, |e| match resolve_call(ctx, e) {
+    let found = walk::expressions_mut(expr, |e| match resolve_call(ctx, e) {
         Ok(()) => ControlFlow::Continue(()),
         Err(e) => ControlFlow::Break(e),
     });

@@ -8,8 +8,7 @@ use sightline_functions::encoding::{Encoding, Named};
 use sightline_functions::zone::Zone;
 use sightline_storage::types::IntervalFields;
 
-/// PostgreSQL's limit on names.
-const NAME_BYTES_MAX: usize = 63;
+use crate::parser::NAME_BYTES_MAX;
 
 /// The value in the form that SHOW prints. `name` is the setting's as the user wrote it, `present` is the value until now, `initial` what DEFAULT goes back to: a
 /// DateStyle may change in part.
@@ -285,7 +284,7 @@ fn offset_name(seconds: i64) -> String {
     format!("<{sign}{offset}>{opposite}{offset}")
 }
 
-/// Only letters and digits of an encoding's name count, as in PostgreSQL: asyncpg says `'utf-8'`, quotes and all.
+/// Only letters and digits of an encoding's name count, as in PostgreSQL: some drivers say `'utf-8'`, quotes and all.
 fn encoding(setting: &Setting, text: &str) -> Result<String> {
     match Encoding::named(text) {
         Named::There(encoding) => Ok(encoding.name.to_string()),

@@ -33,6 +33,7 @@ use crate::parser::copy::{Copy, CopySource, Endpoint};
 use crate::plan::{Planned, QueryContext, Relation, plan_query, resolve_relation, run as run_plan};
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
 use crate::session::{Inbox, Progress, Session, ShownProgress};
+use crate::walk;
 
 pub use crate::codec::copy::{CopyFormat, CopyOptions, Force};
 
@@ -237,7 +238,7 @@ fn grouped(e: Error, condition: &ast::Expr) -> Error {
     if e.code() != SqlState::GROUPING_ERROR {
         return e;
     }
-    let window: ControlFlow<()> = ast::visit_expressions(condition, |e| match e {
+    let window: ControlFlow<()> = walk::expressions(condition, |e| match e {
         ast::Expr::Function(f) if f.over.is_some() => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     });
@@ -248,7 +249,7 @@ fn grouped(e: Error, condition: &ast::Expr) -> Error {
 
 /// What a condition may not contain, in PostgreSQL's words for it.
 fn check_condition(condition: &ast::Expr) -> Result<()> {
-    let found: ControlFlow<()> = ast::visit_expressions(condition, |e| match e {
+    let found: ControlFlow<()> = walk::expressions(condition, |e| match e {
         ast::Expr::Subquery(_) | ast::Expr::Exists { .. } | ast::Expr::InSubquery { .. } => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     });

@@ -47,6 +47,7 @@ use crate::plan::{
     run as run_plan,
 };
 use crate::session::{Described, Prepared, Session};
+use crate::walk;
 
 pub(super) async fn run(
     session: &mut Session,
@@ -241,7 +242,7 @@ fn rows_of(insert: &ast::Insert) -> Rows<'_> {
 /// True if it may read rows, its own transaction's included.
 fn reads(insert: &ast::Insert) -> bool {
     let any = |_: &ast::ObjectName| ControlFlow::Break(());
-    ast::visit_relations(&insert.source, any).is_break() || ast::visit_relations(&insert.returning, any).is_break()
+    walk::relations(&insert.source, any).is_break() || walk::relations(&insert.returning, any).is_break()
 }
 
 /// True if there is no `$1` in it.
@@ -340,7 +341,7 @@ fn parameters_of_rows(ctx: &Arc<QueryContext>, insert: &Insert, declared: &[Opti
 
 fn has_parameter(expr: &ast::Expr) -> bool {
     let mut found = false;
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         found |= placeholder(e).is_some();
         if found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
@@ -539,7 +540,7 @@ fn values_as_selects(query: &mut ast::Query) -> Result<()> {
     let ast::SetExpr::Values(values) = query.body.as_mut() else { return Ok(()) };
     let has_subquery = |item: &ast::Expr| {
         let mut found = false;
-        let _: ControlFlow<()> = ast::visit_expressions(item, |e| {
+        let _: ControlFlow<()> = walk::expressions(item, |e| {
             found |= matches!(e, ast::Expr::Subquery(_) | ast::Expr::Exists { .. } | ast::Expr::InSubquery { .. });
             if found { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });

@@ -74,6 +74,7 @@ impl Session {
             body: crate::parser::Body::Load(Box::new(load)),
             plans: crate::plan::KeptPlans::default(),
             shape: Default::default(),
+            long_names: Vec::new(),
         };
         let prepared = crate::session::Prepared {
             statement: Arc::new(statement),

@@ -9,11 +9,9 @@ use sightline_storage::ids::{RoleId, SchemaId};
 use sightline_storage::types::SqlType;
 
 use crate::authorize::{Action, authorize};
+use crate::parser::NAME_BYTES_MAX;
 use crate::plan::{QueryContext, Relation, find_index, fold, resolve_relation};
 use crate::session::Identity;
-
-/// PostgreSQL's limit on the bytes of a name; longer ones are cut, as there.
-const NAME_BYTES_MAX: usize = 63;
 
 /// Refuses rows in columns: a record is no type of a column, and one of a relation's rows is not kept.
 ///

@@ -15,6 +15,7 @@ use crate::parser::definition::CreateTable;
 use crate::parser::{Body, Statement};
 use crate::plan::{QueryContext, evaluate, sql_type_in, unassignable};
 use crate::session::{Prepared, Session, check_unchanged};
+use crate::walk;
 
 pub(super) async fn prepare(
     session: &mut Session,
@@ -94,7 +95,7 @@ pub(super) fn resolve(
 
 /// The value of an argument. A number keeps its own scale, which a numeric without precision would not.
 fn argument(ctx: &Arc<QueryContext>, number: usize, expr: &ast::Expr, ty: &SqlType) -> Result<ScalarValue> {
-    if let ControlFlow::Break(()) = ast::visit_expressions(expr, |e| match e {
+    if let ControlFlow::Break(()) = walk::expressions(expr, |e| match e {
         ast::Expr::Subquery(_) | ast::Expr::Exists { .. } | ast::Expr::InSubquery { .. } => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     }) {

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{self, Visit, Visitor};
+use datafusion::sql::sqlparser::ast::{self, Visitor};
 use sightline_storage::error::Result;
 use sightline_storage::types::SqlType;
 
@@ -12,6 +12,7 @@ use crate::answer::{Answer, RowsTag};
 use crate::exec::point;
 use crate::plan::{Planned, QueryContext, Relation, fold, plan_query, resolve_relation, run as run_plan};
 use crate::session::{Prepared, Session};
+use crate::walk;
 
 /// Runs a query: the answer streams.
 pub(super) async fn run(
@@ -54,7 +55,7 @@ async fn rows(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarV
 /// The relations of users that a query names, by OID.
 pub(crate) fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
     let mut named = Named { ctx, oids: Vec::new(), scopes: Vec::new() };
-    let _: ControlFlow<()> = query.visit(&mut named);
+    let _: ControlFlow<()> = walk::tree(query, &mut named);
     named.oids.sort_unstable();
     named.oids.dedup();
     named.oids

@@ -19,6 +19,7 @@ use crate::parser::conflict::{Conflict, Target};
 use crate::parser::merge::{self, Merge};
 use crate::plan::fold;
 use crate::session::Identity;
+use crate::walk;
 
 /// The columns found so far.
 pub(super) struct Reads<'a> {
@@ -35,7 +36,7 @@ impl<'a> Reads<'a> {
 
     /// With those that an expression names, or whatever holds some.
     pub(super) fn within(mut self, part: &impl Visit) -> Reads<'a> {
-        let _: ControlFlow<()> = part.visit(&mut self);
+        let _: ControlFlow<()> = walk::tree(part, &mut self);
         self
     }
 

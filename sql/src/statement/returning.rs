@@ -17,7 +17,7 @@ use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::ExprSchemable;
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{self, Expr, Ident, SelectItem, SelectItemQualifiedWildcardKind};
+use datafusion::sql::sqlparser::ast::{Expr, Ident, SelectItem, SelectItemQualifiedWildcardKind};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -29,6 +29,7 @@ use crate::answer::{Answer, Column, RowsTag};
 use crate::error::from_datafusion;
 use crate::exec::write::Written;
 use crate::plan::{Given, QueryContext, column_name, compile, conform, fold, plan_expr};
+use crate::walk;
 
 /// A relation's name, if it has one, and one of its columns.
 pub(super) type Other = (Option<TableReference>, FieldRef);
@@ -240,7 +241,7 @@ fn must_ask(expr: &Expr) -> bool {
         matches!(e, Expr::Subquery(_) | Expr::Exists { .. } | Expr::InSubquery { .. }) || placeholder(e).is_some()
     };
     let found = |e: &Expr| if asks(e) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
-    ast::visit_expressions(expr, found).is_break()
+    walk::expressions(expr, found).is_break()
 }
 
 /// The items by name, `*` written out.

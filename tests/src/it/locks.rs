@@ -68,7 +68,8 @@ async fn read_then_change() -> Outcome {
     }
     ensure_eq!(single(&mut a, "SELECT n FROM accounts WHERE id = 1").await?, "40", "every step");
     // A superuser sees the locks of all tenants, and other trials share the server.
-    let locks = "SELECT count(*) FROM pg_locks JOIN pg_database d ON d.oid = database WHERE datname = current_database()";
+    let locks =
+        "SELECT count(*) FROM pg_locks JOIN pg_database d ON d.oid = database WHERE datname = current_database()";
     ensure_eq!(single(&mut a, locks).await?, "0", "no lock is left");
     Ok(())
 }

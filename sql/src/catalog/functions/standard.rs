@@ -5,8 +5,8 @@ use sightline_storage::error::Result;
 use sightline_storage::ids::IndexId;
 
 use super::{Arg, Function, returns};
-use crate::catalog::names::NAME_BYTES_MAX;
 use crate::catalog::rows::Value;
+use crate::parser::NAME_BYTES_MAX;
 use crate::plan::QueryContext;
 
 const TYPE: &[Arg] = &[Arg::Oid, Arg::Int];

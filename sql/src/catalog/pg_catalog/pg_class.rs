@@ -153,7 +153,7 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
     ]
 }
 
-/// In PostgreSQL triggers hold foreign keys, at both ends; psql asks for foreign keys only where there are some.
+/// In PostgreSQL triggers hold foreign keys, at both ends; clients ask for foreign keys only where there are some.
 fn has_triggers(ctx: &QueryContext, table: &TableDef) -> bool {
     !table.foreign_keys.is_empty() || by_oid::is_referred(ctx, table.id)
 }

@@ -4,11 +4,12 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, GroupByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned,
-    Visit, VisitMut, Visitor, VisitorMut,
+    Expr, GroupByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned,
+    Visitor, VisitorMut,
 };
 
 use crate::analysis::Meanings;
+use crate::walk;
 
 /// Whether a query groups by something.
 pub(super) fn may_have(query: &Query) -> bool {
@@ -23,13 +24,13 @@ pub(super) fn may_have(query: &Query) -> bool {
             }
         }
     }
-    Visit::visit(query, &mut Find).is_break()
+    walk::tree(query, &mut Find).is_break()
 }
 
 /// Adds the columns that hang on a grouped key to GROUP BY.
 pub(super) fn named(query: &mut Query, meanings: &Meanings) {
     if !meanings.determined.is_empty() {
-        let _: ControlFlow<()> = VisitMut::visit(query, &mut Dependent { meanings });
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut Dependent { meanings });
     }
 }
 
@@ -40,7 +41,7 @@ struct Dependent<'a> {
 impl<'a> Dependent<'a> {
     /// Takes what an expression needs.
     fn gather(&self, expr: &Expr, found: &mut Vec<&'a Expr>) {
-        let _ = ast::visit_expressions(expr, |e| {
+        let _ = walk::expressions(expr, |e| {
             if matches!(e, Expr::Identifier(_) | Expr::CompoundIdentifier(_)) {
                 found.extend(self.meanings.determined.get(&e.span().start).into_iter().flatten());
             }

@@ -6,8 +6,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     DictionaryField, Expr, GroupByExpr, Ident, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
-    SelectItemQualifiedWildcardKind, SetExpr, TableFactor, Value, Values, VisitMut, VisitorMut,
-    WildcardAdditionalOptions,
+    SelectItemQualifiedWildcardKind, SetExpr, TableFactor, Value, Values, VisitorMut, WildcardAdditionalOptions,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -15,10 +14,11 @@ use super::relations::{series_query, table_alias};
 use crate::parser::starred;
 use crate::plan::names::fold;
 use crate::plan::records::{COLUMN_IF_ANY, FIELDS, Key, KeyOf};
+use crate::walk;
 
 /// Rewrites all select lists that ask for the fields of a row. `rows` are the places of names that stand for whole rows.
 pub(super) fn spread(query: &mut Query, rows: &HashSet<Location>) {
-    let _: ControlFlow<()> = query.visit(&mut Pass { rows });
+    let _: ControlFlow<()> = walk::tree_mut(query, &mut Pass { rows });
 }
 
 struct Pass<'a> {

@@ -4,16 +4,15 @@
 
 use std::ops::ControlFlow;
 
-use datafusion::sql::sqlparser::ast::{
-    Expr, Ident, Query, Select, TableFactor, TableWithJoins, Visit, VisitMut, Visitor, VisitorMut,
-};
+use datafusion::sql::sqlparser::ast::{Expr, Ident, Query, Select, TableFactor, TableWithJoins, Visitor, VisitorMut};
 
 use crate::analysis::Meanings;
 use crate::plan::names::fold;
+use crate::walk;
 
 /// Whether a column of a query further out is named with its relation.
 pub(super) fn may_have(query: &Query) -> bool {
-    Visit::visit(query, &mut Find::default()).is_break()
+    walk::tree(query, &mut Find::default()).is_break()
 }
 
 /// What the relations of the queries around are called.
@@ -71,7 +70,7 @@ impl Visitor for Find {
 /// Puts the schema in front of such names.
 pub(super) fn named(query: &mut Query, meanings: &Meanings) {
     if !meanings.further.is_empty() {
-        let _: ControlFlow<()> = VisitMut::visit(query, &mut Name { meanings });
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut Name { meanings });
     }
 }
 

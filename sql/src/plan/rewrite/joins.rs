@@ -6,8 +6,8 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     Expr, Ident, Join, JoinConstraint, JoinOperator, ObjectName, ObjectNamePart, OrderByExpr, OrderByKind, Query,
-    Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned, TableFactor, TableWithJoins, Visit,
-    VisitMut, Visitor, VisitorMut,
+    Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned, TableFactor, TableWithJoins, Visitor,
+    VisitorMut,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -16,6 +16,7 @@ use crate::parser::JOIN_ALIAS;
 use crate::plan::columns::unhide;
 use crate::plan::names::fold;
 use crate::plan::relations::MERGED;
+use crate::walk;
 
 /// A USING: its number, its alias and its columns.
 #[derive(Debug)]
@@ -49,7 +50,7 @@ pub(super) fn has_natural(query: &Query) -> bool {
             if select.from.iter().any(is_natural) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
     }
-    Visit::visit(query, &mut Natural).is_break()
+    walk::tree(query, &mut Natural).is_break()
 }
 
 fn is_natural(table: &TableWithJoins) -> bool {
@@ -105,7 +106,7 @@ pub(super) fn natural_as_using(query: &mut Query, known: &HashMap<Location, Vec<
         }
     }
     if !known.is_empty() {
-        let _: ControlFlow<()> = VisitMut::visit(query, &mut Pass(known));
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut Pass(known));
     }
 }
 
@@ -131,17 +132,17 @@ fn in_select(select: &mut Select, order_by: &mut [OrderByExpr], count: &mut usiz
     }
     expand(select, &found.merged);
     let mut pass = Names { found, depth: 0, failed: None };
-    let _: ControlFlow<()> = VisitMut::visit(&mut select.projection, &mut pass);
-    let _: ControlFlow<()> = VisitMut::visit(&mut select.selection, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.projection, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.selection, &mut pass);
     // Conditions of joins.
-    let _: ControlFlow<()> = VisitMut::visit(&mut select.from, &mut pass);
-    let _: ControlFlow<()> = VisitMut::visit(&mut select.group_by, &mut pass);
-    let _: ControlFlow<()> = VisitMut::visit(&mut select.having, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.from, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.group_by, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.having, &mut pass);
     let output = select.projection.iter().filter_map(output_name).collect::<Vec<_>>();
     for order in order_by {
         // A bare name is one of the select list first.
         if !matches!(&order.expr, Expr::Identifier(i) if output.contains(&fold(i))) {
-            let _: ControlFlow<()> = VisitMut::visit(&mut order.expr, &mut pass);
+            let _: ControlFlow<()> = walk::tree_mut(&mut order.expr, &mut pass);
         }
     }
     pass.failed.map_or(Ok(()), Err)

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     self, BinaryOperator, DataType, Expr, LimitClause, OrderByKind, Query, SelectItem, SetExpr, UnaryOperator, Value,
-    Visit, Visitor, visit_expressions, visit_expressions_mut,
+    Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_numeric::Numeric;
@@ -14,6 +14,7 @@ use sightline_storage::types::SqlType;
 use super::calls::call;
 use crate::plan::types::sql_type;
 use crate::plan::user_types::said;
+use crate::walk;
 
 pub(super) fn integer(literal: Expr) -> Expr {
     Expr::Cast {
@@ -43,7 +44,7 @@ pub(crate) fn needs_type(text: &str) -> bool {
 
 /// Whether a query has such literals.
 pub(super) fn may_have(query: &Query) -> bool {
-    let found = visit_expressions(query, |e| match e {
+    let found = walk::expressions(query, |e| match e {
         Expr::Value(v)
             if let Value::SingleQuotedString(text) = &v.value
                 && needs_type(text) =>
@@ -52,7 +53,7 @@ pub(super) fn may_have(query: &Query) -> bool {
         }
         _ => ControlFlow::Continue(()),
     });
-    found.is_break() || query.visit(&mut Arms).is_break()
+    found.is_break() || walk::tree(query, &mut Arms).is_break()
 }
 
 /// Looks for set operations with a literal among their columns.
@@ -88,7 +89,7 @@ pub(super) fn typed(query: &mut Query, types: &HashMap<Location, SqlType>) {
     if types.is_empty() {
         return;
     }
-    let _: ControlFlow<()> = visit_expressions_mut(query, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(query, |e| {
         if let Expr::Value(v) = e
             && let Value::SingleQuotedString(_) = v.value
             && let Some(ty) = types.get(&v.span.start)

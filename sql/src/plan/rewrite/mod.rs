@@ -36,7 +36,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, LimitClause, Query, Select, SelectItem, SetExpr,
-    TableFactor, UnaryOperator, Value, VisitMut, VisitorMut,
+    TableFactor, UnaryOperator, Value, VisitorMut,
 };
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
@@ -52,6 +52,7 @@ use self::relations::{
 };
 
 use crate::analysis::Meanings;
+use crate::walk;
 
 pub(in crate::plan) use self::calls::named_call;
 pub(crate) use self::composites::is_row;
@@ -122,7 +123,7 @@ pub(super) fn rewrite(query: &mut Query, meanings: &Meanings) -> Learned {
     select_list::name_columns(query, true, &meanings.alone);
     literals::typed(query, &meanings.literals);
     whole_rows::named(query, &meanings.rows);
-    let _: ControlFlow<()> = query.visit(&mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);
     further::named(query, meanings);
     pass.learned
 }
@@ -140,7 +141,7 @@ pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -
     select_list::name_columns(query, true, &meanings.alone);
     literals::typed(query, &meanings.literals);
     whole_rows::named(query, &meanings.rows);
-    let _: ControlFlow<()> = query.visit(&mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);
     further::named(query, meanings);
     pass.learned
 }
@@ -148,7 +149,7 @@ pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -
 /// Rewrites one expression in place.
 pub(super) fn rewrite_expr(expr: &mut Expr) -> Learned {
     let mut pass = Pass::default();
-    let _: ControlFlow<()> = expr.visit(&mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(expr, &mut pass);
     pass.learned
 }
 

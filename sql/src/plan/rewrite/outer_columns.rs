@@ -4,14 +4,15 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, GroupByExpr, Ident, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned,
-    TableAlias, TableAliasColumnDef, TableFactor, Visit, VisitMut, Visitor, VisitorMut,
+    Expr, GroupByExpr, Ident, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned, TableAlias,
+    TableAliasColumnDef, TableFactor, Visitor, VisitorMut,
 };
 
 use crate::analysis::Meanings;
 use crate::parser::clauses;
 use crate::plan::columns::{column_name, hide, unhide};
 use crate::plan::names::fold;
+use crate::walk;
 
 /// Whether a query has a LATERAL subquery, one without FROM, or a SEARCH or CYCLE clause.
 pub(super) fn may_have(query: &Query) -> bool {
@@ -35,7 +36,7 @@ pub(super) fn may_have(query: &Query) -> bool {
             if value_of(expr).is_some() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
     }
-    Visit::visit(query, &mut Find).is_break()
+    walk::tree(query, &mut Find).is_break()
 }
 
 /// The expression of a subquery that is nothing else: `(SELECT x)`.
@@ -58,7 +59,7 @@ fn value_of(expr: &Expr) -> Option<&Expr> {
 
 /// Whether an aggregate of a query further out is in it.
 fn has_outer_aggregate(expr: &Expr, meanings: &Meanings) -> bool {
-    let found = ast::visit_expressions(expr, |e| match e {
+    let found = walk::expressions(expr, |e| match e {
         Expr::Function(f) if meanings.aggregates.contains(&f.name.span().start) => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     });
@@ -68,7 +69,7 @@ fn has_outer_aggregate(expr: &Expr, meanings: &Meanings) -> bool {
 /// Names such columns, and puts those of `t.*` in its place.
 pub(super) fn named(query: &mut Query, meanings: &Meanings) {
     if !meanings.outer.is_empty() || !meanings.stars.is_empty() || !meanings.aggregates.is_empty() {
-        let _: ControlFlow<()> = VisitMut::visit(query, &mut Outer { meanings });
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut Outer { meanings });
     }
 }
 

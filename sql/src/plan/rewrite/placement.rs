@@ -13,6 +13,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 
 use super::SET_RETURNING;
 use super::calls::plain_name;
+use crate::walk;
 
 /// Window functions that are no aggregates.
 const WINDOW: [&str; 11] = [
@@ -182,6 +183,6 @@ fn each(thing: &impl Visit, look: impl FnMut(&Function) -> Result<()>) -> Result
         }
     }
     let mut calls = Calls { depth: 0, look, failed: None };
-    let _: ControlFlow<()> = thing.visit(&mut calls);
+    let _: ControlFlow<()> = walk::tree(thing, &mut calls);
     calls.failed.map_or(Ok(()), Err)
 }

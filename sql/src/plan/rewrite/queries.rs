@@ -13,6 +13,7 @@ use super::calls::call;
 use super::relations::{is_number, table_alias};
 use crate::plan::multisets::WITH_TIES;
 use crate::plan::names::fold;
+use crate::walk;
 
 /// `FETCH FIRST n ROWS ONLY` is LIMIT n; with ties, the number is marked.
 ///
@@ -86,7 +87,7 @@ fn gathered(query: &Query) -> Option<Query> {
 /// Whether the expression is computed of its row alone: no aggregate, no window, no set.
 fn computes(expr: &Expr) -> bool {
     let mut alone = true;
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         alone &= match e {
             Expr::Function(f) => {
                 let name = f.name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();

@@ -13,6 +13,7 @@ use super::calls::quoted_call;
 use crate::plan::column_name;
 use crate::plan::names::fold;
 use crate::plan::steps::PLAIN;
+use crate::walk;
 
 /// Checks each query of the clause.
 ///
@@ -215,7 +216,7 @@ pub(super) fn references(thing: &impl Visit, name: &str) -> usize {
         }
     }
     let mut count = Count { name, found: 0, hidden: 0 };
-    let _: ControlFlow<()> = thing.visit(&mut count);
+    let _: ControlFlow<()> = walk::tree(thing, &mut count);
     count.found
 }
 
@@ -261,6 +262,6 @@ fn aggregates(select: &Select) -> bool {
         }
     }
     let mut find = Find { depth: 0, found: false };
-    let _: ControlFlow<()> = select.projection.visit(&mut find);
+    let _: ControlFlow<()> = walk::tree(&select.projection, &mut find);
     find.found
 }

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     self, DataType, Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, ObjectNamePart, Query, Select, SelectItem,
-    SetExpr, TableFactor, Value, VisitMut, VisitorMut,
+    SetExpr, TableFactor, Value, VisitorMut,
 };
 
 use sightline_functions::json::{AS_JSON, AS_JSONB};
@@ -17,6 +17,7 @@ use super::literals::integer;
 use crate::plan::composites::FIELD_OF_EACH;
 use crate::plan::names::fold;
 use crate::plan::user_types::cast_to;
+use crate::walk;
 
 pub(super) fn table_alias(name: &str) -> ast::TableAlias {
     ast::TableAlias { explicit: true, name: Ident::with_quote('"', name), columns: vec![], at: None }
@@ -233,8 +234,8 @@ pub(super) fn name_single_sets(query: &mut Query) {
         }
         ControlFlow::<()>::Continue(())
     };
-    let _: ControlFlow<()> = ast::visit_expressions_mut(select, &mut change);
-    let _: ControlFlow<()> = ast::visit_expressions_mut(&mut query.order_by, &mut change);
+    let _: ControlFlow<()> = walk::expressions_mut(select, &mut change);
+    let _: ControlFlow<()> = walk::expressions_mut(&mut query.order_by, &mut change);
 }
 
 /// The alias of a set of one column, and what the column is called, where the two differ.
@@ -326,7 +327,7 @@ pub(super) fn table_oids(select: &mut Select) {
     if known.is_empty() {
         return;
     }
-    let _: ControlFlow<()> = ast::visit_expressions_mut(select, |expr| {
+    let _: ControlFlow<()> = walk::expressions_mut(select, |expr| {
         if let Expr::CompoundIdentifier(parts) = expr
             && let [table, column] = parts.as_slice()
             && fold(column) == "tableoid"
@@ -394,7 +395,7 @@ pub(super) fn series_query(factor: TableFactor) -> Option<Query> {
 
 /// Functions in a select list that return sets: `SELECT 1 + generate_series(1, 3)` is three rows.
 pub(super) fn set_returning(expr: &mut Expr) {
-    let _: ControlFlow<()> = expr.visit(&mut Sets { depth: 0 });
+    let _: ControlFlow<()> = walk::tree_mut(expr, &mut Sets { depth: 0 });
 }
 
 /// Finds them, but not those of subqueries.

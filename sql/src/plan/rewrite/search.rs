@@ -8,8 +8,7 @@ use std::ops::ControlFlow;
 use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use datafusion::sql::sqlparser::ast::{
     self, BinaryOperator, CaseWhen, Cte, Expr, Ident, ObjectName, Query, Select, SelectItem,
-    SelectItemQualifiedWildcardKind, SetExpr, SetOperator, TableAliasColumnDef, TableFactor, Value, VisitMut,
-    VisitorMut, With,
+    SelectItemQualifiedWildcardKind, SetExpr, SetOperator, TableAliasColumnDef, TableFactor, Value, VisitorMut, With,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -25,6 +24,7 @@ use crate::plan::composites::FIELD_OF;
 use crate::plan::names::fold;
 use crate::plan::records::{AMONG, APPEND, ROW};
 use crate::plan::user_types::cast_to;
+use crate::walk;
 
 /// What the terms are called inside.
 const TERM: &str = "\u{1}term";
@@ -45,7 +45,7 @@ pub(super) fn rewritten(query: &mut Query, meanings: &Meanings) -> Result<()> {
             }
         }
     }
-    match query.visit(&mut Pass(meanings)) {
+    match walk::tree_mut(query, &mut Pass(meanings)) {
         ControlFlow::Break(error) => Err(error),
         ControlFlow::Continue(()) => Ok(()),
     }

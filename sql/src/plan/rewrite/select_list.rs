@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query, Select,
-    SelectItem, SetExpr, Spanned, TableFactor, Visit, Visitor,
+    Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query, Select, SelectItem,
+    SetExpr, Spanned, TableFactor, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -13,6 +13,7 @@ use super::SET_RETURNING;
 use super::sets::sorted_outside;
 use crate::plan::columns::{column_name, hide};
 use crate::plan::names::fold;
+use crate::walk;
 
 /// Whether a subquery has a column without an alias beside a `*`: what the `*` stands for tells whether its name is its
 /// own.
@@ -41,7 +42,7 @@ pub(super) fn may_have(query: &Query) -> bool {
             ControlFlow::Continue(())
         }
     }
-    Visit::visit(query, &mut Beside { depth: 0 }).is_break()
+    walk::tree(query, &mut Beside { depth: 0 }).is_break()
 }
 
 fn has_star(select: &Select) -> bool {
@@ -66,7 +67,7 @@ pub(super) fn name_columns(query: &mut Query, top: bool, alone: &HashSet<Locatio
 fn inputs_of(order: &[OrderByExpr]) -> HashSet<String> {
     let mut inside = HashSet::new();
     for by in order.iter().filter(|by| !matches!(bare(&by.expr), Expr::Identifier(_))) {
-        let _: ControlFlow<()> = ast::visit_expressions(&by.expr, |e| {
+        let _: ControlFlow<()> = walk::expressions(&by.expr, |e| {
             match e {
                 Expr::Identifier(name) => inside.insert(fold(name)),
                 Expr::CompoundIdentifier(parts) => parts.last().is_some_and(|name| inside.insert(fold(name))),

@@ -12,9 +12,9 @@ use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, AccessExpr, Distinct, ExcludeSelectItem, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr,
-    Ident, LimitClause, ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, TableFactor, Visit,
-    VisitMut, Visitor, VisitorMut, WildcardAdditionalOptions,
+    AccessExpr, Distinct, ExcludeSelectItem, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, Ident,
+    LimitClause, ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, TableFactor, Visit, Visitor,
+    VisitorMut, WildcardAdditionalOptions,
 };
 use sightline_functions::set::SetFunction;
 use sightline_storage::types::SqlType;
@@ -25,10 +25,11 @@ use crate::parser::starred;
 use crate::plan::columns::column_name;
 use crate::plan::multisets::WITH_TIES;
 use crate::plan::names::fold;
+use crate::walk;
 
 /// Puts the columns of such functions in the place of their rows, in all select lists.
 pub(super) fn by_columns(query: &mut Query) {
-    let _: ControlFlow<()> = VisitMut::visit(query, &mut Columns);
+    let _: ControlFlow<()> = walk::tree_mut(query, &mut Columns);
 }
 
 /// A call of a function that returns rows of several columns.
@@ -106,7 +107,7 @@ impl VisitorMut for Columns {
 /// `(f(x)).a` as the values of a, and `f(x)` as a row of all. False if there is no such call.
 fn taken_apart(expr: &mut Expr) -> bool {
     let mut pass = Fields::default();
-    let _: ControlFlow<()> = VisitMut::visit(expr, &mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(expr, &mut pass);
     pass.found
 }
 
@@ -309,7 +310,7 @@ fn names_apart(body: &mut SetExpr) {
         return;
     }
     let mut read = HashSet::new();
-    let _ = ast::visit_expressions(&select.projection, |expr| {
+    let _ = walk::expressions(&select.projection, |expr| {
         read.extend(match expr {
             Expr::Identifier(name) => Some(fold(name)),
             Expr::CompoundIdentifier(parts) => parts.last().map(fold),
@@ -386,7 +387,7 @@ struct List {
 /// The lists that are taken apart, those of subqueries aside.
 fn lists_of(within: &impl Visit) -> Vec<List> {
     let mut lists = Lists::default();
-    let _: ControlFlow<()> = Visit::visit(within, &mut lists);
+    let _: ControlFlow<()> = walk::tree(within, &mut lists);
     lists.found
 }
 

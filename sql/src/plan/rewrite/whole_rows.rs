@@ -9,8 +9,8 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     DictionaryField, ExcludeSelectItem, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, ObjectName,
-    Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, TableFactor, Value, Visit, VisitMut, Visitor,
-    VisitorMut, WildcardAdditionalOptions,
+    Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, TableFactor, Value, Visitor, VisitorMut,
+    WildcardAdditionalOptions,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -18,6 +18,7 @@ use super::calls::{plain_name, quoted_call};
 use super::relations::{series_query, table_alias};
 use crate::plan::names::fold;
 use crate::plan::records::{ALL_COLUMNS, ROW, ROW_OF_RELATION, SPREAD_ROW};
+use crate::walk;
 
 /// The name of the column that holds the row of a relation.
 fn column(table: &str) -> String {
@@ -27,7 +28,7 @@ fn column(table: &str) -> String {
 /// Whether some name of the query could stand for a whole row: only then what names mean need be found out.
 pub(in crate::plan) fn may_have(query: &Query) -> bool {
     let mut found = Names::default();
-    let _: ControlFlow<()> = Visit::visit(query, &mut found);
+    let _: ControlFlow<()> = walk::tree(query, &mut found);
     found.tables.iter().any(|t| found.names.contains(t))
 }
 
@@ -71,8 +72,8 @@ fn name_of(factor: &TableFactor) -> Option<String> {
 /// Puts the columns of rows in the place of the names at `places`, and of `t.*` outside of select lists.
 pub(super) fn named(query: &mut Query, places: &HashSet<Location>) {
     let mut ctes = Ctes(HashSet::new());
-    let _: ControlFlow<()> = Visit::visit(query, &mut ctes);
-    let _: ControlFlow<()> = VisitMut::visit(query, &mut Rows { places, ctes: ctes.0, frames: Vec::new() });
+    let _: ControlFlow<()> = walk::tree(query, &mut ctes);
+    let _: ControlFlow<()> = walk::tree_mut(query, &mut Rows { places, ctes: ctes.0, frames: Vec::new() });
 }
 
 /// The names of all WITH queries, whose rows have no type of their own.

@@ -5,8 +5,8 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     self, Expr, Function, FunctionArguments, Ident, NamedWindowDefinition, NamedWindowExpr, OrderByExpr, OrderByKind,
-    OrderByOptions, Query, Select, SetExpr, Value, VisitMut, VisitorMut, WindowFrame, WindowFrameBound,
-    WindowFrameUnits, WindowSpec, WindowType,
+    OrderByOptions, Query, Select, SetExpr, Value, VisitorMut, WindowFrame, WindowFrameBound, WindowFrameUnits,
+    WindowSpec, WindowType,
 };
 use sightline_storage::error::{Error, Result, SqlState};
 
@@ -14,6 +14,7 @@ use super::calls::call;
 use crate::parser::EXCLUDE;
 use crate::plan::frames::MARK;
 use crate::plan::names::fold;
+use crate::walk;
 
 /// Refuses a window function with too few or too many arguments, which DataFusion looks for without asking.
 ///
@@ -54,9 +55,9 @@ fn inline_select(select: &mut Select, order_by: &mut [OrderByExpr]) -> Result<()
         };
         pass.known.push((name, spec));
     }
-    let _: ControlFlow<()> = select.projection.visit(&mut pass);
+    let _: ControlFlow<()> = walk::tree_mut(&mut select.projection, &mut pass);
     order_by.iter_mut().for_each(|o| {
-        let _: ControlFlow<()> = o.expr.visit(&mut pass);
+        let _: ControlFlow<()> = walk::tree_mut(&mut o.expr, &mut pass);
     });
     pass.failed.map_or(Ok(()), Err)
 }
@@ -291,5 +292,5 @@ fn has_columns(expr: &Expr) -> bool {
             if column && self.depth == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
     }
-    ast::Visit::visit(expr, &mut Find { depth: 0 }).is_break()
+    walk::tree(expr, &mut Find { depth: 0 }).is_break()
 }

@@ -3,15 +3,14 @@
 
 use std::ops::ControlFlow;
 
-use datafusion::sql::sqlparser::ast::{
-    Cte, Expr, Ident, ObjectNamePart, Query, SetExpr, TableFactor, VisitMut, VisitorMut, visit_expressions,
-};
+use datafusion::sql::sqlparser::ast::{Cte, Expr, Ident, ObjectNamePart, Query, SetExpr, TableFactor, VisitorMut};
 
 use super::recursion::references;
 use super::relations::{series_query, table_alias};
 use crate::plan::columns::hide;
 use crate::plan::ctes::MARK;
 use crate::plan::names::fold;
+use crate::walk;
 
 /// The names of the WITH queries around the one that is visited, and how many got another name.
 #[derive(Debug, Default)]
@@ -42,11 +41,11 @@ impl Scopes {
                 with.cte_tables[n].alias.name = Ident::with_quote('"', &pass.to);
                 let first = if with.recursive { n } else { n + 1 };
                 for cte in &mut with.cte_tables[first..] {
-                    let _: ControlFlow<()> = cte.query.visit(&mut pass);
+                    let _: ControlFlow<()> = walk::tree_mut(&mut cte.query, &mut pass);
                 }
-                let _: ControlFlow<()> = query.body.visit(&mut pass);
-                let _: ControlFlow<()> = query.order_by.visit(&mut pass);
-                let _: ControlFlow<()> = query.limit_clause.visit(&mut pass);
+                let _: ControlFlow<()> = walk::tree_mut(&mut query.body, &mut pass);
+                let _: ControlFlow<()> = walk::tree_mut(&mut query.order_by, &mut pass);
+                let _: ControlFlow<()> = walk::tree_mut(&mut query.limit_clause, &mut pass);
             }
             query.with = Some(with);
         }
@@ -111,7 +110,7 @@ pub(super) fn share(query: &mut Query) {
 const VOLATILE: [&str; 5] = ["random", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_sleep"];
 
 fn is_volatile(query: &Query) -> bool {
-    let found = visit_expressions(query, |e| match e {
+    let found = walk::expressions(query, |e| match e {
         Expr::Function(f)
             if f.name.0.last().and_then(|p| p.as_ident()).is_some_and(|i| VOLATILE.contains(&&*fold(i))) =>
         {

@@ -4,7 +4,7 @@
 
 use std::ops::ControlFlow;
 
-use datafusion::sql::sqlparser::ast::{self, BinaryOperator, Expr, Ident, UnaryOperator, Value};
+use datafusion::sql::sqlparser::ast::{BinaryOperator, Expr, Ident, UnaryOperator, Value};
 use sightline_storage::catalog::{IndexDef, IndexKey, TableDef};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
@@ -13,6 +13,7 @@ use crate::analysis::printed;
 use crate::parser;
 use crate::parser::conflict::{Conflict, Target};
 use crate::plan::fold;
+use crate::walk;
 
 /// Keys that must not be there twice.
 #[derive(Clone, Debug)]
@@ -133,7 +134,7 @@ fn bare(expr: &Expr) -> Expr {
     while let Expr::Nested(inner) | Expr::Collate { expr: inner, .. } = expr {
         expr = *inner;
     }
-    let _: ControlFlow<()> = ast::visit_expressions_mut(&mut expr, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(&mut expr, |e| {
         if let Expr::CompoundIdentifier(parts) = e
             && let Some(last) = parts.pop()
         {

@@ -42,6 +42,7 @@ use crate::statement::change::{PLACES, Target, deleted};
 use crate::statement::reads::assigned;
 use crate::statement::returning::Returning;
 use crate::statement::{query, table};
+use crate::walk;
 
 /// What the proposed rows are called.
 const EXCLUDED: &str = "excluded";
@@ -448,7 +449,7 @@ fn key_of(table: &TableDef, key: &IndexKey, relation: &Ident) -> Result<Expr> {
 /// An expression of an index over the columns of a relation with this name.
 fn qualified(table: &TableDef, sql: &str, relation: &Ident) -> Result<Expr> {
     let mut expr = parser::parse_expr(sql)?;
-    let _: ControlFlow<()> = ast::visit_expressions_mut(&mut expr, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(&mut expr, |e| {
         let column = match e {
             Expr::Identifier(column) => Some(column.clone()),
             Expr::CompoundIdentifier(parts) => parts.last().cloned(),
@@ -506,7 +507,7 @@ fn affected_twice() -> Error {
 /// Which parameters stand in this part of a statement, by number from 0.
 pub(super) fn placeholders(part: &impl ast::Visit) -> HashSet<usize> {
     let mut found = HashSet::new();
-    let _: ControlFlow<()> = ast::visit_expressions(part, |e| {
+    let _: ControlFlow<()> = walk::expressions(part, |e| {
         found.extend(placeholder(e));
         ControlFlow::Continue(())
     });

@@ -18,6 +18,7 @@ use crate::exec::write::{Shape, TableWriter, Written, append};
 use crate::parser;
 use crate::plan::{QueryContext, column_default, evaluate, is_row};
 use crate::sequence;
+use crate::walk;
 
 /// More rows than this go through the writer, which knows what to do with large amounts, so many at a time.
 pub(super) const ROWS_MAX: usize = 8192;
@@ -255,7 +256,7 @@ fn decimal(digits: &str, negative: bool, precision: u8, scale: i8) -> Option<Sca
 /// query around them.
 fn is_constant(expr: &ast::Expr) -> bool {
     let mut constant = true;
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         constant &= !matches!(
             e,
             ast::Expr::Subquery(_)

@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{self, Visit, VisitMut, Visitor, VisitorMut};
+use datafusion::sql::sqlparser::ast::{self, Visitor, VisitorMut};
 use futures::TryStreamExt;
 use sightline_storage::error::{Error, Result};
 
@@ -17,6 +17,7 @@ use crate::parser::change::Change;
 use crate::plan::{Given, given_name};
 use crate::session::{Prepared, Session};
 use crate::statement::returning::Returned;
+use crate::walk;
 
 /// A change whose inner queries are done: the first reads the first rows at hand, and so on.
 pub(in crate::statement) struct Resolved {
@@ -77,10 +78,10 @@ fn has_locks(change: &Change) -> bool {
             if query.locks.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         }
     }
-    Visit::visit(&change.with, &mut Locks).is_break()
-        || Visit::visit(&change.from, &mut Locks).is_break()
-        || Visit::visit(&change.selection, &mut Locks).is_break()
-        || Visit::visit(&change.assignments, &mut Locks).is_break()
+    walk::tree(&change.with, &mut Locks).is_break()
+        || walk::tree(&change.from, &mut Locks).is_break()
+        || walk::tree(&change.selection, &mut Locks).is_break()
+        || walk::tree(&change.assignments, &mut Locks).is_break()
 }
 
 /// Does something with each query of a change that locks rows.
@@ -97,8 +98,8 @@ fn each(change: &mut Change, work: impl FnMut(&mut ast::Query)) {
         }
     }
     let mut each = Each(work);
-    let _: ControlFlow<()> = VisitMut::visit(&mut change.with, &mut each);
-    let _: ControlFlow<()> = VisitMut::visit(&mut change.from, &mut each);
-    let _: ControlFlow<()> = VisitMut::visit(&mut change.selection, &mut each);
-    let _: ControlFlow<()> = VisitMut::visit(&mut change.assignments, &mut each);
+    let _: ControlFlow<()> = walk::tree_mut(&mut change.with, &mut each);
+    let _: ControlFlow<()> = walk::tree_mut(&mut change.from, &mut each);
+    let _: ControlFlow<()> = walk::tree_mut(&mut change.selection, &mut each);
+    let _: ControlFlow<()> = walk::tree_mut(&mut change.assignments, &mut each);
 }

@@ -10,11 +10,9 @@ use sightline_storage::ids::{SchemaId, SequenceId, TableId};
 use sightline_storage::types::SqlType;
 
 use super::{bounds, names};
+use crate::parser::NAME_BYTES_MAX;
 use crate::plan::{QueryContext, fold};
 use crate::sequence::reference;
-
-/// The most bytes of a name that PostgreSQL makes up of others.
-const NAME_BYTES_MAX: usize = 63;
 
 /// What OWNED BY says; none for NONE.
 ///

@@ -16,6 +16,7 @@ use crate::parser;
 use crate::parser::key::KeyClause;
 use crate::plan::{QueryContext, fold};
 use crate::session::Session;
+use crate::walk;
 
 fn missing(table: &TableDef, name: &str) -> Error {
     let text = format!("constraint \"{name}\" of relation \"{}\" does not exist", table.name);
@@ -219,7 +220,7 @@ fn texts(index: &IndexDef) -> impl Iterator<Item = &str> {
 
 /// Whether an expression over the table names a column.
 fn mentions(text: &str, column: &str) -> Result<bool> {
-    let found = ast::visit_expressions(&parser::parse_expr(text)?, |e| {
+    let found = walk::expressions(&parser::parse_expr(text)?, |e| {
         let named = match e {
             ast::Expr::Identifier(ident) => Some(ident),
             ast::Expr::CompoundIdentifier(parts) => parts.last(),
@@ -242,7 +243,7 @@ pub(super) fn renamed(text: &str, from: &str, to: &str) -> Result<String> {
             *ident = if plain { ast::Ident::new(to) } else { ast::Ident::with_quote('"', to) };
         }
     };
-    let _: ControlFlow<()> = ast::visit_expressions_mut(&mut expr, |e| {
+    let _: ControlFlow<()> = walk::expressions_mut(&mut expr, |e| {
         match e {
             ast::Expr::Identifier(ident) => rename(ident),
             ast::Expr::CompoundIdentifier(parts) => parts.last_mut().into_iter().for_each(rename),

@@ -33,6 +33,7 @@ use crate::plan::{
 };
 use crate::sequence::reference;
 use crate::session::Session;
+use crate::walk;
 
 /// Columns that every table of PostgreSQL has.
 const SYSTEM_COLUMNS: [&str; 7] = ["tableoid", "ctid", "xmin", "xmax", "cmin", "cmax", "_row"];
@@ -404,7 +405,7 @@ pub(in crate::statement) fn default_text(
         return Ok(matches!(ty, SqlType::Domain(_)).then(|| "NULL".to_string()));
     }
     let mut columns = false;
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         columns |= matches!(e, ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_));
         ControlFlow::Continue(())
     });

@@ -16,6 +16,7 @@ use super::create::{default_error, placed};
 use crate::error::from_datafusion;
 use crate::parser;
 use crate::plan::{QueryContext, assignment_cast, fold, plan_expr};
+use crate::walk;
 
 fn wrong(message: &str) -> Error {
     Error::new(SqlState::INVALID_OBJECT_DEFINITION, message)
@@ -88,7 +89,7 @@ fn hangs_on_settings(cast: &Cast, schema: &DFSchema) -> datafusion::common::Resu
 /// The names of columns in an expression, as they are written.
 pub(super) fn columns(expr: &ast::Expr) -> Vec<String> {
     let mut names = Vec::new();
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         match e {
             ast::Expr::Identifier(ident) => names.push(fold(ident)),
             ast::Expr::CompoundIdentifier(parts) => names.extend(parts.last().map(fold)),
@@ -101,7 +102,7 @@ pub(super) fn columns(expr: &ast::Expr) -> Vec<String> {
 
 fn calls(expr: &ast::Expr) -> Vec<String> {
     let mut names = Vec::new();
-    let _: ControlFlow<()> = ast::visit_expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::expressions(expr, |e| {
         if let ast::Expr::Function(call) = e {
             names.extend(call.name.0.last().and_then(|part| part.as_ident()).map(fold));
         }

@@ -12,12 +12,10 @@ use super::super::{index, names};
 use super::create::{exists_beside, is_system_column};
 use super::foreign_keys;
 use crate::answer::Notice;
+use crate::parser::NAME_BYTES_MAX;
 use crate::parser::key::{KeyClause, KeyRule};
 use crate::plan::QueryContext;
 use crate::session::Session;
-
-/// The most bytes of a name.
-const NAME_BYTES: usize = 63;
 
 /// What new keys ask of the rows that are there.
 #[derive(Debug, Default)]
@@ -31,7 +29,7 @@ pub(super) struct Asked {
 /// A name of `first`, `second` and a label, the longer of the two cut until it has no more than 63 bytes, as PostgreSQL makes
 /// names up.
 fn made_up(first: &str, second: Option<&str>, label: &str) -> String {
-    let room = NAME_BYTES.saturating_sub(label.len() + 1 + usize::from(second.is_some()));
+    let room = NAME_BYTES_MAX.saturating_sub(label.len() + 1 + usize::from(second.is_some()));
     let (mut one, mut two) = (first.len(), second.map_or(0, str::len));
     while one + two > room {
         if one > two { one -= 1 } else { two -= 1 }
@@ -77,7 +75,7 @@ pub(in crate::statement) fn joined<'a>(columns: impl IntoIterator<Item = &'a str
             text.push('_');
         }
         text.push_str(column);
-        if text.len() > NAME_BYTES {
+        if text.len() > NAME_BYTES_MAX {
             break;
         }
     }

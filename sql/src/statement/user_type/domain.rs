@@ -24,6 +24,7 @@ use crate::parser::user_type::{AlterDomain, CreateDomain, DomainAction, DomainOp
 use crate::plan::{QueryContext, VALUE, fold, plan_expr};
 use crate::session::Session;
 use crate::statement::{done, names, table};
+use crate::walk;
 
 pub(in crate::statement) fn create(session: &mut Session, create: &CreateDomain) -> Result<Answer> {
     let ctx = session.context()?;
@@ -203,7 +204,7 @@ async fn look_through(
                 continue;
             }
             let mut condition = condition.clone();
-            let _: ControlFlow<()> = ast::visit_expressions_mut(&mut condition, |expr| {
+            let _: ControlFlow<()> = walk::expressions_mut(&mut condition, |expr| {
                 if let ast::Expr::Identifier(ident) = expr
                     && fold(ident) == VALUE
                 {
