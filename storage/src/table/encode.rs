@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arrow::array::{Array, ArrayRef, AsArray, ListArray, RecordBatch, RecordBatchOptions, StringArray};
-use arrow::datatypes::{DataType, Field, IntervalMonthDayNanoType, Schema, SchemaRef};
+use arrow::compute::{max, min};
+use arrow::datatypes::{DataType, Field, Int64Type, IntervalMonthDayNanoType, Schema, SchemaRef};
 use arrow::row::{RowConverter, SortField};
 use bytes::Bytes;
 use parquet::arrow::ArrowWriter;
@@ -280,6 +281,9 @@ fn properties(
         if !repeats {
             properties = properties.set_column_dictionary_enabled(path.clone(), false);
         }
+        if !repeats && lie_close(values) {
+            properties = properties.set_column_encoding(path.clone(), Encoding::DELTA_BINARY_PACKED);
+        }
         // An interval is written as text, which is not the same for equal ones.
         let indexed = def.has_skip_index(column.id) && !matches!(values.data_type(), DataType::Interval(_));
         if def.cluster_by.first() != Some(&column.id) && (indexed || !repeats && wants_bloom_filter(values)) {
@@ -298,6 +302,16 @@ fn properties(
         .set_column_dictionary_enabled(row.clone(), false)
         .set_column_encoding(row, Encoding::DELTA_BINARY_PACKED)
         .build())
+}
+
+/// Whether differences are much shorter than values: those of times and of ids that count up take 1 to 3 bytes, where LZ4 leaves 4 to 6.
+fn lie_close(sample: &ArrayRef) -> bool {
+    match sample.as_primitive_opt::<Int64Type>() {
+        Some(numbers) => {
+            min(numbers).zip(max(numbers)).is_some_and(|(least, most)| most.abs_diff(least) <= u32::MAX.into())
+        }
+        None => matches!(sample.data_type(), DataType::Timestamp(..)),
+    }
 }
 
 /// Whether values of the column are long enough, and of a kind that is asked for by equality, so that a filter of a few bits
