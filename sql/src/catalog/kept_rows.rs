@@ -14,11 +14,11 @@ use super::relation::Relation;
 use crate::plan::QueryContext;
 
 /// Relations whose rows hang on the tenant's state and the operators' roles, and on nothing that a session has.
-const KEPT: [&str; 3] = ["pg_attribute", "pg_class", "pg_type"];
+const KEPT: [&str; 5] = ["pg_attribute", "pg_class", "pg_constraint", "pg_index", "pg_type"];
 /// Four clients that browse four tenants.
-const ENTRIES_MAX: usize = 12;
-/// Some ten thousand columns. With [`ENTRIES_MAX`] it bounds what all take: 24 MB.
-const BYTES_MAX: usize = 2 << 20;
+const ENTRIES_MAX: usize = 20;
+/// Of all entries together: some ten thousand tables.
+const BYTES_MAX: usize = 24 << 20;
 
 /// What a node keeps.
 #[derive(Debug, Default)]
@@ -65,10 +65,12 @@ impl KeptRows {
             let mut entries = self.entries.lock();
             // A state that nobody has any more does not come back.
             entries.retain(|entry| entry.snapshot.strong_count() > 0 && entry.meta.strong_count() > 0);
-            if entries.len() >= ENTRIES_MAX {
+            entries.push_back(Entry { snapshot, meta, relation: relation.oid, rows: rows.clone() });
+            while entries.len() > ENTRIES_MAX
+                || entries.iter().map(|entry| entry.rows.get_array_memory_size()).sum::<usize>() > BYTES_MAX
+            {
                 entries.pop_front();
             }
-            entries.push_back(Entry { snapshot, meta, relation: relation.oid, rows: rows.clone() });
         }
         Ok(rows)
     }
