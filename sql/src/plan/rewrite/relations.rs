@@ -327,6 +327,16 @@ pub(super) fn table_oids(select: &mut Select) {
     if known.is_empty() {
         return;
     }
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(Expr::CompoundIdentifier(parts)) = item
+            && parts.last().is_some_and(|column| fold(column) == "tableoid")
+        {
+            *item = SelectItem::ExprWithAlias {
+                expr: Expr::CompoundIdentifier(parts.clone()),
+                alias: Ident::new("tableoid"),
+            };
+        }
+    }
     let _: ControlFlow<()> = walk::expressions_mut(select, |expr| {
         if let Expr::CompoundIdentifier(parts) = expr
             && let [table, column] = parts.as_slice()
