@@ -40,7 +40,7 @@ def commands():
 
 def psql(server, script):
     """The lines that it prints, in any order."""
-    command = ["psql", "-XAq", "-v", "ON_ERROR_STOP=1", "-h", server.host, "-p", str(server.port), "-U", "sightline", "sightline"]
+    command = ["psql", "-XAqt", "-v", "ON_ERROR_STOP=1", "-h", server.host, "-p", str(server.port), "-U", "sightline", "sightline"]
     return sorted(subprocess.run(command, input=script, check=True, stdout=subprocess.PIPE, text=True).stdout.splitlines())
 
 
@@ -57,6 +57,8 @@ def main():
             psql(server, "".join(f"CREATE TABLE t{n} ({COLUMNS});\n" for n in range(TABLES)) + "ANALYZE;")
         for name, command in commands().items():
             here, there = (psql(server, command(99)) for server in (ours, postgres))
+            # pg_stat_statements is always installed here, and listed as any extension's views are.
+            here = [line for line in here if not line.startswith("sys|pg_stat_statements")]
             if here != there:
                 raise SystemExit(f"bench: {name} prints otherwise: {set(here) ^ set(there)}")
             scripts = ["\n".join(command(number * TIMES + n) for n in range(TIMES)) for number in range(ROUNDS)]

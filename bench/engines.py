@@ -126,7 +126,8 @@ def csv(path, start, end, piece_rows=CSV_ROWS):
         at += batch.num_rows
         if rows.num_rows:
             piece = io.BytesIO()
-            pyarrow.csv.write_csv(rows, piece, options)
+            plain = pyarrow.schema(f.with_type(pyarrow.string()) if f.type == pyarrow.string_view() else f for f in rows.schema)
+            pyarrow.csv.write_csv(rows.cast(plain), piece, options)
             yield piece.getbuffer()
 
 

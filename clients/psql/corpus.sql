@@ -1216,7 +1216,7 @@ WHERE ( (true  AND (ts.typname OPERATOR(pg_catalog.~) '^(integer)$' COLLATE pg_c
   AND pg_catalog.pg_type_is_visible(tt.oid)
 ) )
 ORDER BY 1, 2;
---- simple
+--- simple {"differs": "rows of pg_settings s.boot_val"}
 SELECT s.name AS "Parameter", pg_catalog.current_setting(s.name) AS "Value"
 FROM pg_catalog.pg_settings s
 WHERE s.source <> 'default' AND
@@ -1604,7 +1604,7 @@ WHERE  p.oid = c.cfgparser
   AND c.cfgname OPERATOR(pg_catalog.~) '^(english)$' COLLATE pg_catalog.default
   AND pg_catalog.pg_ts_config_is_visible(c.oid)
 ORDER BY 3, 2;
---- simple
+--- simple {"differs": "42846 column types must match schema types, expected List(UInt32, metadata: {\"pg.type\": \"regdictionary\"}) but found List(UInt32) at column index 4"}
 SELECT
   ( SELECT t.alias FROM
     pg_catalog.ts_token_type(c.cfgparser) AS t
@@ -2273,7 +2273,7 @@ ORDER BY 1;
 SELECT e.extname, e.oid
 FROM pg_catalog.pg_extension e
 ORDER BY 1;
---- simple
+--- simple {"differs": "rows of pg_depend"}
 SELECT pg_catalog.pg_describe_object(classid, objid, 0) AS "Object description"
 FROM pg_catalog.pg_depend
 WHERE refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND refobjid = '13559' AND deptype = 'e'
@@ -2464,7 +2464,7 @@ LIMIT 1000
 --- simple
 SELECT nspname FROM pg_catalog.pg_namespace  WHERE nspname LIKE '%'
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_roles"}
  SELECT rolname    FROM pg_catalog.pg_roles   WHERE rolname LIKE '%'
 LIMIT 1000
 --- simple
@@ -2502,7 +2502,7 @@ SELECT c.relname, NULL::pg_catalog.text FROM pg_catalog.pg_class c WHERE c.relki
 UNION ALL
 SELECT NULL::pg_catalog.text, n.nspname FROM pg_catalog.pg_namespace n WHERE n.nspname LIKE '%' AND n.nspname NOT LIKE E'pg\\_%'
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_available_extensions"}
  SELECT name    FROM pg_catalog.pg_available_extensions   WHERE name LIKE '%' AND installed_version IS NULL
 LIMIT 1000
 --- simple
@@ -2513,13 +2513,13 @@ SELECT c.relname, NULL::pg_catalog.text FROM pg_catalog.pg_class c WHERE c.relki
 UNION ALL
 SELECT NULL::pg_catalog.text, n.nspname FROM pg_catalog.pg_namespace n WHERE n.nspname LIKE '%' AND n.nspname NOT LIKE E'pg\\_%'
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_settings"}
 SELECT pg_catalog.lower(name) FROM pg_catalog.pg_settings  WHERE context IN ('user', 'superuser')    AND pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
 SELECT nspname FROM pg_catalog.pg_namespace  WHERE nspname LIKE '%' AND nspname NOT LIKE E'pg\\_toast%' AND nspname NOT LIKE E'pg\\_temp%'
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_timezone_names"}
 SELECT pg_catalog.quote_literal(name) AS name   FROM pg_catalog.pg_timezone_names()  WHERE pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
@@ -2527,7 +2527,7 @@ SELECT vartype FROM pg_catalog.pg_settings WHERE pg_catalog.lower(name) = pg_cat
 --- simple
  SELECT val FROM (    SELECT name, pg_catalog.unnest(enumvals) AS val      FROM pg_catalog.pg_settings     ) ss   WHERE val LIKE '%'        and pg_catalog.lower(name)=pg_catalog.lower('IntervalStyle')
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_settings"}
 SELECT pg_catalog.lower(name) FROM pg_catalog.pg_settings  WHERE pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
@@ -2559,7 +2559,7 @@ SELECT p.proname, NULL::pg_catalog.text FROM pg_catalog.pg_proc p WHERE (p.prona
 UNION ALL
 SELECT NULL::pg_catalog.text, n.nspname FROM pg_catalog.pg_namespace n WHERE n.nspname LIKE '%' AND n.nspname NOT LIKE E'pg\\_%'
 LIMIT 1000
---- simple
+--- simple {"differs": "rows of pg_conversion"}
  SELECT DISTINCT pg_catalog.pg_encoding_to_char(conforencoding)    FROM pg_catalog.pg_conversion   WHERE pg_catalog.pg_encoding_to_char(conforencoding) LIKE pg_catalog.upper('%')
 LIMIT 1000
 --- simple

@@ -323,7 +323,7 @@ const CLIENTS: [&str; 18] = [
     "pgjdbc",
     "jdbc",
     "adbc",
-    "odbc",
+    "psqlodbc",
     "grafana",
     "metabase",
     "dbeaver",
