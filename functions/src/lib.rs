@@ -5,6 +5,7 @@
 //! PostgreSQL's SQLSTATE. Functions that need the session or the catalog are in `sql/src/catalog/functions`.
 
 pub mod aggregate;
+pub mod anomaly;
 pub mod array;
 pub mod comparable;
 pub mod encoding;

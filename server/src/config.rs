@@ -7,6 +7,7 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use ipnet::IpNet;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::objects::{S3Options, S3Url};
 use sightline_storage::secret::Secret;
@@ -67,6 +68,12 @@ pub struct Config {
     pub http_upload_max: u64,
     /// None: no files of the server.
     pub file_root: Option<PathBuf>,
+    /// Private ranges that channels and probes may reach.
+    pub outbound_allow: Vec<IpNet>,
+    /// None for one in the data directory.
+    pub secret_key_file: Option<PathBuf>,
+    /// How often `sys.metrics` gets rows; none for never.
+    pub metrics_interval: Option<Duration>,
     /// None: no limit.
     pub statement_timeout: Option<Duration>,
     /// None: no statement is told to the log for its time.
@@ -208,6 +215,13 @@ impl Layers {
             })?,
             http_upload_max: self.get("http_upload_max", size)?,
             file_root: self.get("file_root", |s| Some(non_empty(s).map(PathBuf::from)))?,
+            outbound_allow: self.get("outbound_allow", |s| {
+                let range =
+                    |text: &str| text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(IpNet::from));
+                s.split(',').map(str::trim).filter(|text| !text.is_empty()).map(range).collect()
+            })?,
+            secret_key_file: self.get("secret_key_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
+            metrics_interval: Some(self.get("metrics_interval", duration)?).filter(|d| !d.is_zero()),
             statement_timeout: Some(self.get("statement_timeout", duration)?).filter(|d| !d.is_zero()),
             log_min_duration_statement: self
                 .get("log_min_duration_statement", |s| if s == "-1" { Some(None) } else { duration(s).map(Some) })?,
@@ -274,7 +288,8 @@ fn expected(key: &str) -> Option<&'static str> {
         "memory_limit" => "It takes auto, or a size such as 4GiB, at least 64MiB.",
         "flush_bytes" | "hot_bytes_max" | "http_upload_max" => "It takes a size such as 64MiB.",
         "authentication_timeout" => "It takes a time such as 60s.",
-        "statement_timeout" => "It takes a time such as 30s; 0 is off.",
+        "outbound_allow" => "It takes ranges such as 10.0.0.0/8, with commas between them.",
+        "statement_timeout" | "metrics_interval" => "It takes a time such as 30s; 0 is off.",
         "log_min_duration_statement" => "It takes a time such as 500ms; 0 is all statements, -1 none.",
         "log_level" => {
             "It takes error, warn, info, debug or trace, or levels by module, as in info,sightline_storage=debug."

@@ -9,7 +9,9 @@ pub mod authenticate;
 pub mod http;
 pub mod jobs;
 pub mod metrics;
+pub mod outbound;
 pub mod pg;
+mod secret_key;
 pub mod tls;
 
 pub mod parquet_to_csv;

@@ -5,12 +5,20 @@ use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use sightline_sql::database::Database;
+use sightline_sql::watch::samples::Sample;
 use sightline_storage::budget::Holder;
+use sightline_storage::catalog::tenant::DEFAULT_TENANT;
+use sightline_storage::error::Result;
 use sightline_storage::ids::TenantId;
+use sightline_storage::jobs::RunStatus;
 use sightline_storage::metrics::TenantMetrics;
+use sightline_storage::records::RecordKind;
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
 
 use crate::http::health::Phase;
 
@@ -46,6 +54,43 @@ impl TenantStatements {
 
 /// The metrics page. There is no database while the node starts.
 pub fn render(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> String {
+    page(phase, statements, database).text
+}
+
+/// Samples the metrics so often, if at all, until it is told to stop.
+///
+/// # Errors
+/// None: what goes wrong is in the log.
+pub async fn sample_every(
+    interval: Option<Duration>,
+    database: Arc<Database>,
+    statements: Arc<Statements>,
+    stop: CancellationToken,
+) -> Result<()> {
+    let sampling = async {
+        while let Some(interval) = interval {
+            tokio::time::sleep(interval).await;
+            sample(&database, &statements).await;
+        }
+    };
+    stop.run_until_cancelled(sampling).await;
+    Ok(())
+}
+
+/// Writes what the page shows to `sys.metrics` of the default tenant.
+pub async fn sample(database: &Arc<Database>, statements: &Statements) {
+    /// The hot tier may be full while the bucket is away: a start does not wait for that.
+    const PATIENCE: Duration = Duration::from_secs(1);
+    let Some(tenant) = database.engine.meta().tenants.get(DEFAULT_TENANT).map(|tenant| tenant.id) else { return };
+    let samples = page(Phase::Serving, statements, Some(database)).samples;
+    match tokio::time::timeout(PATIENCE, database.note_samples(tenant, samples)).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => warn!(%error, "metrics were not sampled"),
+        Err(_) => warn!("metrics were not sampled in time"),
+    }
+}
+
+fn page(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> Page {
     let mut page = Page::default();
     page.family("sightline_build_info", "gauge", "Always 1; the version is a label.");
     page.sample("sightline_build_info", &[("version", env!("CARGO_PKG_VERSION"))], 1);
@@ -59,8 +104,31 @@ pub fn render(phase: Phase, statements: &Statements, database: Option<&Arc<Datab
         statements_run(&mut page, statements, &names);
         storage(&mut page, database, &names);
         memory(&mut page, database);
+        load(&mut page, database);
     }
-    page.0
+    page
+}
+
+/// Time of statements, room on the disk, and what waits.
+fn load(page: &mut Page, database: &Database) {
+    let (ended, took) = database.statements_ended();
+    page.family("sightline_statement_seconds", "summary", "How long statements of clients took.");
+    page.sample("sightline_statement_seconds_sum", &[], took.as_secs_f64());
+    page.sample("sightline_statement_seconds_count", &[], ended);
+    if let Some((used, all)) = database.engine.disk_bytes() {
+        page.single("sightline_disk_bytes", "gauge", "Size of the data directory's file system.", all);
+        page.single("sightline_disk_used_bytes", "gauge", "How much of it cannot be written any more.", used);
+    }
+    let (mut runs, mut notifications) = (0, 0);
+    for snapshot in
+        database.engine.meta().tenants.values().filter_map(|tenant| database.engine.snapshot(tenant.id).ok())
+    {
+        runs += snapshot.jobs.values().flat_map(|job| job.live()).filter(|run| run.status == RunStatus::Queued).count();
+        let channels = snapshot.records.objects(RecordKind::Notification);
+        notifications += channels.flat_map(|channel| snapshot.records.of(RecordKind::Notification, channel)).count();
+    }
+    page.single("sightline_runs_queued", "gauge", "Runs of schedules, alerts and refreshes that wait.", runs);
+    page.single("sightline_notifications_queued", "gauge", "Notifications that are not delivered yet.", notifications);
 }
 
 /// What the kernel says of this process.
@@ -74,6 +142,34 @@ fn process(page: &mut Page) {
         page.family("process_open_fds", "gauge", "Number of open file descriptors.");
         page.sample("process_open_fds", &[], open.count());
     }
+    let numbers =
+        |text: &str| text.split_whitespace().map(|n| n.parse::<u64>().unwrap_or_default()).collect::<Vec<_>>();
+    // proc_pid_stat(5): behind the name, utime and stime are the 12th and 13th, in hundredths of a second.
+    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
+    if let Some([user, system]) = numbers(stat.rsplit(')').next().unwrap_or_default()).get(11..13) {
+        page.single(
+            "process_cpu_seconds_total",
+            "counter",
+            "Total user and system CPU time spent in seconds.",
+            (user + system) as f64 / 100.0,
+        );
+    }
+    let devices = std::fs::read_to_string("/proc/self/net/dev").unwrap_or_default();
+    let total = |place: usize| {
+        devices.lines().filter_map(|line| numbers(line.split_once(':')?.1).get(place).copied()).sum::<u64>()
+    };
+    page.single(
+        "process_network_receive_bytes_total",
+        "counter",
+        "Bytes received in the process's network namespace.",
+        total(0),
+    );
+    page.single(
+        "process_network_transmit_bytes_total",
+        "counter",
+        "Bytes sent in the process's network namespace.",
+        total(8),
+    );
 }
 
 /// `VmRSS` of `/proc/self/status`, in bytes.
@@ -234,7 +330,10 @@ fn objects(page: &mut Page, database: &Arc<Database>) {
 
 /// The text of a page as it grows.
 #[derive(Default)]
-struct Page(String);
+struct Page {
+    text: String,
+    samples: Vec<Sample>,
+}
 
 impl Page {
     /// Opens a family of samples; `kind` is `counter` or `gauge`.
@@ -243,14 +342,25 @@ impl Page {
         self.line(format_args!("# TYPE {name} {kind}"));
     }
 
+    /// A family of one sample.
+    fn single(&mut self, name: &str, kind: &str, help: &str, value: impl Display) {
+        self.family(name, kind, help);
+        self.sample(name, &[], value);
+    }
+
     fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+        self.samples.push(Sample {
+            name: name.to_string(),
+            labels: labels.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
+            value: value.to_string().parse().unwrap_or(f64::NAN),
+        });
         let labels: Vec<_> = labels.iter().map(|(key, value)| format!("{key}=\"{}\"", escape(value))).collect();
         let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
         self.line(format_args!("{name}{labels} {value}"));
     }
 
     fn line(&mut self, line: std::fmt::Arguments<'_>) {
-        writeln!(self.0, "{line}").expect("writing to a String cannot fail");
+        writeln!(self.text, "{line}").expect("writing to a String cannot fail");
     }
 }
 
@@ -267,7 +377,7 @@ mod tests {
     fn labels_are_escaped() {
         let mut page = Page::default();
         page.sample("x", &[("tenant", "a\"b\\c\n"), ("k", "v")], 7);
-        assert_eq!(page.0, "x{tenant=\"a\\\"b\\\\c\\n\",k=\"v\"} 7\n");
+        assert_eq!(page.text, "x{tenant=\"a\\\"b\\\\c\\n\",k=\"v\"} 7\n");
     }
 
     #[test]

@@ -31,6 +31,8 @@ use crate::http::router::{Shared, router};
 use crate::http::upload::Uploads;
 use crate::jobs;
 use crate::logging;
+use crate::metrics;
+use crate::outbound::Outbound;
 use crate::pg::listen::{PgOptions, serve};
 use crate::tls;
 
@@ -52,6 +54,8 @@ pub struct Node {
     engine: Arc<Engine>,
     shared: Arc<Shared>,
     jobs: Service,
+    outbox: Service,
+    sampler: Service,
     pg: Service,
     http: Service,
 }
@@ -129,13 +133,20 @@ pub async fn start(config: Config) -> Result<Node> {
         authentication_timeout: config.authentication_timeout,
         statements: Arc::clone(&shared.statements),
     };
-    let worked = Arc::clone(&database);
-    let jobs = Service::start(|stop| jobs::serve(worked, stop));
+    let (outbound, statements) = (Outbound::allowing(&config.outbound_allow), Arc::clone(&shared.statements));
+    if config.metrics_interval.is_some() {
+        // The first makes its table, which would fail a client's transaction that defines something just then.
+        metrics::sample(&database, &statements).await;
+    }
+    let sampler =
+        Service::start(|stop| metrics::sample_every(config.metrics_interval, Arc::clone(&database), statements, stop));
+    let outbox = Service::start(|stop| jobs::outbox::serve(Arc::clone(&database), outbound.clone(), stop));
+    let jobs = Service::start(|stop| jobs::serve(Arc::clone(&database), outbound, stop));
     let served = Arc::clone(&database);
     let pg = Service::start(|stop| serve(pg_listener, served, stop, options));
     shared.readiness.set(Phase::Serving);
     info!(%pg_address, %http_address, data_dir = %config.data_dir.display(), version = VERSION, "ready");
-    Ok(Node { pg_address, http_address, database, engine, shared, jobs, pg, http })
+    Ok(Node { pg_address, http_address, database, engine, shared, jobs, outbox, sampler, pg, http })
 }
 
 impl Node {
@@ -145,10 +156,12 @@ impl Node {
     /// # Errors
     /// From closing the files.
     pub async fn stop(self) -> Result<()> {
-        let Node { pg_address: _, http_address: _, database, engine, shared, jobs, pg, http } = self;
+        let Node { pg_address: _, http_address: _, database, engine, shared, jobs, outbox, sampler, pg, http } = self;
         shared.readiness.set(Phase::Stopping);
         pg.stop("pg").await;
         jobs.stop("jobs").await;
+        outbox.stop("outbox").await;
+        sampler.stop("sampler").await;
         database.settle_sequences();
         drop(database);
         let closed = engine.close().await;
@@ -253,6 +266,7 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
         result_cache_bytes: config.result_cache_size,
         version: VERSION.to_owned(),
         file_root: config.file_root.clone(),
+        secret_key: crate::secret_key::read(config)?,
         s3_files: Arc::new(S3Files::new(config.s3.clone(), config.s3_files.clone())),
     };
     let database = Database::new(Arc::clone(&engine), options)?;

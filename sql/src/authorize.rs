@@ -16,7 +16,9 @@ pub mod privileges;
 mod tests;
 
 use sightline_storage::catalog::access::Privileges;
-use sightline_storage::catalog::{RoleDef, ScheduleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef, ViewDef};
+use sightline_storage::catalog::{
+    ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TableKind, TenantDef, TypeDef, ViewDef,
+};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{ColumnId, READ_SERVER_FILES, RoleId, WRITE_SERVER_FILES};
 
@@ -52,8 +54,14 @@ pub enum Action<'a> {
     ChangeTable(&'a TableDef),
     ChangeView(&'a ViewDef),
     ChangeSequence(&'a SequenceDef),
-    /// ALTER, DROP, COMMENT ON, PAUSE, RESUME, EXECUTE.
-    ChangeSchedule(&'a ScheduleDef),
+    /// ALTER, DROP, COMMENT ON.
+    ChangeObject(&'a ObjectDef),
+    /// EXECUTE, PAUSE, REFRESH, SILENCE and their like; to name a channel, template, secret or entity.
+    UseObject(&'a ObjectDef),
+    /// To see it in `sys`: any privilege on it will do.
+    SeeObject(&'a ObjectDef),
+    /// SILENCE ALERT ALL.
+    SilenceAll,
     /// currval, lastval.
     UseSequence(&'a SequenceDef),
     /// nextval.
@@ -109,7 +117,7 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
     let all = identity.superuser || identity.owner;
     let own = |owner: RoleId| all || identity.roles.contains(&owner);
     let table = |t: &TableDef, wanted, columns: &[ColumnId]| {
-        check(has_columns(identity, &Object::table(t), wanted, columns), || denied("table", &t.name))
+        check(has_columns(identity, &Object::table(t), wanted, columns), || denied(t.kind.noun(), &t.name))
     };
     let sequence = |s: &SequenceDef, wanted: Privileges| {
         let (held, _) = held(identity, &Object::sequence(s));
@@ -117,7 +125,33 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
     };
     match action {
         Action::OwnSession | Action::Read(Relation::System(..)) => Ok(Allowed(())),
-        Action::ChangeSchedule(s) => check(own(s.owner), || not_owner("schedule", &s.name)),
+        // What it says is done in the name of its owner: who owns the database may change the objects of others, but not speak for an
+        // operator by them, who may do something in other databases, too.
+        Action::ChangeObject(o) if identity.owner && !speaks_for(identity, o.owner) => Err(privilege(&format!(
+            "must be superuser to change {} {}, which runs as an operator",
+            o.kind.noun(),
+            o.name
+        ))),
+        Action::ChangeObject(o) => check(own(o.owner), || not_owner(o.kind.noun(), &o.name)),
+        Action::UseObject(o) => {
+            // By a grant, and not for owning the database.
+            let granted = held(&Identity { owner: false, ..identity.clone() }, &Object::of(o)).0;
+            match granted.common(Privileges::EXECUTE.and(Privileges::USAGE).and(Privileges::MAINTAIN)).is_empty() {
+                true if o.kind.runs() => authorize(identity, Action::ChangeObject(o)),
+                true => check(speaks_for(identity, o.owner), || denied(o.kind.noun(), &o.name)),
+                false => Ok(Allowed(())),
+            }
+        }
+        Action::SeeObject(o) => {
+            check(own(o.owner) || !held(identity, &Object::of(o)).0.is_empty(), || not_owner(o.kind.noun(), &o.name))
+        }
+        Action::SilenceAll => check(all, || not_owner("database", &identity.tenant_name)),
+        Action::Insert(t) | Action::InsertColumns(t, _) | Action::Delete(t) | Action::Truncate(t)
+            if matches!(t.kind, TableKind::Segment | TableKind::MaterializedView) && !identity.refreshes =>
+        {
+            Err(unchangeable(t))
+        }
+        Action::UpdateColumns(t, _) if t.kind != TableKind::Ordinary => Err(unchangeable(t)),
         Action::Read(Relation::Table(t)) => table(t, Privileges::SELECT, &[]),
         Action::Read(Relation::View(v)) => {
             check(has_columns(identity, &Object::view(v), Privileges::SELECT, &[]), || denied("view", &v.name))
@@ -137,7 +171,7 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
         Action::Draw(s) => sequence(s, Privileges::USAGE.and(Privileges::UPDATE)),
         Action::SetSequence(s) => sequence(s, Privileges::UPDATE),
         Action::ChangeSequence(s) => check(own(s.owner), || not_owner("sequence", &s.name)),
-        Action::ChangeTable(t) => check(own(t.owner), || not_owner("table", &t.name)),
+        Action::ChangeTable(t) => check(own(t.owner), || not_owner(t.kind.noun(), &t.name)),
         Action::ChangeView(v) => check(own(v.owner), || not_owner("view", &v.name)),
         Action::ChangeSchema(s) => check(own(s.owner), || not_owner("schema", &s.name)),
         Action::ChangeType(t) => check(own(t.owner), || not_owner("type", &t.name)),
@@ -168,8 +202,7 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
         }
         // A schedule runs as its owner: who owns a tenant speaks for its roles, and not for an operator's.
         Action::GiveTo(role, name) => {
-            let may = identity.superuser || identity.roles.contains(&role) || (identity.owner && !role.is_operator());
-            check(may, || privilege(&format!("must be member of role \"{name}\"")))
+            check(speaks_for(identity, role), || privilege(&format!("must be member of role \"{name}\"")))
         }
         Action::ActFor(role, refusal) => check(own(role), || privilege(refusal)),
         Action::CreateTenant => {
@@ -199,6 +232,18 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
         }
         Action::ChangeRole(old, new) => change_role(identity, old, new, "permission denied"),
     }
+}
+
+/// Whether it may have something done in the name of that role.
+fn speaks_for(identity: &Identity, role: RoleId) -> bool {
+    identity.superuser || identity.roles.contains(&role) || (identity.owner && !role.is_operator())
+}
+
+/// 42809 for a change of what only its refresh changes.
+pub(crate) fn unchangeable(table: &TableDef) -> Error {
+    let error =
+        Error::new(SqlState::WRONG_OBJECT_TYPE, format!("cannot change {} \"{}\"", table.kind.noun(), table.name));
+    if table.kind == TableKind::Segment { error.hint("Use ALTER SEGMENT … INCLUDE or EXCLUDE.") } else { error }
 }
 
 /// Roles are made by superusers, the owner of the tenant, and roles with CREATEROLE; superusers by superusers only.

@@ -27,6 +27,8 @@ use crate::sequence::Sequences;
 use crate::session::turns::Turns;
 use crate::session::{CursorInfo, Identity, Kept, Measured, Progress, Session, Startup, Voice};
 use crate::tally::Tally;
+use crate::watch::refresh::progress::Refreshes;
+use crate::watch::secret::SecretKey;
 
 /// Connections kept for superusers, so that they can look into a full server.
 const RESERVED_CONNECTIONS: usize = 3;
@@ -48,6 +50,8 @@ pub struct DatabaseOptions {
     pub file_root: Option<PathBuf>,
     /// The buckets that files are read from and written to.
     pub s3_files: Arc<S3Files>,
+    /// What secrets are sealed by.
+    pub secret_key: SecretKey,
 }
 
 /// A node's SQL.
@@ -73,6 +77,10 @@ pub struct Database {
     /// Told when a schedule or a run of one was changed: who runs them looks at once. Nothing hangs on it, as he also looks by
     /// himself.
     pub jobs_changed: Notify,
+    /// The same for who delivers notifications.
+    pub outbox_changed: Notify,
+    /// The refreshes that go on.
+    pub(crate) refreshes: Refreshes,
     /// What sessions tell each other.
     pub(crate) notifier: Notifier,
     /// What statements have cost.
@@ -93,6 +101,8 @@ pub struct Credential {
 /// A session in the register.
 #[derive(Debug)]
 pub(crate) struct Registered {
+    /// What `alert_rows()` answers, while the DO of an alert runs.
+    pub(crate) alert_rows: Mutex<Option<Arc<crate::plan::Given>>>,
     pub pid: i32,
     pub secret: [u8; 32],
     pub info: SessionInfo,
@@ -215,6 +225,8 @@ impl Database {
             loads: Arc::default(),
             advisory: Locks::default(),
             jobs_changed: Notify::new(),
+            outbox_changed: Notify::new(),
+            refreshes: Refreshes::default(),
             notifier: Notifier::default(),
             tally: Tally::default(),
         }))
@@ -333,6 +345,7 @@ impl Database {
             connected_us: self.engine.clock().now_us(),
         };
         let registered = Arc::new(Registered {
+            alert_rows: Mutex::default(),
             pid,
             secret: secret(),
             info,
@@ -493,6 +506,7 @@ pub(crate) fn identify(meta: &MetaCatalog, tenant: &TenantDef, catalog: &TenantC
         create_role: role.create_role,
         read_files: role.superuser || roles.contains(&READ_SERVER_FILES),
         write_files: role.superuser || roles.contains(&WRITE_SERVER_FILES),
+        refreshes: false,
         roles,
     }
 }

@@ -22,6 +22,7 @@ pub mod statement;
 mod tally;
 pub mod trigger;
 mod walk;
+pub mod watch;
 pub mod work;
 
 /// The encodings of clients.

@@ -33,10 +33,10 @@ pub mod maintain;
 pub(crate) mod marks;
 pub mod merge;
 pub mod notify;
+pub mod object;
 pub mod overriding;
 mod precedence;
 pub(crate) mod rows;
-pub mod schedule;
 mod search;
 pub mod sequence;
 mod shown;
@@ -80,7 +80,7 @@ use self::lock::Lock;
 use self::maintain::Maintain;
 use self::merge::Merge;
 use self::notify::Notify;
-use self::schedule::ScheduleStatement;
+use self::object::ObjectStatement;
 use self::sequence::{AlterSequence, CreateSequence};
 use self::tenant::{RoleStatement, TenantStatement};
 use self::user_type::{AlterDomain, AlterType, CreateDomain, CreateType};
@@ -153,7 +153,8 @@ pub enum Body {
     /// OPTIMIZE TABLE, VACUUM, ANALYZE, ALTER TABLE … DROP PARTITION.
     Maintain(Maintain),
     Comment(Box<CommentOn>),
-    Schedule(Box<ScheduleStatement>),
+    /// Schedules, alerts, segments and their kin.
+    Object(Box<ObjectStatement>),
     Tenant(TenantStatement),
     Role(Box<RoleStatement>),
     /// GRANT, REVOKE and what else there is about privileges.
@@ -197,6 +198,15 @@ pub enum Body {
 }
 
 impl Body {
+    /// The text that others may see of it, if its own has a password or a secret.
+    pub(crate) fn redacted(&self) -> Option<String> {
+        match self {
+            Body::Role(statement) => statement.redacted(),
+            Body::Object(statement) => statement.redacted(),
+            _ => None,
+        }
+    }
+
     /// What kind of statement it is, as PostgreSQL names it in messages.
     pub fn command(&self) -> &'static str {
         match self {
@@ -240,7 +250,7 @@ impl Body {
             Body::Index(statement) => statement.command(),
             Body::Maintain(maintain) => maintain.command(),
             Body::Comment(_) => "COMMENT",
-            Body::Schedule(statement) => statement.command(),
+            Body::Object(statement) => statement.command(),
             Body::Tenant(statement) => statement.command(),
             Body::Role(statement) => statement.command(),
             Body::Access(statement) => statement.command(),
@@ -271,6 +281,15 @@ impl Body {
 /// # Errors
 /// 42601 for a syntax error anywhere in it, 54001 if it nests too deep.
 pub fn parse(sql: &str) -> Result<Vec<Arc<Statement>>> {
+    statements(sql).map_err(|e| match e.get_position() {
+        Some(at) if object::mentions_secret(sql) => Error::new(e.code(), "syntax error")
+            .detail("The text near it is not repeated, since it may be a secret.")
+            .position(at),
+        _ => e,
+    })
+}
+
+fn statements(sql: &str) -> Result<Vec<Arc<Statement>>> {
     let mut statements = Vec::new();
     let mut offset = 0;
     let mut counted = 0;
@@ -280,7 +299,7 @@ pub fn parse(sql: &str) -> Result<Vec<Arc<Statement>>> {
         statements.push(parse_one(&sql[piece], offset)?);
     }
     // A password is not shown again, wherever it stood.
-    let secret = statements.iter().any(|s: &Statement| matches!(s.body, Body::Role(_)));
+    let secret = statements.iter().any(|s: &Statement| matches!(s.body, Body::Role(_)) || s.body.redacted().is_some());
     let source: Arc<str> = sql.trim_start().into();
     let sourced = |mut s: Statement| {
         s.source = if secret { s.text.as_str().into() } else { source.clone() };
@@ -319,8 +338,7 @@ fn parse_one(text: &str, offset: usize) -> Result<Statement> {
         None => with_parser_noting(text, offset, &mut long_names, |p| body(p, text, offset))?,
     };
     key::find_places(&mut body, text);
-    let redacted = if let Body::Role(statement) = &body { statement.redacted() } else { None };
-    let text = redacted.unwrap_or_else(|| text.to_string());
+    let text = body.redacted().unwrap_or_else(|| text.to_string());
     let (before, source) = (String::new(), Arc::default());
     Ok(Statement {
         text,
@@ -458,7 +476,7 @@ fn refused_token(tokens: &[TokenWithSpan]) -> Option<&TokenWithSpan> {
 fn body(p: &mut Parser, text: &str, offset: usize) -> Result<Body, ParserError> {
     let first = peek_word(p, 0).unwrap_or_default();
     let second = peek_word(p, 1).unwrap_or_default();
-    if let Some(statement) = schedule::statement(p, text)? {
+    if let Some(statement) = object::statement(p, text)? {
         return Ok(statement);
     }
     match (first.as_str(), second.as_str()) {

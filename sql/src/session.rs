@@ -120,6 +120,8 @@ pub struct Identity {
     pub read_files: bool,
     /// May write files of the server: `pg_write_server_files`, or a superuser.
     pub write_files: bool,
+    /// It is a refresh, which alone writes to segments and materialized views.
+    pub refreshes: bool,
 }
 
 impl Identity {
@@ -737,7 +739,7 @@ fn answers_rows(body: &Body) -> bool {
     matches!(
         body,
         Body::Query(_) | Body::Copy(_) | Body::Execute { .. } | Body::Explain(_) | Body::Show(_) | Body::Fetch(_)
-    ) || matches!(body, Body::Schedule(statement) if statement.answers_rows())
+    ) || matches!(body, Body::Object(statement) if statement.answers_rows())
 }
 
 /// True for a change that answers rows: they are worked out before anything is committed.

@@ -77,6 +77,8 @@ struct State {
     full: i64,
     /// When all was forgotten, microseconds since 1970; 0 if it never was.
     reset_us: i64,
+    /// How many statements have ended, and how long they took together; never forgotten.
+    ended: (u64, Duration),
 }
 
 impl Tally {
@@ -84,6 +86,7 @@ impl Tally {
     pub(crate) fn add(&self, tenant: TenantId, role: RoleId, shape: &Shape, took: Duration, rows: i64) {
         let (key, ms) = (Key { tenant, role, id: shape.id }, took.as_secs_f64() * 1e3);
         let mut state = self.0.lock();
+        state.ended = (state.ended.0 + 1, state.ended.1 + took);
         if let Some(cost) = state.costs.get_mut(&key) {
             return cost.add(ms, rows);
         }
@@ -114,6 +117,13 @@ impl Tally {
         if all {
             (state.full, state.reset_us) = (0, now_us);
         }
+    }
+}
+
+impl crate::database::Database {
+    /// How many statements of clients have ended since the start, and how long they took together.
+    pub fn statements_ended(&self) -> (u64, Duration) {
+        self.tally.0.lock().ended
     }
 }
 

@@ -1,17 +1,19 @@
-//! Statements that run for nobody who waits at a wire: what a schedule does, in the name of its owner.
+//! Work for nobody who waits at a wire: what a schedule, an alert or a refresh does, in the name of its owner.
 //!
-//! All statements of a run are one transaction, and the end of the run is part of it: [`RunEnd`]. So what a run writes is there if and
+//! All of a run is one transaction, and the end of the run is part of it: [`RunEnd`]. So what a run writes is there if and
 //! only if the run has ended, wherever the server dies, and nobody who has lost the run meanwhile can still write.
 //! A few statements cannot be part of a transaction ([`runs_alone`]). They do their work first, and the caller notes the end: such a
 //! run may happen twice.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::TryStreamExt;
+use sightline_storage::catalog::{ObjectDef, ObjectKind};
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::failpoint;
-use sightline_storage::ids::{RoleId, ScheduleId, TenantId};
+use sightline_storage::ids::TenantId;
 use sightline_storage::jobs::{RunEnd, RunStatus, run_id};
 
 use crate::answer::Answer;
@@ -19,10 +21,16 @@ use crate::database::Database;
 use crate::parser::Statement;
 use crate::session::Session;
 use crate::settings::Settings;
-use crate::statement::schedule::{condition_query, runs_alone};
+use crate::statement::object::{condition_query, runs_alone};
+use crate::trigger::Times;
+use crate::watch::alert::observe::Observed;
+use crate::watch::refresh::{Asked, refresh};
+use crate::watch::{Object, alert};
 
 /// How often a run begins anew that lost a race against others who wrote the same rows.
 const TRIES_MAX: usize = 50;
+/// Unless it has a timeout, an alert's query may take as long as it is to the next evaluation, and no longer than this; microseconds.
+const EVALUATION_US_MAX: i64 = 60_000_000;
 
 /// The settings in which a session knows which run it is: what `scheduled_at()` and its kin read.
 pub(crate) const SCHEDULED_AT: &str = "sightline.scheduled_at";
@@ -33,15 +41,7 @@ pub(crate) const RUN_ID: &str = "sightline.run_id";
 #[derive(Clone, Debug)]
 pub struct Work {
     pub tenant: TenantId,
-    /// In whose name.
-    pub role: RoleId,
-    /// What `pg_stat_activity` shows.
-    pub name: String,
-    pub search_path: Vec<String>,
-    pub time_zone: String,
-    /// An expression that must be true, else nothing is done.
-    pub condition: Option<String>,
-    pub command: String,
+    pub def: Arc<ObjectDef>,
     /// The moment that the run stands for, and that of the last one that succeeded. Microseconds since 1970.
     pub scheduled_at: i64,
     pub last_success_at: Option<i64>,
@@ -80,6 +80,7 @@ impl Lease {
             status,
             reason: None,
             at,
+            wake_at: None,
             not_before: at,
             rows: None,
             sqlstate: None,
@@ -91,9 +92,9 @@ impl Lease {
 impl Work {
     fn settings(&self) -> Vec<(String, String)> {
         let mut settings = vec![
-            ("search_path".to_string(), Settings::list(&self.search_path)),
-            ("TimeZone".to_string(), self.time_zone.clone()),
-            ("application_name".to_string(), self.name.clone()),
+            ("search_path".to_string(), Settings::list(&self.def.search_path)),
+            ("TimeZone".to_string(), self.def.time_zone.clone()),
+            ("application_name".to_string(), format!("{} {}", self.def.kind.noun(), self.def.name)),
             (SCHEDULED_AT.to_string(), self.scheduled_at.to_string()),
             (RUN_ID.to_string(), run_id(self.lease.object, self.lease.number).to_string()),
         ];
@@ -129,13 +130,15 @@ impl Database {
     }
 
     async fn attempt(self: &Arc<Self>, work: &Work) -> Result<Worked> {
-        let mut session = self.session_for(work.tenant, work.role, work.settings())?;
-        if let Some(condition) = &work.condition
+        let mut session = self.session_for(work.tenant, work.def.owner, work.settings())?;
+        let clauses =
+            if work.def.kind == ObjectKind::Schedule { Object::load(&work.def)?.clauses } else { Default::default() };
+        if let Some(condition) = &clauses.condition
             && !is_true(&mut session, condition).await?
         {
             return Ok(Worked::Skipped);
         }
-        let statements = session.parse(&work.command)?;
+        let statements = clauses.command.map(|command| session.parse(&command.text)).transpose()?.unwrap_or_default();
         if let [alone] = statements.as_slice()
             && runs_alone(&alone.body)
         {
@@ -150,19 +153,73 @@ impl Database {
     }
 }
 
-/// Runs the statements, and lets the end of the run be the last operation of their transaction.
+/// Does the work, and lets the end of the run be the last operation of its transaction.
 async fn together(session: &mut Session, statements: &[Arc<Statement>], work: &Work) -> Result<()> {
+    let mut end = work.lease.ends(RunStatus::Succeeded, 0);
+    if work.def.kind == ObjectKind::Alert {
+        Box::pin(evaluate(session, work, &mut end)).await?;
+    } else if work.def.kind.is_relation() {
+        session.take_turn(work.def.table()).await?;
+        // As it is defined now: its record and its rows may be of a newer definition than the run.
+        let ctx = session.context()?;
+        let steps =
+            Box::pin(refresh(&ctx, &Object::by_oid(&ctx.snapshot.catalog, work.def.id.0)?, Asked::default())).await?;
+        end.rows = Some(steps.rows);
+        steps.finish(session.transaction())?;
+    } else {
+        end.rows = Some(perform_all(session, statements).await?);
+    }
+    // What is to run once drops itself. That cannot happen twice either, and leaves no run to end.
+    if session.transaction().drops(work.def.id) {
+        return Ok(());
+    }
+    let at = session.database.engine.clock().now_us();
+    session.transaction().push(vec![Op::EndRun(RunEnd { at, not_before: at, ..end })], 0, None)
+}
+
+/// Evaluates an alert with `now()` at the moment that the run stands for. If its query fails, that is what is committed; if its DO
+/// does, the evaluation is without it: people are told all the same.
+async fn evaluate(session: &mut Session, work: &Work, end: &mut RunEnd) -> Result<()> {
+    let alert = Object::load(&work.def)?;
+    let times = Times::of(&work.def.trigger)?;
+    let usual = times.after(work.scheduled_at).and_then(|next| times.interval(next));
+    let timeout_us =
+        work.def.options.timeout_us.filter(|us| *us > 0).unwrap_or(usual.unwrap_or(i64::MAX).min(EVALUATION_US_MAX));
+    session.transaction().started_us = work.scheduled_at;
+    let ctx = session.context()?;
+    let mut found = None;
+    let tried = tokio::time::timeout(Duration::from_micros(timeout_us.unsigned_abs()), async {
+        let observed = Observed::of(&ctx, &alert).await?;
+        let evaluated = alert::evaluate(&ctx, &alert, Ok(&observed))?;
+        (end.rows, end.wake_at) = (Some(observed.count()), evaluated.wake_at);
+        session.transaction().push(evaluated.ops, 0, None)?;
+        if let Some(command) = alert.clauses.command.as_ref().filter(|_| !evaluated.fired.is_empty()) {
+            ctx.limits.show_alert_rows(Some(observed.given(&evaluated.fired)?));
+            found = Some(observed);
+            perform_all(session, &session.parse(&command.text)?).await?;
+        }
+        Ok(())
+    });
+    let late = |_| Err(Error::new(SqlState::QUERY_CANCELED, "canceling the evaluation due to its timeout"));
+    let error = match tried.await.unwrap_or_else(late) {
+        Err(error) if error.code() != SqlState::SERIALIZATION_FAILURE => error,
+        other => return other,
+    };
+    session.end_implicit(true).await?;
+    session.begin_implicit(true);
+    let evaluated = alert::evaluate(&ctx, &alert, found.as_ref().ok_or(&error))?;
+    end.status = if error.code() == SqlState::QUERY_CANCELED { RunStatus::TimedOut } else { RunStatus::Failed };
+    (end.sqlstate, end.message, end.wake_at) =
+        (Some(error.code().to_string()), Some(error.message().to_string()), evaluated.wake_at);
+    session.transaction().push(evaluated.ops, 0, None)
+}
+
+async fn perform_all(session: &mut Session, statements: &[Arc<Statement>]) -> Result<u64> {
     let mut rows = 0;
     for statement in statements {
         rows += perform(session, statement).await?;
     }
-    // What is to run once drops its own schedule. That cannot happen twice either, and leaves no run to end.
-    if session.transaction().drops(ScheduleId(work.lease.object)) {
-        return Ok(());
-    }
-    let now_us = session.database.engine.clock().now_us();
-    let end = RunEnd { rows: Some(rows), ..work.lease.ends(RunStatus::Succeeded, now_us) };
-    session.transaction().push(vec![Op::EndRun(end)], 0, None)
+    Ok(rows)
 }
 
 async fn is_true(session: &mut Session, condition: &str) -> Result<bool> {

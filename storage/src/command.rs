@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use arrow::array::RecordBatch;
 
-use crate::catalog::{AccessDef, RoleDef, ScheduleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef, ViewDef};
-use crate::ids::{Index, RoleId, ScheduleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
+use crate::catalog::{AccessDef, ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef, ViewDef};
+use crate::ids::{Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::jobs::{Decision, RunEnd};
+use crate::records::RecordChange;
 use crate::table::{Deletes, PartDeletes, PartMeta};
 
 /// What is proposed: all of its operations happen, or none.
@@ -90,16 +91,19 @@ pub enum Op {
     PutType(TypeDef),
     /// No column, view or type uses it (2BP01).
     DropType(TypeId),
-    /// 42710 if a schedule of the schema has the name.
-    CreateSchedule(ScheduleDef),
-    /// Replaces the schedule with the same id; its runs stay.
-    PutSchedule(ScheduleDef),
-    /// Its runs go with it: one that goes on cannot end any more. No other schedule waits for it (2BP01).
-    DropSchedule(ScheduleId),
+    /// 42710 if an object of its kind and schema has the name. One that is a relation names the OID of its table.
+    CreateObject(ObjectDef),
+    /// Replaces the object with the same id; its runs stay.
+    PutObject(ObjectDef),
+    /// Its runs, records and hidden tables go with it: a run that goes on cannot end any more. Nothing needs it (2BP01). One that is a
+    /// relation goes by `DropTable`.
+    DropObject(ObjectId),
     /// Which runs an object is to have that runs by itself.
     DecideRuns(Decision),
     /// What became of one of them.
     EndRun(RunEnd),
+    /// What an object remembers.
+    PutRecord(RecordChange),
     /// What was granted of an object, or is to be of new ones; takes the place of what was said before. One that says nothing
     /// is forgotten.
     PutAccess(AccessDef),

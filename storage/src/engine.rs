@@ -433,6 +433,12 @@ impl Engine {
         !self.published.read_only.load(Ordering::Relaxed)
     }
 
+    /// How many bytes of the data directory's file system cannot be written any more, and how many it has; none if it does not tell.
+    pub fn disk_bytes(&self) -> Option<(u64, u64)> {
+        let disk = fs4::statvfs(self.temporary.parent()?).ok()?;
+        Some((disk.total_space().saturating_sub(disk.available_space()), disk.total_space()))
+    }
+
     /// Counters since the start, and what there is now.
     pub fn metrics(&self) -> Metrics {
         self.published.counters.metrics(self.published.tenant_metrics())

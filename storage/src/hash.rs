@@ -10,8 +10,9 @@ use crate::error::Result;
 use crate::format::access::AccessMessage;
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, ViewMessage};
 use crate::format::job::{JobMessage, RunMessage};
+use crate::format::object::ObjectMessage;
 use crate::format::part::PartMessage;
-use crate::format::schedule::ScheduleMessage;
+use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
 use crate::format::state::{GroupMessage, HeaderMessage, TableMessage as TableStateMessage};
 use crate::format::user_type::TypeMessage;
@@ -48,11 +49,14 @@ fn tenant(hasher: &mut Hasher, tenant: &TenantSnapshot) -> Result<()> {
     catalog.tables.values().for_each(|t| hasher.message(&TableMessage::from(t.as_ref())));
     catalog.types.values().for_each(|t| hasher.message(&TypeMessage::from(t.as_ref())));
     catalog.sequences.values().for_each(|s| hasher.message(&SequenceMessage::from(s.as_ref())));
-    catalog.schedules.values().for_each(|s| hasher.message(&ScheduleMessage::from(s.as_ref())));
+    catalog.objects.values().for_each(|s| hasher.message(&ObjectMessage::from(s.as_ref())));
     for (object, job) in tenant.jobs.iter() {
         hasher.bytes(&object.to_le_bytes());
         hasher.message(&JobMessage::from(job.as_ref()));
         job.runs.values().for_each(|run| hasher.message(&RunMessage::from(run.as_ref())));
+    }
+    for (key, record) in &tenant.records.0 {
+        hasher.message(&RecordMessage::from(&tenant.records.change(key.clone(), Some(record.value.clone()))));
     }
     catalog.access.values().for_each(|a| hasher.message(&AccessMessage::from(a.as_ref())));
     for (id, state) in tenant.sequences.iter() {

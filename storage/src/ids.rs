@@ -49,8 +49,8 @@ id!(
     SequenceId(u32)
 );
 id!(
-    /// A schedule. Unique within its tenant, never used again.
-    ScheduleId(u32)
+    /// A schedule, an alert or another object. Unique within its tenant, never used again.
+    ObjectId(u32)
 );
 id!(
     /// A role; also its `pg_roles.oid`. Operator roles and tenants' roles share one number space.
@@ -95,5 +95,7 @@ pub const READ_ALL_STATS: RoleId = RoleId(3375);
 pub const PG_CATALOG: SchemaId = SchemaId(11);
 /// PostgreSQL's OID of `public`.
 pub const PUBLIC_SCHEMA: SchemaId = SchemaId(2200);
+/// Where a tenant's hidden tables are, such as the history of its alerts. No catalog lists it, so no name finds them.
+pub const HIDDEN_SCHEMA: SchemaId = SchemaId(15000);
 /// The first OID given to something users make, as in PostgreSQL.
 pub const FIRST_USER_OID: u32 = 16384;

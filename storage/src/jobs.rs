@@ -1,4 +1,4 @@
-//! What became of the runs of objects that run by themselves: schedules now, whatever else has a trigger later.
+//! What became of the runs of objects that run by themselves.
 //!
 //! It lies beside the catalog, as the places of sequences do: a run changes no definition. Two operations change it, and each
 //! says what it was worked out for, so that of two who decide about the same run only one can:
@@ -12,13 +12,20 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use imbl::OrdMap;
+
 use crate::catalog::Overlap;
 
 /// How many ended runs of an object are remembered; the sums of all of them stay.
 pub const RUNS_KEPT: usize = 100;
+/// The same for alerts and probes, of which there are thousands, and whose histories are tables.
+pub const CHECKS_KEPT: usize = 10;
+
+/// The runs of all objects of a tenant, by OID.
+pub type Jobs = OrdMap<u32, Arc<Job>>;
 
 /// The runs of one object.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Job {
     /// Raised by each change.
     pub version: u64,
@@ -26,6 +33,10 @@ pub struct Job {
     pub epoch: u64,
     /// About every moment up to this one it is decided whether it brings a run. Microseconds since 1970.
     pub decided: i64,
+    /// [`TenantSnapshot::fingerprint`](crate::snapshot::TenantSnapshot::fingerprint) when a change last brought a run.
+    pub watched: u64,
+    /// When it is due even if nothing changes, as its last run has said.
+    pub wake_at: Option<i64>,
     /// The number of the next run.
     pub next_run: u32,
     /// How many runs have failed since the last that succeeded.
@@ -52,7 +63,7 @@ pub struct Totals {
 }
 
 /// One run, or several alike that never began. Times are microseconds since 1970.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Run {
     /// From 1, within its object. It is never used again, so it is the same in each attempt.
     pub number: u32,
@@ -125,6 +136,8 @@ pub enum Cause {
     After,
     /// Somebody asked for it.
     Manual,
+    /// What it watches has changed, or it had asked to be woken.
+    Change,
 }
 
 /// What a run does, or became.
@@ -190,6 +203,7 @@ pub struct Decision {
     pub seen: u64,
     pub epoch: u64,
     pub decided: i64,
+    pub watched: u64,
     pub failures: u32,
     /// New ones, and others as they are from now on.
     pub runs: Vec<Run>,
@@ -207,6 +221,8 @@ pub struct RunEnd {
     pub status: RunStatus,
     pub reason: Option<String>,
     pub at: i64,
+    /// See [`Job::wake_at`].
+    pub wake_at: Option<i64>,
     /// When it may be tried again.
     pub not_before: i64,
     pub rows: Option<u64>,
@@ -265,13 +281,12 @@ impl Job {
         }
     }
 
-    /// Puts a run into its place, and answers the numbers of those that are forgotten for it.
-    pub fn put(&mut self, run: Run) -> Vec<u32> {
+    /// Puts a run into its place.
+    pub fn put(&mut self, run: Run) {
         self.next_run = self.next_run.max(run.number.saturating_add(1));
         let before = self.runs.get(&run.number).filter(|old| old.status == run.status).map_or(0, |old| old.count);
         self.count(&run, run.count.saturating_sub(before));
         self.runs.insert(run.number, Arc::new(run));
-        self.forget()
     }
 
     /// Adds runs to the sums, once nothing more will come of them.
@@ -294,10 +309,11 @@ impl Job {
         }
     }
 
-    fn forget(&mut self) -> Vec<u32> {
+    /// Forgets ended runs but for the last so many, and answers their numbers.
+    pub(crate) fn forget(&mut self, kept: usize) -> Vec<u32> {
         let over = self.runs.values().filter(|r| r.status.is_over()).map(|r| (r.number, r.queued_at));
         let over = over.collect::<Vec<_>>();
-        let gone = &over[..over.len().saturating_sub(RUNS_KEPT)];
+        let gone = &over[..over.len().saturating_sub(kept)];
         for (number, queued_at) in gone {
             self.runs.remove(number);
             self.forgotten = self.forgotten.max(*queued_at);

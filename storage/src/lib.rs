@@ -34,6 +34,7 @@ pub mod metrics;
 pub mod numeric;
 pub mod objects;
 pub mod parts;
+pub mod records;
 pub mod secret;
 pub mod snapshot;
 pub mod table;

@@ -8,13 +8,14 @@ use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 
 use crate::apply::{Reject, Stage};
-use crate::catalog::{SequenceState, TableDef, TenantCatalog};
+use crate::catalog::{ObjectDef, ObjectKind, SequenceState, TableDef, TenantCatalog};
 use crate::command::{Applied, Op, Outcome};
 use crate::entry::log_ops;
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, SequenceId, TableId, TenantId};
-use crate::jobs::Job;
+use crate::jobs::Jobs;
 use crate::parts::Part;
+use crate::records::Records;
 use crate::rows::{Layout, to_wire};
 use crate::table::HotRows;
 
@@ -172,6 +173,16 @@ impl TableSnapshot {
         self.own_from.unwrap_or(self.next_row)
     }
 
+    /// How many rows have come to it, plus how many have gone: it grows with each change, and with nothing else.
+    pub fn changes(&self) -> u64 {
+        self.next_row + self.next_row.saturating_sub(self.rows())
+    }
+
+    /// Whether it shows changes of a transaction that has not committed.
+    pub fn is_uncommitted(&self) -> bool {
+        self.own_from.is_some()
+    }
+
     /// How many of its rows are hot.
     pub fn hot_rows(&self) -> u64 {
         self.rows.rows()
@@ -220,7 +231,9 @@ pub struct TenantSnapshot {
     /// Sequences that stand where a transaction has put them, for its own eyes.
     pub own_sequences: Arc<BTreeSet<SequenceId>>,
     /// The runs of objects that run by themselves, by OID.
-    pub jobs: Arc<BTreeMap<u32, Arc<Job>>>,
+    pub jobs: Jobs,
+    /// What objects remember.
+    pub records: Records,
     pub(crate) group: GroupId,
     /// In a transaction's own view: `index` of the state that it is laid over.
     pub(crate) own_over: Option<Index>,
@@ -236,10 +249,20 @@ impl TenantSnapshot {
             tables: HashMap::new(),
             sequences: Arc::default(),
             own_sequences: Arc::default(),
-            jobs: Arc::default(),
+            jobs: Jobs::new(),
+            records: Records::default(),
             group,
             own_over: None,
         }
+    }
+
+    /// A number that is another one whenever rows have come to or gone from what an object watches, and the same after flushes and
+    /// compactions; none if it watches nothing. To an alert a new definition is a change as well.
+    pub fn fingerprint(&self, def: &ObjectDef) -> Option<u64> {
+        let watched = self.catalog.watched_by(def);
+        let counts = watched.iter().filter_map(|id| self.tables.get(id)).map(|table| table.changes());
+        let version = if def.kind == ObjectKind::Alert { def.version } else { 1 };
+        (!watched.is_empty()).then(|| counts.fold(u64::from(version) << 48, u64::wrapping_add))
     }
 
     /// The last entry of the log that it shows.

@@ -10,9 +10,7 @@ use prost::Message;
 
 use crate::apply::{EntryApplied, GroupState};
 use crate::budget::Sizes;
-use crate::catalog::{
-    AccessDef, MetaCatalog, ScheduleDef, SequenceDef, SequenceState, TableDef, TenantCatalog, ViewDef,
-};
+use crate::catalog::{AccessDef, MetaCatalog, ObjectDef, SequenceDef, SequenceState, TableDef, TenantCatalog, ViewDef};
 use crate::entry::Entry;
 use crate::error::{Error, Result};
 use crate::failpoint;
@@ -21,8 +19,9 @@ use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMes
 use crate::format::decode;
 use crate::format::entry::{decode_entry, encode_entry};
 use crate::format::job::{JobMessage, RunMessage};
+use crate::format::object::ObjectMessage;
 use crate::format::part::PartMessage;
-use crate::format::schedule::ScheduleMessage;
+use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
 use crate::format::state::{GroupMessage, HeaderMessage, HotMessage, SeenMessage, TableMessage as TableStateMessage};
 use crate::format::user_type::TypeMessage;
@@ -33,6 +32,7 @@ use crate::kv::key::{self, Kind};
 use crate::kv::raft::{RaftStore, Record};
 use crate::kv::{Effect, Family, damaged};
 use crate::parts::{Deleter, Part};
+use crate::records::{self, RecordChange, Records};
 use crate::rows::Layout;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use crate::table::delete::decode_positions;
@@ -156,6 +156,7 @@ struct LoadedTenant {
     tables: HashMap<TableId, TableSnapshot>,
     sequences: BTreeMap<SequenceId, SequenceState>,
     jobs: BTreeMap<u32, Job>,
+    records: Records,
     layouts: HashMap<(TableId, u32), Arc<Layout>>,
 }
 
@@ -244,6 +245,11 @@ impl Loader {
                 let (object, _) = key::split_u32(rest).ok_or_else(bad)?;
                 let tenant = self.tenants.entry((group, tenant)).or_default();
                 tenant.jobs.insert(object, decode::<JobMessage>(v, "where an object's runs stand")?.into());
+            }
+            key::STATE_RECORD => {
+                let RecordChange { key, seen, value } = decode::<RecordMessage>(v, "a record")?.try_into()?;
+                let record = records::Record { version: seen + 1, value: value.ok_or_else(|| damaged("a record"))? };
+                self.tenants.entry((group, tenant)).or_default().records.0.insert(key, record);
             }
             key::STATE_RUN => {
                 let (object, _) = key::split_u32(rest).ok_or_else(bad)?;
@@ -355,9 +361,9 @@ impl LoadedTenant {
                 let def = SequenceDef::try_from(decode::<SequenceMessage>(v, "a sequence")?)?;
                 catalog.sequences.insert((def.schema, def.name.clone()), Arc::new(def));
             }
-            Kind::Schedule => {
-                let def = ScheduleDef::try_from(decode::<ScheduleMessage>(v, "a schedule")?)?;
-                catalog.schedules.insert((def.schema, def.name.clone()), Arc::new(def));
+            Kind::Object => {
+                let def = ObjectDef::try_from(decode::<ObjectMessage>(v, "an object")?)?;
+                catalog.objects.insert(def.id, Arc::new(def));
             }
             Kind::Access => {
                 let def = AccessDef::try_from(decode::<AccessMessage>(v, "an access list")?)?;
@@ -402,7 +408,8 @@ impl LoadedTenant {
             index,
             catalog: Arc::new(self.catalog),
             sequences: Arc::new(self.sequences),
-            jobs: Arc::new(self.jobs.into_iter().map(|(object, job)| (object, Arc::new(job))).collect()),
+            jobs: self.jobs.into_iter().map(|(object, job)| (object, Arc::new(job))).collect(),
+            records: self.records,
             ..TenantSnapshot::empty(group, tenant)
         }
     }
@@ -422,7 +429,7 @@ fn load_meta(meta: &mut MetaCatalog, kind: Kind, v: &[u8]) -> Result<()> {
             let tenant = crate::catalog::TenantDef::from(decode::<TenantMessage>(v, "a tenant")?);
             meta.tenants.insert(tenant.name.clone(), Arc::new(tenant));
         }
-        Kind::Schema | Kind::Table | Kind::View | Kind::Type | Kind::Sequence | Kind::Schedule | Kind::Access => {
+        Kind::Schema | Kind::Table | Kind::View | Kind::Type | Kind::Sequence | Kind::Object | Kind::Access => {
             return Err(damaged("the meta catalog"));
         }
     }

@@ -26,6 +26,7 @@ mod regexp;
 mod regexp_split_to_array;
 mod replace;
 mod split_part;
+mod split_percent;
 mod string_to_array;
 mod substring;
 mod to_hex;
@@ -104,6 +105,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     string_to_array::TO_TABLE,
     substring::SUBSTR,
     substring::SUBSTRING,
+    split_percent::FUNCTION,
     to_hex::FUNCTION,
     translate::ASCII,
     translate::TO_ASCII,

@@ -1,4 +1,4 @@
-//! Which runs a schedule is to have, and which of them begin. Pure: it reads no clock, and does nothing else.
+//! Which runs an object is to have, and which of them begin. Pure: it reads no clock, and does nothing else.
 
 #[cfg(test)]
 mod tests;
@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use sightline_sql::trigger::Times;
-use sightline_storage::catalog::{CatchUp, Required, ScheduleDef, Span, Trigger};
-use sightline_storage::ids::ScheduleId;
-use sightline_storage::jobs::{Cause, Decision, Job, Run, RunStatus, run_id};
+use sightline_storage::catalog::{CatchUp, ObjectDef, Required, Span, Trigger};
+use sightline_storage::ids::ObjectId;
+use sightline_storage::jobs::{Cause, Decision, Job, Jobs, Run, RunStatus, run_id};
 
 /// A run that begins so late is no run that was missed, microseconds.
 const GRACE_US: i64 = 60_000_000;
@@ -26,11 +26,13 @@ const JITTER_US: i64 = 30_000_000;
 
 /// What there is to be decided about.
 pub(super) struct Seen<'a> {
-    pub(super) def: &'a ScheduleDef,
+    pub(super) def: &'a ObjectDef,
     pub(super) times: &'a Times,
     pub(super) job: &'a Job,
     /// The runs of all objects, by OID.
-    pub(super) jobs: &'a BTreeMap<u32, Arc<Job>>,
+    pub(super) jobs: &'a Jobs,
+    /// Of the tables that it watches, if it does.
+    pub(super) fingerprint: Option<u64>,
     pub(super) now_us: i64,
     pub(super) epoch: u64,
     /// Whether a run of this epoch still goes on.
@@ -48,6 +50,8 @@ pub(super) struct Decided {
     pub(super) next: Option<i64>,
     /// It has failed too often.
     pub(super) pause: bool,
+    /// Since when a run waits that lacks only room.
+    pub(super) waits_since: Option<i64>,
 }
 
 /// Decides.
@@ -55,13 +59,18 @@ pub(super) fn decide(seen: &Seen) -> Decided {
     let mut draft = Draft { job: seen.job.clone(), changed: BTreeMap::new() };
     take_up(seen, &mut draft);
     match &seen.def.trigger {
-        Trigger::After { parents, on } => follow(seen, &mut draft, parents, *on),
-        Trigger::Every(_) | Trigger::Cron { .. } | Trigger::At(_) | Trigger::Manual => come_due(seen, &mut draft),
+        Trigger::After { parents, on } if !seen.def.kind.is_relation() => follow(seen, &mut draft, parents, *on),
+        _ => come_due(seen, &mut draft),
     }
-    begin(seen, &mut draft);
+    if change_due(seen, &draft.job).is_some_and(|at| at <= seen.now_us) {
+        let number = draft.job.next_number();
+        let run = Run::queued(number, seen.now_us, Cause::Change, seen.def.version, seen.now_us);
+        draft.put(Run { graph: run_id(seen.def.id.0, number), ..run });
+    }
+    let waits_since = begin(seen, &mut draft);
     let most = seen.def.options.pause_after_failures;
     let pause = seen.def.paused.is_none() && most > 0 && draft.job.failures >= most;
-    Decided { next: next(seen, &draft.job), decision: draft.decision(seen), pause }
+    Decided { next: next(seen, &draft.job), decision: draft.decision(seen), pause, waits_since }
 }
 
 /// The runs as they will be.
@@ -84,6 +93,7 @@ impl Draft {
             seen: seen.job.version,
             epoch: seen.epoch,
             decided: job.decided,
+            watched: job.watched,
             failures: job.failures,
             runs: changed.into_values().collect(),
         })
@@ -138,6 +148,15 @@ fn come_due(seen: &Seen, draft: &mut Draft) {
     }
 }
 
+/// When an object that watches tables is to run: once they have changed, or when it has asked to be woken, but not beside another run
+/// and not too soon after the last. Nothing is queued for each commit, so any number of them comes to one run.
+fn change_due(seen: &Seen, job: &Job) -> Option<i64> {
+    let fingerprint = seen.fingerprint.filter(|_| seen.def.paused.is_none() && job.live().next().is_none())?;
+    let wanted = if fingerprint == job.watched { job.wake_at? } else { seen.now_us };
+    let last = job.runs.values().rev().find_map(|run| run.started_at);
+    Some(last.map_or(wanted, |last| wanted.max(last.saturating_add(seen.def.options.min_interval_us))))
+}
+
 /// The last moments after the first and not after the second.
 fn newest(times: &Times, after: i64, until: i64) -> VecDeque<i64> {
     let mut newest = VecDeque::new();
@@ -153,10 +172,10 @@ fn newest(times: &Times, after: i64, until: i64) -> VecDeque<i64> {
 }
 
 /// Makes a run of each graph in which all that this one waits for has come to its end.
-fn follow(seen: &Seen, draft: &mut Draft, parents: &[ScheduleId], on: Required) {
+fn follow(seen: &Seen, draft: &mut Draft, parents: &[ObjectId], on: Required) {
     let Seen { def, jobs, now_us, .. } = *seen;
     let Some((first, others)) = parents.split_first() else { return };
-    let runs_of = |id: &ScheduleId| jobs.get(&id.0).into_iter().flat_map(|job| job.runs.values());
+    let runs_of = |id: &ObjectId| jobs.get(&id.0).into_iter().flat_map(|job| job.runs.values());
     let over = |run: &&Arc<Run>| run.graph != 0 && run.status.is_over();
     for run in runs_of(first).filter(over) {
         let same = |other: &&Arc<Run>| other.graph == run.graph;
@@ -186,17 +205,25 @@ fn follow(seen: &Seen, draft: &mut Draft, parents: &[ScheduleId], on: Required) 
     }
 }
 
-/// Lets runs begin that wait, as far as there is room, and unless they have to wait for an earlier one.
-fn begin(seen: &Seen, draft: &mut Draft) {
+/// Lets runs begin that wait, as far as there is room, and unless they have to wait for an earlier one. Answers since when
+/// the first waits for which there is no room.
+fn begin(seen: &Seen, draft: &mut Draft) -> Option<i64> {
     let waits = |run: &&Arc<Run>| run.status == RunStatus::Queued && run.not_before <= seen.now_us;
     let waiting = draft.job.live().filter(waits).cloned().collect::<Vec<_>>();
     let mut room = seen.room;
     for run in waiting {
         let blocked = !run.beside && draft.job.live().any(|other| other.number < run.number);
-        if room == 0 || blocked {
+        if blocked {
             continue;
         }
+        if room == 0 {
+            return Some(run.queued_at);
+        }
         room -= 1;
+        if run.cause == Cause::Change {
+            // It will see these changes at least.
+            draft.job.watched = seen.fingerprint.unwrap_or_default();
+        }
         draft.put(Run {
             status: RunStatus::Running,
             attempt: run.attempt + 1,
@@ -206,9 +233,12 @@ fn begin(seen: &Seen, draft: &mut Draft) {
             reason: None,
             sqlstate: None,
             message: None,
+            // It stands for the moment at which it looks.
+            scheduled_at: if run.cause == Cause::Change && run.attempt == 0 { seen.now_us } else { run.scheduled_at },
             ..Run::clone(&run)
         });
     }
+    None
 }
 
 /// When there is something to decide again, unless something changes before.
@@ -216,17 +246,17 @@ fn next(seen: &Seen, job: &Job) -> Option<i64> {
     let again = job.live().filter(|run| run.status == RunStatus::Queued).map(|run| run.not_before);
     let again = again.filter(|at| *at > seen.now_us);
     let due = seen.times.after(job.decided.max(seen.def.since)).filter(|_| seen.def.paused.is_none());
-    again.chain(due.map(|due| due.saturating_add(jitter(seen.def, seen.times)))).min()
+    again.chain(due.map(|due| due.saturating_add(jitter(seen.def, seen.times)))).chain(change_due(seen, job)).min()
 }
 
 /// By how much the runs of a schedule are put off: always as much, and not as much as those of others.
-fn jitter(def: &ScheduleDef, times: &Times) -> i64 {
+fn jitter(def: &ObjectDef, times: &Times) -> i64 {
     let usual = || match &def.trigger {
         Trigger::Every(every) => match every.span {
             Span::Elapsed(width) => (width / 20).min(JITTER_US),
             Span::Days(_) | Span::Months(_) => JITTER_US,
         },
-        Trigger::Cron { .. } | Trigger::At(_) | Trigger::After { .. } | Trigger::Manual => 0,
+        Trigger::Cron { .. } | Trigger::At(_) | Trigger::After { .. } | Trigger::Change { .. } | Trigger::Manual => 0,
     };
     let most = def.options.jitter_us.unwrap_or_else(usual);
     // Never as long as it is to the next run.

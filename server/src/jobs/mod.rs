@@ -1,54 +1,66 @@
 //! What runs by itself: one scheduler for all tenants.
 //!
-//! 1. [`Scheduler::tick`] looks at each tenant whose schedules or runs have changed, or that has something due by the [`Clock`].
+//! 1. [`Scheduler::tick`] looks at each object whose definition, runs or tables have changed, or that is due by the [`Clock`]; its
+//!    tenant's `Agenda` knows which those are.
 //! 2. `decide` says which runs there are to be, and which begin: a pure function of the definition, the runs and the time.
-//! 3. That is proposed as one command, and holds only if nobody has decided meanwhile. So a run is recorded before it begins, and
-//!    no two nodes begin it.
-//! 4. [`run`] does the work in a task of its own, in the name of the schedule's owner. The end of the run is part of its transaction.
+//! 3. That is proposed, and holds only if nobody has decided meanwhile. So a run is recorded before it begins, and no two nodes begin it.
+//! 4. [`run`] does the work in a task of its own, in the name of the object's owner. The end of the run is part of its transaction.
+//! 5. What it has left in the [`outbox`] is delivered from there.
 //!
-//! Nothing that matters is remembered here: runs that were going on when a server died belong to an older epoch, and are taken up
-//! again. Whatever else comes to have a trigger hangs on the same runs, and needs only its own work.
+//! Nothing that matters is remembered here: runs that were going on when a server died belong to an older epoch, and are taken up again.
 //!
 //! [`Clock`]: sightline_storage::clock::Clock
 
+mod agenda;
 mod decide;
+pub mod outbox;
 mod run;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use sightline_sql::database::Database;
 use sightline_sql::trigger::Times;
-use sightline_storage::catalog::{Paused, ScheduleDef, TenantCatalog, Trigger};
+use sightline_storage::catalog::{ObjectDef, Paused};
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::TenantSnapshot;
 use sightline_storage::error::Result;
 use sightline_storage::failpoint;
-use sightline_storage::ids::{ScheduleId, TenantId};
-use sightline_storage::jobs::{Cause, Decision, Job, Run, RunStatus};
+use sightline_storage::ids::{ObjectId, TenantId};
+use sightline_storage::jobs::{Cause, Decision, Run, RunStatus};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-use tracing::{info, warn};
+use tracing::{debug, warn};
 
+use self::agenda::Agenda;
 use self::decide::{Decided, Seen, decide};
+use crate::outbound::Outbound;
 
-/// Whatever is said to the scheduler, it looks so often by itself.
+/// Whatever is said to the scheduler, it looks so often by itself; more often while something waits for changes, since a commit tells
+/// nobody: it may be that of another node, or of retention.
 const LOOKS_EVERY: Duration = Duration::from_secs(1);
+const LOOKS_FOR_CHANGES_EVERY: Duration = Duration::from_millis(50);
 /// Runs at once, of all tenants and of one: others wait for their turn.
 const RUNS_MAX: usize = 32;
 const RUNS_OF_TENANT_MAX: usize = 8;
 
-/// Runs schedules until it is told to stop. What goes on then is stopped, and taken up at the next start.
+/// Runs objects until it is told to stop. What goes on then is stopped, and taken up at the next start.
 ///
 /// # Errors
 /// None: what goes wrong is in the runs, and in the log.
-pub async fn serve(database: Arc<Database>, stop: CancellationToken) -> Result<()> {
-    let mut scheduler = Scheduler::new(Arc::clone(&database));
+pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
+    let mut scheduler = Scheduler::new(Arc::clone(&database), outbound);
     loop {
         let next = scheduler.tick().await;
         let now_us = database.engine.clock().now_us();
-        let wait = next.map_or(LOOKS_EVERY, |next| microseconds(next.saturating_sub(now_us))).min(LOOKS_EVERY);
+        let longest = if scheduler.tenants.values().any(Agenda::waits_for_changes) {
+            LOOKS_FOR_CHANGES_EVERY
+        } else {
+            LOOKS_EVERY
+        };
+        let wait = next.map_or(longest, |next| microseconds(next.saturating_sub(now_us))).min(longest);
         tokio::select! {
             () = stop.cancelled() => break,
             () = database.jobs_changed.notified() => {}
@@ -60,51 +72,47 @@ pub async fn serve(database: Arc<Database>, stop: CancellationToken) -> Result<(
 }
 
 /// So many microseconds from now on; none if that is over.
-fn microseconds(us: i64) -> Duration {
+pub(crate) fn microseconds(us: i64) -> Duration {
     Duration::from_micros(u64::try_from(us).unwrap_or_default())
 }
 
 /// Decides what runs, and runs it.
 pub struct Scheduler {
     database: Arc<Database>,
+    outbound: Outbound,
     /// The lease of this node's runs.
     epoch: u64,
-    tenants: HashMap<TenantId, Watched>,
+    /// Of the tenants that have objects.
+    tenants: BTreeMap<TenantId, Agenda>,
     /// Runs that go on here, by tenant, object and number.
     running: BTreeMap<(TenantId, u32, u32), JoinHandle<()>>,
-}
-
-/// A tenant as it was when it was last looked at.
-#[derive(Default)]
-struct Watched {
-    catalog: Arc<TenantCatalog>,
-    jobs: Arc<BTreeMap<u32, Arc<Job>>>,
-    /// When there is something to do even if nothing changes.
-    next: Option<i64>,
-    /// The moments of its schedules, by the version of their definition.
-    times: HashMap<ScheduleId, (u32, Times)>,
+    /// Each tick another tenant is the first, so that all get of the room.
+    ticks: usize,
 }
 
 impl Scheduler {
     /// A scheduler that has not looked at anything yet.
-    pub fn new(database: Arc<Database>) -> Scheduler {
+    pub fn new(database: Arc<Database>, outbound: Outbound) -> Scheduler {
         let epoch = database.engine.meta().boots;
-        Scheduler { database, epoch, tenants: HashMap::new(), running: BTreeMap::new() }
+        Scheduler { database, outbound, epoch, tenants: BTreeMap::new(), running: BTreeMap::new(), ticks: 0 }
     }
 
     /// Begins what is due, and answers when something is due next.
     pub async fn tick(&mut self) -> Option<i64> {
-        let before = self.running.len();
-        self.running.retain(|_, task| !task.is_finished());
-        let ended = self.running.len() < before;
-        let meta = self.database.engine.meta();
-        self.tenants.retain(|id, _| meta.tenant(*id).is_some());
-        let mut next: Option<i64> = None;
-        for tenant in meta.tenants.values() {
-            let due = self.look(tenant.id, ended).await;
-            next = next.into_iter().chain(due).min();
+        self.let_go();
+        let (engine, mut before) = (self.database.engine.clone(), std::mem::take(&mut self.tenants));
+        let meta = engine.meta();
+        let count = meta.tenants.len();
+        self.ticks = (self.ticks + 1) % count.max(1);
+        for tenant in meta.tenants.values().cycle().skip(self.ticks).take(count) {
+            let Some(snapshot) = engine.snapshot(tenant.id).ok().filter(|s| !s.catalog.objects.is_empty()) else {
+                continue;
+            };
+            let mut agenda = before.remove(&tenant.id).unwrap_or_default();
+            self.look(&snapshot, &mut agenda).await;
+            self.tenants.insert(tenant.id, agenda);
         }
-        next
+        self.tenants.values().filter_map(Agenda::next).min()
     }
 
     /// Runs whatever is due at this moment, and what hangs on it, until there is nothing more to do. For tests, which move the clock by
@@ -136,58 +144,61 @@ impl Scheduler {
         }
     }
 
-    async fn look(&mut self, tenant: TenantId, ended: bool) -> Option<i64> {
-        let Ok(snapshot) = self.database.engine.snapshot(tenant) else { return None };
-        let now_us = self.database.engine.clock().now_us();
-        let mut watched = self.tenants.remove(&tenant).unwrap_or_default();
-        let same = Arc::ptr_eq(&watched.catalog, &snapshot.catalog) && Arc::ptr_eq(&watched.jobs, &snapshot.jobs);
-        if !same || ended || watched.next.is_some_and(|next| next <= now_us) {
-            watched.see(&snapshot);
-            self.stop_lost(&snapshot);
-            watched.next = self.decide_all(&snapshot, &watched, now_us).await;
-        }
-        let next = watched.next;
-        self.tenants.insert(tenant, watched);
-        next
-    }
-
-    /// Stops runs that cannot end any more, and would only keep their locks: somebody has dropped their schedule, or cancelled them
-    /// by EXECUTE.
-    fn stop_lost(&mut self, snapshot: &TenantSnapshot) {
+    /// Forgets the runs that have ended, and stops those that cannot end any more and would only keep their locks: somebody has dropped
+    /// their object, or cancelled them.
+    fn let_go(&mut self) {
         self.running.retain(|(tenant, object, number), task| {
-            let lost = *tenant == snapshot.tenant
-                && snapshot
-                    .jobs
-                    .get(object)
-                    .is_none_or(|job| job.runs.get(number).is_some_and(|run| run.status == RunStatus::Cancelled));
-            if lost {
-                task.abort();
+            let finished = task.is_finished();
+            let snapshot = self.database.engine.snapshot(*tenant).ok();
+            match snapshot.and_then(|snapshot| Some(snapshot.jobs.get(object)?.runs.get(number)?.status)) {
+                Some(RunStatus::Running) if !finished => return true,
+                Some(RunStatus::Cancelled) | None => task.abort(),
+                Some(_) => {}
             }
-            !lost
+            // It may have ended without a word.
+            self.tenants.entry(*tenant).or_default().note(ObjectId(*object));
+            false
         });
     }
 
-    async fn decide_all(&mut self, snapshot: &TenantSnapshot, watched: &Watched, now_us: i64) -> Option<i64> {
-        let mut next = None;
-        for def in snapshot.catalog.schedules.values() {
-            let Some((_, times)) = watched.times.get(&def.id) else { continue };
+    async fn look(&mut self, snapshot: &TenantSnapshot, agenda: &mut Agenda) {
+        let (now_us, mut room) = (self.database.engine.clock().now_us(), self.room(snapshot.tenant));
+        let mut decisions = Vec::new();
+        for def in agenda.take_due(snapshot, now_us, room) {
             let job = snapshot.jobs.get(&def.id.0).cloned().unwrap_or_default();
-            let Decided { decision, next: due, pause } = self.decide(snapshot, def, times, &job, now_us);
-            next = next.into_iter().chain(due).min();
-            if pause {
-                self.pause(snapshot, def, &job, now_us).await;
+            let goes_on = |number| self.running.contains_key(&(snapshot.tenant, def.id.0, number));
+            let (times, fingerprint, jobs, epoch) =
+                (agenda.times(&def), snapshot.fingerprint(&def), &snapshot.jobs, self.epoch);
+            let Decided { decision, next, pause, waits_since } = decide(&Seen {
+                def: &def,
+                times,
+                job: &job,
+                jobs,
+                fingerprint,
+                now_us,
+                epoch,
+                goes_on: &goes_on,
+                room,
+            });
+            agenda.plan(&def, next, waits_since);
+            if pause && !self.pause(snapshot, &def, job.failures, now_us).await {
+                agenda.note(def.id);
             }
             if let Some(decision) = decision {
-                self.carry_out(snapshot, def, times, &job, decision).await;
+                room -= decision.runs.iter().filter(|run| run.status == RunStatus::Running).count();
+                decisions.push((def, decision));
             }
         }
-        next
-    }
-
-    fn decide(&self, snapshot: &TenantSnapshot, def: &ScheduleDef, times: &Times, job: &Job, now_us: i64) -> Decided {
-        let goes_on = |number| self.running.contains_key(&(snapshot.tenant, def.id.0, number));
-        let (jobs, epoch, room) = (&snapshot.jobs, self.epoch, self.room(snapshot.tenant));
-        decide(&Seen { def, times, job, jobs, now_us, epoch, goes_on: &goes_on, room })
+        // Each holds or fails by itself, and all share a sync.
+        let proposals =
+            decisions.iter().map(|(_, decision)| self.propose(snapshot, Op::DecideRuns(decision.clone()), false));
+        let held = join_all(proposals).await;
+        for ((def, decision), held) in decisions.into_iter().zip(held) {
+            match held {
+                true => self.carry_out(snapshot, &def, agenda.times(&def), decision),
+                false => agenda.note(def.id),
+            }
+        }
     }
 
     /// How many runs of a tenant may begin.
@@ -196,24 +207,13 @@ impl Scheduler {
         RUNS_MAX.saturating_sub(self.running.len()).min(RUNS_OF_TENANT_MAX.saturating_sub(own))
     }
 
-    /// Records a decision, and if it holds, begins and stops what it says.
-    async fn carry_out(
-        &mut self,
-        snapshot: &TenantSnapshot,
-        def: &Arc<ScheduleDef>,
-        times: &Times,
-        job: &Job,
-        decision: Decision,
-    ) {
-        let runs = decision.runs.clone();
-        if !self.propose(snapshot, vec![Op::DecideRuns(decision)], false).await {
-            return;
-        }
+    /// Begins and stops what a decision says that is recorded.
+    fn carry_out(&mut self, snapshot: &TenantSnapshot, def: &Arc<ObjectDef>, times: &Times, decision: Decision) {
         failpoint::pass("jobs::recorded");
-        for run in runs {
+        for run in decision.runs {
             let key = (snapshot.tenant, def.id.0, run.number);
             if run.status == RunStatus::Running {
-                let task = self.begin(snapshot.tenant, def, times, job, run);
+                let task = self.begin(snapshot, def, times, run);
                 self.running.insert(key, task);
             } else if let Some(task) = self.running.remove(&key) {
                 task.abort();
@@ -221,31 +221,36 @@ impl Scheduler {
         }
     }
 
-    fn begin(&self, tenant: TenantId, def: &Arc<ScheduleDef>, times: &Times, job: &Job, run: Run) -> JoinHandle<()> {
-        info!(schedule = def.name, %tenant, number = run.number, attempt = run.attempt, "run begins");
+    fn begin(&self, snapshot: &TenantSnapshot, def: &Arc<ObjectDef>, times: &Times, run: Run) -> JoinHandle<()> {
+        let tenant = snapshot.tenant;
+        debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, attempt = run.attempt, "run begins");
         let attempt = run::Attempt {
             tenant,
             def: Arc::clone(def),
-            last_success_at: job.last_success.map(|(scheduled_at, _)| scheduled_at),
+            last_success_at: snapshot
+                .jobs
+                .get(&def.id.0)
+                .and_then(|job| job.last_success)
+                .map(|(scheduled_at, _)| scheduled_at),
             // Another run is due then: this one is not tried again so late.
             until: times.after(run.scheduled_at).filter(|_| run.cause == Cause::Due && !run.beside),
             run,
         };
-        tokio::spawn(run::run(Arc::clone(&self.database), attempt))
+        tokio::spawn(run::run(Arc::clone(&self.database), self.outbound.clone(), attempt))
     }
 
-    /// Pauses a schedule that fails again and again, for everybody to see.
-    async fn pause(&self, snapshot: &TenantSnapshot, def: &ScheduleDef, job: &Job, now_us: i64) {
-        let reason = format!("{} runs have failed one after another", job.failures);
-        warn!(schedule = def.name, tenant = %snapshot.tenant, reason, "schedule paused");
+    /// Pauses an object that fails again and again, for everybody to see.
+    async fn pause(&self, snapshot: &TenantSnapshot, def: &ObjectDef, failures: u32, now_us: i64) -> bool {
+        let reason = format!("{failures} runs have failed one after another");
+        warn!(kind = def.kind.noun(), name = def.name, tenant = %snapshot.tenant, reason, "paused");
         let paused = Some(Paused { at: now_us, reason: Some(reason) });
-        self.propose(snapshot, vec![Op::PutSchedule(ScheduleDef { paused, ..def.clone() })], true).await;
+        self.propose(snapshot, Op::PutObject(ObjectDef { paused, ..def.clone() }), true).await
     }
 
-    /// Whether the operations were done. If not, somebody else was faster, and the next look sees what he did.
-    async fn propose(&self, snapshot: &TenantSnapshot, ops: Vec<Op>, definitions: bool) -> bool {
+    /// Whether the operation was done. If not, somebody else was faster, and the next look sees what he did.
+    async fn propose(&self, snapshot: &TenantSnapshot, op: Op, definitions: bool) -> bool {
         let engine = &self.database.engine;
-        let mut command = Command::new(Some(snapshot.tenant), engine.clock().now_us(), snapshot.index, ops);
+        let mut command = Command::new(Some(snapshot.tenant), engine.clock().now_us(), snapshot.index, vec![op]);
         command.catalog_version = definitions.then_some(snapshot.catalog.version);
         match engine.propose(command).await {
             Ok(Outcome::Applied(_)) => {
@@ -260,29 +265,4 @@ impl Scheduler {
             }
         }
     }
-}
-
-impl Watched {
-    /// Notes the state, and makes the triggers ready that are new in it.
-    fn see(&mut self, snapshot: &TenantSnapshot) {
-        self.jobs = Arc::clone(&snapshot.jobs);
-        if Arc::ptr_eq(&self.catalog, &snapshot.catalog) {
-            return;
-        }
-        self.catalog = Arc::clone(&snapshot.catalog);
-        let mut before = std::mem::take(&mut self.times);
-        for def in self.catalog.schedules.values() {
-            let known = before.remove(&def.id).filter(|(version, _)| *version == def.version);
-            let times = known.map(|(_, times)| times).unwrap_or_else(|| times(def));
-            self.times.insert(def.id, (def.version, times));
-        }
-    }
-}
-
-/// The moments of a schedule. A zone may be gone since it was made: then it runs only when it is asked to.
-fn times(def: &ScheduleDef) -> Times {
-    Times::of(&def.trigger).unwrap_or_else(|error| {
-        warn!(%error, schedule = def.name, "a schedule is never due");
-        Times::of(&Trigger::Manual).expect("that has no zone")
-    })
 }

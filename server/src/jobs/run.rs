@@ -4,13 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sightline_sql::database::Database;
+use sightline_sql::watch::Object;
+use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::work::{Lease, Work, Worked};
-use sightline_storage::catalog::{JobOptions, ScheduleDef};
-use sightline_storage::command::{Command, Op};
+use sightline_storage::catalog::{JobOptions, ObjectDef, ObjectKind};
+use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::TenantId;
 use sightline_storage::jobs::{Run, RunEnd, RunStatus, run_id};
-use tracing::{info, warn};
+use tracing::{debug, warn};
+
+use crate::outbound::Outbound;
 
 /// Classes of errors that another attempt would only repeat: wrong data, constraints, logins, states, statements.
 const PERMANENT: [&str; 6] = ["0A", "22", "23", "25", "28", "42"];
@@ -18,7 +22,7 @@ const PERMANENT: [&str; 6] = ["0A", "22", "23", "25", "28", "42"];
 /// What an attempt knows.
 pub(super) struct Attempt {
     pub(super) tenant: TenantId,
-    pub(super) def: Arc<ScheduleDef>,
+    pub(super) def: Arc<ObjectDef>,
     pub(super) run: Run,
     pub(super) last_success_at: Option<i64>,
     /// It is not tried again from then on.
@@ -26,26 +30,26 @@ pub(super) struct Attempt {
 }
 
 /// Does it.
-pub(super) async fn run(database: Arc<Database>, attempt: Attempt) {
+pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: Attempt) {
     let Attempt { tenant, def, run, last_success_at, until: _ } = &attempt;
     let lease = Lease { object: def.id.0, number: run.number, attempt: run.attempt, epoch: run.epoch };
     let work = Work {
         tenant: *tenant,
-        role: def.owner,
-        name: format!("schedule {}", def.name),
-        search_path: def.search_path.clone(),
-        time_zone: def.time_zone.clone(),
-        condition: def.condition.clone(),
-        command: def.command.clone(),
+        def: def.clone(),
         scheduled_at: run.scheduled_at,
         last_success_at: *last_success_at,
         lease,
     };
-    let worked = in_time(database.work(&work), def.options.timeout_us).await;
+    // To a probe and to an alert it is a finding that their time is up.
+    let worked = match def.kind {
+        ObjectKind::Probe => Box::pin(probe(&database, &outbound, &work)).await,
+        ObjectKind::Alert => database.work(&work).await,
+        _ => in_time(database.work(&work), def.options.timeout_us).await,
+    };
     let now_us = database.engine.clock().now_us();
     let end = match worked {
         Ok(Worked::Ended) => {
-            info!(schedule = def.name, %tenant, number = run.number, "run succeeded");
+            debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, "run ended");
             return;
         }
         Ok(Worked::Done { rows }) => RunEnd { rows: Some(rows), ..lease.ends(RunStatus::Succeeded, now_us) },
@@ -56,9 +60,26 @@ pub(super) async fn run(database: Arc<Database>, attempt: Attempt) {
     };
     if let Err(error) = note(&database, *tenant, end).await {
         // Whoever looks next finds a run that nobody runs, and takes it up again.
-        warn!(%error, schedule = def.name, %tenant, "the end of a run could not be recorded");
+        warn!(%error, kind = def.kind.noun(), name = def.name, %tenant, "the end of a run could not be recorded");
     }
     database.jobs_changed.notify_one();
+}
+
+/// Asks the target of a probe, and notes the answer together with the end of the run.
+async fn probe(database: &Database, outbound: &Outbound, work: &Work) -> Result<Worked> {
+    let target = Endpoint::open(
+        &database.options.secret_key,
+        &*database.engine.snapshot(work.tenant)?,
+        Object::load(&work.def)?,
+    )?;
+    let probed = outbound.probe(&target).await;
+    database.engine.room().await?;
+    let (snapshot, now_us) = (database.engine.snapshot(work.tenant)?, database.engine.clock().now_us());
+    let end = Op::EndRun(work.lease.ends(RunStatus::Succeeded, now_us));
+    // If it is refused, the run was cancelled meanwhile.
+    database.try_ops(&snapshot, probed.noted(&snapshot, &work.def, now_us)?.into_iter().chain([end]).collect()).await?;
+    database.jobs_changed.notify_one();
+    Ok(Worked::Ended)
 }
 
 /// Waits for the work, and stops it when its time is up.
@@ -77,7 +98,7 @@ fn timed_out() -> Error {
 /// The end of an attempt that went wrong: of the run, or until the next attempt.
 fn failed(attempt: &Attempt, lease: Lease, e: &Error, now_us: i64) -> RunEnd {
     let Attempt { tenant, def, run, until, .. } = attempt;
-    warn!(schedule = def.name, %tenant, number = run.number, attempt = run.attempt, error = %e, "run failed");
+    warn!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, attempt = run.attempt, error = %e, "run failed");
     let late = e.code() == SqlState::QUERY_CANCELED;
     let again_at = now_us.saturating_add(backoff(&def.options, run));
     let tried = run.attempt.saturating_sub(run.losses);
@@ -92,6 +113,8 @@ fn failed(attempt: &Attempt, lease: Lease, e: &Error, now_us: i64) -> RunEnd {
     let detail = e.get_detail().map(|detail| format!("\nDETAIL: {detail}")).unwrap_or_default();
     RunEnd {
         not_before: again_at,
+        // A change that it has failed to follow is still to be followed.
+        wake_at: (def.kind != ObjectKind::Schedule).then(|| now_us.saturating_add(def.options.retry_backoff_us)),
         sqlstate: Some(e.code().to_string()),
         message: Some(format!("{}{detail}", e.message())),
         ..lease.ends(status, now_us)
@@ -109,8 +132,5 @@ fn backoff(options: &JobOptions, run: &Run) -> i64 {
 
 /// Notes the end of an attempt, unless it has ended otherwise meanwhile.
 async fn note(database: &Database, tenant: TenantId, end: RunEnd) -> Result<()> {
-    let engine = &database.engine;
-    let base = engine.snapshot(tenant)?.index;
-    let command = Command::new(Some(tenant), engine.clock().now_us(), base, vec![Op::EndRun(end)]);
-    engine.propose(command).await.map(drop)
+    database.try_ops(&*database.engine.snapshot(tenant)?, vec![Op::EndRun(end)]).await.map(drop)
 }

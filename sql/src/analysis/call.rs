@@ -45,7 +45,10 @@ static OWN: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let scalars = scalars.iter().flat_map(|f| f.aliases().iter().cloned().chain([f.name().to_string()]));
     let aggregates = aggregates.iter().flat_map(|f| f.aliases().iter().cloned().chain([f.name().to_string()]));
     let system = crate::catalog::system_function_names().map(str::to_string);
-    let jobs = crate::plan::JOB_FUNCTIONS.iter().map(|name| (*name).to_string());
+    let jobs = crate::plan::job_functions()
+        .chain(crate::plan::shorthand::NAMES)
+        .chain(sightline_functions::anomaly::names())
+        .map(str::to_string);
     scalars.chain(aggregates).chain(system).chain(jobs).collect()
 });
 

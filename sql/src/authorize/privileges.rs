@@ -2,7 +2,7 @@
 //! (<https://www.postgresql.org/docs/15/ddl-priv.html>).
 
 use sightline_storage::catalog::access::{Acl, Grantable, Privileges, list_of};
-use sightline_storage::catalog::{SchemaDef, SequenceDef, TableDef, TypeDef, ViewDef};
+use sightline_storage::catalog::{ObjectDef, SchemaDef, SequenceDef, TableDef, TableKind, TypeDef, ViewDef};
 use sightline_storage::ids::{ColumnId, RoleId};
 
 use super::members::{READ_ALL_DATA, WRITE_ALL_DATA};
@@ -23,7 +23,13 @@ pub struct Object<'a> {
 impl<'a> Object<'a> {
     /// A table.
     pub fn table(t: &'a TableDef) -> Object<'a> {
-        Object { kind: Grantable::Table, oid: t.id.0, owner: t.owner, name: &t.name, noun: "table" }
+        let kind = if t.kind == TableKind::Ordinary { Grantable::Table } else { Grantable::Refreshed };
+        Object { kind, oid: t.id.0, owner: t.owner, name: &t.name, noun: t.kind.noun() }
+    }
+
+    /// A schedule, an alert or one of their kin.
+    pub fn of(o: &'a ObjectDef) -> Object<'a> {
+        Object { kind: o.kind.grantable(), oid: o.id.0, owner: o.owner, name: &o.name, noun: o.kind.noun() }
     }
 
     /// A view.
@@ -64,7 +70,7 @@ pub fn held(identity: &Identity, object: &Object<'_>) -> (Privileges, Privileges
     let (reads, writes) = (is(READ_ALL_DATA), is(WRITE_ALL_DATA));
     match object.kind {
         Grantable::Schema if reads || writes => held = held.and(Privileges::USAGE),
-        Grantable::Table | Grantable::Sequence => {
+        Grantable::Table | Grantable::Refreshed | Grantable::Sequence => {
             if reads {
                 held = held.and(Privileges::SELECT);
             }
@@ -72,7 +78,13 @@ pub fn held(identity: &Identity, object: &Object<'_>) -> (Privileges, Privileges
                 held = held.and(Privileges::INSERT).and(Privileges::UPDATE).and(Privileges::DELETE);
             }
         }
-        Grantable::Schema | Grantable::Column | Grantable::Type | Grantable::Database | Grantable::Function => {}
+        Grantable::Schema
+        | Grantable::Column
+        | Grantable::Type
+        | Grantable::Database
+        | Grantable::Function
+        | Grantable::Job
+        | Grantable::Resource => {}
     }
     (held, grantable.common(all))
 }

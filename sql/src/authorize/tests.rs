@@ -30,6 +30,7 @@ fn identity(roles: &[u32]) -> Identity {
         create_role: false,
         read_files: false,
         write_files: false,
+        refreshes: false,
     }
 }
 
@@ -59,6 +60,7 @@ fn table(owner: u32) -> TableDef {
         foreign_keys: vec![],
         partition_by: vec![],
         cluster_by: vec![],
+        kind: Default::default(),
         retention_us: None,
         history: Default::default(),
         comment: None,

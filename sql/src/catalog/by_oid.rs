@@ -14,6 +14,8 @@ use crate::plan::QueryContext;
 #[derive(Debug, Default)]
 pub(crate) struct ByOid {
     relations: OnceLock<Relations>,
+    /// The segments that `in_segment` has read.
+    pub(crate) members: crate::plan::Loaded,
     constraints: OnceLock<HashMap<u32, Place>>,
 }
 

@@ -13,6 +13,7 @@ mod access;
 mod by_oid;
 mod deparse;
 mod functions;
+pub(crate) mod history;
 mod indexdef;
 mod information_schema;
 mod kept_rows;
@@ -31,6 +32,8 @@ pub(crate) use by_oid::{ByOid, index_named};
 pub(crate) use indexdef::keys as index_keys;
 pub(crate) use kept_rows::KeptRows;
 pub(crate) use objects::predefined_roles;
+pub(crate) use provider::{is_populated, unpopulated};
+pub(crate) use rows::{Value, batch};
 
 #[cfg(test)]
 mod tests;
@@ -43,9 +46,16 @@ use datafusion::logical_expr::ScalarUDF;
 use crate::plan::QueryContext;
 
 /// The relation of the system with this name, over the statement's snapshot; none if there is none.
-pub fn system_table(ctx: &Arc<QueryContext>, schema: &str, name: &str) -> Option<Arc<dyn TableProvider>> {
-    let relation = relation::find(schema, name)?;
-    Some(Arc::new(provider::SystemTable::new(ctx.clone(), relation)))
+///
+/// # Errors
+/// If a hidden table has not the columns of the relation that shows it.
+pub fn system_table(
+    ctx: &Arc<QueryContext>,
+    schema: &str,
+    name: &str,
+) -> datafusion::common::Result<Option<Arc<dyn TableProvider>>> {
+    let Some(relation) = relation::find(schema, name) else { return Ok(None) };
+    history::with_stored(ctx, relation, Arc::new(provider::SystemTable::new(ctx.clone(), relation))).map(Some)
 }
 
 /// Whether the schema of the system has this relation.
@@ -128,9 +138,9 @@ pub fn system_function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<Scalar
     functions::find(ctx, name)
 }
 
-/// Whether it is a function about schedules, which may be called as one of `sys`.
-pub(crate) fn is_schedule_function(name: &str) -> bool {
-    functions::is_schedule_function(name)
+/// Whether it is a function about objects, which may be called as one of `sys`.
+pub(crate) fn is_object_function(name: &str) -> bool {
+    functions::is_object_function(name)
 }
 
 /// The names of all functions that [`system_function`] knows.

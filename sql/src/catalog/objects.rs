@@ -10,8 +10,8 @@ use sightline_storage::catalog::{
 };
 use sightline_storage::error::Result;
 use sightline_storage::ids::{
-    MONITOR, PG_CATALOG, PUBLIC_SCHEMA, READ_ALL_STATS, READ_SERVER_FILES, RoleId, SIGNAL_BACKEND, SUPERUSER, SchemaId,
-    TenantId, WRITE_SERVER_FILES,
+    HIDDEN_SCHEMA, MONITOR, PG_CATALOG, PUBLIC_SCHEMA, READ_ALL_STATS, READ_SERVER_FILES, RoleId, SIGNAL_BACKEND,
+    SUPERUSER, SchemaId, TenantId, WRITE_SERVER_FILES,
 };
 use sightline_storage::types::{SqlType, TypeName};
 
@@ -39,6 +39,11 @@ pub(super) enum Object<'a> {
 }
 
 impl Object<'_> {
+    /// Whether it is a segment or materialized view, whose `relkind` is `m`.
+    pub(super) fn is_materialized(&self) -> bool {
+        matches!(self, Object::Table(t) if t.kind != sightline_storage::catalog::TableKind::Ordinary)
+    }
+
     pub(super) fn oid(&self) -> u32 {
         match self {
             Object::Table(t) => t.id.0,
@@ -132,7 +137,7 @@ pub(super) fn composites(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<TypeD
 
 /// The tables of the tenant.
 pub(super) fn tables(ctx: &QueryContext) -> impl Iterator<Item = &Arc<TableDef>> {
-    ctx.snapshot.catalog.tables.values()
+    ctx.snapshot.catalog.tables.values().filter(|table| table.schema != HIDDEN_SCHEMA)
 }
 
 /// The views of the tenant.

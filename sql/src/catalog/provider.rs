@@ -10,6 +10,10 @@ use datafusion::common::Result;
 use datafusion::datasource::memory::MemorySourceConfig;
 use datafusion::logical_expr::{Expr, TableType};
 use datafusion::physical_plan::ExecutionPlan;
+use sightline_storage::catalog::{TableDef, TableKind};
+use sightline_storage::error::{Error, SqlState};
+use sightline_storage::ids::ObjectId;
+use sightline_storage::records::{RecordKey, RecordKind};
 
 use super::relation::Relation;
 use crate::error::to_datafusion;
@@ -61,5 +65,46 @@ impl TableProvider for SystemTable {
         let batch = rows(&self.ctx, self.relation).map_err(to_datafusion)?;
         let plan = MemorySourceConfig::try_new_exec(&[vec![batch]], self.schema(), projection.cloned())?;
         Ok(plan)
+    }
+}
+
+/// False for a materialized view WITH NO DATA.
+pub(crate) fn is_populated(ctx: &QueryContext, table: &TableDef) -> bool {
+    table.kind != TableKind::MaterializedView
+        || ctx.snapshot.records.get(&RecordKey::first(RecordKind::State, ObjectId(table.id.0))).is_some()
+}
+
+/// Such a view: others may be defined over it, and nobody can read it.
+pub(crate) fn unpopulated(ctx: &QueryContext, table: &Arc<TableDef>) -> Arc<dyn TableProvider> {
+    // A refresh changes no definition, so that the plan must not be kept.
+    ctx.timed.store(true, std::sync::atomic::Ordering::Relaxed);
+    Arc::new(Unpopulated(table.clone()))
+}
+
+#[derive(Debug)]
+struct Unpopulated(Arc<TableDef>);
+
+#[async_trait]
+impl TableProvider for Unpopulated {
+    fn schema(&self) -> SchemaRef {
+        self.0.arrow_schema()
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    async fn scan(
+        &self,
+        _: &dyn Session,
+        _: Option<&Vec<usize>>,
+        _: &[Expr],
+        _: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let text = format!("materialized view \"{}\" has not been populated", self.0.name);
+        Err(to_datafusion(
+            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text)
+                .hint("Use the REFRESH MATERIALIZED VIEW command."),
+        ))
     }
 }

@@ -116,6 +116,7 @@ fn type_by_name(name: &str) -> SqlType {
         "float8" => SqlType::Double,
         "cardinal_number" => SqlType::Integer,
         "numeric" => SqlType::Numeric(None),
+        "jsonb" => SqlType::Jsonb,
         "bytea" => SqlType::Bytea,
         "timestamptz" | "time_stamp" => SqlType::TimestampTz,
         "interval" => SqlType::Interval,

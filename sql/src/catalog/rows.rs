@@ -20,7 +20,7 @@ use super::relation::Relation;
 
 /// One value of a catalog column or of an argument of a system function.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Value {
+pub(crate) enum Value {
     Null,
     Bool(bool),
     /// Any integer type, OIDs included; microseconds for times and intervals.
@@ -31,6 +31,11 @@ pub(super) enum Value {
 }
 
 impl Value {
+    /// A `jsonb`.
+    pub(crate) fn json(value: &impl serde::Serialize) -> Value {
+        serde_json::to_string(value).ok().and_then(|text| crate::codec::json::normalize(&text).ok()).into()
+    }
+
     pub(super) fn int(&self) -> Option<i64> {
         match self {
             Value::Int(v) => Some(*v),
@@ -216,6 +221,29 @@ pub(super) fn array(ty: &SqlType, values: &[Value]) -> Result<ArrayRef> {
         SqlType::Array(item) => list(item, values)?,
         other => return Err(Error::internal(format!("no catalog column has type {other}"))),
     })
+}
+
+/// Rows that have a value for each of these columns, in their order.
+pub(crate) fn batch<'a>(
+    columns: impl Iterator<Item = (&'a str, &'a SqlType)>,
+    rows: Vec<Vec<Value>>,
+) -> Result<RecordBatch> {
+    let mut rows = rows.into_iter().map(Vec::into_iter).collect::<Vec<_>>();
+    let (mut fields, mut arrays) = (Vec::new(), Vec::new());
+    for (name, ty) in columns {
+        let values = rows.iter_mut().map(Iterator::next).collect::<Option<Vec<_>>>();
+        arrays.push(array(ty, &values.ok_or_else(|| Error::internal(format!("a row has no value for {name}")))?)?);
+        fields.push(ty.field(name, true));
+    }
+    debug_assert!(rows.iter().all(|row| row.len() == 0), "a row has more values than there are columns");
+    Ok(RecordBatch::try_new(Arc::new(arrow::datatypes::Schema::new(fields)), arrays)?)
+}
+
+impl Relation {
+    /// Its rows, each with a value for every column.
+    pub(super) fn of(&self, rows: impl IntoIterator<Item = Result<Vec<Value>>>) -> Result<RecordBatch> {
+        batch(self.columns.iter().map(|c| (c.name, &c.ty)), rows.into_iter().collect::<Result<_>>()?)
+    }
 }
 
 fn floats(values: &[Value]) -> impl Iterator<Item = Option<f64>> {

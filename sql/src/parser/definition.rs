@@ -214,7 +214,7 @@ pub(super) fn create(p: &mut Parser) -> Result<Body, ParserError> {
         return recursive_view(p, or_replace, temporary);
     }
     if is_word(p, 0, "MATERIALIZED") {
-        return Ok(unsupported(p, "only plain views are supported", Some("Use CREATE VIEW or CREATE TABLE … AS.")));
+        return Ok(unsupported(p, "materialized views cannot be temporary or unlogged", None));
     }
     if words(p, &["VIEW"]) {
         return create_view(p, or_replace, temporary);

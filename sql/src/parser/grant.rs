@@ -3,8 +3,10 @@
 use datafusion::sql::sqlparser::ast::{DataType, ObjectName};
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use datafusion::sql::sqlparser::tokenizer::Token;
+use sightline_storage::catalog::ObjectKind;
 use sightline_storage::catalog::access::Grantable;
 
+use super::object::{Name, kind_at, parts, pass};
 use super::tenant::{RoleStatement, role_name};
 use super::tokens::{cascade, expect, is_word, name, objects, one_of, words};
 use super::{Body, unsupported};
@@ -67,6 +69,8 @@ pub enum On {
     /// Functions and, if they were said, the types of their arguments.
     Functions(Vec<(ObjectName, Option<Vec<DataType>>)>),
     Languages(Vec<String>),
+    /// Schedules, alerts, channels and their kin.
+    Objects(ObjectKind, Vec<Name>),
     /// Objects that are to be made: ALTER DEFAULT PRIVILEGES.
     New(Grantable),
 }
@@ -143,6 +147,16 @@ fn on(p: &mut Parser) -> Result<Result<On, &'static str>, ParserError> {
     }
     // A table may have the name of a kind: `ON schema TO joe`.
     let names = !is_word(p, 1, "TO") && !is_word(p, 1, "FROM");
+    if let Some((kind, length)) =
+        kind_at(p, 0, false).filter(|_| names && matches!(p.peek_nth_token_ref(1).token, Token::Word(_)))
+    {
+        pass(p, length);
+        return Ok(Ok(if kind.is_relation() {
+            On::Tables(objects(p)?)
+        } else {
+            On::Objects(kind, p.parse_comma_separated(parts)?)
+        }));
+    }
     let kinds = ["SCHEMA", "SEQUENCE", "DATABASE", "TENANT", "TYPE", "DOMAIN", "FUNCTION", "PROCEDURE", "ROUTINE"];
     let kind = if names { one_of(p, &kinds) } else { None };
     Ok(Ok(match kind {

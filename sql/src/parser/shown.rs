@@ -3,18 +3,59 @@
 
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use datafusion::sql::sqlparser::tokenizer::Token;
+use sightline_storage::catalog::ObjectKind;
 use sightline_storage::error::Result;
 
-use super::schedule::{expression, literal, parts, written};
+use super::object::{expression, kind_at, literal, parts, pass, written};
 use super::tokens::{is_word, name, one_of, string, words};
 use super::with_parser;
 
-/// What SHOW shows of schedules.
-const SCHEDULES: &str = "SELECT schema_name, name, trigger, state, next_run_at, last_run_at, last_status \
-                         FROM sys.schedules";
-/// What SHOW shows of their runs.
-const RUNS: &str = "SELECT run_id, name, scheduled_at, trigger, attempt, status, reason, count, start_time, end_time, \
-                    rows_affected, sqlstate, return_message FROM sys.job_runs";
+/// What SHOW shows of objects of a kind, behind their names.
+fn listed(kind: ObjectKind) -> &'static str {
+    match kind {
+        ObjectKind::Schedule => "trigger, state, next_run_at, last_run_at, last_status FROM sys.schedules",
+        ObjectKind::Alert => {
+            "trigger, health, state, severity, firing, pending, last_eval_at, last_error FROM sys.alerts"
+        }
+        ObjectKind::Probe => "type, target, trigger, enabled FROM sys.probes",
+        ObjectKind::Segment => {
+            "members, version, refresh_trigger, refresh_mode, last_refreshed_at, health FROM sys.segments"
+        }
+        ObjectKind::MaterializedView => {
+            "trigger, refresh_mode, last_refreshed_at, last_error FROM sys.matviews_refresh"
+        }
+        ObjectKind::Entity => "table_name, key_columns FROM sys.entities",
+        ObjectKind::Channel => "type, queued, last_ok_at, last_error FROM sys.channels",
+        ObjectKind::Template => "locale, format, subject FROM sys.templates",
+        ObjectKind::Secret => "created_at, rotated_at FROM sys.secrets",
+    }
+}
+
+/// What SHOW … HISTORY shows: the query, its column with the object's OID, and its order.
+fn history(kind: ObjectKind) -> (String, &'static str, &'static str) {
+    let (query, id, order) = match kind {
+        ObjectKind::Alert => (
+            "at, name, labels, from_state, to_state, severity, \"values\", reason, actor FROM sys.alert_history",
+            "alert_id",
+            "at DESC",
+        ),
+        ObjectKind::Segment => (
+            "committed_at, name, version, mode, members, entered, exited, updated, reason FROM sys.segment_history",
+            "segment_id",
+            "committed_at DESC, version DESC",
+        ),
+        ObjectKind::Probe => ("at, probe, ok, latency_ms, status, error FROM sys.probe_results", "probe_id", "at DESC"),
+        _ => {
+            let query = format!(
+                "SELECT run_id, name, scheduled_at, trigger, attempt, status, reason, count, start_time, end_time, rows_affected, \
+                 sqlstate, return_message FROM (SELECT * FROM sys.job_runs WHERE object_kind = '{}') runs",
+                kind.noun()
+            );
+            return (query, "object_id", "run_id DESC");
+        }
+    };
+    (format!("SELECT {query}"), id, order)
+}
 
 /// The query that the statement stands for, if it is one of these.
 ///
@@ -22,8 +63,7 @@ const RUNS: &str = "SELECT run_id, name, scheduled_at, trigger, attempt, status,
 /// 42601.
 pub(super) fn query(text: &str, offset: usize) -> Result<Option<String>> {
     let shows = text.get(..4).is_some_and(|word| word.eq_ignore_ascii_case("show"));
-    let ours = shows && text.as_bytes().windows(8).any(|word| word.eq_ignore_ascii_case(b"schedule"));
-    if !ours {
+    if !shows {
         return Ok(None);
     }
     with_parser(text, offset, |p| {
@@ -36,28 +76,25 @@ pub(super) fn query(text: &str, offset: usize) -> Result<Option<String>> {
 }
 
 fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> {
-    if words(p, &["SHOW", "CREATE", "SCHEDULE"]) {
-        let name = written(&parts(p)?);
-        return Ok(Some(format!("SELECT schedule_definition({}) AS definition", literal(&name))));
+    if let Some((kind, length)) = kind_at(p, 2, false).filter(|_| is_word(p, 1, "CREATE")) {
+        pass(p, 2 + length);
+        let name = literal(&written(&parts(p)?));
+        return Ok(Some(format!("SELECT object_definition('{}', {name}) AS definition", kind.noun())));
     }
-    if words(p, &["SHOW", "SCHEDULE", "HISTORY"]) {
-        let named = if words(p, &["FOR"]) {
-            let name = written(&parts(p)?);
-            Some(format!("object_id = schedule_id({})", literal(&name)))
-        } else {
-            None
-        };
-        return tail(p, text, RUNS, named, "run_id DESC").map(Some);
+    if let Some((kind, length)) = kind_at(p, 1, false).filter(|(kind, n)| kind.runs() && is_word(p, 1 + n, "HISTORY")) {
+        pass(p, 2 + length);
+        let (query, id, order) = history(kind);
+        let name = if words(p, &["FOR"]) { Some(literal(&written(&parts(p)?))) } else { None };
+        let named = name.map(|name| format!("{id}::bigint = object_id('{}', {name})::bigint", kind.noun()));
+        return tail(p, text, &query, named, order).map(Some);
     }
-    if is_word(p, 0, "SHOW") && is_word(p, 1, "SCHEDULES") {
-        words(p, &["SHOW", "SCHEDULES"]);
-        let schema = match one_of(p, &["FROM", "IN"]) {
-            Some(_) => Some(format!("schema_name = {}", literal(&name(p)?))),
-            None => None,
-        };
-        return tail(p, text, SCHEDULES, schema, "schema_name, name").map(Some);
-    }
-    Ok(None)
+    let Some((kind, length)) = kind_at(p, 1, true) else { return Ok(None) };
+    pass(p, 1 + length);
+    let schema = match one_of(p, &["FROM", "IN"]) {
+        Some(_) => Some(format!("schema_name = {}", literal(&name(p)?))),
+        None => None,
+    };
+    tail(p, text, &format!("SELECT schema_name, name, {}", listed(kind)), schema, "schema_name, name").map(Some)
 }
 
 /// `LIKE 'pattern'` or `WHERE condition`, and `LIMIT n`, behind a query.

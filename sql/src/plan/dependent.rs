@@ -59,6 +59,7 @@ pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_s
             let done = expr.transform_up(|e| match e {
                 // Neither a join nor an asynchronous function can stand in these: it moves below.
                 e if aggregates => below(ctx, e, &schema, &mut calls),
+                Expr::ScalarFunction(call) => Ok(super::jobs::fused(ctx, call)),
                 e => any(ctx, e, &schema, false),
             })?;
             Ok(done.update_data(|e| saved.restore(e)))
@@ -607,6 +608,7 @@ impl AsyncScalarUDFImpl for Dependent {
         if values.is_empty() {
             return Ok(ColumnarValue::Array(new_empty_array(self.field.data_type())));
         }
-        Ok(ColumnarValue::Array(ScalarValue::iter_to_array(values)?))
+        // Lists come out of it without what their items' field says.
+        Ok(ColumnarValue::Array(cast(&ScalarValue::iter_to_array(values)?, self.field.data_type())?))
     }
 }

@@ -15,7 +15,9 @@ use sightline_storage::ids::{ColumnId, RoleId, SchemaId, TableId};
 use sightline_storage::types::SqlType;
 
 use super::numeric::cast_body;
+use crate::answer::Column;
 use crate::error::from_datafusion;
+use crate::statement::table::stored_type;
 
 /// What the name of such a relation begins with: nothing that a user would write.
 const GIVEN: &str = "\u{2}given ";
@@ -31,6 +33,7 @@ pub(super) fn given_place(name: &str) -> Option<usize> {
 }
 
 /// The rows of one relation, in order.
+#[derive(Debug)]
 pub(crate) struct Given {
     pub(crate) def: Arc<TableDef>,
     schema: SchemaRef,
@@ -59,6 +62,21 @@ impl Given {
         let batches = batches.iter().map(fitted).collect::<Result<Vec<_>>>()?;
         let rows = batches.iter().map(|b| b.num_rows() as u64).sum();
         Ok(Given { def: Arc::new(def), schema, batches, rows, _memory: memory })
+    }
+
+    /// The rows that a query has answered.
+    ///
+    /// # Errors
+    /// As for [`new`](Given::new).
+    pub(crate) fn of_query(
+        name: &str,
+        columns: &[Column],
+        batches: Vec<RecordBatch>,
+        memory: Option<MemoryReservation>,
+    ) -> Result<Given> {
+        let columns =
+            columns.iter().map(|c| ColumnDef { ty: stored_type(c), not_null: false, ..hidden_column(&c.name) });
+        Given::new(TableDef { columns: columns.collect(), ..Given::definition(name) }, batches, memory)
     }
 
     /// As [`new`](Given::new), with the rows' numbers in a hidden column behind the others.
@@ -102,6 +120,7 @@ impl Given {
             partition_by: Vec::new(),
             cluster_by: Vec::new(),
             history: Default::default(),
+            kind: Default::default(),
             retention_us: None,
             comment: None,
             created_at: 0,

@@ -30,7 +30,9 @@ impl PhysicalOptimizerRule for Guards {
                     let filter = FilterExecBuilder::from(filter).with_predicate(predicate).build()?;
                     Ok(Transformed::yes(Arc::new(filter) as _))
                 }
-                None => Ok(Transformed::no(node)),
+                None => {
+                    Ok(super::eager::filter(filter)?.map_or(Transformed::no(node), |f| Transformed::yes(Arc::new(f))))
+                }
             }
         })
         .map(|t| t.data)

@@ -1,4 +1,4 @@
-//! `run_schedule('nightly')` and its kin: what the statements about schedules do, for clients that refuse statements they do not know,
+//! `run_schedule('nightly')` and its kin: what the statements about objects do, for clients that refuse statements they do not know,
 //! and `wait_run`, which waits for the end of a run. Each call is a transaction of its own, as `setval` is.
 
 use std::hash::{Hash, Hasher};
@@ -8,56 +8,97 @@ use std::time::Duration;
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Int64Array, StringViewArray};
 use arrow::datatypes::{DataType, Int64Type};
 use async_trait::async_trait;
+use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Result as PlanResult, exec_err};
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
+use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::{
-    ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, TypeSignature, Volatility,
+    ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, TypeSignature, Volatility,
 };
 use futures::TryStreamExt;
 use sightline_functions::numeric::cast_array;
-use sightline_storage::error::{Error, Result};
-use sightline_storage::ids::ScheduleId;
+use sightline_storage::catalog::ObjectKind;
+use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::ids::ObjectId;
 use sightline_storage::types::SqlType;
 
-use super::QueryContext;
+use super::{QueryContext, members};
 use crate::answer::Answer;
 use crate::authorize::{Action, authorize};
 use crate::error::to_datafusion;
-use crate::parser::schedule::{literal, written};
+use crate::parser::object::{literal, written};
 use crate::settings::Settings;
+use crate::watch::alert::Fields;
 use crate::work::RUN_ID;
 
-/// The names of the functions, and how many arguments each takes.
-const FUNCTIONS: [(&str, &[usize]); 6] = [
-    ("run_schedule", &[1, 2]),
-    ("pause_schedule", &[1]),
-    ("resume_schedule", &[1]),
-    ("wait_run", &[1]),
-    ("cron_schedule", &[3]),
-    ("cron_unschedule", &[1]),
+/// A function, the words that its statement begins with, the most arguments that it takes, and what it answers.
+type Twin = (&'static str, &'static str, usize, DataType);
+
+static FUNCTIONS: [Twin; 20] = [
+    ("run_schedule", "EXECUTE SCHEDULE", 2, DataType::Int64),
+    ("pause_schedule", "PAUSE SCHEDULE", 1, DataType::Boolean),
+    ("resume_schedule", "RESUME SCHEDULE", 1, DataType::Boolean),
+    ("run_alert", "EXECUTE ALERT", 2, DataType::Int64),
+    ("pause_alert", "PAUSE ALERT", 1, DataType::Boolean),
+    ("resume_alert", "RESUME ALERT", 1, DataType::Boolean),
+    ("ack_alert", "ACKNOWLEDGE ALERT", 3, DataType::Int64),
+    ("unack_alert", "UNACKNOWLEDGE ALERT", 2, DataType::Int64),
+    ("silence_alert", "SILENCE ALERT", 4, DataType::Boolean),
+    ("unsilence_alert", "UNSILENCE ALERT", 2, DataType::Int64),
+    ("run_probe", "EXECUTE PROBE", 1, DataType::Int64),
+    ("test_channel", "EXECUTE CHANNEL", 2, DataType::Boolean),
+    ("refresh_segment", "REFRESH SEGMENT", 1, DataType::Boolean),
+    ("approve_refresh", "REFRESH SEGMENT", 1, DataType::Boolean),
+    ("refresh_materialized_view", "REFRESH MATERIALIZED VIEW", 1, DataType::Boolean),
+    ("install_pack", "CALL install_pack", 2, DataType::Boolean),
+    ("cron_schedule", "", 3, DataType::Int64),
+    ("cron_unschedule", "", 1, DataType::Boolean),
+    ("wait_run", "", 1, DataType::Utf8View),
+    (members::LOAD, "", 1, DataType::Int64),
 ];
+
 /// The names of the functions.
-pub(crate) const NAMES: [&str; 6] =
-    ["run_schedule", "pause_schedule", "resume_schedule", "wait_run", "cron_schedule", "cron_unschedule"];
+pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+    FUNCTIONS.iter().map(|(name, ..)| *name).filter(|name| *name != members::LOAD)
+}
 
 /// Who waits for a run looks at least so often.
 const LOOKS_EVERY: Duration = Duration::from_secs(1);
 
 /// The type of an argument of these, if the function is one.
 pub(super) fn argument(name: &str) -> Option<SqlType> {
-    NAMES.contains(&name).then_some(if name == "wait_run" { SqlType::BigInt } else { SqlType::Text })
+    names().any(|known| known == name).then_some(if name == "wait_run" { SqlType::BigInt } else { SqlType::Text })
 }
 
 /// The function of this name, if it is one of these.
 pub(super) fn function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {
-    let (name, counts) = FUNCTIONS.into_iter().find(|(n, _)| *n == name)?;
-    let forms = counts.iter().map(|count| TypeSignature::Any(*count)).collect();
-    let function = Control { name, ctx: ctx.clone(), signature: Signature::one_of(forms, Volatility::Volatile) };
+    control(ctx, name, false)
+}
+
+/// `wait_run(run_alert('a'))` as one call: DataFusion awaits no function inside of another.
+pub(super) fn fused(ctx: &Arc<QueryContext>, call: ScalarFunction) -> Transformed<Expr> {
+    if let ("wait_run", [Expr::ScalarFunction(inner)]) = (call.name(), call.args.as_slice())
+        && let Some(both) = control(ctx, inner.name(), true)
+    {
+        return Transformed::yes(both.call(inner.args.clone()));
+    }
+    Transformed::no(Expr::ScalarFunction(call))
+}
+
+fn control(ctx: &Arc<QueryContext>, name: &str, waits: bool) -> Option<Arc<ScalarUDF>> {
+    let (name, words, most, returns) = FUNCTIONS.iter().find(|(n, ..)| *n == name)?.clone();
+    let signature = Signature::one_of((1..=most).map(TypeSignature::Any).collect(), Volatility::Volatile);
+    let returns = if waits { DataType::Utf8View } else { returns };
+    let function = Control { name, waits, words, returns, ctx: ctx.clone(), signature };
     Some(Arc::new(AsyncScalarUDF::new(Arc::new(function)).into_scalar_udf()))
 }
 
 struct Control {
     name: &'static str,
+    /// It answers how the run ends that it begins.
+    waits: bool,
+    words: &'static str,
+    returns: DataType,
     ctx: Arc<QueryContext>,
     signature: Signature,
 }
@@ -65,19 +106,35 @@ struct Control {
 impl Control {
     /// The statement that a call stands for.
     fn statement(&self, arguments: &[&str]) -> Result<String> {
-        let name = |text: &str| crate::catalog::split_name(text).map(|parts| written(&parts));
-        Ok(match (self.name, arguments) {
-            ("run_schedule", [schedule]) => format!("EXECUTE SCHEDULE {}", name(schedule)?),
-            ("run_schedule", [schedule, at]) => {
-                format!("EXECUTE SCHEDULE {} WITH (scheduled_at = {})", name(schedule)?, literal(at))
-            }
-            ("pause_schedule", [schedule]) => format!("PAUSE SCHEDULE {}", name(schedule)?),
-            ("resume_schedule", [schedule]) => format!("RESUME SCHEDULE {}", name(schedule)?),
-            ("cron_schedule", [job, cron, command]) => cron_schedule(job, cron, command),
+        let comment =
+            |said: &[&str]| said.first().map(|text| format!(" COMMENT {}", literal(text))).unwrap_or_default();
+        let tail = match (self.name, arguments) {
+            ("cron_schedule", [job, cron, command]) => return Ok(cron_schedule(job, cron, command)),
             // pg_cron has no schemas for its jobs, so a name is one whatever stands in it.
-            ("cron_unschedule", [job]) => format!("DROP SCHEDULE {}", written(&[(*job).to_string()])),
-            _ => return Err(Error::internal(format!("{} was called otherwise than planned", self.name))),
-        })
+            ("cron_unschedule", [job]) => return Ok(format!("DROP SCHEDULE {}", written(&[(*job).to_string()]))),
+            ("install_pack", all) => {
+                return Ok(format!(
+                    "{}({})",
+                    self.words,
+                    all.iter().map(|a| literal(a)).collect::<Vec<_>>().join(", ")
+                ));
+            }
+            ("silence_alert", [_, labels, length, rest @ ..]) => {
+                format!("{} FOR {}{}", having(labels)?, literal(length), comment(rest))
+            }
+            ("silence_alert" | "cron_schedule", _) => {
+                return Err(Error::new(
+                    SqlState::UNDEFINED_FUNCTION,
+                    format!("function {} needs three arguments", self.name),
+                ));
+            }
+            ("run_schedule" | "run_alert", [_, at]) => format!(" WITH (scheduled_at = {})", literal(at)),
+            ("test_channel", [_, message]) => format!(" WITH (message = {})", literal(message)),
+            ("approve_refresh", _) => " APPROVE".to_string(),
+            (_, [_, labels, rest @ ..]) => having(labels)? + &comment(rest),
+            _ => String::new(),
+        };
+        Ok(format!("{} {}{tail}", self.words, written(&crate::catalog::split_name(arguments[0])?)))
     }
 
     /// Runs a statement in a transaction of its own, and answers the number that it answers.
@@ -86,11 +143,14 @@ impl Control {
         let same = vec![
             ("search_path".to_string(), Settings::list(&self.ctx.search_path())),
             ("TimeZone".to_string(), settings.time_zone().to_string()),
+            ("default_transaction_read_only".to_string(), settings.show("transaction_read_only")?.to_string()),
         ];
         let mut session = self.ctx.database.session_for(identity.tenant, identity.role, same)?;
         let mut number = None;
         for answer in Box::pin(session.run_simple(statement)).await? {
-            if let Answer::Rows { rows, .. } = answer {
+            if let Answer::Done { tag } = &answer {
+                number = tag.rsplit(' ').next().and_then(|count| count.parse().ok());
+            } else if let Answer::Rows { rows, .. } = answer {
                 for batch in rows.try_collect::<Vec<_>>().await? {
                     let numbers = batch.column(0).as_primitive_opt::<Int64Type>();
                     number = numbers.and_then(|n| n.values().first().copied()).or(number);
@@ -103,7 +163,7 @@ impl Control {
     /// The schedule that a job of pg_cron is.
     fn job(&self, name: &str) -> Option<i64> {
         let snapshot = self.ctx.database.engine.snapshot(self.ctx.identity.tenant).ok()?;
-        let found = snapshot.catalog.schedules.values().find(|s| s.name == name)?;
+        let found = snapshot.catalog.objects.values().find(|s| s.kind == ObjectKind::Schedule && s.name == name)?;
         Some(found.id.0.into())
     }
 
@@ -122,8 +182,8 @@ impl Control {
         loop {
             applied.mark_unchanged();
             let snapshot = engine.snapshot(tenant)?;
-            let Some(def) = snapshot.catalog.schedule(ScheduleId(object)) else { return Ok(None) };
-            authorize(&self.ctx.identity, Action::ChangeSchedule(def))?;
+            let Some(def) = snapshot.catalog.object(ObjectId(object)) else { return Ok(None) };
+            authorize(&self.ctx.identity, Action::SeeObject(def))?;
             let run = snapshot.jobs.get(&object).and_then(|job| job.runs.get(&number));
             match run.map(|run| run.status) {
                 Some(status) if !status.is_over() => {}
@@ -135,14 +195,23 @@ impl Control {
         }
     }
 
+    async fn all_ended(&self, runs: Vec<Option<i64>>) -> Result<ArrayRef> {
+        let mut ended = Vec::with_capacity(runs.len());
+        for run in runs {
+            ended.push(if let Some(run) = run { self.ended(run).await? } else { None });
+        }
+        Ok(Arc::new(ended.into_iter().collect::<StringViewArray>()))
+    }
+
     async fn answer(&self, arrays: &[ArrayRef], rows: usize) -> Result<ArrayRef> {
-        if self.name == "wait_run" {
-            let runs = arrays[0].as_primitive::<Int64Type>();
-            let mut ended = Vec::with_capacity(rows);
-            for row in 0..rows {
-                ended.push(if runs.is_null(row) { None } else { self.ended(runs.value(row)).await? });
+        if self.name == members::LOAD {
+            for oid in arrays[0].as_primitive::<Int64Type>().iter().flatten() {
+                Box::pin(members::load(&self.ctx, oid)).await?;
             }
-            return Ok(Arc::new(ended.into_iter().collect::<StringViewArray>()));
+            return Ok(arrays[0].clone());
+        }
+        if self.name == "wait_run" {
+            return self.all_ended(arrays[0].as_primitive::<Int64Type>().iter().collect()).await;
         }
         let texts = arrays.iter().map(|a| a.as_string_view()).collect::<Vec<_>>();
         let mut numbers = Vec::with_capacity(rows);
@@ -159,15 +228,27 @@ impl Control {
             let number = self.run(&self.statement(&arguments)?).await?;
             numbers.push(match self.name {
                 "cron_schedule" => self.job(arguments[0]),
-                "run_schedule" => number,
-                _ => Some(1),
+                _ => number.or(Some(1)),
             });
         }
-        Ok(match self.return_type(&[]) {
-            Ok(DataType::Boolean) => Arc::new(numbers.iter().map(|n| n.map(|_| true)).collect::<BooleanArray>()),
+        Ok(match self.returns {
+            _ if self.waits => self.all_ended(numbers).await?,
+            DataType::Boolean => Arc::new(numbers.iter().map(|n| n.map(|_| true)).collect::<BooleanArray>()),
             _ => Arc::new(Int64Array::from(numbers)),
         })
     }
+}
+
+/// The WHERE for instances that have these labels, which are an object of JSON.
+fn having(labels: &str) -> Result<String> {
+    let wrong = |e| Error::new(SqlState::INVALID_PARAMETER_VALUE, "labels must be a JSON object").source(e);
+    let labels: Fields = serde_json::from_str(labels).map_err(wrong)?;
+    let equal = labels.into_iter().map(|(name, value)| match value {
+        serde_json::Value::Null => format!("{} IS NULL", written(&[name])),
+        serde_json::Value::String(text) => format!("{} = {}", written(&[name]), literal(&text)),
+        other => format!("{} = {}", written(&[name]), literal(&other.to_string())),
+    });
+    Ok(equal.reduce(|all, one| format!("{all} AND {one}")).map(|all| format!(" WHERE {all}")).unwrap_or_default())
 }
 
 /// What `cron.schedule` makes: pg_cron counts in UTC, and takes a job of the same name for the same job.
@@ -187,7 +268,7 @@ impl std::fmt::Debug for Control {
 
 impl PartialEq for Control {
     fn eq(&self, other: &Control) -> bool {
-        self.name == other.name
+        (self.name, self.waits) == (other.name, other.waits)
     }
 }
 
@@ -209,11 +290,7 @@ impl ScalarUDFImpl for Control {
     }
 
     fn return_type(&self, _: &[DataType]) -> PlanResult<DataType> {
-        Ok(match self.name {
-            "wait_run" => DataType::Utf8View,
-            "run_schedule" | "cron_schedule" => DataType::Int64,
-            _ => DataType::Boolean,
-        })
+        Ok(self.returns.clone())
     }
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> PlanResult<ColumnarValue> {
@@ -225,7 +302,7 @@ impl ScalarUDFImpl for Control {
 impl AsyncScalarUDFImpl for Control {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> PlanResult<ColumnarValue> {
         let rows = args.number_rows;
-        let ty = if self.name == "wait_run" { DataType::Int64 } else { DataType::Utf8View };
+        let ty = if matches!(self.name, "wait_run" | members::LOAD) { DataType::Int64 } else { DataType::Utf8View };
         let arrays = args.args.iter().map(|a| cast_array(&a.to_array(rows)?, &ty)).collect::<PlanResult<Vec<_>>>()?;
         let answer = self.answer(&arrays, rows).await.map_err(to_datafusion)?;
         Ok(ColumnarValue::Array(answer))

@@ -302,7 +302,7 @@ fn with_sources(
 }
 
 /// Whether a literal of the query may stand for the time of the statement, as `'yesterday'` does.
-pub(super) fn has_time(query: &ast::Query) -> bool {
+pub(crate) fn has_time(query: &ast::Query) -> bool {
     struct Literals;
     impl Visitor for Literals {
         type Break = ();

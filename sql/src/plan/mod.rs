@@ -21,6 +21,7 @@ mod composites;
 mod ctes;
 mod dependent;
 mod domains;
+mod eager;
 mod elements;
 mod enum_functions;
 mod enums;
@@ -39,6 +40,7 @@ mod keys;
 mod late;
 mod lateral;
 mod meaning;
+mod members;
 mod membership;
 mod multisets;
 mod names;
@@ -60,6 +62,7 @@ mod run;
 mod sequences;
 mod series;
 mod shared;
+pub(crate) mod shorthand;
 mod sleep;
 mod steps;
 mod system_types;
@@ -104,6 +107,7 @@ use crate::sequence::Drawn;
 use crate::session::{Identity, Limits};
 use crate::settings::Settings;
 use crate::walk;
+use crate::watch::alert::observe::ALERT_ROWS;
 
 pub(crate) use advisory::NAMES as ADVISORY_FUNCTIONS;
 pub(crate) use cast::assignable;
@@ -114,9 +118,11 @@ pub(crate) use ctes::shared_plans;
 pub(crate) use domains::{DomainChecks, VALUE, column_default};
 pub(crate) use functions::void_field;
 pub(crate) use given::{Given, given_name};
-pub(crate) use jobs::NAMES as JOB_FUNCTIONS;
+pub(crate) use jobs::names as job_functions;
 pub use kept::KeptPlans;
-pub(crate) use names::{TEMPORARY, plain_name, target_name, written_name};
+pub(crate) use kept::has_time;
+pub(crate) use members::{Loaded, Members};
+pub(crate) use names::{TEMPORARY, plain_name, segment_name, target_name, written_name};
 pub use names::{find_index, find_index_by_parts, fold, resolve_creation, resolve_relation, resolve_temporary};
 pub use position::positioned;
 pub(crate) use rewrite::{is_row, needs_type};
@@ -293,6 +299,11 @@ impl QueryContext {
         }
     }
 
+    /// The rows at hand that go by this name.
+    pub(crate) fn given_named(&self, name: &str) -> Option<Arc<Given>> {
+        if name == ALERT_ROWS { self.limits.alert_rows() } else { self.given.get(given::given_place(name)?).cloned() }
+    }
+
     /// The same statement with rows at hand, and the name that they go by.
     pub(crate) fn with_given(&self, given: Arc<Given>) -> (Arc<QueryContext>, String) {
         let mut ctx = self.looking_at(self.snapshot.clone(), self.written.clone());
@@ -355,7 +366,9 @@ pub(crate) fn aside<T>(long: bool, work: impl FnOnce() -> T) -> T {
 
 fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
     let mut query = query.clone();
-    user_types::resolve(ctx, &ctx.relation_path(), &mut query);
+    let path = ctx.relation_path();
+    shorthand::expand(ctx, &path, &mut query)?;
+    user_types::resolve(ctx, &path, &mut query);
     let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
         true => crate::analysis::meanings(ctx, &query, declared),
         false => Meanings::default(),
@@ -526,16 +539,17 @@ fn has_types(ctx: &QueryContext) -> bool {
 }
 
 /// The session's style, which knows what time it is.
-fn style_now(ctx: &QueryContext) -> crate::codec::Style {
+pub(crate) fn style_now(ctx: &QueryContext) -> crate::codec::Style {
     crate::codec::Style { now_us: Some(ctx.now_us), ..ctx.settings.style().clone() }
 }
 
 /// The plan of a view's query, its columns under the view's names.
 fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Result<LogicalPlan> {
     let mut query = crate::parser::query(&view.query)?;
-    if kept::has_time(&query) {
+    if has_time(&query) {
         ctx.timed.store(true, Ordering::Relaxed);
     }
+    shorthand::expand(ctx, &view.search_path, &mut query)?;
     user_types::resolve(ctx, &view.search_path, &mut query);
     let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
         true => crate::analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),

@@ -1,18 +1,21 @@
 //! Names: how identifiers fold, and how `search_path` finds what they stand for. Nothing outside the session's tenant
 //! can be named.
 
+use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::{IndexId, SchemaId, TableId};
+use sightline_storage::ids::{IndexId, ObjectId, SchemaId, TableId};
 
-use super::given::{given_place, hidden_column};
+use super::given::hidden_column;
 use super::{QueryContext, Relation};
 use crate::authorize::{Action, authorize};
 use crate::exec::scan::Place;
 use crate::session::temporary::is_temporary;
+use crate::watch::refresh::segment::CHANGES;
 
 /// Schemas of the system, which every search finds; `pg_catalog` is searched first even if `search_path` has not got it.
 pub(super) const SYSTEM_SCHEMAS: [&str; 4] = ["pg_catalog", "information_schema", "sys", "cron"];
@@ -55,10 +58,11 @@ fn schema_and_name(ctx: &QueryContext, name: &[String]) -> Result<(Option<String
     }
 }
 
-/// What the names begin with by which statements find the tables that they change, and what follows says how. Who names a
-/// table like that has asked [`authorize`](crate::authorize) already for what he reads of it; so the names hold what no user
-/// can guess.
-static OURS: LazyLock<String> = LazyLock::new(|| format!("\u{2}{} ", uuid::Uuid::new_v4().simple()));
+/// Signs the names by which statements find the tables that they change. Who names a table like that has asked
+/// [`authorize`](crate::authorize) already for what he reads of it; so no user can guess one, nor make one of another that he has seen.
+static KEY: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+/// What the names of a segment's tables begin with in the queries of users, who may come to see them: these are no secret.
+const OF_SEGMENT: &str = "\u{2}segment ";
 
 /// With the places of its rows.
 const TARGET: &str = "target ";
@@ -69,27 +73,47 @@ const PLAIN: &str = "plain ";
 
 /// The name by which a table is found with the places of its rows, as two hidden columns behind its own.
 pub(crate) fn target_name(table: TableId) -> String {
-    format!("{}{TARGET}{table}", *OURS)
+    signed(&format!("{TARGET}{table}"))
 }
 
 /// The name by which the rows are found that a statement is writing to a table.
 pub(crate) fn written_name(table: TableId) -> String {
-    format!("{}{WRITTEN}{table}", *OURS)
+    signed(&format!("{WRITTEN}{table}"))
 }
 
 /// The name by which a table is found whose keys new rows are held against.
 pub(crate) fn plain_name(table: TableId) -> String {
-    format!("{}{PLAIN}{table}", *OURS)
+    signed(&format!("{PLAIN}{table}"))
+}
+
+/// The name by which the members of a segment are found, or its changes, by whoever may read all of it.
+pub(crate) fn segment_name(segment: ObjectId, changes: bool) -> String {
+    format!("{OF_SEGMENT}{segment} {}", if changes { CHANGES } else { "members" })
+}
+
+fn of_segment(ctx: &QueryContext, name: &str) -> Option<Relation> {
+    let (catalog, (oid, which)) = (&ctx.snapshot.catalog, name.split_once(' ')?);
+    let def = catalog.object(ObjectId(oid.parse().ok()?))?;
+    let (members, changes) = (catalog.table(def.table())?, catalog.hidden_table(&def.hidden_name(CHANGES))?);
+    let columns = members.columns.iter().map(|column| column.id).collect::<Vec<_>>();
+    authorize(&ctx.identity, Action::UseSchema(catalog.schema(def.schema)?)).ok()?;
+    authorize(&ctx.identity, Action::ReadColumns(members, &columns)).ok()?;
+    ctx.timed.store(true, Ordering::Relaxed);
+    Some(Relation::Table(if which == CHANGES { changes } else { members }.clone()))
+}
+
+fn signed(name: &str) -> String {
+    format!("\u{2}{:016x} {name}", KEY.hash_one(name))
 }
 
 /// What follows in a name of ours.
 fn ours(name: &str) -> Option<&str> {
-    name.starts_with('\u{2}').then(|| name.strip_prefix(OURS.as_str())).flatten()
+    name.strip_prefix('\u{2}')?.split_once(' ').map(|(_, rest)| rest).filter(|rest| signed(rest) == name)
 }
 
 /// Whether a relation is named by a statement of ours, which has asked for its rights.
 pub(super) fn is_ours(name: &str) -> bool {
-    ours(name).is_some()
+    ours(name).is_some() || name.starts_with(OF_SEGMENT)
 }
 
 /// Whether a relation's name is that of rows being written.
@@ -100,8 +124,11 @@ pub(super) fn is_written(name: &str) -> bool {
 /// The table that a name of ours stands for.
 fn target(ctx: &QueryContext, name: &[String]) -> Option<Relation> {
     let [name] = name else { return None };
-    if let Some(place) = given_place(name) {
-        return ctx.given.get(place).map(|given| Relation::Table(given.def.clone()));
+    if let Some(given) = ctx.given_named(name) {
+        return Some(Relation::Table(given.def.clone()));
+    }
+    if let Some(rest) = name.strip_prefix(OF_SEGMENT) {
+        return of_segment(ctx, rest);
     }
     let rest = ours(name)?;
     if let Some(id) = rest.strip_prefix(WRITTEN).or_else(|| rest.strip_prefix(PLAIN)) {

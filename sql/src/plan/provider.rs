@@ -22,7 +22,7 @@ use sightline_storage::ids::ColumnId;
 use super::kernel::Kernel;
 use super::types::PgTypePlanner;
 use super::{
-    QueryContext, Relation, advisory, composites, domains, enum_functions, functions, given, jobs, json, names,
+    QueryContext, Relation, advisory, composites, domains, enum_functions, functions, jobs, json, members, names,
     records, sequences, sleep,
 };
 use crate::authorize::privileges::unreadable;
@@ -83,7 +83,7 @@ impl ContextProvider for Provider<'_> {
             let table = super::aside(true, || crate::files::open(self.ctx, &call)).map_err(to_df)?;
             return Ok(provider_as_source(table));
         }
-        if let Some(given) = given::given_place(name.table()).and_then(|place| self.ctx.given.get(place)) {
+        if let Some(given) = self.ctx.given_named(name.table()) {
             return Ok(provider_as_source(given.provider()?));
         }
         let relation = self.relation(&name).map_err(to_df)?;
@@ -92,6 +92,9 @@ impl ContextProvider for Provider<'_> {
             false => unreadable(&self.reader, &relation),
         };
         match relation {
+            Relation::Table(def) if !crate::catalog::is_populated(self.ctx, &def) && !names::is_ours(name.table()) => {
+                Ok(provider_as_source(crate::catalog::unpopulated(self.ctx, &def)))
+            }
             Relation::Table(def) => {
                 let written = self.ctx.written.as_ref().filter(|_| names::is_written(name.table()));
                 let Some(snapshot) = written.or_else(|| self.ctx.snapshot.tables.get(&def.id)) else {
@@ -112,7 +115,7 @@ impl ContextProvider for Provider<'_> {
             Relation::Sequence(def) => {
                 Ok(provider_as_source(Arc::new(sequences::SequenceRelation { ctx: self.ctx.clone(), def })))
             }
-            Relation::System(schema, table) => match crate::catalog::system_table(self.ctx, schema, &table) {
+            Relation::System(schema, table) => match crate::catalog::system_table(self.ctx, schema, &table)? {
                 Some(provider) => Ok(provider_as_source(provider)),
                 None => plan_err!("relation {schema}.{table} is not built"),
             },
@@ -155,6 +158,7 @@ impl ContextProvider for Provider<'_> {
         functions::session_function(self.ctx, name)
             .or_else(|| sleep::function(self.ctx, name))
             .or_else(|| advisory::function(self.ctx, name))
+            .or_else(|| members::function(self.ctx, name))
             .or_else(|| jobs::function(self.ctx, name))
             .or_else(|| sequences::function(self.ctx, name))
             .or_else(|| enum_functions::find(name))

@@ -133,7 +133,7 @@ impl Shared {
     }
 
     /// A table as the plans of a statement see it.
-    pub(super) fn table(&self, snapshot: Arc<TableSnapshot>, tenant: TenantId, memory: &StatementMemory) -> Arc<Table> {
+    pub(crate) fn table(&self, snapshot: Arc<TableSnapshot>, tenant: TenantId, memory: &StatementMemory) -> Arc<Table> {
         let options = TableOptions { memory: Some(memory.pool()), ..self.tables.clone() };
         Table::new(snapshot, tenant, self.objects.clone(), options)
     }
@@ -201,6 +201,7 @@ impl Shared {
         for function in sightline_functions::register_all() {
             context.register_udf(function.as_ref().clone());
         }
+        sightline_functions::anomaly::all().for_each(|function| context.register_udwf(function));
         context.register_udf(super::series::generate_series());
         context.register_udf(super::multisets::with_ties_function());
         context.register_udf(super::beside::beside_function());

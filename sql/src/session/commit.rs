@@ -4,6 +4,7 @@ use sightline_storage::error::{Result, SqlState};
 
 use super::Session;
 use super::transaction::{self, Committed, Transaction};
+use crate::statement::object::version_static_segments;
 
 impl Session {
     /// Commits the running transaction, if there is one.
@@ -15,6 +16,9 @@ impl Session {
         let mut ready = self.take_arrived();
         if ready.is_ok() {
             ready = self.hold_portals().await;
+        }
+        if ready.is_ok() && self.transaction.as_ref().is_some_and(Transaction::changes_static_segments) {
+            ready = Box::pin(self.version_segments()).await;
         }
         if let Err(e) = ready
             .and_then(|()| self.temporary_at_commit())
@@ -43,7 +47,8 @@ impl Session {
         };
         let turn = self.turn.take();
         let Some(transaction) = self.transaction.take() else { return Ok(Committed::Yes) };
-        let (jobs, around) = (transaction.has_jobs(), transaction.goes_around);
+        let (jobs, notifications, around) =
+            (transaction.has_jobs(), transaction.has_notifications(), transaction.goes_around);
         let (kept, before) = (transaction.settings_kept.clone(), transaction.settings_before.clone());
         let (database, said) = (self.database.clone(), self.take_said());
         let order = database.notifier.order(self.identity.tenant, &said).await;
@@ -57,6 +62,9 @@ impl Session {
         if jobs {
             self.database.jobs_changed.notify_one();
         }
+        if notifications {
+            self.database.outbox_changed.notify_one();
+        }
         if done {
             self.send(said);
         }
@@ -65,6 +73,12 @@ impl Session {
         self.drawn.end(done);
         self.end_portals(done);
         committed
+    }
+
+    async fn version_segments(&mut self) -> Result<()> {
+        self.transaction().holds_rows = true;
+        let ctx = self.write_context()?;
+        version_static_segments(&ctx, self.transaction()).await
     }
 
     /// Undoes the running transaction, if there is one.

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::{CursorInfo, Kept, Progress, ShownProgress};
 use crate::answer::Notice;
 use crate::database::Registered;
+use crate::plan::Given;
 
 /// The most messages that functions of one statement keep for the client.
 const NOTICES_MAX: usize = 1000;
@@ -21,6 +22,15 @@ const NOTICES_MAX: usize = 1000;
 pub struct Limits(pub(super) Arc<Registered>);
 
 impl Limits {
+    /// Says what `alert_rows()` answers from now on.
+    pub(crate) fn show_alert_rows(&self, rows: Option<Given>) {
+        *self.0.alert_rows.lock() = rows.map(Arc::new);
+    }
+
+    pub(crate) fn alert_rows(&self) -> Option<Arc<Given>> {
+        self.0.alert_rows.lock().clone()
+    }
+
     /// The session's portals, by name.
     pub(crate) fn cursors(&self) -> BTreeMap<String, CursorInfo> {
         self.0.shown.lock().cursors.clone()

@@ -278,7 +278,7 @@ impl Session {
                 analysis::check_query(&ctx, statement, &view.query, declared)?;
                 Ok((as_declared(), None))
             }
-            Body::Schedule(schedule) => Ok((as_declared(), statement::schedule::columns(schedule))),
+            Body::Object(about) => Ok((as_declared(), statement::object::columns(about))),
             Body::Show(name) => Ok((as_declared(), Some(statement::set::show_columns(&self.settings, name)?))),
             Body::Execute { name, .. } => Ok((as_declared(), self.find_prepared(name)?.columns)),
             Body::Declare(declare) => {

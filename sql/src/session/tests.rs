@@ -20,6 +20,7 @@ async fn node() -> Node {
     let dir = tempfile::tempdir().expect("a directory");
     let engine = Engine::open(Options::new(dir.path()), Arc::new(SystemClock)).await.expect("opens");
     let options = DatabaseOptions {
+        secret_key: crate::watch::secret::SecretKey::new(&[7; 32]),
         result_cache_bytes: 1 << 20,
         threads: 2,
         max_connections: 10,

@@ -11,10 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use datafusion::execution::memory_pool::MemoryReservation;
+use sightline_storage::catalog::TableKind;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::{Engine, TenantSnapshot};
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::{ScheduleId, TableId, TenantId};
+use sightline_storage::ids::{ObjectId, TableId, TenantId};
+use sightline_storage::records::RecordKind;
 
 use self::joined::join;
 use crate::database::Database;
@@ -242,15 +244,54 @@ impl Transaction {
     /// True if COMMIT changes what runs by itself, or its runs.
     pub(crate) fn has_jobs(&self) -> bool {
         let about = |op: &Op| {
-            matches!(op, Op::CreateSchedule(_) | Op::PutSchedule(_) | Op::DropSchedule(_))
+            matches!(op, Op::CreateObject(_) | Op::PutObject(_) | Op::DropObject(_))
                 || matches!(op, Op::DecideRuns(_) | Op::EndRun(_))
         };
         self.ops.iter().any(about)
     }
 
+    /// From now on it sees the catalog that it sees now, and holds only for that one: a definition is worked out in several steps.
+    pub(crate) fn keep_catalog(&mut self) {
+        self.ddl = true;
+    }
+
+    /// True if COMMIT gives a channel something to deliver.
+    pub(crate) fn has_notifications(&self) -> bool {
+        self.ops.iter().any(|op| matches!(op, Op::PutRecord(change) if change.key.kind == RecordKind::Notification))
+    }
+
+    /// The static segments of a state whose rows COMMIT changes.
+    pub(crate) fn static_segments(&self, state: &TenantSnapshot) -> BTreeSet<TableId> {
+        let changed = self.ops.iter().filter_map(|op| match op {
+            Op::Append { table, .. } | Op::AddParts { table, .. } | Op::Delete { table, .. } | Op::Truncate(table) => {
+                Some(*table)
+            }
+            _ => None,
+        });
+        changed.filter(|id| state.tables.get(id).is_some_and(|t| t.def.kind == TableKind::StaticSegment)).collect()
+    }
+
+    /// True if there are such, in what it has seen last.
+    pub(crate) fn changes_static_segments(&self) -> bool {
+        let seen = self.overlay.as_ref().map(|(_, overlay)| overlay).or(self.base.as_ref());
+        seen.is_some_and(|seen| !seen.catalog.objects.is_empty() && !self.static_segments(seen).is_empty())
+    }
+
+    /// The state that it has seen last, without its operations and with them.
+    ///
+    /// # Errors
+    /// As for [`view`](Transaction::view).
+    pub(crate) fn before_and_after(
+        &mut self,
+        engine: &Engine,
+        tenant: TenantId,
+    ) -> Result<(Arc<TenantSnapshot>, Arc<TenantSnapshot>)> {
+        Ok((self.base(engine, tenant, true)?, self.view(engine, tenant, true)?))
+    }
+
     /// True if COMMIT drops this schedule.
-    pub(crate) fn drops(&self, id: ScheduleId) -> bool {
-        self.ops.iter().any(|op| matches!(op, Op::DropSchedule(dropped) if *dropped == id))
+    pub(crate) fn drops(&self, id: ObjectId) -> bool {
+        self.ops.iter().any(|op| matches!(op, Op::DropObject(dropped) if *dropped == id))
     }
 
     /// True if COMMIT brings rows to this table.
@@ -463,6 +504,7 @@ fn is_definition(op: &Op) -> bool {
             | Op::Truncate(_)
             | Op::DecideRuns(_)
             | Op::EndRun(_)
+            | Op::PutRecord(_)
     )
 }
 

@@ -71,7 +71,7 @@ pub(super) async fn run(
 ///
 /// # Errors
 /// Those of the query, and whatever is wrong with a new row.
-pub(super) async fn make(
+pub(crate) async fn make(
     ctx: &Arc<QueryContext>,
     change: &Change,
     (types, parameters): Parameters<'_>,

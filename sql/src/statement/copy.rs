@@ -482,6 +482,12 @@ async fn commit(ctx: &Arc<QueryContext>, _allowed: Allowed, written: Written, re
         }
     }
     drop(ops);
+    if !transaction.static_segments(&ctx.snapshot).is_empty()
+        && let Err(e) = Box::pin(super::object::version_static_segments(ctx, &mut transaction)).await
+    {
+        transaction.rollback(engine).await;
+        return Err(e);
+    }
     let asking = Some(ctx).filter(|_| transaction.is_counted());
     match transaction.commit(&ctx.database, ctx.identity.tenant, asking).await? {
         Committed::Yes => Ok(()),

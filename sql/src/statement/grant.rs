@@ -200,6 +200,15 @@ fn change(session: &mut Session, grant: &GrantStatement) -> Result<()> {
             }
             Ok(())
         }
+        On::Objects(kind, names) => {
+            let wanted = plain(privileges, kind.grantable(), kind.noun())?;
+            for name in names {
+                for def in crate::watch::find_all(&ctx, *kind, name)? {
+                    of_object(session, &ctx, &given, wanted, &Object::of(&def))?;
+                }
+            }
+            Ok(())
+        }
         On::Functions(functions) => {
             plain(privileges, Grantable::Function, "function")?;
             functions.iter().try_for_each(|(name, types)| function(&ctx, &given, name, types.as_deref()))
@@ -287,6 +296,7 @@ fn of_relation(
             };
         }
     };
+    let both = both.and(object.kind.all());
     if sequence && object.kind != Grantable::Sequence {
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a sequence", object.name)));
     }
@@ -414,7 +424,12 @@ fn defaults(session: &mut Session, roles: &[String], schemas: &[String], grant: 
         Grantable::Schema => "schema",
         Grantable::Type => "type",
         Grantable::Function => "function",
-        Grantable::Table | Grantable::Column | Grantable::Database => "relation",
+        Grantable::Table
+        | Grantable::Column
+        | Grantable::Database
+        | Grantable::Refreshed
+        | Grantable::Job
+        | Grantable::Resource => "relation",
     };
     let (wanted, _) = plain(&grant.privileges, kind, noun)?;
     if kind == Grantable::Schema && !schemas.is_empty() {

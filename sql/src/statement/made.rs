@@ -13,9 +13,9 @@ use crate::plan::QueryContext;
 use crate::session::Session;
 
 /// Operations, and rows to return.
-pub(super) struct Made {
+pub(crate) struct Made {
     pub(super) allowed: Allowed,
-    pub(super) written: Written,
+    pub(crate) written: Written,
     pub(super) returned: Option<Returned>,
 }
 

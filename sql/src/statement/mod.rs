@@ -14,18 +14,18 @@ pub mod insert;
 mod layout;
 pub mod load;
 pub(crate) mod lock;
-mod made;
+pub(crate) mod made;
 mod maintain;
 pub mod merge;
 pub mod names;
 mod notify;
+pub(crate) mod object;
 mod owned;
 pub mod prepare;
 pub mod query;
 mod reads;
 mod returning;
 pub mod role;
-pub(crate) mod schedule;
 pub mod schema;
 mod sequence;
 pub mod set;
@@ -81,7 +81,7 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::Maintain(maintain) => Box::pin(maintain::run(session, &prepared.statement.text, maintain)).await,
         Body::Schema(schema) => schema::create(session, schema),
         Body::Comment(on) => comment::run(session, on).await,
-        Body::Schedule(statement) => schedule::run(session, statement),
+        Body::Object(statement) => Box::pin(object::run(session, statement)).await,
         Body::Tenant(tenant) => tenant::run(session, tenant).await,
         Body::Role(role) => role::run(session, role).await,
         Body::Access(statement) => Box::pin(grant::run(session, statement)).await,

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use datafusion::sql::sqlparser::ast::{Ident, ObjectName};
 use sightline_storage::catalog::access::{Acl, DefaultFor, Grantable};
 use sightline_storage::catalog::{
-    AccessDef, RoleDef, ScheduleDef, SchemaDef, SequenceDef, TableDef, TenantCatalog, TenantDef, TypeDef, ViewDef,
+    AccessDef, ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TenantCatalog, TenantDef, TypeDef, ViewDef,
 };
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::{ColumnId, RoleId, ScheduleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
+use sightline_storage::ids::{ColumnId, ObjectId, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
 
 use super::tenant::change_meta;
-use super::{changes_node, names, schedule, schema, table, user_type};
+use super::{changes_node, names, schema, table, user_type};
 use crate::authorize::{Action, Allowed, authorize};
 use crate::catalog::relation_shown;
 use crate::parser::definition::{Drop, Kind};
@@ -93,15 +93,15 @@ fn elsewhere(ctx: &QueryContext, role: RoleId) -> Vec<String> {
     counted.collect()
 }
 
-/// The numbers of what a role owns: schemas, relations, types, schedules.
+/// The numbers of what a role owns: schemas, relations, types, objects.
 fn owned(catalog: &TenantCatalog, role: RoleId) -> Vec<u32> {
     let schemas = catalog.schemas.values().filter(|s| s.owner == role).map(|s| s.id.0);
     let tables = catalog.tables.values().filter(|t| t.owner == role).map(|t| t.id.0);
     let views = catalog.views.values().filter(|v| v.owner == role).map(|v| v.id.0);
     let sequences = catalog.sequences.values().filter(|s| s.owner == role).map(|s| s.id.0);
     let types = catalog.types.values().filter(|t| t.owner == role).map(|t| t.id.0);
-    let schedules = catalog.schedules.values().filter(|s| s.owner == role).map(|s| s.id.0);
-    schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(schedules).collect()
+    let objects = catalog.objects.values().filter(|s| !s.kind.is_relation() && s.owner == role).map(|s| s.id.0);
+    schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(objects).collect()
 }
 
 /// `table t`, `schema s`: an object as messages call it.
@@ -113,8 +113,8 @@ fn shown(ctx: &QueryContext, oid: u32) -> String {
     if let Some(def) = catalog.user_type(TypeId(oid)) {
         return format!("type {}", catalog.sql_type(def));
     }
-    if let Some(def) = catalog.schedule(ScheduleId(oid)) {
-        return format!("schedule {}", names::quoted(&def.name));
+    if let Some(def) = catalog.object(ObjectId(oid)) {
+        return format!("{} {}", def.kind.noun(), names::quoted(&def.name));
     }
     let kind = match (catalog.table(TableId(oid)), catalog.view(ViewId(oid))) {
         (Some(_), _) => "table",
@@ -130,7 +130,12 @@ fn defaults_shown(ctx: &QueryContext, default: &DefaultFor) -> String {
         Grantable::Sequence => "sequences",
         Grantable::Function => "functions",
         Grantable::Type => "types",
-        Grantable::Schema | Grantable::Column | Grantable::Database => "schemas",
+        Grantable::Schema
+        | Grantable::Column
+        | Grantable::Database
+        | Grantable::Refreshed
+        | Grantable::Job
+        | Grantable::Resource => "schemas",
     };
     let mut roles = ctx.meta.roles.values().chain(ctx.snapshot.catalog.roles.values());
     let owner = roles.find(|r| r.id == default.owner).map(|r| names::quoted(&r.name)).unwrap_or_default();
@@ -183,12 +188,9 @@ fn drop_objects(session: &mut Session, role: RoleId, cascade: bool) -> Result<()
     let is_relation = |oid: &u32| {
         let catalog = &ctx.snapshot.catalog;
         // The sequence of an identity column goes with its table.
-        let schedule = catalog.schedule(ScheduleId(*oid)).is_some();
         let filling = catalog.sequence(SequenceId(*oid)).is_some_and(|s| s.owned_by.is_some_and(|o| o.identity));
-        !filling && !schedule && catalog.schema(SchemaId(*oid)).is_none() && catalog.user_type(TypeId(*oid)).is_none()
+        !filling && catalog.schema(SchemaId(*oid)).is_none() && catalog.user_type(TypeId(*oid)).is_none()
     };
-    let schedules = ctx.snapshot.catalog.schedules.values().filter(|s| s.owner == role).map(|s| s.id);
-    schedule::drop_all(session, &ctx, &schedules.collect::<Vec<_>>(), cascade)?;
     let relations = owned.iter().copied().filter(is_relation).collect::<Vec<_>>();
     table::drop_relations(session, &ctx, &relations, cascade)?;
     let ctx = session.context()?;
@@ -242,9 +244,9 @@ pub(super) async fn reassign(session: &mut Session, roles: &[String], to: &str) 
     let sequences = sequences.map(|s| Op::PutSequence(SequenceDef { owner, ..SequenceDef::clone(s) }));
     let types = catalog.types.values().filter(|t| from(t.owner));
     let types = types.map(|t| Op::PutType(TypeDef { owner, ..TypeDef::clone(t) }));
-    let schedules = catalog.schedules.values().filter(|s| from(s.owner));
-    let schedules = schedules.map(|s| Op::PutSchedule(ScheduleDef { owner, ..ScheduleDef::clone(s) }));
-    let ops = schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(schedules).collect();
+    let objects = catalog.objects.values().filter(|s| !s.kind.is_relation() && from(s.owner));
+    let objects = objects.map(|s| Op::PutObject(ObjectDef { owner, ..ObjectDef::clone(s) }));
+    let ops = schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(objects).collect();
     session.apply(allowed, ops)?;
     let Some(tenant) = ctx.meta.tenant(ctx.identity.tenant).filter(|t| from(t.owner)) else { return Ok(()) };
     changes_node(session, "REASSIGN OWNED BY the owner of the database")?;

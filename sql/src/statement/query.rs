@@ -10,7 +10,7 @@ use sightline_storage::types::SqlType;
 
 use crate::answer::{Answer, RowsTag};
 use crate::exec::point;
-use crate::plan::{Planned, QueryContext, Relation, fold, plan_query, resolve_relation, run as run_plan};
+use crate::plan::{Planned, QueryContext, Relation, fold, plan_query, resolve_relation, run as run_plan, shorthand};
 use crate::session::{Prepared, Session};
 use crate::walk;
 
@@ -56,6 +56,8 @@ async fn rows(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarV
 pub(crate) fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
     let mut named = Named { ctx, oids: Vec::new(), scopes: Vec::new() };
     let _: ControlFlow<()> = walk::tree(query, &mut named);
+    // Planning tells what is wrong with them.
+    named.oids.extend(shorthand::expand(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
     named.oids.sort_unstable();
     named.oids.dedup();
     named.oids

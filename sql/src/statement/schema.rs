@@ -5,7 +5,7 @@ use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::SchemaId;
 
-use super::{done, names, schedule, table, user_type};
+use super::{done, names, table, user_type};
 use crate::answer::{Answer, Notice};
 use crate::authorize::{Action, authorize};
 use crate::parser::definition::{Drop, Rename, RenameTo, SchemaStatement};
@@ -107,11 +107,17 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
             Err(e) => return Err(e),
         };
         let allowed = authorize(&ctx.identity, Action::ChangeSchema(&schema))?;
-        let inside = relations(&ctx, schema.id);
+        let mut inside = relations(&ctx, schema.id);
         let types = ctx.snapshot.catalog.types.values().filter(|t| t.schema == schema.id).cloned().collect::<Vec<_>>();
-        let schedules = ctx.snapshot.catalog.schedules.values().filter(|s| s.schema == schema.id).map(|s| s.id);
-        let schedules = schedules.collect::<Vec<_>>();
-        let empty = inside.is_empty() && types.is_empty() && schedules.is_empty();
+        inside.extend(
+            ctx.snapshot
+                .catalog
+                .objects
+                .values()
+                .filter(|o| o.schema == schema.id && !o.kind.is_relation())
+                .map(|o| o.id.0),
+        );
+        let empty = inside.is_empty() && types.is_empty();
         if !empty && !drop.cascade {
             return Err(not_empty(&ctx, &schema));
         }
@@ -122,7 +128,6 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
                 many => Notice::new(SqlState::new("00000"), format!("drop cascades to {} other objects", many.len()))
                     .detail(many.join("\n")),
             });
-            schedule::drop_all(session, &ctx, &schedules, true)?;
             table::drop_relations(session, &ctx, &inside, true)?;
             if !types.is_empty() {
                 let ctx = session.context()?;
@@ -144,15 +149,15 @@ fn described(ctx: &QueryContext, schema: &SchemaDef) -> impl Iterator<Item = Str
     let types = catalog.types.values().filter(move |t| t.schema == id);
     // One that a column owns goes without a word.
     let sequences = catalog.sequences.values().filter(move |s| s.schema == id && s.owned_by.is_none());
-    let schedules = catalog.schedules.values().filter(move |s| s.schema == id);
+    let objects = catalog.objects.values().filter(move |o| o.schema == id && !o.kind.is_relation());
     let (view_prefix, type_prefix, sequence_prefix) = (prefix.clone(), prefix.clone(), prefix.clone());
-    let schedule_prefix = prefix.clone();
+    let object_prefix = prefix.clone();
     tables
-        .map(move |t| format!("table {prefix}{}", names::quoted(&t.name)))
+        .map(move |t| format!("{} {prefix}{}", t.kind.noun(), names::quoted(&t.name)))
         .chain(views.map(move |v| format!("view {view_prefix}{}", names::quoted(&v.name))))
         .chain(sequences.map(move |s| format!("sequence {sequence_prefix}{}", names::quoted(&s.name))))
         .chain(types.map(move |t| format!("type {type_prefix}{}", names::quoted(&t.name))))
-        .chain(schedules.map(move |s| format!("schedule {schedule_prefix}{}", names::quoted(&s.name))))
+        .chain(objects.map(move |o| format!("{} {object_prefix}{}", o.kind.noun(), names::quoted(&o.name))))
 }
 
 fn not_empty(ctx: &QueryContext, schema: &SchemaDef) -> Error {

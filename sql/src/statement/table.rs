@@ -15,6 +15,7 @@ mod rewrite;
 use arrow::array::{RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, Schema};
 use datafusion::sql::sqlparser::ast;
+use sightline_storage::catalog::TableKind;
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
@@ -30,6 +31,7 @@ use crate::session::Session;
 pub(super) use alter::{alter, any_row, drop_column, new_schema, no_new_rows, rename};
 pub(super) use constraints::{cluster_on, drop_broken};
 pub(super) use create::{column_type, create, create_as, default_text, exists, is_system_column};
+pub(crate) use create::{of_columns, stored_type};
 pub(crate) use dependents::{check_views, dependent_views};
 pub(crate) use filled::serial;
 pub(super) use keys::{free_name, joined};
@@ -116,6 +118,9 @@ fn find(ctx: &QueryContext, name: &ast::ObjectName, kind: Kind) -> Result<u32> {
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text).hint("Use DROP INDEX to remove an index."));
     }
     match (resolve_relation(ctx, name)?, kind) {
+        (Relation::Table(table), _) if table.kind != TableKind::Ordinary => {
+            Err(wrong(&table.name, kind_word(kind), &table.kind.noun().to_uppercase()))
+        }
         (Relation::Table(table), Kind::Table) => Ok(table.id.0),
         (Relation::View(view), Kind::View) => Ok(view.id.0),
         (Relation::Sequence(sequence), Kind::Sequence) => Ok(sequence.id.0),
@@ -129,7 +134,7 @@ fn find(ctx: &QueryContext, name: &ast::ObjectName, kind: Kind) -> Result<u32> {
     }
 }
 
-/// Drops relations and, with `cascade`, the views that read them; views first.
+/// Drops relations and objects and, with `cascade`, the views and objects that need them; those first.
 ///
 /// # Errors
 /// 2BP01 without `cascade` if there are such views; 42501.
@@ -146,6 +151,11 @@ pub(super) fn drop_relations(
     let gone = oids.iter().copied().chain(owned.iter().map(|id| id.0)).collect::<Vec<_>>();
     let dependents = dependent_views(ctx, &gone);
     let defaults = dependents::defaults(ctx, oids, &[sequences.clone(), owned].concat());
+    let mut reached = gone.iter().copied().chain(dependents.iter().map(|view| view.id.0));
+    if !cascade && reached.any(|oid| catalog.needing(oid).next().is_some()) {
+        // Its list has the views too: who is told of CASCADE must see all that would go.
+        dependents::with_objects(session, ctx, &gone, &mut Vec::new(), false)?;
+    }
     dependents::refuse_or_tell(session, ctx, oids, &defaults, &dependents, cascade)?;
     drops.extend(dependents::without_defaults(&defaults).into_iter().map(Op::PutTable));
     for view in dependents.iter().rev() {
@@ -165,11 +175,12 @@ pub(super) fn drop_relations(
         allowed = authorize(&ctx.identity, Action::ChangeSequence(def))?;
         drops.push(Op::DropSequence(def.id));
     }
+    dependents::with_objects(session, ctx, &gone, &mut drops, cascade)?;
     session.apply(allowed, drops)
 }
 
 /// A batch whose fields say the types that the planner found.
-pub(super) fn typed(batch: RecordBatch, columns: &[Column]) -> Result<RecordBatch> {
+pub(crate) fn typed(batch: RecordBatch, columns: &[Column]) -> Result<RecordBatch> {
     let schema = batch.schema();
     let fields = schema.fields().iter().zip(columns).map(|(field, column)| {
         let field = Field::new(field.name(), field.data_type().clone(), true);

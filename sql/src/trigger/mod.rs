@@ -45,10 +45,10 @@ impl Times {
     /// 22023 for a zone or a cron expression that is none.
     pub fn of(trigger: &Trigger) -> Result<Times> {
         Ok(Times(match trigger {
-            Trigger::Every(every) => Kind::Grid(Grid::new(every)?),
+            Trigger::Every(every) | Trigger::Change { every: Some(every), .. } => Kind::Grid(Grid::new(every)?),
             Trigger::Cron { expression, zone } => Kind::Cron(Box::new(Cron::new(expression, zone)?)),
             Trigger::At(at) => Kind::Once(*at),
-            Trigger::After { .. } | Trigger::Manual => Kind::Never,
+            Trigger::After { .. } | Trigger::Change { every: None, .. } | Trigger::Manual => Kind::Never,
         }))
     }
 

@@ -3,11 +3,11 @@
 use chrono::{DateTime, Datelike, NaiveDateTime, Timelike};
 use chrono_tz::{TZ_VARIANTS, Tz};
 use sightline_storage::catalog::{Every, Required, Span};
-use sightline_storage::ids::ScheduleId;
+use sightline_storage::ids::ObjectId;
 
 use super::*;
 use crate::codec::datetime_input::parse_timestamptz;
-use crate::parser::schedule::TriggerClause;
+use crate::parser::object::TriggerClause;
 use crate::settings::Settings;
 
 const HOUR: i64 = 3_600_000_000;
@@ -209,11 +209,11 @@ fn a_trigger_is_shown_as_it_is_read() {
             }),
             1 => Trigger::Cron { expression: "0 0 * * *".to_string(), zone },
             2 => Trigger::At(chance.moment()),
-            _ => Trigger::After { parents: vec![ScheduleId(7), ScheduleId(9)], on: Required::Completion },
+            _ => Trigger::After { parents: vec![ObjectId(7), ObjectId(9)], on: Required::Completion },
         };
-        let clause = shown(&trigger, |id| vec![id.0.to_string()]);
-        let find = |name: &crate::parser::schedule::Name| Ok(ScheduleId(name[0].parse().expect("a number")));
-        let again = read(&clause, &settings, 0, find).unwrap_or_else(|e| panic!("{clause}: {e}"));
+        let clause = shown(&trigger, &|id| vec![id.to_string()]);
+        let find = |name: &crate::parser::object::Name| Ok(name[0].parse().expect("a number"));
+        let again = read(&clause, &settings, 0, &find).unwrap_or_else(|e| panic!("{clause}: {e}"));
         assert_eq!(again, trigger, "{clause}");
     }
 }
@@ -221,7 +221,7 @@ fn a_trigger_is_shown_as_it_is_read() {
 #[test]
 fn what_never_comes_is_refused() {
     let settings = Settings::default();
-    let find = |_: &crate::parser::schedule::Name| Ok(ScheduleId(1));
+    let find = |_: &crate::parser::object::Name| Ok(1);
     let every = |text: &str| TriggerClause::Every {
         every: text.to_string(),
         offset: None,
@@ -243,7 +243,7 @@ fn what_never_comes_is_refused() {
         TriggerClause::Cron { expression: "@daily".to_string(), zone: Some("+02".to_string()) },
     ];
     for clause in wrong {
-        assert!(read(&clause, &settings, us("2026-01-01"), find).is_err(), "{clause}");
+        assert!(read(&clause, &settings, us("2026-01-01"), &find).is_err(), "{clause}");
     }
     assert_eq!(shown_at(Tz::UTC, us("2026-01-01")).year(), 2026);
 }

@@ -4,21 +4,21 @@ use arrow::datatypes::IntervalMonthDayNano;
 use sightline_functions::zone::Zone;
 use sightline_storage::catalog::{Every, Span, Trigger};
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::ScheduleId;
+use sightline_storage::ids::ObjectId;
 use sightline_storage::types::IntervalFields;
 
 use super::Times;
 use super::grid::zone;
 use crate::codec::datetime::{US_PER_DAY, US_PER_SECOND, write_timestamp};
 use crate::codec::{Style, datetime_input, interval_input};
-use crate::parser::schedule::{Name, TriggerClause};
+use crate::parser::object::{Name, TriggerClause};
 use crate::settings::Settings;
 
 /// What is due more often would do nothing else.
 const SHORTEST_US: i64 = US_PER_SECOND;
 
 /// The trigger that a clause means. What it does not say, the session's settings do: its zone stays that of the trigger.
-/// `now_us` is what `'tomorrow'` counts from.
+/// `now_us` is what `'tomorrow'` counts from; `find` looks up the OIDs of what the clause names.
 ///
 /// # Errors
 /// 22023 for a zone, an interval or an expression that is none or would never be due, those of the types, and those of `find`.
@@ -26,7 +26,7 @@ pub(crate) fn read(
     clause: &TriggerClause,
     settings: &Settings,
     now_us: i64,
-    find: impl Fn(&Name) -> Result<ScheduleId>,
+    find: &dyn Fn(&Name) -> Result<u32>,
 ) -> Result<Trigger> {
     let zone_of = |written: &Option<String>| {
         let name = written.as_deref().unwrap_or_else(|| settings.time_zone());
@@ -57,27 +57,31 @@ pub(crate) fn read(
         }
         TriggerClause::At(at) => Trigger::At(moment(at, settings.time_zone())?),
         TriggerClause::After { parents, on } => {
-            let mut found = parents.iter().map(find).collect::<Result<Vec<_>>>()?;
+            let mut found = parents.iter().map(|name| find(name).map(ObjectId)).collect::<Result<Vec<_>>>()?;
             found.sort_unstable();
             found.dedup();
             Trigger::After { parents: found, on: *on }
         }
+        TriggerClause::Change { of, every } => {
+            let by_time = every.as_ref().map(|every| read(every, settings, now_us, find)).transpose()?;
+            let every = if let Some(Trigger::Every(every)) = by_time { Some(every) } else { None };
+            Trigger::Change { of: of.iter().map(find).collect::<Result<_>>()?, every }
+        }
         TriggerClause::Manual => Trigger::Manual,
     };
     let times = Times::of(&trigger)?;
-    let by_time = !matches!(trigger, Trigger::After { .. } | Trigger::Manual);
     // A moment that is over is a mistake as well: nobody would see that nothing happens.
-    if by_time && times.after(now_us).is_none() {
-        let text = "the schedule would never run";
+    if trigger.is_by_time() && times.after(now_us).is_none() {
+        let text = "the trigger would never be due";
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
             .detail(format!("{clause} means no moment from now on."))
-            .hint("Use MANUAL for a schedule that runs only when it is asked to."));
+            .hint("Use MANUAL for what runs only when it is asked to."));
     }
     Ok(trigger)
 }
 
 /// The clause for a trigger.
-pub(crate) fn shown(trigger: &Trigger, name: impl Fn(ScheduleId) -> Name) -> TriggerClause {
+pub(crate) fn shown(trigger: &Trigger, name: &dyn Fn(u32) -> Name) -> TriggerClause {
     match trigger {
         Trigger::Every(every) => TriggerClause::Every {
             every: width(every.span),
@@ -91,8 +95,12 @@ pub(crate) fn shown(trigger: &Trigger, name: impl Fn(ScheduleId) -> Name) -> Tri
         }
         Trigger::At(at) => TriggerClause::At(moment_shown(*at)),
         Trigger::After { parents, on } => {
-            TriggerClause::After { parents: parents.iter().map(|id| name(*id)).collect(), on: *on }
+            TriggerClause::After { parents: parents.iter().map(|id| name(id.0)).collect(), on: *on }
         }
+        Trigger::Change { of, every } => TriggerClause::Change {
+            of: of.iter().copied().map(name).collect(),
+            every: every.clone().map(|every| Box::new(shown(&Trigger::Every(every), name))),
+        },
         Trigger::Manual => TriggerClause::Manual,
     }
 }
@@ -137,7 +145,7 @@ pub(crate) fn length(text: &str) -> Result<i64> {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid duration \"{text}\""))
             .detail("Months are not of one length."));
     }
-    Ok(i64::from(interval.days) * US_PER_DAY + interval.nanoseconds / 1000)
+    Ok(i64::from(interval.days).saturating_mul(US_PER_DAY).saturating_add(interval.nanoseconds / 1000))
 }
 
 fn width(span: Span) -> String {

@@ -9,7 +9,7 @@ use super::stage::{Reject, Stage, stale};
 use crate::catalog::access::{AccessDef, Grantable};
 use crate::catalog::{RoleDef, TableDef};
 use crate::format::access::AccessMessage;
-use crate::ids::{RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
+use crate::ids::{ObjectId, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
 use crate::kv::key::Kind;
 
 impl Stage<'_> {
@@ -28,7 +28,10 @@ impl Stage<'_> {
         let relation = self.table(TableId(oid)).is_some()
             || catalog.view(ViewId(oid)).is_some()
             || catalog.sequence(SequenceId(oid)).is_some();
-        relation || catalog.user_type(TypeId(oid)).is_some() || catalog.schema(SchemaId(oid)).is_some()
+        relation
+            || catalog.object(ObjectId(oid)).is_some()
+            || catalog.user_type(TypeId(oid)).is_some()
+            || catalog.schema(SchemaId(oid)).is_some()
     }
 
     fn set_access(&mut self, def: AccessDef) {

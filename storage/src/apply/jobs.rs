@@ -1,49 +1,61 @@
-//! Operations on schedules and on the runs of whatever runs by itself.
+//! Operations on objects, on their runs and on their records.
 
 use std::sync::Arc;
 
 use prost::Message;
 
-use super::stage::{Reject, Stage, depends, mistake, stale};
-use crate::catalog::ScheduleDef;
+use super::stage::{Reject, Stage, mistake, stale};
+use crate::catalog::{ObjectDef, ObjectKind, TableDef};
 use crate::error::SqlState;
 use crate::format::job::{JobMessage, RunMessage};
-use crate::format::schedule::ScheduleMessage;
-use crate::ids::{ScheduleId, SchemaId};
-use crate::jobs::{Decision, Job, Run, RunEnd, RunStatus};
+use crate::format::object::ObjectMessage;
+use crate::format::record::RecordMessage;
+use crate::ids::{HIDDEN_SCHEMA, ObjectId};
+use crate::jobs::{CHECKS_KEPT, Decision, Job, RUNS_KEPT, Run, RunEnd, RunStatus};
 use crate::kv::key::{self, Kind};
 use crate::kv::{Effect, Family};
+use crate::records::{Record, RecordChange, RecordKind};
 
 impl Stage<'_> {
-    pub(super) fn create_schedule(&mut self, def: &ScheduleDef) -> Result<(), Reject> {
-        self.check_schedule(def)?;
-        self.check_schedule_name(def.schema, &def.name)?;
-        let def = ScheduleDef { id: ScheduleId(self.oid(def.id.0)?), ..def.clone() };
-        self.insert_schedule(def);
+    pub(super) fn create_object(&mut self, def: &ObjectDef) -> Result<(), Reject> {
+        self.check_object(def)?;
+        let def = ObjectDef { id: ObjectId(self.oid(def.id.0)?), ..def.clone() };
+        self.insert_object(def);
         Ok(())
     }
 
-    pub(super) fn put_schedule(&mut self, def: &ScheduleDef) -> Result<(), Reject> {
-        let Some(old) = self.catalog().schedule(def.id).cloned() else { return stale() };
-        self.check_schedule(def)?;
-        if (old.schema, &old.name) != (def.schema, &def.name) {
-            self.check_schedule_name(def.schema, &def.name)?;
-        }
-        self.catalog_mut().schedules.remove(&(old.schema, old.name.clone()));
-        self.insert_schedule(def.clone());
+    pub(super) fn put_object(&mut self, def: &ObjectDef) -> Result<(), Reject> {
+        let Some(old) = self.catalog().object(def.id).cloned() else { return stale() };
+        self.check_object(def)?;
+        self.access_moves(def.id.0, old.owner, def.owner);
+        self.insert_object(def.clone());
         Ok(())
     }
 
-    pub(super) fn drop_schedule(&mut self, id: ScheduleId) -> Result<(), Reject> {
-        let Some(def) = self.catalog().schedule(id).cloned() else { return stale() };
-        let name = format!("schedule {}", def.name);
-        let waiting = self.catalog().waiting_for(id).map(|s| format!("schedule {} depends on {name}", s.name));
-        let waiting = waiting.collect::<Vec<_>>();
-        if !waiting.is_empty() {
-            return Err(depends(&name, &waiting));
+    /// A segment or materialized view is called and owned as its table is.
+    pub(super) fn follow_table(&mut self, table: &TableDef) {
+        if let Some(old) = self.catalog().object(ObjectId(table.id.0)) {
+            let (name, comment) = (table.name.clone(), table.comment.clone());
+            let def = ObjectDef { schema: table.schema, name, owner: table.owner, comment, ..ObjectDef::clone(old) };
+            self.insert_object(def);
         }
-        self.catalog_mut().schedules.remove(&(def.schema, def.name.clone()));
-        self.delete(Kind::Schedule, id.0);
+    }
+
+    pub(super) fn drop_object(&mut self, id: ObjectId) -> Result<(), Reject> {
+        let Some(def) = self.catalog().object(id).cloned() else { return stale() };
+        self.check_no_dependents(id.0, &format!("{} {}", def.kind.noun(), def.name))?;
+        let records = self.records.as_ref().unwrap_or(&self.base.records).clone();
+        for (key, _) in RecordKind::ALL.into_iter().flat_map(|kind| records.of(kind, id)) {
+            self.put_record(&records.change(key.clone(), None))?;
+        }
+        let own = def.hidden_name("");
+        let hidden = self.catalog().tables_of(HIDDEN_SCHEMA).filter(|t| t.name.ends_with(&own)).map(|t| t.id);
+        for table in hidden.collect::<Vec<_>>() {
+            self.drop_table(table)?;
+        }
+        self.catalog_mut().objects.remove(&id);
+        self.delete(Kind::Object, id.0);
+        self.forget_access(id.0);
         self.jobs.insert(id.0, None);
         for prefix in [self.job_key(id.0), self.runs_key(id.0)] {
             let end = key::end_of(&prefix);
@@ -52,21 +64,38 @@ impl Stage<'_> {
         Ok(())
     }
 
-    fn insert_schedule(&mut self, def: ScheduleDef) {
-        self.put(Kind::Schedule, def.id.0, ScheduleMessage::from(&def).encode_to_vec());
-        self.catalog_mut().schedules.insert((def.schema, def.name.clone()), Arc::new(def));
+    fn insert_object(&mut self, def: ObjectDef) {
+        self.put(Kind::Object, def.id.0, ObjectMessage::from(&def).encode_to_vec());
+        self.catalog_mut().objects.insert(def.id, Arc::new(def));
     }
 
-    /// What it names is there.
-    fn check_schedule(&self, def: &ScheduleDef) -> Result<(), Reject> {
+    /// What it waits for is there, and no other has its name.
+    fn check_object(&self, def: &ObjectDef) -> Result<(), Reject> {
         let catalog = self.catalog();
-        let there = def.trigger.parents().iter().all(|p| catalog.schedule(*p).is_some());
-        if there && catalog.schema(def.schema).is_some() { Ok(()) } else { stale() }
+        if def.trigger.parents().iter().any(|p| catalog.object(*p).is_none()) || catalog.schema(def.schema).is_none() {
+            return stale();
+        }
+        let named = catalog.objects_named(def.kind, def.schema, &def.name);
+        if named.iter().any(|other| other.id != def.id && other.locale == def.locale) {
+            return mistake(SqlState::DUPLICATE_OBJECT, format!("{} \"{}\" already exists", def.kind.noun(), def.name));
+        }
+        Ok(())
     }
 
-    fn check_schedule_name(&self, schema: SchemaId, name: &str) -> Result<(), Reject> {
-        if self.catalog().schedules.contains_key(&(schema, name.to_string())) {
-            return mistake(SqlState::DUPLICATE_OBJECT, format!("schedule \"{name}\" already exists"));
+    pub(super) fn put_record(&mut self, change: &RecordChange) -> Result<(), Reject> {
+        let RecordChange { key, seen, value } = change;
+        let gone = key.object != ObjectId(0) && self.catalog().object(key.object).is_none();
+        let records = self.records.get_or_insert_with(|| self.base.records.clone());
+        if gone || records.get(key).map_or(0, |record| record.version) != *seen {
+            return stale();
+        }
+        let stored = key::record(self.base.group, self.base.tenant, key);
+        if let Some(value) = value {
+            records.0.insert(key.clone(), Record { version: seen + 1, value: value.clone() });
+            self.effects.push(Effect::Put(Family::State, stored, RecordMessage::from(change).encode_to_vec()));
+        } else {
+            records.0.remove(key);
+            self.effects.push(Effect::Delete(Family::State, stored));
         }
         Ok(())
     }
@@ -80,15 +109,15 @@ impl Stage<'_> {
     }
 
     pub(super) fn decide_runs(&mut self, decision: &Decision) -> Result<(), Reject> {
-        let Decision { object, seen, epoch, decided, failures, runs } = decision;
-        if self.catalog().schedule(ScheduleId(*object)).is_none() {
+        let Decision { object, seen, epoch, decided, watched, failures, runs } = decision;
+        if self.catalog().object(ObjectId(*object)).is_none() {
             return stale();
         }
         let mut job = self.job(*object).map(|j| Job::clone(j)).unwrap_or_default();
         if job.version != *seen || job.epoch > *epoch {
             return stale();
         }
-        (job.epoch, job.failures) = (*epoch, *failures);
+        (job.epoch, job.watched, job.failures) = (*epoch, *watched, *failures);
         job.decided = job.decided.max(*decided);
         for run in runs {
             self.put_run(*object, &mut job, run.clone());
@@ -113,7 +142,7 @@ impl Stage<'_> {
             message: end.message.clone(),
             ..Run::clone(run)
         };
-        let mut job = Job::clone(job);
+        let mut job = Job { wake_at: end.wake_at, ..Job::clone(job) };
         if run.status == RunStatus::Succeeded {
             job.failures = 0;
             // A run that was asked for again later may stand for an earlier moment.
@@ -131,7 +160,13 @@ impl Stage<'_> {
         let prefix = self.runs_key(object);
         let key = |number: u32| [prefix.as_slice(), &number.to_be_bytes()].concat();
         self.effects.push(Effect::Put(Family::State, key(run.number), RunMessage::from(&run).encode_to_vec()));
-        let forgotten = job.put(run);
+        job.put(run);
+        let kind = self.catalog().object(ObjectId(object)).map(|def| def.kind);
+        let forgotten = job.forget(if matches!(kind, Some(ObjectKind::Alert | ObjectKind::Probe)) {
+            CHECKS_KEPT
+        } else {
+            RUNS_KEPT
+        });
         self.effects.extend(forgotten.into_iter().map(|number| Effect::Delete(Family::State, key(number))));
     }
 

@@ -73,9 +73,10 @@ impl MetaStage {
             | Op::DropSequence(_)
             | Op::AdvanceSequence { .. }
             | Op::SetSequence { .. }
-            | Op::CreateSchedule(_)
-            | Op::PutSchedule(_)
-            | Op::DropSchedule(_)
+            | Op::CreateObject(_)
+            | Op::PutObject(_)
+            | Op::PutRecord(_)
+            | Op::DropObject(_)
             | Op::DecideRuns(_)
             | Op::EndRun(_)
             | Op::PutAccess(_)

@@ -15,11 +15,14 @@ use crate::entry::LogOp;
 use crate::error::{Error, Result, SqlState};
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, ViewMessage};
 use crate::format::state::HeaderMessage;
-use crate::ids::{FIRST_TENANT_OID, Index, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
+use crate::ids::{
+    FIRST_TENANT_OID, HIDDEN_SCHEMA, Index, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId,
+};
 use crate::jobs::Job;
 use crate::kv::key::{self, Kind};
 use crate::kv::{Effect, Family};
 use crate::parts::{Deleter, Part};
+use crate::records::Records;
 use crate::rows::Layout;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
 
@@ -88,6 +91,8 @@ pub(crate) struct Stage<'a> {
     pub(super) sequences: BTreeMap<SequenceId, Option<SequenceState>>,
     /// Runs of objects that changed; none if the object was dropped.
     pub(super) jobs: BTreeMap<u32, Option<Arc<Job>>>,
+    /// All records, if one changed.
+    pub(super) records: Option<Records>,
     /// Made by this command last: what `TableId(0)` stands for.
     pub(super) made: Option<TableId>,
     pub(super) effects: Vec<Effect>,
@@ -112,6 +117,7 @@ pub(crate) struct Changes {
     pub(crate) tables: BTreeMap<TableId, Option<TableSnapshot>>,
     pub(crate) sequences: BTreeMap<SequenceId, Option<SequenceState>>,
     jobs: BTreeMap<u32, Option<Arc<Job>>>,
+    records: Option<Records>,
     pub(crate) effects: Vec<Effect>,
     pub(crate) removed: Vec<Arc<Part>>,
     /// Tables that lost all rows, also those of earlier commands in the entry.
@@ -146,14 +152,14 @@ impl Changes {
                 }
             }
         }
-        if !self.jobs.is_empty() {
-            let jobs = Arc::make_mut(&mut snapshot.jobs);
-            for (object, job) in self.jobs {
-                match job {
-                    Some(job) => drop(jobs.insert(object, job)),
-                    None => drop(jobs.remove(&object)),
-                }
+        for (object, job) in self.jobs {
+            match job {
+                Some(job) => drop(snapshot.jobs.insert(object, job)),
+                None => drop(snapshot.jobs.remove(&object)),
             }
+        }
+        if let Some(records) = self.records {
+            snapshot.records = records;
         }
         let mut pieces: BTreeMap<TableId, Vec<Piece>> = BTreeMap::new();
         for (table, piece) in self.pieces {
@@ -172,6 +178,7 @@ impl<'a> Stage<'a> {
             tables: BTreeMap::new(),
             sequences: BTreeMap::new(),
             jobs: BTreeMap::new(),
+            records: None,
             made: None,
             effects: Vec::new(),
             removed: Vec::new(),
@@ -219,6 +226,7 @@ impl<'a> Stage<'a> {
             tables: self.tables,
             sequences: self.sequences,
             jobs: self.jobs,
+            records: self.records,
             effects: self.effects,
             removed: self.removed,
             cleared: self.cleared,
@@ -256,11 +264,12 @@ impl<'a> Stage<'a> {
             }
             Op::PutAccess(def) => self.put_access(def),
             Op::SetSequence { sequence, last, is_called } => self.set_sequence(*sequence, *last, *is_called),
-            Op::CreateSchedule(def) => self.create_schedule(def),
-            Op::PutSchedule(def) => self.put_schedule(def),
-            Op::DropSchedule(id) => self.drop_schedule(*id),
+            Op::CreateObject(def) => self.create_object(def),
+            Op::PutObject(def) => self.put_object(def),
+            Op::DropObject(id) => self.drop_object(*id),
             Op::DecideRuns(decision) => self.decide_runs(decision),
             Op::EndRun(end) => self.end_run(end),
+            Op::PutRecord(change) => self.put_record(change),
             Op::AddParts { table, version, parts } => self.add_parts(*table, *version, parts),
             Op::Truncate(id) => self.truncate(*id),
             Op::NoNewRows { table, next_row } => self.no_new_rows(*table, *next_row),
@@ -467,9 +476,10 @@ impl<'a> Stage<'a> {
         let views = catalog.views.values().filter(|v| v.schema == id).map(|v| ("view", &v.name));
         let types = catalog.types.values().filter(|t| t.schema == id).map(|t| ("type", &t.name));
         let sequences = catalog.sequences.values().filter(|s| s.schema == id).map(|s| ("sequence", &s.name));
-        let schedules = catalog.schedules.values().filter(|s| s.schema == id).map(|s| ("schedule", &s.name));
+        let objects = catalog.objects.values().filter(|o| o.schema == id && !o.kind.is_relation());
+        let objects = objects.map(|o| (o.kind.noun(), &o.name));
         let inside = tables
-            .chain(schedules)
+            .chain(objects)
             .chain(views)
             .chain(sequences)
             .chain(types)
@@ -534,17 +544,19 @@ impl<'a> Stage<'a> {
         if view.depends_on.iter().any(gone) { stale() } else { Ok(()) }
     }
 
-    /// No view reads the relation.
+    /// No view and no object needs it.
     pub(super) fn check_no_dependents(&self, oid: u32, name: &str) -> Result<(), Reject> {
         let views = self.catalog().views.values().filter(|v| v.depends_on.contains(&oid) && v.id.0 != oid);
-        let views = views.map(|v| format!("view {} depends on {name}", v.name)).collect::<Vec<_>>();
-        if views.is_empty() { Ok(()) } else { Err(depends(name, &views)) }
+        let views = views.map(|v| format!("view {} depends on {name}", v.name));
+        let objects = self.catalog().needing(oid).map(|o| format!("{} {} depends on {name}", o.kind.noun(), o.name));
+        let all = views.chain(objects).collect::<Vec<_>>();
+        if all.is_empty() { Ok(()) } else { Err(depends(name, &all)) }
     }
 
     /// The schema is there and no relation in it has the name.
     pub(super) fn check_relation_name(&self, schema: SchemaId, name: &str) -> Result<(), Reject> {
         let catalog = self.catalog();
-        if catalog.schema(schema).is_none() {
+        if schema != HIDDEN_SCHEMA && catalog.schema(schema).is_none() {
             return stale();
         }
         if self.is_taken(schema, name, TableId(0)) {
@@ -570,11 +582,11 @@ fn owned_by(catalog: &TenantCatalog, role: RoleId) -> Vec<String> {
     let types = catalog.types.values().filter(|t| t.owner == role).map(|t| format!("owner of type {}", t.name));
     let sequences = catalog.sequences.values().filter(|s| s.owner == role);
     let sequences = sequences.map(|s| format!("owner of sequence {}", s.name));
-    let schedules = catalog.schedules.values().filter(|s| s.owner == role);
-    let schedules = schedules.map(|s| format!("owner of schedule {}", s.name));
+    let objects = catalog.objects.values().filter(|o| o.owner == role && !o.kind.is_relation());
+    let objects = objects.map(|o| format!("owner of {} {}", o.kind.noun(), o.name));
     let has = |def: &&Arc<AccessDef>| def.lists().any(|acl| acl.names(role));
     let said = |def: &&Arc<AccessDef>| def.default_for.is_some_and(|d| d.owner == role);
     let granted = catalog.access.values().filter(|def| has(def) || said(def));
     let granted = granted.map(|def| format!("privileges for the object with OID {}", def.object));
-    schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(schedules).chain(granted).collect()
+    schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(objects).chain(granted).collect()
 }

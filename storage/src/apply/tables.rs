@@ -8,11 +8,13 @@ use roaring::{RoaringBitmap, RoaringTreemap};
 
 use super::stage::{Piece, Reject, Stage, mistake, moved, stale};
 use crate::catalog::TableDef;
+use crate::catalog::TableKind;
 use crate::catalog::access::Grantable;
 use crate::command::Outcome;
 use crate::entry::AppendRef;
 use crate::error::{Error, Result, SqlState};
 use crate::format::part::PartMessage;
+use crate::ids::ObjectId;
 use crate::ids::{Index, TableId};
 use crate::kv::{Effect, Family, key};
 use crate::parts::Part;
@@ -59,6 +61,7 @@ impl Stage<'_> {
         self.drop_referring(def.id, Some(&def));
         self.access_moves(def.id.0, old.owner, def.owner);
         self.access_of_columns(&def);
+        self.follow_table(&def);
         let def = self.insert_table(def);
         let index = self.index;
         let table = self.table_mut(def.id).expect("it was there a moment ago");
@@ -81,7 +84,7 @@ impl Stage<'_> {
         self.drop_owned_sequences(def.id, |_| true)?;
         self.forget_rows(def.id, &parts);
         self.set_table(def.id, None);
-        Ok(())
+        if def.kind == TableKind::Ordinary { Ok(()) } else { self.drop_object(ObjectId(def.id.0)) }
     }
 
     pub(super) fn append(&mut self, append: &AppendRef) -> Result<(), Reject> {

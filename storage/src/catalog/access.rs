@@ -35,9 +35,11 @@ impl Privileges {
     pub const CREATE: Privileges = Privileges(1 << 9);
     pub const TEMPORARY: Privileges = Privileges(1 << 10);
     pub const CONNECT: Privileges = Privileges(1 << 11);
+    /// To refresh, as PostgreSQL 17 has it.
+    pub const MAINTAIN: Privileges = Privileges(1 << 14);
 
     /// Each by itself with its letter and its name, in the order in which they are printed.
-    pub const EACH: [(Privileges, char, &'static str); 12] = [
+    pub const EACH: [(Privileges, char, &'static str); 13] = [
         (Privileges::INSERT, 'a', "INSERT"),
         (Privileges::SELECT, 'r', "SELECT"),
         (Privileges::UPDATE, 'w', "UPDATE"),
@@ -50,6 +52,7 @@ impl Privileges {
         (Privileges::CREATE, 'C', "CREATE"),
         (Privileges::TEMPORARY, 'T', "TEMPORARY"),
         (Privileges::CONNECT, 'c', "CONNECT"),
+        (Privileges::MAINTAIN, 'm', "MAINTAIN"),
     ];
 
     /// Those of one set or the other.
@@ -124,6 +127,12 @@ pub enum Grantable {
     Type,
     Database,
     Function,
+    /// A segment or materialized view.
+    Refreshed,
+    /// A schedule, alert or probe.
+    Job,
+    /// A channel, template, secret or entity.
+    Resource,
 }
 
 impl Grantable {
@@ -138,9 +147,10 @@ impl Grantable {
             Grantable::Column => CHANGE.and(READ),
             Grantable::Sequence => Privileges::USAGE.and(Privileges::SELECT).and(Privileges::UPDATE),
             Grantable::Schema => Privileges::USAGE.and(Privileges::CREATE),
-            Grantable::Type => Privileges::USAGE,
+            Grantable::Type | Grantable::Resource => Privileges::USAGE,
             Grantable::Database => Privileges::CREATE.and(Privileges::TEMPORARY).and(Privileges::CONNECT),
-            Grantable::Function => Privileges::EXECUTE,
+            Grantable::Function | Grantable::Job => Privileges::EXECUTE,
+            Grantable::Refreshed => Grantable::Table.all().and(Privileges::MAINTAIN),
         }
     }
 
@@ -150,7 +160,13 @@ impl Grantable {
             Grantable::Database => Privileges::TEMPORARY.and(Privileges::CONNECT),
             Grantable::Type => Privileges::USAGE,
             Grantable::Function => Privileges::EXECUTE,
-            Grantable::Table | Grantable::Column | Grantable::Sequence | Grantable::Schema => Privileges::NONE,
+            Grantable::Table
+            | Grantable::Column
+            | Grantable::Sequence
+            | Grantable::Schema
+            | Grantable::Refreshed
+            | Grantable::Job
+            | Grantable::Resource => Privileges::NONE,
         }
     }
 
@@ -162,7 +178,9 @@ impl Grantable {
             Grantable::Function => Some('f'),
             Grantable::Type => Some('T'),
             Grantable::Schema => Some('n'),
-            Grantable::Column | Grantable::Database => None,
+            Grantable::Column | Grantable::Database | Grantable::Refreshed | Grantable::Job | Grantable::Resource => {
+                None
+            }
         }
     }
 

@@ -5,8 +5,8 @@
 
 pub mod access;
 pub mod index;
+pub mod object;
 pub mod role;
-pub mod schedule;
 pub mod schema;
 pub mod sequence;
 pub mod table;
@@ -15,22 +15,24 @@ pub mod trigger;
 pub mod user_type;
 pub mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use imbl::OrdMap;
 
 pub use access::{Access, AccessDef};
 pub use index::{ForeignKeyAction, ForeignKeyDef, IndexColumn, IndexDef, IndexKey, KeyConstraint};
+pub use object::{CatchUp, JobOptions, ObjectDef, ObjectKind, Overlap, Paused};
 pub use role::RoleDef;
-pub use schedule::{CatchUp, JobOptions, Overlap, Paused, ScheduleDef};
 pub use schema::SchemaDef;
 pub use sequence::{SequenceDef, SequenceOwner, SequenceState};
-pub use table::{CheckDef, ColumnDef, History, Identity, PartitionExpr, TableDef};
+pub use table::{CheckDef, ColumnDef, History, Identity, PartitionExpr, TableDef, TableKind};
 pub use tenant::TenantDef;
 pub use trigger::{Every, Required, Span, Trigger};
 pub use user_type::{DomainDef, TypeBody, TypeDef};
 pub use view::ViewDef;
 
-use crate::ids::{IndexId, RoleId, ScheduleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
+use crate::ids::{HIDDEN_SCHEMA, IndexId, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 
 /// What the meta group holds.
 #[derive(Clone, Debug, Default)]
@@ -68,8 +70,8 @@ pub struct TenantCatalog {
     pub sequences: BTreeMap<(SchemaId, String), Arc<SequenceDef>>,
     /// Types by schema and name.
     pub types: BTreeMap<(SchemaId, String), Arc<TypeDef>>,
-    /// Schedules by schema and name, which are no relations.
-    pub schedules: BTreeMap<(SchemaId, String), Arc<ScheduleDef>>,
+    /// Schedules, alerts, segments and their kin.
+    pub objects: OrdMap<ObjectId, Arc<ObjectDef>>,
     /// The tenant's own roles by name.
     pub roles: BTreeMap<String, Arc<RoleDef>>,
     /// What was granted.
@@ -130,14 +132,43 @@ impl TenantCatalog {
         self.types.values().find(|t| t.id == id)
     }
 
-    /// The schedule with this id.
-    pub fn schedule(&self, id: ScheduleId) -> Option<&Arc<ScheduleDef>> {
-        self.schedules.values().find(|s| s.id == id)
+    /// The object with this id.
+    pub fn object(&self, id: ObjectId) -> Option<&Arc<ObjectDef>> {
+        self.objects.get(&id)
     }
 
-    /// The schedules that wait for this one.
-    pub fn waiting_for(&self, id: ScheduleId) -> impl Iterator<Item = &Arc<ScheduleDef>> {
-        self.schedules.values().filter(move |s| s.trigger.parents().contains(&id))
+    /// The objects of a kind with this name: one at most, but for templates.
+    pub fn objects_named(&self, kind: ObjectKind, schema: SchemaId, name: &str) -> Vec<&Arc<ObjectDef>> {
+        self.objects.values().filter(|o| o.kind == kind && o.schema == schema && o.name == name).collect()
+    }
+
+    /// The objects that need this relation or object.
+    pub fn needing(&self, oid: u32) -> impl Iterator<Item = &Arc<ObjectDef>> {
+        self.objects.values().filter(move |o| o.id.0 != oid && o.depends_on().any(|on| on == oid))
+    }
+
+    /// The tables whose commits make an object due, those behind views included; none if commits do not.
+    pub fn watched_by(&self, def: &ObjectDef) -> Vec<TableId> {
+        let mut left = match &def.trigger {
+            Trigger::Change { of, every: _ } => if of.is_empty() { &def.reads } else { of }.clone(),
+            // Such an object follows what its parents publish, not their runs.
+            Trigger::After { parents, on: _ } if def.kind.is_relation() => parents.iter().map(|p| p.0).collect(),
+            _ => return Vec::new(),
+        };
+        let (mut seen, mut tables) = (BTreeSet::new(), Vec::new());
+        while let Some(oid) = left.pop() {
+            match self.view(ViewId(oid)) {
+                _ if !seen.insert(oid) => {}
+                Some(view) => left.extend(&view.depends_on),
+                None => tables.push(TableId(oid)),
+            }
+        }
+        tables
+    }
+
+    /// The hidden table of this name.
+    pub fn hidden_table(&self, name: &str) -> Option<&Arc<TableDef>> {
+        self.tables.get(&(HIDDEN_SCHEMA, name.to_string()))
     }
 
     /// The schema with this id.

@@ -15,6 +15,7 @@ pub const COLUMNS_MAX: usize = 4096;
 #[derive(Clone, Debug, PartialEq)]
 pub struct TableDef {
     pub id: TableId,
+    pub kind: TableKind,
     pub schema: SchemaId,
     pub name: String,
     pub owner: RoleId,
@@ -38,6 +39,30 @@ pub struct TableDef {
     pub comment: Option<String>,
     /// Microseconds since 1970.
     pub created_at: i64,
+}
+
+/// Who writes the rows of a table.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TableKind {
+    #[default]
+    Ordinary,
+    /// Its refresh alone.
+    MaterializedView,
+    /// Its refresh alone.
+    Segment,
+    /// INSERT, COPY and DELETE, each of which makes a version.
+    StaticSegment,
+}
+
+impl TableKind {
+    /// What messages call it.
+    pub const fn noun(self) -> &'static str {
+        match self {
+            TableKind::Ordinary => "table",
+            TableKind::MaterializedView => "materialized view",
+            TableKind::Segment | TableKind::StaticSegment => "segment",
+        }
+    }
 }
 
 /// How far back a table can be read as it was (`FOR SYSTEM_TIME AS OF`). What was deleted longer ago may be gone for good.

@@ -1,11 +1,11 @@
-//! When something is due by itself: schedules have a trigger, and materialized views, segments and alerts will have the same.
+//! When something is due by itself: all objects that run have the same trigger.
 //!
 //! Plain data. Which moments a trigger means hangs on time zones, and is worked out in `sql/src/trigger`.
 
-use crate::ids::ScheduleId;
+use crate::ids::ObjectId;
 
 /// A trigger. Its zone is the name of an IANA zone, fixed when the object is made: never that of the server.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Trigger {
     Every(Every),
     Cron {
@@ -16,15 +16,22 @@ pub enum Trigger {
     At(i64),
     /// Behind others, in each of their common runs.
     After {
-        parents: Vec<ScheduleId>,
+        parents: Vec<ObjectId>,
         on: Required,
     },
+    /// After a commit to one of these relations, by OID; if none is named, to one that the object reads.
+    Change {
+        of: Vec<u32>,
+        /// Also by time, for what ages without a commit.
+        every: Option<Every>,
+    },
     /// Only when somebody asks for it.
+    #[default]
     Manual,
 }
 
 /// A grid of moments that hangs on the clock alone, not on when something was made or ended: nothing drifts.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Every {
     pub span: Span,
     /// By how much the grid is moved, microseconds.
@@ -58,17 +65,28 @@ pub enum Required {
 
 impl Trigger {
     /// What it waits for.
-    pub fn parents(&self) -> &[ScheduleId] {
+    pub fn parents(&self) -> &[ObjectId] {
         match self {
             Trigger::After { parents, .. } => parents,
-            Trigger::Every(_) | Trigger::Cron { .. } | Trigger::At(_) | Trigger::Manual => &[],
+            Trigger::Every(_) | Trigger::Cron { .. } | Trigger::At(_) | Trigger::Change { .. } | Trigger::Manual => &[],
         }
+    }
+
+    /// The relations that ON CHANGE OF names.
+    pub fn changes_of(&self) -> &[u32] {
+        if let Trigger::Change { of, every: _ } = self { of } else { &[] }
+    }
+
+    /// Whether time alone makes it due.
+    pub fn is_by_time(&self) -> bool {
+        !matches!(self, Trigger::After { .. } | Trigger::Change { every: None, .. } | Trigger::Manual)
     }
 
     /// The zone of its times, if it has one.
     pub fn zone(&self) -> Option<&str> {
         match self {
             Trigger::Every(every) => Some(&every.zone),
+            Trigger::Change { every, of: _ } => every.as_ref().map(|every| every.zone.as_str()),
             Trigger::Cron { zone, .. } => Some(zone),
             Trigger::At(_) | Trigger::After { .. } | Trigger::Manual => None,
         }

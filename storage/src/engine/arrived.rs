@@ -1,13 +1,15 @@
-//! What came to a table since a state of it: a load that was held against all rows of that state has to be held against these
-//! as well, and not against all of them again.
+//! What came to a table and what left it since a state of it. A load that was held against all rows of that state has to be held
+//! against the new ones only, and an incremental refresh looks at nothing else. Flushes and compactions are no changes.
 
 use roaring::RoaringBitmap;
 
 use super::Engine;
-use crate::error::Result;
+use crate::directory::disk_full;
+use crate::error::{Error, Result};
 use crate::ids::Index;
 use crate::kv::damaged;
-use crate::snapshot::TableSnapshot;
+use crate::parts::Part;
+use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use crate::table::Deletion;
 use crate::table::read::rows_from;
 
@@ -20,9 +22,7 @@ impl Engine {
     pub async fn arrived(&self, table: &TableSnapshot, since: Index, first: u64) -> Result<TableSnapshot> {
         let mut parts = Vec::new();
         for part in table.parts.iter().filter(|p| p.meta.last > since && p.rows() > 0) {
-            let mut gone = RoaringBitmap::new();
-            gone.insert_range(0..u32::try_from(part.meta.rows).unwrap_or(u32::MAX));
-            gone -= rows_from(&self.parts, &part.meta, first).await?;
+            let mut gone = all_rows(part) - rows_from(&self.parts, &part.meta, first).await?;
             gone |= part.deletion.as_ref().map(Deletion::positions).unwrap_or_default();
             let left = part.with_deleted(&gone).ok_or_else(|| damaged("a set of deleted rows"))?;
             if left.rows() > 0 {
@@ -31,4 +31,50 @@ impl Engine {
         }
         Ok(table.with_rows(parts, table.rows.starting_at(first), table.next_row))
     }
+
+    /// The table with those rows alone that it had in such a state and that were deleted since, as far as its history still has them.
+    /// Who needs all of them counts: rows that TRUNCATE or retention took are not among them. None if maintenance has moved rows since
+    /// the snapshot.
+    ///
+    /// # Errors
+    /// As for [`arrived`](Engine::arrived).
+    pub async fn departed(
+        &self,
+        tenant: &TenantSnapshot,
+        table: &TableSnapshot,
+        since: Index,
+        first: u64,
+    ) -> Result<Option<TableSnapshot>> {
+        let owned = (tenant.group, tenant.tenant, table.def.id);
+        // Asked on the writer's thread: what the snapshot shows is written by then.
+        let hot =
+            self.log.call_async(|w| w.store.written().map(|_| w.store.hot.clone())).await?.ok_or_else(disk_full)?;
+        let read = tokio::task::spawn_blocking(move || hot.deleted_as_of(owned, since)).await;
+        let mut deleted = read.map_err(|e| Error::internal("reading the history failed").source(e))??;
+        let mut parts = Vec::new();
+        for part in table.parts.iter().filter(|p| p.meta.first <= since && p.deleted_rows() > 0) {
+            let known = deleted.parts.remove(&part.meta.path).unwrap_or_default();
+            let now = part.deletion.as_ref().map(Deletion::positions).unwrap_or_default();
+            if !now.is_subset(&known.ever) {
+                return Ok(None);
+            }
+            let mut left = now - known.then;
+            if !left.is_empty() && part.meta.last > since {
+                left -= rows_from(&self.parts, &part.meta, first).await?;
+            }
+            if !left.is_empty() {
+                let part = part.with_deleted(&(all_rows(part) - left));
+                parts.push(part.ok_or_else(|| damaged("a set of deleted rows"))?.into());
+            }
+        }
+        let now = table.rows.deleted_through(Index(u64::MAX));
+        let rows = now.is_subset(&deleted.hot.ever).then(|| table.rows.only(first, &(now - deleted.hot.then)));
+        Ok(rows.map(|rows| table.with_rows(parts, rows, table.next_row)))
+    }
+}
+
+fn all_rows(part: &Part) -> RoaringBitmap {
+    let mut all = RoaringBitmap::new();
+    all.insert_range(0..u32::try_from(part.meta.rows).unwrap_or(u32::MAX));
+    all
 }

@@ -169,6 +169,7 @@ fn table_def(name: &str) -> TableDef {
         foreign_keys: Vec::new(),
         partition_by: Vec::new(),
         cluster_by: Vec::new(),
+        kind: Default::default(),
         retention_us: None,
         history: Default::default(),
         comment: None,

@@ -6,13 +6,16 @@ use super::{narrow, required};
 use crate::catalog::access::{Acl, AclItem, EVERYBODY, Grantable, Privileges};
 use crate::catalog::{
     CheckDef, ColumnDef, ForeignKeyDef, History, Identity, IndexDef, PartitionExpr, RoleDef, SchemaDef, TableDef,
-    TenantDef, ViewDef,
+    TableKind, TenantDef, ViewDef,
 };
 use crate::error::Result;
 use crate::ids::{ColumnId, GroupId, RoleId, SchemaId, SequenceId, TableId, TenantId, ViewId};
 use crate::kv::damaged;
 use crate::secret::Secret;
 use crate::types::SqlType;
+
+const TABLE_KINDS: [TableKind; 4] =
+    [TableKind::Ordinary, TableKind::MaterializedView, TableKind::Segment, TableKind::StaticSegment];
 
 pub(super) fn sql_type(text: &str) -> Result<SqlType> {
     SqlType::parse(text).ok_or_else(|| damaged(&format!("the type \"{text}\" of a stored definition")))
@@ -340,6 +343,8 @@ pub(crate) struct TableMessage {
     /// None is the beginning of time.
     #[prost(sint64, optional, tag = "35")]
     history_from_us: Option<i64>,
+    #[prost(uint32, tag = "70")]
+    kind: u32,
     #[prost(message, repeated, tag = "54")]
     indexes: Vec<IndexMessage>,
     #[prost(message, repeated, tag = "55")]
@@ -494,6 +499,7 @@ impl From<&TableDef> for TableMessage {
             partition_by: t.partition_by.iter().map(PartitionMessage::from).collect(),
             cluster_by: t.cluster_by.iter().map(|c| u32::from(c.0)).collect(),
             retention_us: t.retention_us,
+            kind: super::place(&TABLE_KINDS, &t.kind),
             history_us: (t.history.length_us != usual.length_us).then_some(t.history.length_us),
             history_from_us: (t.history.from_us != usual.from_us).then_some(t.history.from_us),
             comment: t.comment.clone(),
@@ -524,6 +530,7 @@ impl TryFrom<TableMessage> for TableDef {
             partition_by: t.partition_by.into_iter().map(PartitionExpr::try_from).collect::<Result<_>>()?,
             cluster_by: t.cluster_by.into_iter().map(cluster).collect::<Result<_>>()?,
             retention_us: t.retention_us,
+            kind: super::placed(&TABLE_KINDS, t.kind, "a table")?,
             history: History {
                 length_us: t.history_us.unwrap_or(usual.length_us),
                 from_us: t.history_from_us.unwrap_or(usual.from_us),

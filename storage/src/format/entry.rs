@@ -8,15 +8,16 @@ use roaring::{RoaringBitmap, RoaringTreemap};
 use super::access::AccessMessage;
 use super::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, ViewMessage};
 use super::job::{DecisionMessage, RunEndMessage};
+use super::object::ObjectMessage;
 use super::part::PartMessage;
-use super::schedule::ScheduleMessage;
+use super::record::RecordMessage;
 use super::sequence::{MoveMessage, SequenceMessage};
 use super::user_type::TypeMessage;
 use super::{decode, required};
 use crate::command::Op;
 use crate::entry::{AppendRef, Entry, LogCommand, LogOp, RowsBatch};
 use crate::error::Result;
-use crate::ids::{GroupId, Index, RoleId, ScheduleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
+use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::kv::damaged;
 use crate::kv::raft::TERM;
 use crate::table::delete::{decode_positions, decode_rows, encode_positions, encode_rows};
@@ -73,7 +74,7 @@ struct CommandMessage {
 struct OpMessage {
     #[prost(
         oneof = "OpKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75"
     )]
     kind: Option<OpKind>,
 }
@@ -154,15 +155,17 @@ enum OpKind {
     #[prost(message, tag = "60")]
     PutAccess(AccessMessage),
     #[prost(message, tag = "70")]
-    CreateSchedule(ScheduleMessage),
+    CreateObject(ObjectMessage),
     #[prost(message, tag = "71")]
-    PutSchedule(ScheduleMessage),
+    PutObject(ObjectMessage),
     #[prost(uint32, tag = "72")]
-    DropSchedule(u32),
+    DropObject(u32),
     #[prost(message, tag = "73")]
     DecideRuns(DecisionMessage),
     #[prost(message, tag = "74")]
     EndRun(RunEndMessage),
+    #[prost(message, tag = "75")]
+    PutRecord(RecordMessage),
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]
@@ -429,9 +432,10 @@ fn op_kind(op: &LogOp) -> Result<OpKind> {
             OpKind::SetSequence(MoveMessage { sequence: sequence.0, seen: 0, last: *last, is_called: *is_called })
         }
         Op::PutAccess(a) => OpKind::PutAccess(a.into()),
-        Op::CreateSchedule(s) => OpKind::CreateSchedule(s.into()),
-        Op::PutSchedule(s) => OpKind::PutSchedule(s.into()),
-        Op::DropSchedule(id) => OpKind::DropSchedule(id.0),
+        Op::CreateObject(s) => OpKind::CreateObject(s.into()),
+        Op::PutObject(s) => OpKind::PutObject(s.into()),
+        Op::PutRecord(change) => OpKind::PutRecord(change.into()),
+        Op::DropObject(id) => OpKind::DropObject(id.0),
         Op::DecideRuns(d) => OpKind::DecideRuns(d.into()),
         Op::EndRun(e) => OpKind::EndRun(e.into()),
         Op::Append { .. } => unreachable!("rows were taken out of the command when it was proposed"),
@@ -511,9 +515,10 @@ fn log_op(kind: OpKind) -> Result<LogOp> {
             Op::SetSequence { sequence: SequenceId(m.sequence), last: m.last, is_called: m.is_called }
         }
         OpKind::PutAccess(a) => Op::PutAccess(a.try_into()?),
-        OpKind::CreateSchedule(s) => Op::CreateSchedule(s.try_into()?),
-        OpKind::PutSchedule(s) => Op::PutSchedule(s.try_into()?),
-        OpKind::DropSchedule(id) => Op::DropSchedule(ScheduleId(id)),
+        OpKind::CreateObject(s) => Op::CreateObject(s.try_into()?),
+        OpKind::PutObject(s) => Op::PutObject(s.try_into()?),
+        OpKind::PutRecord(change) => Op::PutRecord(change.try_into()?),
+        OpKind::DropObject(id) => Op::DropObject(ObjectId(id)),
         OpKind::DecideRuns(d) => Op::DecideRuns(d.try_into()?),
         OpKind::EndRun(e) => Op::EndRun(e.try_into()?),
         OpKind::AddParts(a) => {

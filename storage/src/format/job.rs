@@ -4,7 +4,7 @@ use super::{place, placed};
 use crate::error::{Error, Result};
 use crate::jobs::{Cause, Decision, Job, Run, RunEnd, RunStatus, Totals};
 
-const CAUSES: [Cause; 4] = [Cause::Due, Cause::CatchUp, Cause::After, Cause::Manual];
+const CAUSES: [Cause; 5] = [Cause::Due, Cause::CatchUp, Cause::After, Cause::Manual, Cause::Change];
 const STATUSES: [RunStatus; 9] = [
     RunStatus::Queued,
     RunStatus::Running,
@@ -46,6 +46,10 @@ pub(crate) struct JobMessage {
     missed: u64,
     #[prost(uint64, tag = "13")]
     busy_us: u64,
+    #[prost(fixed64, tag = "14")]
+    watched: u64,
+    #[prost(sint64, optional, tag = "15")]
+    wake_at: Option<i64>,
 }
 
 /// A [`Run`].
@@ -106,6 +110,8 @@ pub(crate) struct DecisionMessage {
     failures: u32,
     #[prost(message, repeated, tag = "6")]
     runs: Vec<RunMessage>,
+    #[prost(fixed64, tag = "7")]
+    watched: u64,
 }
 
 /// A [`RunEnd`].
@@ -133,6 +139,8 @@ pub(crate) struct RunEndMessage {
     sqlstate: Option<String>,
     #[prost(string, optional, tag = "11")]
     message: Option<String>,
+    #[prost(sint64, optional, tag = "12")]
+    wake_at: Option<i64>,
 }
 
 impl From<&Job> for JobMessage {
@@ -142,6 +150,8 @@ impl From<&Job> for JobMessage {
             version: job.version,
             epoch: job.epoch,
             decided: job.decided,
+            watched: job.watched,
+            wake_at: job.wake_at,
             next_run: job.next_run,
             failures: job.failures,
             forgotten: job.forgotten,
@@ -163,6 +173,8 @@ impl From<JobMessage> for Job {
             version: job.version,
             epoch: job.epoch,
             decided: job.decided,
+            watched: job.watched,
+            wake_at: job.wake_at,
             next_run: job.next_run,
             failures: job.failures,
             forgotten: job.forgotten,
@@ -234,6 +246,7 @@ impl From<&Decision> for DecisionMessage {
             seen: d.seen,
             epoch: d.epoch,
             decided: d.decided,
+            watched: d.watched,
             failures: d.failures,
             runs: d.runs.iter().map(RunMessage::from).collect(),
         }
@@ -249,6 +262,7 @@ impl TryFrom<DecisionMessage> for Decision {
             seen: d.seen,
             epoch: d.epoch,
             decided: d.decided,
+            watched: d.watched,
             failures: d.failures,
             runs: d.runs.into_iter().map(Run::try_from).collect::<Result<_>>()?,
         })
@@ -266,6 +280,7 @@ impl From<&RunEnd> for RunEndMessage {
             reason: e.reason.clone(),
             at: e.at,
             not_before: e.not_before,
+            wake_at: e.wake_at,
             rows: e.rows,
             sqlstate: e.sqlstate.clone(),
             message: e.message.clone(),
@@ -286,6 +301,7 @@ impl TryFrom<RunEndMessage> for RunEnd {
             reason: e.reason,
             at: e.at,
             not_before: e.not_before,
+            wake_at: e.wake_at,
             rows: e.rows,
             sqlstate: e.sqlstate,
             message: e.message,

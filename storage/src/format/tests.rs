@@ -9,12 +9,12 @@ use super::decode;
 use super::entry::{decode_entry, encode_entry};
 use crate::catalog::access::{Acl, AclItem, DefaultFor, Grantable, Privileges};
 use crate::catalog::{
-    AccessDef, CatchUp, CheckDef, ColumnDef, Every, Identity, JobOptions, Overlap, PartitionExpr, Paused, Required,
-    RoleDef, ScheduleDef, SchemaDef, SequenceDef, SequenceOwner, Span, TableDef, TenantDef, Trigger, ViewDef,
+    AccessDef, CatchUp, CheckDef, ColumnDef, Every, Identity, JobOptions, ObjectDef, Overlap, PartitionExpr, Paused,
+    Required, RoleDef, SchemaDef, SequenceDef, SequenceOwner, Span, TableDef, TenantDef, Trigger, ViewDef,
 };
 use crate::command::{Command, Op};
 use crate::entry::{Draft, EntryBuilder, LogOp};
-use crate::ids::{ColumnId, GroupId, Index, RoleId, ScheduleId, SchemaId, SequenceId, TableId, TenantId, ViewId};
+use crate::ids::{ColumnId, GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, ViewId};
 use crate::jobs::{Cause, Decision, Run, RunEnd, RunStatus, run_id};
 use crate::rows::Layout;
 use crate::secret::Secret;
@@ -50,6 +50,7 @@ fn table() -> TableDef {
         foreign_keys: Vec::new(),
         partition_by: vec![PartitionExpr::Month(ColumnId(1)), PartitionExpr::Hash(ColumnId(2), 16)],
         cluster_by: vec![ColumnId(2), ColumnId(1)],
+        kind: Default::default(),
         retention_us: Some(86_400_000_000),
         history: Default::default(),
         comment: Some("all flights".to_string()),
@@ -374,15 +375,17 @@ fn schedules_and_their_runs_are_read() {
         ends: Some(0),
         zone: "Asia/Shanghai".to_string(),
     });
-    let schedule = ScheduleDef {
-        id: ScheduleId(1_048_601),
+    let schedule = ObjectDef {
+        id: ObjectId(1_048_601),
         schema: SchemaId(2200),
         name: "nightly".to_string(),
         owner: RoleId(10),
         trigger,
-        condition: Some("true".to_string()),
-        command: "SELECT 1; SELECT 2".to_string(),
-        script: true,
+        kind: Default::default(),
+        locale: String::new(),
+        clauses: "SELECT 1; SELECT 2".to_string(),
+        named: Vec::new(),
+        reads: Vec::new(),
         search_path: vec!["$user".to_string(), "public".to_string()],
         time_zone: "UTC".to_string(),
         options: JobOptions {
@@ -426,13 +429,14 @@ fn schedules_and_their_runs_are_read() {
         message: Some("again".to_string()),
         definition: 7,
     };
-    let mut ops = vec![Op::CreateSchedule(schedule.clone()), Op::DropSchedule(schedule.id)];
-    ops.extend(triggers.map(|trigger| Op::PutSchedule(ScheduleDef { trigger, ..schedule.clone() })));
+    let mut ops = vec![Op::CreateObject(schedule.clone()), Op::DropObject(schedule.id)];
+    ops.extend(triggers.map(|trigger| Op::PutObject(ObjectDef { trigger, ..schedule.clone() })));
     ops.push(Op::DecideRuns(Decision {
         object: schedule.id.0,
         seen: 1,
         epoch: 2,
         decided: -3,
+        watched: 5,
         failures: 4,
         runs: vec![run],
     }));
@@ -445,6 +449,7 @@ fn schedules_and_their_runs_are_read() {
         reason: None,
         at: -1,
         not_before: 8,
+        wake_at: Some(9),
         rows: None,
         sqlstate: Some("57014".to_string()),
         message: None,

@@ -16,7 +16,7 @@ pub(crate) enum Kind {
     View,
     Type,
     Sequence,
-    Schedule,
+    Object,
     /// What was granted; the key ends in the OID of the object.
     Access,
 }
@@ -31,7 +31,7 @@ impl Kind {
         (Kind::View, b'v'),
         (Kind::Type, b'y'),
         (Kind::Sequence, b'q'),
-        (Kind::Schedule, b'j'),
+        (Kind::Object, b'j'),
         (Kind::Access, b'a'),
     ];
 
@@ -148,6 +148,8 @@ pub(crate) const STATE_SEQUENCE: u8 = b'q';
 pub(crate) const STATE_JOB: u8 = b'j';
 /// One of its runs; the key goes on with the run's number.
 pub(crate) const STATE_RUN: u8 = b'r';
+/// A record of an object.
+pub(crate) const STATE_RECORD: u8 = b'v';
 
 /// Where a group stands.
 pub(crate) fn group_state(g: GroupId) -> Vec<u8> {
@@ -186,6 +188,15 @@ pub(crate) fn sequence_state(g: GroupId, t: TenantId, sequence: SequenceId) -> V
 pub(crate) fn job(g: GroupId, t: TenantId, object: u32) -> Vec<u8> {
     let mut key = state(g, t, STATE_JOB);
     key.extend(object.to_be_bytes());
+    key
+}
+
+/// A record of an object.
+pub(crate) fn record(g: GroupId, t: TenantId, record: &crate::records::RecordKey) -> Vec<u8> {
+    let mut key = state(g, t, STATE_RECORD);
+    key.extend(record.object.0.to_be_bytes());
+    key.push(record.kind as u8);
+    key.extend(record.name.as_bytes());
     key
 }
 

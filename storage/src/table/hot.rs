@@ -177,6 +177,16 @@ impl HotRows {
         HotRows::for_reading(self.all().filter_map(|c| c.starting_at(first)))
     }
 
+    /// These deleted rows alone, as far as their `_row` is below `end`.
+    pub(crate) fn only(&self, end: u64, wanted: &RoaringTreemap) -> HotRows {
+        HotRows::for_reading(self.all().filter(|chunk| !chunk.deleted.is_empty()).filter_map(|chunk| {
+            let others = chunk.numbers().iter().zip(0_u32..).filter(|(n, _)| **n >= end || !wanted.contains(**n));
+            let deleted = others.map(|(_, position)| position).collect::<RoaringBitmap>();
+            let any = deleted.len() < chunk.rows.num_rows() as u64;
+            any.then(|| Chunk { deleted, ..Chunk::new(chunk.rows.clone(), Arc::default()) })
+        }))
+    }
+
     fn for_reading(chunks: impl Iterator<Item = Chunk>) -> HotRows {
         let chunks = chunks.map(Arc::new).collect::<Vec<_>>();
         HotRows {

@@ -71,18 +71,20 @@ async fn psql() -> Outcome {
 }
 
 async fn psycopg() -> Outcome {
-    let venv = cache("venv")?;
-    let python = venv.join("bin/python");
-    if !installed(Command::new(&python).args(["-c", "import psycopg"])) {
-        must(Command::new("python3").args(["-m", "venv"]).arg(&venv), "python3 -m venv")?;
-        must(
-            Command::new(&python).args(["-m", "pip", "install", "--quiet", "psycopg[binary]>=3.2,<4"]),
-            "pip install",
-        )?;
-    }
-    let mut python = Command::new(python);
+    let mut python = python("venv", "psycopg", &["psycopg[binary]>=3.2,<4"])?;
     python.arg(repository().join("clients/psycopg/check.py"));
     ask(python).await
+}
+
+/// The Python of a virtual environment in the cache, which has these packages unless it could import these modules before.
+pub(crate) fn python(venv: &str, modules: &str, packages: &[&str]) -> Outcome<Command> {
+    let venv = cache(venv)?;
+    let python = venv.join("bin/python");
+    if !installed(Command::new(&python).args(["-c", &format!("import {modules}")])) {
+        must(Command::new("python3").args(["-m", "venv"]).arg(&venv), "python3 -m venv")?;
+        must(Command::new(&python).args(["-m", "pip", "install", "--quiet"]).args(packages), "pip install")?;
+    }
+    Ok(Command::new(python))
 }
 
 async fn node_postgres() -> Outcome {
@@ -111,9 +113,13 @@ fn at<'a>(client: &'a mut Command, server: &Server) -> &'a mut Command {
 }
 
 /// Runs a client against a server of its own.
-async fn ask(mut client: Command) -> Outcome {
-    let server = Server::fresh_with(ENVIRONMENT)?;
-    at(&mut client, &server);
+async fn ask(client: Command) -> Outcome {
+    ask_of(&Server::fresh_with(ENVIRONMENT)?, client).await
+}
+
+/// Runs a client against this server.
+pub(crate) async fn ask_of(server: &Server, mut client: Command) -> Outcome {
+    at(&mut client, server);
     let output = tokio::process::Command::from(client).kill_on_drop(true).output().await?;
     let said = [output.stdout, output.stderr].map(|o| String::from_utf8_lossy(&o).into_owned()).join("\n");
     ensure!(output.status.success(), "{}\n{said}\nserver: {}", output.status, server.logged()?);

@@ -32,11 +32,11 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
 }
 
 /// 2026-01-01 00:00 in Berlin.
-const START: i64 = 1_767_222_000_000_000;
-const DAY: i64 = 86_400_000_000;
+pub(crate) const START: i64 = 1_767_222_000_000_000;
+pub(crate) const DAY: i64 = 86_400_000_000;
 
 /// A node without a wire, whose clock stands until it is moved.
-struct Still {
+pub(crate) struct Still {
     clock: Arc<ManualClock>,
     engine: Arc<Engine>,
     scheduler: Scheduler,
@@ -44,11 +44,12 @@ struct Still {
 }
 
 impl Still {
-    async fn open(folder: &Path, at: i64) -> Outcome<Still> {
+    pub(crate) async fn open(folder: &Path, at: i64) -> Outcome<Still> {
         let clock = Arc::new(ManualClock::at(at));
         let options = Options { unsafe_no_sync: true, ..Options::new(folder) };
         let engine = Engine::open(options, clock.clone()).await?;
         let options = DatabaseOptions {
+            secret_key: sightline_sql::watch::secret::SecretKey::new(&[7; 32]),
             result_cache_bytes: 0,
             threads: 1,
             max_connections: 100,
@@ -59,25 +60,40 @@ impl Still {
         let database = Database::new(engine.clone(), options)?;
         let startup = Startup { user: USER.to_string(), database: DATABASE.to_string(), ..Startup::default() };
         let session = database.connect(startup).await?;
-        Ok(Still { clock, engine, scheduler: Scheduler::new(database), session })
+        Ok(Still { clock, engine, scheduler: Scheduler::new(database, Default::default()), session })
     }
 
-    async fn run(&mut self, sql: &str) -> Outcome {
+    pub(crate) async fn run(&mut self, sql: &str) -> Outcome {
         self.session.run_simple(sql).await.map_err(|e| format!("{sql}: {e}"))?;
         Ok(())
     }
 
     /// The numbers of the only row that a query answers, all of them of type bigint.
-    async fn numbers(&mut self, sql: &str) -> Outcome<Vec<i64>> {
+    pub(crate) async fn numbers(&mut self, sql: &str) -> Outcome<Vec<i64>> {
+        Ok(self.row(sql).await?.columns().iter().map(|c| c.as_primitive::<Int64Type>().value(0)).collect())
+    }
+
+    async fn row(&mut self, sql: &str) -> Outcome<arrow::array::RecordBatch> {
         let mut answers = self.session.run_simple(sql).await.map_err(|e| format!("{sql}: {e}"))?;
         let Some(Answer::Rows { rows, .. }) = answers.pop() else { return Err("a query answers rows".into()) };
         let batches = rows.try_collect::<Vec<_>>().await?;
-        let batch = batches.iter().find(|b| b.num_rows() > 0).ok_or("no row")?;
-        Ok(batch.columns().iter().map(|c| c.as_primitive::<Int64Type>().value(0)).collect())
+        Ok(batches.into_iter().find(|b| b.num_rows() > 0).ok_or("no row")?)
+    }
+
+    /// The one value that a query answers, which is a text.
+    pub(crate) async fn text(&mut self, sql: &str) -> Outcome<String> {
+        let texts = arrow::compute::cast(self.row(sql).await?.column(0), &arrow::datatypes::DataType::Utf8)?;
+        Ok(texts.as_string::<i32>().value(0).to_string())
+    }
+
+    pub(crate) async fn close(self) -> Outcome {
+        let Still { scheduler, session, engine, clock: _ } = self;
+        drop((scheduler, session));
+        Ok(engine.close().await?)
     }
 
     /// Lets the clock stand at each moment that has something due, until it would pass this one.
-    async fn until(&mut self, end: i64) -> Outcome {
+    pub(crate) async fn until(&mut self, end: i64) -> Outcome {
         while let Some(next) = self.scheduler.settle().await.filter(|next| *next <= end) {
             self.clock.advance(next - self.clock.now_us());
         }
@@ -122,10 +138,7 @@ async fn a_restart() -> Outcome {
         "CREATE SCHEDULE hourly EVERY '1 hour' WITH (jitter = '0 s') DO INSERT INTO hours VALUES (scheduled_at())";
     still.run(create).await?;
     still.until(START + 2 * DAY / 24).await?;
-    let Still { scheduler, session, engine, .. } = still;
-    drop((scheduler, session));
-    engine.close().await?;
-    drop(engine);
+    still.close().await?;
     let mut still = Still::open(folder.path(), START + 6 * DAY / 24 + 600_000_000).await?;
     still.scheduler.settle().await;
     ensure_eq!(still.numbers("SELECT count(*) FROM hours").await?, [3], "two runs, and the last that was missed");

@@ -6,6 +6,7 @@
 
 mod activity;
 mod advisory;
+mod alerts;
 mod alter;
 mod bad_input;
 mod browsing;
@@ -41,6 +42,7 @@ mod proxy;
 mod races;
 mod read_files;
 mod reading;
+mod refresh;
 mod sequences;
 mod server;
 mod slt;
@@ -114,6 +116,8 @@ fn trials() -> Vec<Trial> {
     crash::trials(&mut trials);
     object_storage::trials(&mut trials);
     jobs::trials(&mut trials);
+    alerts::trials(&mut trials);
+    refresh::trials(&mut trials);
     sync::trials(&mut trials);
     clients::trials(&mut trials);
     docs::trials(&mut trials);

@@ -66,6 +66,8 @@ impl Server {
         let mut child = command
             .arg("--serve")
             .arg(data)
+            // Trials count rows, syncs and files.
+            .env("SIGHTLINE_METRICS_INTERVAL", "0")
             .envs(environment.iter().copied())
             .env_remove("SIGHTLINE_DATA_DIR")
             .stdin(Stdio::piped())

@@ -83,6 +83,7 @@ async fn run_mirror(script: PathBuf) -> Outcome {
 
 async fn run_in_process(engine: &Arc<Engine>, script: &Path) -> Outcome {
     let options = DatabaseOptions {
+        secret_key: sightline_sql::watch::secret::SecretKey::new(&[7; 32]),
         result_cache_bytes: 1 << 20,
         threads: 2,
         max_connections: 100,
@@ -101,7 +102,7 @@ async fn run_in_process(engine: &Arc<Engine>, script: &Path) -> Outcome {
 
 /// Schedules run as they do on a server.
 async fn run_jobs(database: Arc<Database>) {
-    let mut scheduler = Scheduler::new(database);
+    let mut scheduler = Scheduler::new(database, Default::default());
     loop {
         scheduler.tick().await;
         tokio::time::sleep(Duration::from_millis(5)).await;

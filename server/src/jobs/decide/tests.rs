@@ -12,16 +12,18 @@ const DAY: i64 = 24 * HOUR;
 /// 2026-01-01.
 const START: i64 = 1_767_225_600_000_000;
 
-fn schedule(id: u32, trigger: Trigger) -> ScheduleDef {
-    ScheduleDef {
-        id: ScheduleId(id),
+fn schedule(id: u32, trigger: Trigger) -> ObjectDef {
+    ObjectDef {
+        id: ObjectId(id),
         schema: SchemaId(2200),
         name: format!("s{id}"),
         owner: RoleId(10),
         trigger,
-        condition: None,
-        command: "SELECT 1".to_string(),
-        script: false,
+        kind: Default::default(),
+        locale: String::new(),
+        clauses: "SELECT 1".to_string(),
+        named: Vec::new(),
+        reads: Vec::new(),
         search_path: Vec::new(),
         time_zone: "UTC".to_string(),
         options: JobOptions { jitter_us: Some(0), ..JobOptions::default() },
@@ -45,14 +47,14 @@ fn every(width: i64) -> Trigger {
 
 /// Schedules and their runs, as apply would keep them.
 struct World {
-    defs: Vec<ScheduleDef>,
-    jobs: BTreeMap<u32, Arc<Job>>,
+    defs: Vec<ObjectDef>,
+    jobs: Jobs,
     epoch: u64,
 }
 
 impl World {
-    fn new(defs: Vec<ScheduleDef>) -> World {
-        World { defs, jobs: BTreeMap::new(), epoch: 1 }
+    fn new(defs: Vec<ObjectDef>) -> World {
+        World { defs, jobs: Jobs::new(), epoch: 1 }
     }
 
     /// Decides at a moment until nothing changes, and answers when there is something to do next.
@@ -66,7 +68,17 @@ impl World {
                 let times = Times::of(&def.trigger).expect("a trigger");
                 let (jobs, epoch) = (&self.jobs, self.epoch);
                 let goes_on = |_| true;
-                let seen = Seen { def, times: &times, job: &job, jobs, now_us, epoch, goes_on: &goes_on, room: 100 };
+                let seen = Seen {
+                    def,
+                    times: &times,
+                    job: &job,
+                    jobs,
+                    fingerprint: None,
+                    now_us,
+                    epoch,
+                    goes_on: &goes_on,
+                    room: 100,
+                };
                 let decided = decide(&seen);
                 next = next.into_iter().chain(decided.next).min();
                 let Some(decision) = decided.decision else { continue };
@@ -74,7 +86,7 @@ impl World {
                 changed = true;
                 let mut job = Job::clone(&job);
                 (job.version, job.decided, job.failures) = (job.version + 1, decision.decided, decision.failures);
-                decision.runs.into_iter().for_each(|run| drop(job.put(run)));
+                decision.runs.into_iter().for_each(|run| job.put(run));
                 self.jobs.insert(def.id.0, Arc::new(job));
             }
             if !changed {
@@ -203,19 +215,30 @@ fn what_is_paused_is_not_due_and_what_fails_is_paused() {
     assert!(world.runs(1).is_empty());
     let mut def = schedule(1, Trigger::Manual);
     def.options.pause_after_failures = 3;
-    let (times, jobs) = (Times::of(&def.trigger).expect("a trigger"), BTreeMap::new());
+    let (times, jobs) = (Times::of(&def.trigger).expect("a trigger"), Jobs::new());
     let paused = |failures| {
         let job = Job { failures, ..Job::default() };
         let goes_on = |_| true;
         let (def, times, jobs) = (&def, &times, &jobs);
-        decide(&Seen { def, times, job: &job, jobs, now_us: START, epoch: 1, goes_on: &goes_on, room: 1 }).pause
+        decide(&Seen {
+            def,
+            times,
+            job: &job,
+            fingerprint: None,
+            jobs,
+            now_us: START,
+            epoch: 1,
+            goes_on: &goes_on,
+            room: 1,
+        })
+        .pause
     };
     assert_eq!([2, 3, 4].map(paused), [false, true, true]);
 }
 
 #[test]
 fn what_waits_for_others_runs_in_the_same_graph() {
-    let after = |parents: &[u32], on| Trigger::After { parents: parents.iter().map(|p| ScheduleId(*p)).collect(), on };
+    let after = |parents: &[u32], on| Trigger::After { parents: parents.iter().map(|p| ObjectId(*p)).collect(), on };
     let mut world = World::new(vec![
         schedule(1, every(HOUR)),
         schedule(2, after(&[1], Required::Success)),

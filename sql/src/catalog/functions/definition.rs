@@ -117,6 +117,7 @@ fn pg_get_viewdef(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let pretty = args.get(1).and_then(Value::bool).unwrap_or(false);
     match class(ctx, &args[0])?.and_then(|oid| objects::relation(ctx, oid)) {
         Some(Object::View(view)) => Ok(pg_views::view_definition(ctx, view, pretty).into()),
+        Some(table) if table.is_materialized() => pg_views::materialized_definition(ctx, table.oid(), pretty),
         Some(Object::Table(_) | Object::Index(..) | Object::Sequence(_) | Object::System(_)) | None => Ok(Value::Null),
     }
 }

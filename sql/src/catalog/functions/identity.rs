@@ -117,7 +117,7 @@ fn relation(ctx: &QueryContext, oid: u32, column: i64) -> Option<Identity> {
     }
     let object = objects::relation(ctx, oid)?;
     let kind = match &object {
-        Object::Table(_) => "table",
+        Object::Table(t) => t.kind.noun(),
         Object::View(_) => "view",
         Object::Index(..) => "index",
         Object::Sequence(_) => "sequence",

@@ -9,10 +9,10 @@ mod function_definition;
 mod identity;
 mod index_property;
 mod notify;
+mod object;
 mod pg_typeof;
 mod privilege;
 mod reg;
-mod schedule;
 mod sequence;
 mod session;
 pub(super) mod sets;
@@ -199,7 +199,7 @@ const FAMILIES: [&[Function]; 19] = [
     notify::FUNCTIONS,
     privilege::FUNCTIONS,
     reg::FUNCTIONS,
-    schedule::FUNCTIONS,
+    object::FUNCTIONS,
     sequence::FUNCTIONS,
     session::FUNCTIONS,
     setting::FUNCTIONS,
@@ -220,8 +220,8 @@ pub(super) fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether it is a function about schedules.
-pub(super) fn is_schedule_function(name: &str) -> bool {
-    schedule::FUNCTIONS.iter().any(|f| f.name == name)
+pub(super) fn is_object_function(name: &str) -> bool {
+    object::FUNCTIONS.iter().any(|f| f.name == name)
 }
 
 /// The function of this name, bound to the statement.

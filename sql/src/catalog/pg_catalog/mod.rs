@@ -116,6 +116,7 @@ pub(super) fn builder(name: &str) -> Option<Build> {
         "pg_type" => pg_type::build,
         "pg_user" => pg_roles::build_user,
         "pg_shadow" => pg_roles::build_shadow,
+        "pg_matviews" => pg_views::build_materialized,
         "pg_views" => pg_views::build,
         _ => return None,
     })

@@ -110,14 +110,14 @@ fn composite(def: &TypeDef, fields: usize) -> [Value; COLUMNS.len()] {
 
 fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
     let (kind, columns, checks) = match object {
-        Object::Table(t) => ("r", t.columns.len(), t.checks.len()),
+        Object::Table(t) => (if object.is_materialized() { "m" } else { "r" }, t.columns.len(), t.checks.len()),
         Object::View(v) => ("v", v.columns.len(), 0),
         Object::Index(_, i) => ("i", i.columns.len() + i.include.len(), 0),
         Object::Sequence(_) => ("S", SEQUENCE_COLUMNS.len(), 0),
         Object::System(r) => (r.kind, r.columns.len(), 0),
     };
     let (rows, bytes) = size(ctx, object);
-    let (table, view) = (kind == "r", kind == "v");
+    let (table, view) = (kind == "r" || kind == "m", kind == "v");
     [
         object.oid().into(),
         object.row_type().0.into(),
@@ -137,7 +137,7 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
         i64::try_from(columns).unwrap_or_default().into(),
         i64::try_from(checks).unwrap_or_default().into(),
         view.into(),
-        true.into(),
+        (!matches!(object, Object::Table(t) if !crate::catalog::is_populated(ctx, t))).into(),
         // By its key; nothing of the system is replicated.
         (if matches!(object, Object::Table(_)) { "d" } else { "n" }).into(),
         0.into(),

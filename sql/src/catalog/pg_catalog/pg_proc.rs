@@ -279,7 +279,8 @@ fn callable() -> BTreeMap<String, &'static str> {
         functions::names()
             .chain(session)
             .chain(crate::plan::SLEEPS)
-            .chain(crate::plan::JOB_FUNCTIONS)
+            .chain(crate::plan::job_functions())
+            .chain(crate::plan::shorthand::NAMES)
             .chain(crate::plan::ADVISORY_FUNCTIONS)
             .chain(crate::plan::SEQUENCE_FUNCTIONS)
             .map(|n| (n.to_string(), "f")),
@@ -304,7 +305,10 @@ static ALL: LazyLock<Vec<Function>> = LazyLock::new(|| {
     // The planner's own names for casts, and those that nobody can write, are no functions for people.
     let cast = |name: &str| name.starts_with("reg") && (name.ends_with("_in") || name.ends_with("_out"));
     callable.retain(|name, _| !cast(name) && !name.contains(' '));
-    all.extend(callable.into_iter().map(|(name, kind)| Function::own(name, kind)));
+    let mut pure = sightline_functions::register_all();
+    pure.retain(|f| f.signature().volatility == datafusion::logical_expr::Volatility::Immutable);
+    let own = callable.into_iter().map(|(name, kind)| Function::own(name, kind));
+    all.extend(own.map(|f| if pure.iter().any(|p| p.name() == f.name) { Function { volatile: "i", ..f } } else { f }));
     all
 });
 

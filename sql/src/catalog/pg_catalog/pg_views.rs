@@ -32,3 +32,39 @@ pub(in crate::catalog) fn view_definition(ctx: &QueryContext, view: &ViewDef, pr
     let written = || format!(" {};", crate::parser::marks::shown(view.query.trim().trim_end_matches(';')));
     crate::analysis::view(ctx, view, pretty).unwrap_or_else(written)
 }
+
+/// `pg_matviews`, with segments.
+pub(super) fn build_materialized(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    relation.of(objects::tables(ctx).filter(|table| objects::Object::Table(table).is_materialized()).map(|table| {
+        Ok(vec![
+            objects::schema_name(ctx, table.schema.0).map(str::to_string).into(),
+            (&table.name).into(),
+            objects::role_name(ctx, table.owner.0).into_owned().into(),
+            Value::Null,
+            (!table.indexes.is_empty()).into(),
+            crate::catalog::is_populated(ctx, table).into(),
+            materialized_definition(ctx, table.id.0, false)?,
+        ])
+    }))
+}
+
+/// The query of a segment or materialized view, printed as that of a view is.
+pub(in crate::catalog) fn materialized_definition(ctx: &QueryContext, oid: u32, pretty: bool) -> Result<Value> {
+    let object = crate::watch::Object::by_oid(&ctx.snapshot.catalog, oid)?;
+    let (def, query) = (&object.def, object.query(&ctx.snapshot.catalog)?.unwrap_or_default());
+    // A segment has its columns in another order than its query.
+    let table = ctx.snapshot.tables.get(&def.table()).filter(|_| object.key().is_empty());
+    let view = ViewDef {
+        id: sightline_storage::ids::ViewId(oid),
+        schema: def.schema,
+        name: def.name.clone(),
+        owner: def.owner,
+        query: crate::parser::query(&query)?.to_string(),
+        search_path: def.search_path.clone(),
+        columns: table.iter().flat_map(|table| &table.def.columns).map(|c| (c.name.clone(), c.ty.clone())).collect(),
+        depends_on: def.reads.clone(),
+        comment: None,
+        column_comments: Vec::new(),
+    };
+    Ok(view_definition(ctx, &view, pretty).into())
+}

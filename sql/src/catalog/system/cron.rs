@@ -6,12 +6,12 @@ use sightline_storage::catalog::Trigger;
 use sightline_storage::error::Result;
 use sightline_storage::jobs::{RunStatus, run_id};
 
-use super::schedules::{number, visible};
+use super::schedules::{command, number, visible};
 use crate::catalog::objects;
 use crate::catalog::relation::Relation;
 use crate::catalog::rows::Rows;
 use crate::plan::QueryContext;
-use crate::statement::schedule::trigger_shown;
+use crate::statement::object::trigger_shown;
 
 pub(super) const JOB: &str = "15061\tcron\tjob\tv\tjobid:int8 schedule:text command:text nodename:text nodeport:int4 \
                               database:text username:text active:bool jobname:text";
@@ -22,14 +22,14 @@ pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<Rec
     for (def, _) in visible(ctx) {
         let schedule = match &def.trigger {
             Trigger::Cron { expression, .. } => expression.clone(),
-            Trigger::Every(_) | Trigger::At(_) | Trigger::After { .. } | Trigger::Manual => {
+            Trigger::Every(_) | Trigger::At(_) | Trigger::After { .. } | Trigger::Change { .. } | Trigger::Manual => {
                 trigger_shown(ctx, &def.trigger)
             }
         };
         rows.push([
             i64::from(def.id.0).into(),
             schedule.into(),
-            (&def.command).into(),
+            command(def)?,
             (&ctx.identity.tenant_name).into(),
             objects::role_name(ctx, def.owner.0).into_owned().into(),
             def.paused.is_none().into(),
@@ -65,7 +65,7 @@ pub(super) fn job_run_details(ctx: &QueryContext, relation: &'static Relation) -
                 number(run_id(def.id.0, run.number)),
                 (&ctx.identity.tenant_name).into(),
                 objects::role_name(ctx, def.owner.0).into_owned().into(),
-                (&def.command).into(),
+                command(def)?,
                 status.into(),
                 run.message.clone().into(),
                 run.started_at.into(),

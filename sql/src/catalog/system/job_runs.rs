@@ -5,7 +5,8 @@ use arrow::array::RecordBatch;
 use sightline_storage::error::Result;
 use sightline_storage::jobs::{Cause, run_id};
 
-use super::schedules::{number, visible};
+use super::objects::visible;
+use super::schedules::number;
 use crate::catalog::relation::Relation;
 use crate::catalog::rows::{Rows, Value};
 use crate::plan::QueryContext;
@@ -40,17 +41,18 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "definition_version",
         ],
     );
-    for (def, job) in visible(ctx) {
+    for (def, job) in visible(ctx, None) {
         for run in job.into_iter().flat_map(|job| job.runs.values()) {
             let cause = match run.cause {
                 Cause::Due => "schedule",
                 Cause::CatchUp => "catch_up",
                 Cause::After => "after",
+                Cause::Change => "change",
                 Cause::Manual => "manual",
             };
             rows.push([
                 number(run_id(def.id.0, run.number)),
-                "schedule".into(),
+                def.kind.noun().into(),
                 def.id.0.into(),
                 (&def.name).into(),
                 if run.graph == 0 { Value::Null } else { number(run.graph) },

@@ -1,26 +1,34 @@
-//! `sys`: what only Sightline has, and `cron`, which has the same as pg_cron. One file a relation; the line beside each gives its
+//! `sys`: what only Sightline has, and `cron`, which has the same as pg_cron. One file a subject; the line beside each gives its
 //! shape as `relations.tsv` does.
 
+mod alerts;
+mod channels;
 mod cron;
 mod job_runs;
 mod maintenance;
 mod memory;
 mod object_storage;
+mod objects;
 mod part_columns;
 mod parts;
 mod schedule_stats;
 mod schedules;
+mod segments;
 mod statements;
 mod tenants;
 
+use arrow::array::RecordBatch;
 use sightline_storage::catalog::{History, PartitionExpr, TableDef};
+use sightline_storage::error::Result;
 use sightline_storage::ids::ColumnId;
 use sightline_storage::table::TableSnapshot;
 
 use super::Build;
+use super::relation::Relation;
+use crate::plan::QueryContext;
 
 /// All relations of `sys`.
-pub(super) const RELATIONS: [(&str, Build); 13] = [
+pub(super) const RELATIONS: [(&str, Build); 34] = [
     (parts::SHAPE, parts::build),
     (tenants::SHAPE, tenants::build),
     (memory::SHAPE, memory::build),
@@ -34,7 +42,33 @@ pub(super) const RELATIONS: [(&str, Build); 13] = [
     (cron::JOB_RUN_DETAILS, cron::job_run_details),
     (statements::SHAPE, statements::build),
     (statements::INFO_SHAPE, statements::build_info),
+    (objects::OBJECTS, objects::objects),
+    (objects::OBJECT_DEFINITIONS, only_stored),
+    (objects::OBJECT_DEPENDENCIES, objects::object_dependencies),
+    (objects::ENTITIES, objects::entities),
+    (objects::PROBES, objects::probes),
+    (objects::PROBE_RESULTS, only_stored),
+    (objects::METRICS, only_stored),
+    (alerts::ALERTS, alerts::alerts),
+    (alerts::ALERT_INSTANCES, alerts::alert_instances),
+    (alerts::ALERT_HISTORY, only_stored),
+    (alerts::ALERT_EVALUATIONS, alerts::alert_evaluations),
+    (alerts::SILENCES, alerts::silences),
+    (channels::CHANNELS, channels::channels),
+    (channels::TEMPLATES, channels::templates),
+    (channels::SECRETS, channels::secrets),
+    (channels::NOTIFICATIONS, channels::notifications),
+    (segments::SEGMENTS, segments::segments),
+    (segments::MATVIEWS_REFRESH, segments::matviews_refresh),
+    (segments::SEGMENT_HISTORY, only_stored),
+    (segments::SEGMENT_OVERRIDES, only_stored),
+    (segments::PROGRESS, segments::progress),
 ];
+
+/// All rows of such a relation are in a hidden table ([`history`](super::history)).
+fn only_stored(_: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    relation.of([])
+}
 
 /// Bytes of a table: its parts on disk and its hot rows in memory.
 pub(super) fn table_bytes(table: &TableSnapshot) -> u64 {

@@ -1,19 +1,19 @@
-//! `sys.schedules`: what runs by itself, when it does next, and what became of it last. Everybody sees those that he may change.
+//! `sys.schedules`: what runs by itself, when it does next, and what became of it last. Everybody sees those that he has a privilege on.
 
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use sightline_storage::catalog::ScheduleDef;
+use sightline_storage::catalog::{ObjectDef, ObjectKind};
 use sightline_storage::error::Result;
 use sightline_storage::jobs::{Job, RunStatus};
 
-use crate::authorize::{Action, authorize};
+use super::objects::next_run;
 use crate::catalog::objects;
 use crate::catalog::relation::Relation;
 use crate::catalog::rows::{Rows, Value};
 use crate::plan::QueryContext;
-use crate::statement::schedule::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP, name_of, trigger_shown};
-use crate::trigger::Times;
+use crate::statement::object::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP, trigger_shown};
+use crate::watch::{Object, name_of};
 
 pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv\tschedule_id:oid schema_name:name name:name trigger:text time_zone:text command:text \
      condition:text owner:name state:text paused_reason:text next_run_at:timestamptz last_run_at:timestamptz \
@@ -21,10 +21,8 @@ pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv\tschedule_id:oid schema
      timeout:interval retries:int8 definition_version:int8 created_at:timestamptz comment:text";
 
 /// The schedules that the session may see, and their runs.
-pub(super) fn visible(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<ScheduleDef>, Option<&Arc<Job>>)> {
-    let all = ctx.snapshot.catalog.schedules.values();
-    let seen = all.filter(|def| authorize(&ctx.identity, Action::ChangeSchedule(def)).is_ok());
-    seen.map(|def| (def, ctx.snapshot.jobs.get(&def.id.0)))
+pub(super) fn visible(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<ObjectDef>, Option<&Arc<Job>>)> {
+    super::objects::visible(ctx, Some(ObjectKind::Schedule))
 }
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -72,8 +70,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             (&def.name).into(),
             trigger_shown(ctx, &def.trigger).into(),
             (&def.time_zone).into(),
-            (&def.command).into(),
-            def.condition.clone().into(),
+            command(def)?,
+            Object::load(def)?.clauses.condition.into(),
             objects::role_name(ctx, def.owner.0).into_owned().into(),
             state.into(),
             def.paused.as_ref().and_then(|paused| paused.reason.clone()).into(),
@@ -95,13 +93,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     rows.finish()
 }
 
-/// The next moment about which nothing is decided yet.
-fn next_run(def: &ScheduleDef, job: Option<&Job>) -> Option<i64> {
-    if def.paused.is_some() {
-        return None;
-    }
-    let decided = job.map_or(0, |job| job.decided);
-    Times::of(&def.trigger).ok()?.after(decided.max(def.since))
+/// What a schedule runs.
+pub(super) fn command(def: &Arc<ObjectDef>) -> Result<Value> {
+    Ok(Object::load(def)?.clauses.command.map(|command| command.text).into())
 }
 
 /// A number of runs.

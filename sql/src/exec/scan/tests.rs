@@ -58,6 +58,7 @@ fn table(columns: Vec<ColumnDef>) -> TableDef {
         foreign_keys: Vec::new(),
         partition_by: Vec::new(),
         cluster_by: Vec::new(),
+        kind: Default::default(),
         retention_us: None,
         history: Default::default(),
         comment: None,

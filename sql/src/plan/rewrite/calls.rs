@@ -41,7 +41,7 @@ fn strip_own_schema(name: &mut ObjectName) {
         [schema, name] if schema == "cron" => format!("cron_{name}"),
         _ => return,
     };
-    if crate::plan::JOB_FUNCTIONS.contains(&plain.as_str()) || crate::catalog::is_schedule_function(&plain) {
+    if crate::plan::job_functions().any(|known| known == plain) || crate::catalog::is_object_function(&plain) {
         *name = ObjectName(vec![ObjectNamePart::Identifier(Ident::new(plain))]);
     }
 }

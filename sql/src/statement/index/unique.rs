@@ -18,6 +18,9 @@ use crate::plan::{QueryContext, plan_query, run as run_plan};
 /// # Errors
 /// 23505, those of running the query.
 pub(in crate::statement) async fn check(ctx: &Arc<QueryContext>, table: &TableDef, index: &IndexDef) -> Result<()> {
+    if !crate::catalog::is_populated(ctx, table) {
+        return Ok(());
+    }
     let schema = names::schema_by_id(ctx, table.schema)?;
     let planned = plan_query(ctx, &parser::query(&query(&schema.name, table, index))?, &[])?;
     let mut rows = run_plan(ctx, planned, Vec::new()).await?;

@@ -8,7 +8,7 @@ use arrow::ipc::writer::StreamWriter;
 use datafusion::common::DFSchema;
 use datafusion::sql::sqlparser::ast;
 use futures::TryStreamExt;
-use sightline_storage::catalog::{IndexDef, PartitionExpr, TableDef};
+use sightline_storage::catalog::{IndexDef, PartitionExpr, TableDef, TableKind};
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{ColumnId, TableId};
@@ -23,7 +23,7 @@ use super::filled::NewSequences;
 use super::rewrite::Rewrite;
 use super::{filling, generated, keys, retype};
 use crate::answer::{Answer, Notice};
-use crate::authorize::{Action, authorize};
+use crate::authorize::{Action, authorize, unchangeable};
 use crate::error::from_datafusion;
 use crate::parser;
 use crate::parser::definition::{AlterAction, AlterTable, Kind, Rename, RenameTo};
@@ -68,6 +68,9 @@ pub(in crate::statement) async fn alter(session: &mut Session, alter: &AlterTabl
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text));
     };
     let allowed = authorize(&ctx.identity, Action::ChangeTable(&old))?;
+    if old.kind != TableKind::Ordinary {
+        return Err(unchangeable(&old));
+    }
     let mut table = (*old).clone();
     let now_us = ctx.database.engine.clock().now_us();
     let mut scans = Vec::new();
@@ -518,6 +521,9 @@ fn rename_table(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<TableD
             table.owner = names::new_owner(ctx, role, table.schema)?;
         }
         RenameTo::Schema(name) => table.schema = new_schema(ctx, old.schema, name, &table.name)?,
+        RenameTo::Column(..) if matches!(old.kind, TableKind::Segment | TableKind::StaticSegment) => {
+            return Err(unchangeable(old));
+        }
         RenameTo::Column(from, to) => rename_column(&mut table, from, to)?,
     }
     if matches!(to, RenameTo::Column(..)) {

@@ -87,25 +87,7 @@ pub(in crate::statement) async fn create_as(
     }
     for (n, column) in planned.columns.iter().enumerate() {
         let name = create.column_names.get(n).map_or_else(|| column.name.clone(), fold);
-        let id = ColumnId(table.next_column);
-        let ty = stored_type(column);
-        names::no_row(&name, &ty)?;
-        let stored_name = stored_name(&name, id, true);
-        add_column(
-            &mut table,
-            ColumnDef {
-                id,
-                stored_name,
-                name,
-                ty,
-                not_null: false,
-                default: None,
-                missing: None,
-                comment: None,
-                identity: None,
-                generated: None,
-            },
-        )?;
+        add_plain_column(&mut table, name, stored_type(column))?;
     }
     set_layout(&mut table, create)?;
     let name = (table.schema, table.name.clone());
@@ -171,6 +153,7 @@ fn begin(
         foreign_keys: Vec::new(),
         partition_by: Vec::new(),
         cluster_by: Vec::new(),
+        kind: Default::default(),
         retention_us: None,
         history: Default::default(),
         comment: None,
@@ -227,7 +210,7 @@ fn set_layout(table: &mut TableDef, create: &CreateTable) -> Result<()> {
 }
 
 /// The type that a column of a query gets in a table.
-fn stored_type(column: &Column) -> SqlType {
+pub(crate) fn stored_type(column: &Column) -> SqlType {
     match &column.ty {
         SqlType::Unknown | SqlType::InternalChar | SqlType::Reg(_) | SqlType::Void => SqlType::Text,
         SqlType::Oid => SqlType::BigInt,
@@ -238,6 +221,37 @@ fn stored_type(column: &Column) -> SqlType {
 /// The name inside parts, unique in the table for ever: a plain name belongs to the column that came with the table.
 pub(super) fn stored_name(name: &str, id: ColumnId, first: bool) -> String {
     if first && !name.contains('#') && !name.starts_with('_') { name.to_string() } else { format!("{name}#{id}") }
+}
+
+/// A table of these columns and nothing else, which is nobody's and in no schema yet.
+///
+/// # Errors
+/// 42701, 54011.
+pub(crate) fn of_columns(name: &str, columns: impl IntoIterator<Item = (String, SqlType)>) -> Result<TableDef> {
+    let mut table = TableDef { version: 1, next_column: 1, ..crate::plan::Given::definition(name) };
+    columns.into_iter().try_for_each(|(name, ty)| add_plain_column(&mut table, name, ty))?;
+    Ok(table)
+}
+
+fn add_plain_column(table: &mut TableDef, name: String, ty: SqlType) -> Result<()> {
+    names::no_row(&name, &ty)?;
+    let id = ColumnId(table.next_column);
+    let stored_name = stored_name(&name, id, true);
+    add_column(
+        table,
+        ColumnDef {
+            id,
+            stored_name,
+            name,
+            ty,
+            not_null: false,
+            default: None,
+            missing: None,
+            comment: None,
+            identity: None,
+            generated: None,
+        },
+    )
 }
 
 /// Adds a column to the definition.

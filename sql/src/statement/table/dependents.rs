@@ -1,17 +1,21 @@
-//! Views and what they read.
+//! Views and objects, and what they read.
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use sightline_storage::catalog::{ColumnDef, SequenceDef, TableDef, ViewDef};
+use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::{SequenceId, TableId};
+use sightline_storage::ids::{ObjectId, SequenceId, TableId, ViewId};
 
 use super::constraints::{still_needed, tell};
+use crate::authorize::{Action, authorize};
 use crate::catalog::relation_shown;
 use crate::parser;
 use crate::plan::{QueryContext, plan_query};
 use crate::session::Session;
 use crate::statement::names::quoted;
+use crate::statement::object::{check_readers, with_dependents};
 use crate::statement::sequence::{cannot_drop_identity, defaults_of};
 
 /// Views that read any of these relations, directly or through other views, without those named; in an order in which
@@ -45,6 +49,59 @@ pub(super) fn readers_first<'a>(views: &[&'a Arc<ViewDef>]) -> Vec<&'a Arc<ViewD
         ordered.push(rest.remove(free.unwrap_or_default()));
     }
     ordered
+}
+
+/// Adds the drops of the objects among `oids`, and of what needs any of them through an object; puts all in an order that works.
+///
+/// # Errors
+/// 2BP01 without `cascade` if there is such a thing; 42501.
+pub(super) fn with_objects(
+    session: &mut Session,
+    ctx: &QueryContext,
+    oids: &[u32],
+    drops: &mut Vec<Op>,
+    cascade: bool,
+) -> Result<()> {
+    let catalog = &ctx.snapshot.catalog;
+    let all = with_dependents(catalog, oids);
+    let dropped = |op: &Op| match op {
+        Op::DropView(ViewId(oid)) | Op::DropTable(TableId(oid)) | Op::DropObject(ObjectId(oid)) => Some(*oid),
+        _ => None,
+    };
+    let (known, mut further) = (drops.iter().filter_map(dropped).collect::<HashSet<_>>(), Vec::new());
+    for oid in all.iter().filter(|oid| !known.contains(oid)) {
+        let (op, needs) = match (catalog.object(ObjectId(*oid)), catalog.view(ViewId(*oid))) {
+            (Some(def), _) => {
+                // As with views, nobody keeps the owner of a relation from dropping it.
+                if oids.contains(oid) || cascade && !def.trigger.parents().is_empty() && !def.kind.is_relation() {
+                    authorize(&ctx.identity, Action::ChangeObject(def))?;
+                }
+                (
+                    if def.kind.is_relation() { Op::DropTable(def.table()) } else { Op::DropObject(def.id) },
+                    def.depends_on().collect(),
+                )
+            }
+            (None, Some(view)) => (Op::DropView(view.id), view.depends_on.clone()),
+            (None, None) => continue,
+        };
+        drops.push(op);
+        let on = needs.into_iter().find(|on| all.contains(on)).filter(|_| !oids.contains(oid));
+        further.extend(on.map(|on| (shown(ctx, *oid), shown(ctx, on))));
+    }
+    match further.last() {
+        Some(_) if cascade => tell(session, &further.into_iter().map(|(what, _)| what).collect::<Vec<_>>()),
+        Some((_, on)) => {
+            return Err(still_needed(
+                on,
+                &further.iter().map(|(what, on)| format!("{what} depends on {on}")).collect::<Vec<_>>(),
+            ));
+        }
+        None => {}
+    }
+    let places = all.into_iter().zip(1..).collect::<HashMap<u32, usize>>();
+    let others = |op: &Op| if matches!(op, Op::DropSequence(_)) { usize::MAX } else { 0 };
+    drops.sort_by_key(|op| dropped(op).and_then(|oid| places.get(&oid).copied()).unwrap_or_else(|| others(op)));
+    Ok(())
 }
 
 /// The sequences among these relations that do not go with a table among them, and those that do go with one.
@@ -92,6 +149,9 @@ pub(super) fn without_defaults(defaults: &[DefaultOf<'_>]) -> Vec<TableDef> {
 /// How a relation is called in a message.
 fn shown(ctx: &QueryContext, oid: u32) -> String {
     let catalog = &ctx.snapshot.catalog;
+    if let Some(def) = catalog.object(ObjectId(oid)) {
+        return format!("{} {}", def.kind.noun(), quoted(&def.name));
+    }
     if catalog.sequence(SequenceId(oid)).is_some() {
         return format!("sequence {}", relation_shown(ctx, oid));
     }
@@ -155,6 +215,7 @@ fn referring(ctx: &QueryContext, oids: &[u32]) -> Vec<(String, u32)> {
 /// # Errors
 /// What `refused` says.
 pub(crate) fn check_views(ctx: &Arc<QueryContext>, oids: &[u32], refused: impl Fn(&ViewDef) -> Error) -> Result<()> {
+    check_readers(ctx, oids)?;
     for view in dependent_views(ctx, oids) {
         let query = parser::query(&view.query)?;
         let ctx = Arc::new(ctx.of_view(&view)?);

@@ -36,6 +36,7 @@ fn table(clustered: bool) -> TableDef {
         foreign_keys: Vec::new(),
         partition_by: Vec::new(),
         cluster_by: if clustered { vec![ColumnId(1)] } else { Vec::new() },
+        kind: Default::default(),
         retention_us: None,
         history: Default::default(),
         comment: None,

@@ -1,20 +1,22 @@
 //! Schedules and their runs: who may decide, and what survives.
 
 use super::*;
-use crate::catalog::{JobOptions, Overlap, Required, ScheduleDef, Trigger};
-use crate::ids::ScheduleId;
+use crate::catalog::{JobOptions, ObjectDef, Overlap, Required, Trigger};
+use crate::ids::ObjectId;
 use crate::jobs::{Cause, Decision, Job, RUNS_KEPT, Run, RunEnd, RunStatus};
 
-fn schedule(name: &str, trigger: Trigger) -> ScheduleDef {
-    ScheduleDef {
-        id: ScheduleId(0),
+fn schedule(name: &str, trigger: Trigger) -> ObjectDef {
+    ObjectDef {
+        id: ObjectId(0),
         schema: PUBLIC_SCHEMA,
         name: name.to_string(),
         owner: SUPERUSER,
         trigger,
-        condition: None,
-        command: "SELECT 1".to_string(),
-        script: false,
+        kind: Default::default(),
+        locale: String::new(),
+        clauses: "SELECT 1".to_string(),
+        named: Vec::new(),
+        reads: Vec::new(),
         search_path: vec!["public".to_string()],
         time_zone: "UTC".to_string(),
         options: JobOptions::default(),
@@ -32,7 +34,7 @@ fn run(number: u32, status: RunStatus) -> Run {
 }
 
 fn decision(object: u32, seen: u64, runs: Vec<Run>) -> Decision {
-    Decision { object, seen, epoch: 1, decided: 60, failures: 0, runs }
+    Decision { object, seen, epoch: 1, decided: 60, failures: 0, watched: 0, runs }
 }
 
 fn end(object: u32, number: u32, status: RunStatus) -> RunEnd {
@@ -44,6 +46,7 @@ fn end(object: u32, number: u32, status: RunStatus) -> RunEnd {
         status,
         reason: None,
         at: 100,
+        wake_at: None,
         not_before: 0,
         rows: Some(2),
         sqlstate: None,
@@ -53,7 +56,7 @@ fn end(object: u32, number: u32, status: RunStatus) -> RunEnd {
 
 impl Node {
     async fn schedule(&self, name: &str, trigger: Trigger) -> u32 {
-        self.applied(vec![Op::CreateSchedule(schedule(name, trigger))]).await.oids[0]
+        self.applied(vec![Op::CreateObject(schedule(name, trigger))]).await.oids[0]
     }
 }
 
@@ -116,18 +119,18 @@ async fn old_runs_are_forgotten_and_their_sums_stay() {
 async fn a_schedule_stays_while_another_waits_for_it() {
     let (_mirror, node) = Node::mirrored(14).await;
     let object = node.schedule("first", Trigger::Manual).await;
-    let behind = Trigger::After { parents: vec![ScheduleId(object)], on: Required::Completion };
+    let behind = Trigger::After { parents: vec![ObjectId(object)], on: Required::Completion };
     let second = node.schedule("second", behind.clone()).await;
     let code = |e: Result<Outcome>| e.unwrap_err().code();
-    let drop = Op::DropSchedule(ScheduleId(object));
+    let drop = Op::DropObject(ObjectId(object));
     assert_eq!(code(node.ops(vec![drop.clone()]).await), SqlState::DEPENDENT_OBJECTS_STILL_EXIST);
-    let again = Op::CreateSchedule(schedule("first", Trigger::Manual));
+    let again = Op::CreateObject(schedule("first", Trigger::Manual));
     assert_eq!(code(node.ops(vec![again]).await), SqlState::DUPLICATE_OBJECT);
     node.applied(vec![Op::DecideRuns(decision(object, 0, vec![run(1, RunStatus::Running)]))]).await;
-    node.applied(vec![Op::DropSchedule(ScheduleId(second)), drop]).await;
+    node.applied(vec![Op::DropObject(ObjectId(second)), drop]).await;
     assert!(node.snapshot().jobs.is_empty());
     assert_eq!(node.ops(vec![Op::EndRun(end(object, 1, RunStatus::Succeeded))]).await.unwrap(), Outcome::Stale);
-    assert_eq!(node.ops(vec![Op::CreateSchedule(schedule("third", behind))]).await.unwrap(), Outcome::Stale);
+    assert_eq!(node.ops(vec![Op::CreateObject(schedule("third", behind))]).await.unwrap(), Outcome::Stale);
     node.engine().check_mirror().unwrap();
     assert!(node.killed().await.snapshot().jobs.is_empty());
 }

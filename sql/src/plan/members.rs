@@ -1,0 +1,146 @@
+//! The members of a segment whose key is one integer, as a Roaring bitmap: what `in_segment` asks.
+//!
+//! It is planned as `member_of((SELECT members(oid)), key)`. The subquery reads the segment once, which has to wait; the test of each
+//! key does not, so it may stand wherever an expression may.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray};
+use arrow::buffer::BooleanBuffer;
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Int64Type};
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use datafusion::logical_expr::{ColumnarValue, ScalarUDF, Volatility, create_udf};
+use futures::TryStreamExt;
+use parking_lot::Mutex;
+use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_storage::catalog::TableDef;
+use sightline_storage::error::{Error, Result};
+use sightline_storage::ids::TableId;
+use sightline_storage::types::SqlType;
+
+use super::{QueryContext, Relation, plain_name, plan_query, run};
+use crate::answer::RowStream;
+use crate::authorize::{Action, authorize};
+use crate::error::{from_datafusion, to_datafusion};
+use crate::watch::ident;
+
+/// The names of the two functions.
+pub(super) const LOAD: &str = "\u{2}members";
+pub(super) const TEST: &str = "\u{2}member of";
+/// What a key takes at worst, when it is alone in its container and its bitmap.
+const KEY_BYTES_MAX: usize = 128;
+
+/// A set of integers, by their bits.
+#[derive(Debug)]
+pub(crate) struct Members {
+    pub(crate) keys: RoaringTreemap,
+    _memory: MemoryReservation,
+}
+
+/// The segments that a statement has read, by OID.
+pub(crate) type Loaded = Mutex<HashMap<i64, Arc<Members>>>;
+
+impl Members {
+    /// Whether keys of this type can be held so.
+    pub(crate) fn hold(ty: &SqlType) -> bool {
+        matches!(ty, SqlType::SmallInt | SqlType::Integer | SqlType::BigInt)
+    }
+
+    /// The values of the first column; none if one is NULL.
+    pub(crate) async fn of(ctx: &QueryContext, mut rows: RowStream) -> Result<Option<Members>> {
+        let (mut keys, memory) = (RoaringTreemap::new(), Members::reserve(ctx, 0)?);
+        while let Some(batch) = rows.try_next().await? {
+            let column = cast(batch.column(0), &DataType::Int64)?;
+            if column.null_count() > 0 {
+                return Ok(None);
+            }
+            let mut values =
+                column.as_primitive::<Int64Type>().values().iter().map(|key| key.cast_unsigned()).collect::<Vec<_>>();
+            values.sort_unstable();
+            let mut bitmaps = Vec::new();
+            for run in values.chunk_by(|a, b| a >> 32 == b >> 32) {
+                bitmaps.push(((run[0] >> 32) as u32, bitmap(run)));
+            }
+            memory
+                .try_grow(bitmaps.len() * KEY_BYTES_MAX + values.len() * size_of::<u16>())
+                .map_err(from_datafusion)?;
+            keys |= RoaringTreemap::from_bitmaps(bitmaps);
+        }
+        Ok(Some(Members { keys, _memory: memory }))
+    }
+
+    /// Those that the table of a segment has, whoever asks.
+    pub(crate) async fn of_segment(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Members> {
+        let sql = format!("SELECT {} FROM {}", ident(&table.columns[0].name), ident(&plain_name(table.id)));
+        let rows = run(ctx, plan_query(ctx, &crate::parser::query(&sql)?, &[])?, Vec::new()).await?;
+        Members::of(ctx, rows).await?.ok_or_else(|| Error::internal("a segment has a key that is NULL"))
+    }
+
+    /// So many bytes of the statement's memory.
+    pub(crate) fn reserve(ctx: &QueryContext, bytes: usize) -> Result<MemoryReservation> {
+        let memory = MemoryConsumer::new("members of a segment").register(&ctx.memory.pool());
+        memory.try_grow(bytes).map_err(from_datafusion)?;
+        Ok(memory)
+    }
+
+    fn contain(&self, keys: &ArrayRef) -> BooleanArray {
+        let values = keys.as_primitive::<Int64Type>().values();
+        // Nearly all keys are below 2^32, and spare the search for their bitmap.
+        let low = self.keys.bitmaps().next().filter(|(high, _)| *high == 0).map(|(_, low)| low);
+        let found = BooleanBuffer::collect_bool(values.len(), |row| match (u32::try_from(values[row]), low) {
+            (Ok(key), Some(low)) => low.contains(key),
+            _ => self.keys.contains(values[row].cast_unsigned()),
+        });
+        BooleanArray::new(found, keys.nulls().cloned())
+    }
+}
+
+/// The lower halves of keys that are in order, and have one upper half.
+fn bitmap(keys: &[u64]) -> RoaringBitmap {
+    let first = keys[0] & !7;
+    let bytes = (keys[keys.len() - 1] - first) as usize / 8 + 1;
+    if bytes > size_of_val(keys) {
+        return keys.iter().map(|key| *key as u32).collect();
+    }
+    // Dense keys are set as bits: to insert each one searches its container.
+    let mut bits = vec![0; bytes];
+    keys.iter().for_each(|key| arrow::util::bit_util::set_bit(&mut bits, (key - first) as usize));
+    RoaringBitmap::from_lsb0_bytes(first as u32, &bits)
+}
+
+/// What [`LOAD`] does.
+pub(super) async fn load(ctx: &Arc<QueryContext>, oid: i64) -> Result<()> {
+    let table = u32::try_from(oid).ok().and_then(|oid| ctx.snapshot.tables.get(&TableId(oid)));
+    let table = &table.ok_or_else(|| Error::internal("a segment is missing"))?.def;
+    authorize(&ctx.identity, Action::Read(&Relation::Table(table.clone())))?;
+    authorize(&ctx.identity, Action::ReadColumns(table, &[table.columns[0].id]))?;
+    if !ctx.by_oid.members.lock().contains_key(&oid) {
+        let members = Arc::new(Members::of_segment(ctx, table).await?);
+        ctx.by_oid.members.lock().insert(oid, members);
+    }
+    Ok(())
+}
+
+/// [`TEST`], if that is the name.
+pub(super) fn function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {
+    let ctx = (name == TEST).then(|| ctx.clone())?;
+    let test = move |args: &[ColumnarValue]| {
+        let rows =
+            args.iter().find_map(|arg| if let ColumnarValue::Array(array) = arg { Some(array.len()) } else { None });
+        let (oid, keys) = (args[0].to_array(1)?, args[1].to_array(rows.unwrap_or(1))?);
+        let found = match oid.as_primitive::<Int64Type>().values().first() {
+            Some(oid) => {
+                let members = ctx.by_oid.members.lock().get(oid).cloned();
+                members.ok_or_else(|| to_datafusion(Error::internal("a segment was not read")))?.contain(&keys)
+            }
+            None => BooleanArray::new_null(0),
+        };
+        Ok(match rows {
+            Some(_) => ColumnarValue::Array(Arc::new(found)),
+            None => ColumnarValue::Scalar(found.iter().next().flatten().into()),
+        })
+    };
+    Some(Arc::new(create_udf(TEST, vec![DataType::Int64; 2], DataType::Boolean, Volatility::Stable, Arc::new(test))))
+}

@@ -1,0 +1,219 @@
+//! Statements about objects: schedules, alerts, segments and their kin. What is said here is stored; what they do is in
+//! [`watch`](crate::watch), and who runs them is `server/src/jobs`.
+
+mod alert;
+mod command;
+mod control;
+mod define;
+mod graph;
+mod options;
+mod relation;
+mod shown;
+
+use std::sync::Arc;
+
+use sightline_storage::catalog::{ObjectDef, ObjectKind, TableDef};
+use sightline_storage::command::Op;
+use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::types::SqlType;
+
+use super::{done, names, table};
+use crate::answer::{Answer, Column, Notice, RowsTag};
+use crate::authorize::{Action, authorize};
+use crate::catalog::{Value, batch};
+use crate::parser::definition::{Kind, Rename, RenameTo};
+use crate::parser::object::{AlterObject, Name, ObjectStatement, Verb, object_name};
+use crate::plan::QueryContext;
+use crate::session::Session;
+use crate::watch::refresh::Asked;
+use crate::watch::{Object, find, find_all};
+
+pub(crate) use command::{condition_query, runs_alone};
+pub(super) use define::check_readers;
+pub(super) use graph::with_dependents;
+pub(crate) use options::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP};
+pub(crate) use relation::version_static_segments;
+pub(crate) use shown::{definition, trigger_shown};
+
+pub(super) async fn run(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
+    let (ctx, kind, tag) = (session.context()?, statement.kind, statement.command());
+    if matches!(statement.verb, Verb::Create(_) | Verb::Alter { .. } | Verb::InstallPack { .. }) {
+        session.transaction().keep_catalog();
+    }
+    let used = |name: &Name| {
+        let def = find(&ctx, kind, name)?;
+        authorize(&ctx.identity, Action::UseObject(&def))?;
+        Object::load(&def)
+    };
+    let counted = |count: usize| Ok(done(format!("{tag} {count}")));
+    match &statement.verb {
+        Verb::Create(create) => define::create(session, create).await?,
+        Verb::Alter { name, if_exists, change } => {
+            let all = found(session, &ctx, kind, name, *if_exists)?;
+            if all.len() > 1 && matches!(change, AlterObject::Set(_) | AlterObject::ResetClause(_)) {
+                let text = format!("template \"{}\" has several locales", all[0].name);
+                return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text)
+                    .hint("Use CREATE OR REPLACE TEMPLATE … LOCALE."));
+            }
+            for old in all {
+                Box::pin(alter(session, &ctx, name, &old, change)).await?;
+            }
+        }
+        Verb::Drop { names, if_exists, cascade } => {
+            let mut oids = Vec::new();
+            for name in names {
+                oids.extend(found(session, &ctx, kind, name, *if_exists)?.iter().map(|def| def.id.0));
+            }
+            table::drop_relations(session, &ctx, &oids, *cascade)?;
+        }
+        Verb::Comment { name, text } => {
+            for old in find_all(&ctx, kind, name)? {
+                let op = match ctx.snapshot.tables.get(&old.table()) {
+                    Some(table) => Op::PutTable(TableDef { comment: text.clone(), ..TableDef::clone(&table.def) }),
+                    None => Op::PutObject(ObjectDef { comment: text.clone(), ..ObjectDef::clone(&old) }),
+                };
+                session.apply(authorize(&ctx.identity, Action::ChangeObject(&old))?, vec![op])?;
+            }
+        }
+        Verb::Pause { pause, names } => {
+            for def in control::named(&ctx, kind, names.as_deref())? {
+                control::pause(session, &ctx, &def, *pause)?;
+            }
+        }
+        Verb::Execute { name, options } => {
+            let begin = if kind == ObjectKind::Channel { control::test } else { control::execute };
+            return rows(statement, vec![vec![begin(session, &ctx, &*find(&ctx, kind, name)?, options)?]]);
+        }
+        Verb::DryRun { name, limit } => return rows(statement, alert::dry_run(&ctx, &used(name)?, *limit).await?),
+        Verb::Refresh { name, with_data: false, .. } => relation::empty(session, &ctx, &*find(&ctx, kind, name)?)?,
+        Verb::Refresh { name, full, approve, with_data: true } => {
+            relation::refresh(session, used(name)?.def.id, Asked { full: *full, approve: *approve }).await?;
+        }
+        Verb::Acknowledge { alert, condition, length, comment } => {
+            return counted(alert::acknowledge(
+                session,
+                &ctx,
+                &used(alert)?,
+                condition.as_deref(),
+                Some((length, comment)),
+            )?);
+        }
+        Verb::Unacknowledge { alert, condition } => {
+            return counted(alert::acknowledge(session, &ctx, &used(alert)?, condition.as_deref(), None)?);
+        }
+        Verb::Silence { alert, condition, window, comment } => {
+            alert::silence(
+                session,
+                &ctx,
+                alert.as_ref().map(used).transpose()?.as_ref(),
+                condition.as_deref(),
+                window,
+                comment.clone(),
+            )?;
+        }
+        Verb::Unsilence { alert, condition } => {
+            return counted(alert::unsilence(
+                session,
+                &ctx,
+                alert.as_ref().map(used).transpose()?.as_ref(),
+                condition.as_deref(),
+            )?);
+        }
+        Verb::InstallPack { pack, channel } => Box::pin(alert::install_pack(session, pack, channel.as_deref())).await?,
+    }
+    Ok(done(tag))
+}
+
+/// The columns that a statement answers, if it answers rows.
+pub(crate) fn columns(statement: &ObjectStatement) -> Option<Arc<[Column]>> {
+    use SqlType::{BigInt, Jsonb, Text};
+    let columns = match (&statement.verb, statement.kind) {
+        (Verb::Execute { .. }, ObjectKind::Channel) => vec![("notification_id", Text)],
+        (Verb::Execute { .. }, _) => vec![("run_id", BigInt)],
+        (Verb::DryRun { .. }, _) => vec![
+            ("labels", Jsonb),
+            ("values", Jsonb),
+            ("from_state", Text),
+            ("to_state", Text),
+            ("severity", Text),
+            ("event", Text),
+        ],
+        _ => return None,
+    };
+    Some(columns.into_iter().map(|(name, ty)| Column { name: name.to_string(), ty, table: 0, number: 0 }).collect())
+}
+
+fn rows(statement: &ObjectStatement, rows: Vec<Vec<Value>>) -> Result<Answer> {
+    let columns = columns(statement).unwrap_or_default();
+    let rows = Box::pin(futures::stream::iter([Ok(batch(columns.iter().map(|c| (c.name.as_str(), &c.ty)), rows)?)]));
+    Ok(Answer::Rows { columns, rows, tag: RowsTag::Fixed(statement.command().to_string()) })
+}
+
+/// As [`find_all`]; none with a notice if it is missing and may be.
+fn found(
+    session: &mut Session,
+    ctx: &QueryContext,
+    kind: ObjectKind,
+    name: &Name,
+    if_exists: bool,
+) -> Result<Vec<Arc<ObjectDef>>> {
+    match find_all(ctx, kind, name) {
+        Err(e) if if_exists && matches!(e.code(), SqlState::UNDEFINED_OBJECT | SqlState::UNDEFINED_TABLE) => {
+            session.notice(Notice::new(SqlState::new("00000"), format!("{}, skipping", e.message())));
+            Ok(Vec::new())
+        }
+        found => found,
+    }
+}
+
+async fn alter(
+    session: &mut Session,
+    ctx: &QueryContext,
+    name: &Name,
+    old: &Arc<ObjectDef>,
+    change: &AlterObject,
+) -> Result<()> {
+    let allowed = authorize(&ctx.identity, Action::ChangeObject(old))?;
+    let (mut def, object) = (ObjectDef::clone(old), Object::load(old)?);
+    let mut clauses = object.clauses.clone();
+    let to = match change {
+        AlterObject::Name(name) => RenameTo::Name(name.clone()),
+        AlterObject::Schema(name) => RenameTo::Schema(name.clone()),
+        AlterObject::Owner(role) => RenameTo::Owner(role.clone()),
+        AlterObject::Enable(enable) => return control::pause(session, ctx, old, !enable),
+        AlterObject::Override { include, query } => {
+            return relation::overrule(session, allowed, &object, *include, query).await;
+        }
+        AlterObject::Set(new) => return define::define(session, allowed, def, clauses.with(*new.clone()), true).await,
+        AlterObject::ResetClause(words) => {
+            clauses.reset(words);
+            return define::define(session, allowed, def, clauses, true).await;
+        }
+        AlterObject::ResetOptions(keys) => {
+            keys.iter().try_for_each(|key| object.check_option_name(key, &options::names(def.kind)))?;
+            clauses.options.retain(|(key, _)| !keys.contains(key));
+            options::reset(&mut def.options, keys);
+            return define::define(session, allowed, def, clauses, true).await;
+        }
+    };
+    match to {
+        _ if def.kind.is_relation() => {
+            return table::rename(
+                session,
+                &Rename { kind: Kind::Table, if_exists: false, name: object_name(name), to },
+            )
+            .map(drop);
+        }
+        RenameTo::Name(name) | RenameTo::Column(_, name) => def.name = names::new_name(&name)?,
+        RenameTo::Schema(name) => {
+            let schema = names::schema(ctx, &name)?;
+            authorize(&ctx.identity, Action::CreateIn(&schema))?;
+            def.schema = schema.id;
+        }
+        RenameTo::Owner(role) => {
+            def.owner = names::owner(ctx, &role)?;
+            authorize(&ctx.identity, Action::GiveTo(def.owner, &role))?;
+        }
+    }
+    if def == **old { Ok(()) } else { define::store(session, allowed, def).map(drop) }
+}

@@ -1,0 +1,87 @@
+//! What objects remember from one run to the next: the instances of an alert, the outbox of a channel, how far a segment is refreshed.
+//!
+//! A record is a small value beside the catalog, whose meaning only `sql` knows. It is written by compare-and-swap, in the same command
+//! as the rows that belong to it, and goes with its object. All are in memory: what grows belongs into a hidden table.
+
+use bytes::Bytes;
+use imbl::OrdMap;
+
+use crate::ids::ObjectId;
+
+/// What a record is for; all of one kind can be listed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RecordKind {
+    /// Where an alert, a segment or a materialized view stands; how a channel last fared.
+    State,
+    /// Of an alert; of `ObjectId(0)` for all alerts.
+    Silence,
+    /// What a channel has still to deliver.
+    Notification,
+}
+
+impl RecordKind {
+    /// All, in the order of their numbers on disk.
+    pub const ALL: [RecordKind; 3] = [RecordKind::State, RecordKind::Silence, RecordKind::Notification];
+}
+
+/// Which record it is.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RecordKey {
+    pub kind: RecordKind,
+    pub object: ObjectId,
+    pub name: String,
+}
+
+impl RecordKey {
+    /// The key before all others of this kind and object, which is also that of a record that needs no name.
+    pub fn first(kind: RecordKind, object: ObjectId) -> RecordKey {
+        RecordKey { kind, object, name: String::new() }
+    }
+}
+
+/// A value, and how often it was written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    pub version: u64,
+    pub value: Bytes,
+}
+
+/// Writes a record, or without a value removes it. Refused as stale unless it still has the version `seen`, which is 0 if there is none.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordChange {
+    pub key: RecordKey,
+    pub seen: u64,
+    pub value: Option<Bytes>,
+}
+
+/// The records of a tenant. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Records(pub(crate) OrdMap<RecordKey, Record>);
+
+impl Records {
+    /// The record with this key.
+    pub fn get(&self, key: &RecordKey) -> Option<&Record> {
+        self.0.get(key)
+    }
+
+    /// Those of one kind and object, by name.
+    pub fn of(&self, kind: RecordKind, object: ObjectId) -> impl Iterator<Item = (&RecordKey, &Record)> {
+        self.0
+            .range(RecordKey::first(kind, object)..)
+            .take_while(move |(key, _)| (key.kind, key.object) == (kind, object))
+    }
+
+    /// The objects that have records of a kind.
+    pub fn objects(&self, kind: RecordKind) -> impl Iterator<Item = ObjectId> {
+        let from = move |oid| {
+            let (key, _) = self.0.range(RecordKey::first(kind, ObjectId(oid))..).next()?;
+            (key.kind == kind).then_some(key.object)
+        };
+        std::iter::successors(from(0), move |last| from(last.0.checked_add(1)?))
+    }
+
+    /// The change from what is here to another value.
+    pub fn change(&self, key: RecordKey, value: Option<Bytes>) -> RecordChange {
+        RecordChange { seen: self.get(&key).map_or(0, |record| record.version), key, value }
+    }
+}
