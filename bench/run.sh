@@ -9,7 +9,7 @@ venv=$cache/bench-venv
 packages=(duckdb datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 
 case ${1:-} in
-tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog) ;;
+tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch) ;;
 '')
     echo 'tpch    TPC-H: 22 queries beside DataFusion on Parquet and DuckDB; all answers are compared'
     echo 'web     hits of web pages: 43 queries beside the same two; all answers are compared'
@@ -23,10 +23,11 @@ tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard 
     echo 'fresh   sum over rows inserted one by one, before any flush, beside the same rows loaded by one COPY'
     echo 'ageing  one-row INSERTs beside OPTIMIZE TABLE, scans after deletes and after it'
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
+    echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
     exit
     ;;
 *)
-    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog" >&2
+    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog, watch" >&2
     exit 2
     ;;
 esac

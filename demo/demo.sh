@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Shows the main thing: three million real rows go in, questions come back, and a kill -9 loses nothing that was
-# acknowledged. `./dev demo` builds the binary and calls this; it needs psql and nothing else.
+# Shows the main thing: three million real rows go in, questions come back, an alert tells of delays, and a kill -9
+# loses nothing that was acknowledged. `./dev demo` builds the binary and calls this; it needs psql and python3.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -9,7 +9,9 @@ work=${SIGHTLINE_CACHE:-${HOME:?}/.cache/sightline}/demo
 data=$work/data
 rows_total=3000000
 rows_piece=50000
-server=''
+server='' inbox=''
+# The inbox is on this machine, where channels may not go unless the operator says so.
+export SIGHTLINE_OUTBOUND_ALLOW=127.0.0.1
 
 say() { if [[ -t 1 ]]; then printf '\n\033[1m== %s\033[0m\n' "$*"; else printf '\n== %s\n' "$*"; fi; }
 die() {
@@ -95,6 +97,43 @@ questions() {
     sql -f queries.sql
 }
 
+# await WHAT QUERY: until the query is true.
+await() {
+    local until=$((SECONDS + 90))
+    until [[ $(ask "$2") == t ]]; do
+        ((SECONDS < until)) || die "waited in vain for $1"
+        sleep 0.2
+    done
+}
+
+watch() {
+    local smtp http hour
+    : >"$work/inbox"
+    python3 inbox.py >"$work/inbox" &
+    inbox=$!
+    until read -r smtp http <"$work/inbox"; do
+        kill -0 "$inbox" 2>/dev/null || die "the inbox did not start"
+        sleep 0.05
+    done
+    say "a segment, an alert and a schedule"
+    sql -e -v smtp="$smtp" -v hook="http://127.0.0.1:$http/alerts" -f watch.sql
+    say "the last whole day of flights again, an hour in each third of a second"
+    for hour in {0..23}; do
+        sql -c "INSERT INTO departures SELECT * FROM flights WHERE date_trunc('hour', date) = '2001-06-30 $hour:00'"
+        sleep 0.3
+    done
+    await 'the notifications' "SELECT bool_and(status = 'delivered') AND bool_or(event = 'resolved') FROM sys.notifications"
+    sql -c 'SELECT name, from_state, to_state, "values" FROM sys.alert_history ORDER BY at'
+    say "what the mail server and the webhook got"
+    tail -n +2 "$work/inbox"
+}
+
+rollups() {
+    say "the schedule has outlived the kill; its first run is at a full minute"
+    await 'the schedule' "SELECT total_successes > 0 FROM sys.schedule_stats"
+    sql -c "SELECT name, scheduled_at, status, rows_affected, end_time - start_time AS took FROM sys.job_runs WHERE name = 'roll_up'"
+}
+
 # Loads piece by piece, each a transaction, and notes each when psql says that it is acknowledged.
 load_with_ledger() {
     local piece
@@ -164,11 +203,13 @@ TEXT
     fi
 }
 
-trap stop EXIT
+trap 'stop; [[ -z $inbox ]] || kill "$inbox"' EXIT
 prepare
 load
 questions
+watch
 crash
 compare
+rollups
 printf '\nThe demo took %s s.\n' "$SECONDS"
 farewell
