@@ -31,6 +31,8 @@ pub(super) const LOAD: &str = "\u{2}members";
 pub(super) const TEST: &str = "\u{2}member of";
 /// What a key takes at worst, when it is alone in its container and its bitmap.
 const KEY_BYTES_MAX: usize = 128;
+/// Keys below this are gathered as plain bits: 8 MiB at most.
+const DENSE_BELOW: u64 = 1 << 26;
 
 /// A set of integers, by their bits.
 #[derive(Debug)]
@@ -50,24 +52,18 @@ impl Members {
 
     /// The values of the first column; none if one is NULL.
     pub(crate) async fn of(ctx: &QueryContext, mut rows: RowStream) -> Result<Option<Members>> {
-        let (mut keys, memory) = (RoaringTreemap::new(), Members::reserve(ctx, 0)?);
+        let (mut keys, mut dense, memory) = (RoaringTreemap::new(), Vec::new(), Members::reserve(ctx, 0)?);
         while let Some(batch) = rows.try_next().await? {
             let column = cast(batch.column(0), &DataType::Int64)?;
             if column.null_count() > 0 {
                 return Ok(None);
             }
-            let mut values =
-                column.as_primitive::<Int64Type>().values().iter().map(|key| key.cast_unsigned()).collect::<Vec<_>>();
-            values.sort_unstable();
-            let mut bitmaps = Vec::new();
-            for run in values.chunk_by(|a, b| a >> 32 == b >> 32) {
-                bitmaps.push(((run[0] >> 32) as u32, bitmap(run)));
-            }
             memory
-                .try_grow(bitmaps.len() * KEY_BYTES_MAX + values.len() * size_of::<u16>())
+                .try_grow(add(column.as_primitive::<Int64Type>().values(), &mut dense, &mut keys))
                 .map_err(from_datafusion)?;
-            keys |= RoaringTreemap::from_bitmaps(bitmaps);
         }
+        keys |=
+            RoaringTreemap::from_bitmaps((!dense.is_empty()).then(|| (0, RoaringBitmap::from_lsb0_bytes(0, &dense))));
         Ok(Some(Members { keys, _memory: memory }))
     }
 
@@ -97,17 +93,27 @@ impl Members {
     }
 }
 
-/// The lower halves of keys that are in order, and have one upper half.
-fn bitmap(keys: &[u64]) -> RoaringBitmap {
-    let first = keys[0] & !7;
-    let bytes = (keys[keys.len() - 1] - first) as usize / 8 + 1;
-    if bytes > size_of_val(keys) {
-        return keys.iter().map(|key| *key as u32).collect();
+/// Adds small keys to plain bits, where their order costs nothing, and the others to a bitmap. Answers how many more bytes both take.
+fn add(keys: &[i64], dense: &mut Vec<u8>, sparse: &mut RoaringTreemap) -> usize {
+    let (before, mut others) = (dense.len(), Vec::new());
+    for key in keys.iter().map(|key| key.cast_unsigned()) {
+        if key >= DENSE_BELOW {
+            others.push(key);
+            continue;
+        }
+        let byte = key as usize / 8;
+        if byte >= dense.len() {
+            dense.resize((byte + 1).next_power_of_two(), 0);
+        }
+        dense[byte] |= 1 << (key % 8);
     }
-    // Dense keys are set as bits: to insert each one searches its container.
-    let mut bits = vec![0; bytes];
-    keys.iter().for_each(|key| arrow::util::bit_util::set_bit(&mut bits, (key - first) as usize));
-    RoaringBitmap::from_lsb0_bytes(first as u32, &bits)
+    others.sort_unstable();
+    let runs = others.chunk_by(|a, b| a >> 32 == b >> 32);
+    let bytes = dense.len() - before + runs.clone().count() * KEY_BYTES_MAX + others.len() * size_of::<u16>();
+    *sparse |= RoaringTreemap::from_bitmaps(
+        runs.map(|run| ((run[0] >> 32) as u32, run.iter().map(|key| *key as u32).collect())),
+    );
+    bytes
 }
 
 /// What [`LOAD`] does.
