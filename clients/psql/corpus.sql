@@ -1604,7 +1604,7 @@ WHERE  p.oid = c.cfgparser
   AND c.cfgname OPERATOR(pg_catalog.~) '^(english)$' COLLATE pg_catalog.default
   AND pg_catalog.pg_ts_config_is_visible(c.oid)
 ORDER BY 3, 2;
---- simple {"differs": "42846 column types must match schema types, expected List(UInt32, metadata: {\"pg.type\": \"regdictionary\"}) but found List(UInt32) at column index 4"}
+--- simple
 SELECT
   ( SELECT t.alias FROM
     pg_catalog.ts_token_type(c.cfgparser) AS t
