@@ -108,7 +108,7 @@ impl Chance {
         Source::Query(
             self.one_of(&[
                 "SELECT * FROM t",
-                "VALUES (1) -- why",
+                "VALUES (1) -- why\n, (2)",
                 "WITH 表 AS (SELECT ';') SELECT 1 FROM 表 ORDER BY 1",
             ])
             .to_string(),
@@ -157,7 +157,8 @@ impl Chance {
             ObjectKind::Alert => self.alert(),
             ObjectKind::Probe | ObjectKind::Channel => Clauses { of_type: Some(self.word()), ..none },
             ObjectKind::Segment => {
-                let sources = [self.query(), Source::Where(self.condition()), Source::Static];
+                // A comment behind the last word of a statement is no part of it.
+                let sources = [self.query(), Source::Where(self.condition() + "\nOR d"), Source::Static];
                 Clauses { on, key, mode, source: Some(sources[self.below(3)].clone()), ..none }
             }
             ObjectKind::MaterializedView => Clauses { columns: key, mode, source: Some(self.query()), ..none },
