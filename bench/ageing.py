@@ -8,7 +8,7 @@ from common import SCALE, Server, best, load, peak_rss_mib
 
 BATCHES = 40
 COLUMNS = "id bigint, sensor integer, value double precision, at timestamptz, note text"
-FILL = """INSERT INTO old SELECT i, i % 1000, i / 7.0, '2026-01-01 00:00Z'::timestamptz + i * interval '1 second',
+FILL = """INSERT INTO old SELECT i, i %% 1000, i / 7.0, '2026-01-01 00:00Z'::timestamptz + i * interval '1 second',
     'a note of row ' || i FROM generate_series(%s::bigint, %s::bigint) i"""
 SCANS = ["SELECT count(*) FROM old WHERE value > 1000", "SELECT sensor, sum(value) FROM old GROUP BY sensor"]
 SECONDS = 10

@@ -93,6 +93,7 @@ class Embedded(Wire):
 
     def __init__(self):
         self.name = "duckdb"
+        FOLDER.mkdir(parents=True, exist_ok=True)
         self.peer = Peer("duckdb", lambda: duckdb_rows({}, FOLDER / "orders.duckdb"))
 
     def execute(self, sql):

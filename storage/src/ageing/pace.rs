@@ -21,12 +21,11 @@ impl Pace {
         Pace { bytes_per_second, due: Mutex::new(Instant::now()) }
     }
 
-    /// After work on so many bytes: sleeps if it was too fast. Not for threads of the async runtime.
+    /// After work on so many bytes: sleeps if it was too fast, else gives way. Not for threads of the async runtime.
     #[expect(clippy::disallowed_methods, reason = "a thread for blocking work, whose purpose is to take its time")]
     pub(crate) fn spend(&self, bytes: u64) {
-        if let Some(early) = self.early(bytes, Instant::now()) {
-            std::thread::sleep(early);
-        }
+        // A thread that was woken on this core would wait for the kernel's next tick, up to 4 ms, though another core idles.
+        self.early(bytes, Instant::now()).map_or_else(std::thread::yield_now, std::thread::sleep);
     }
 
     fn early(&self, bytes: u64, now: Instant) -> Option<Duration> {

@@ -40,6 +40,8 @@ const ROW_GROUP_BYTES: u64 = 128 << 20;
 const ROW_GROUP_SLACK: u64 = 2;
 /// Rows of a data page: the unit of pruning inside a row group.
 const PAGE_ROWS: usize = 20_000;
+/// Rows that maintenance encodes before it gives way: a fraction of a millisecond.
+const PACED_ROWS: usize = 1024;
 /// A column with more distinct values than this share of its rows has no dictionary.
 const DICTIONARY_SHARE: f64 = 0.1;
 /// How often a bloom filter says in vain that a value may be there: about 6 bits a value.
@@ -118,16 +120,18 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
         let bytes = used_by_rows(&batch);
         raw_bytes += bytes;
         stats.update(&batch)?;
-        writer.write(&physical_rows(&batch, &schema)?)?;
+        let (batch, rows) = (physical_rows(&batch, &schema)?, batch.num_rows());
+        let step = if pace.is_some() { PACED_ROWS } else { usize::MAX };
+        for first in (0..rows).step_by(step) {
+            pace.iter().for_each(|pace| pace.spend(bytes / rows.div_ceil(step) as u64));
+            writer.write(&batch.slice(first, step.min(rows - first)))?;
+        }
         let held = writer.memory_size() as u64;
         if let Some(hold) = &mut hold {
             hold.resize(held + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2));
         }
         if held > row_group * ROW_GROUP_SLACK {
             writer.flush()?;
-        }
-        if let Some(pace) = pace {
-            pace.spend(bytes);
         }
     }
     let metadata = writer.finish()?;

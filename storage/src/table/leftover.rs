@@ -50,6 +50,8 @@ impl Leftover {
     /// As for [`open`](Leftover::open).
     pub(crate) async fn next(&mut self, dead: &mut Vec<RecordBatch>) -> Result<Option<RecordBatch>> {
         while let Some(batch) = self.batches.try_next().await? {
+            // Decoding has taken a while; see `Pace::spend`.
+            std::thread::yield_now();
             let from = self.position;
             self.position += u32::try_from(batch.num_rows()).unwrap_or(u32::MAX);
             let batch = self.numbered(batch, from)?;
