@@ -481,7 +481,7 @@ impl Session {
         self.command = body.command();
         self.refuse_in_failed_block(body)?;
         if let Body::Transaction(control) = body {
-            return self.control(control).await;
+            return Box::pin(self.control(control)).await;
         }
         if self.implicit {
             self.repeatable = match std::mem::replace(&mut self.repeatable, Repeatable::Many) {
@@ -492,7 +492,7 @@ impl Session {
             };
         }
         if self.transaction.is_some() || self.implicit {
-            self.settle().await?;
+            Box::pin(self.settle()).await?;
             return self.limited(prepared, parameters).await;
         }
         let notices = self.notices.len();
@@ -582,9 +582,8 @@ impl Session {
         if self.transaction.is_none() {
             self.take_defaults();
         }
-        let now = self.database.engine.clock().now_us();
-        let settings = &self.settings;
-        self.transaction.get_or_insert_with(|| Transaction::new(now, false, settings))
+        self.transaction
+            .get_or_insert_with(|| Transaction::new(self.database.engine.clock().now_us(), false, &self.settings))
     }
 
     /// A transaction begins with the modes that `default_transaction_*` say.

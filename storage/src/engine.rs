@@ -81,7 +81,7 @@ impl Options {
             parts: None,
             part_cache_bytes: 4 << 30,
             column_cache_bytes: None,
-            maintenance_rate: 128 << 20,
+            maintenance_rate: 64 << 20,
             unsafe_no_sync: false,
         }
     }

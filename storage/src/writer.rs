@@ -23,6 +23,13 @@ use crate::store::Store;
 const BATCH_BYTES: usize = 1 << 20;
 const BATCH_ROWS: usize = 8192;
 const BATCH_COMMANDS: usize = 1024;
+/// While the last write and the queue have so many commands together, the writer waits for more, as long as that write took
+/// and at most this long: a sync and a new snapshot cost the CPU of several small commands. PostgreSQL's `commit_siblings` and
+/// `commit_delay`. Few clients never wait.
+const SIBLINGS: usize = 12;
+const DELAY_MAX: Duration = Duration::from_millis(1);
+/// So many commands, or rows of one, are worth a write at once.
+const ENOUGH: usize = 32;
 /// How long the end waits for others who still use the hot store, and how often it looks.
 const CLOSING_MAX: Duration = Duration::from_secs(5);
 const CLOSING_TICK: Duration = Duration::from_millis(5);
@@ -86,17 +93,23 @@ impl Writer {
         }
     }
 
+    #[expect(clippy::disallowed_methods, reason = "the writer's own thread")]
     fn serve(&mut self) {
         let _guard = Guard(self.published.clone());
-        let mut next = self.requests.blocking_recv();
+        let (mut next, mut siblings, mut took) = (self.requests.blocking_recv(), 0, Duration::ZERO);
         while let Some(request) = next.take() {
             match request {
                 Request::Stop => return,
                 Request::Call(call) => call(self),
                 Request::Propose(first) => {
-                    let batch;
-                    (batch, next) = self.gather(first);
+                    let queued = self.requests.len() + 1;
+                    if siblings + queued >= SIBLINGS && queued < ENOUGH && first.draft.row_count < ENOUGH {
+                        std::thread::sleep(took.min(DELAY_MAX));
+                    }
+                    let (began, (batch, other)) = (Instant::now(), self.gather(first));
+                    (siblings, next) = (batch.len(), other);
                     self.write(batch);
+                    took = began.elapsed();
                 }
             }
             next = next.or_else(|| self.requests.blocking_recv());

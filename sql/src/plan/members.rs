@@ -1,4 +1,4 @@
-//! The members of a segment whose key is one integer, as a Roaring bitmap: what `in_segment` asks.
+//! The members of a segment whose key is one integer, as a bitmap: what `in_segment` asks.
 //!
 //! It is planned as `member_of((SELECT members(oid)), key)`. The subquery reads the segment once, which has to wait; the test of each
 //! key does not, so it may stand wherever an expression may.
@@ -14,7 +14,7 @@ use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::{ColumnarValue, ScalarUDF, Volatility, create_udf};
 use futures::TryStreamExt;
 use parking_lot::Mutex;
-use roaring::{RoaringBitmap, RoaringTreemap};
+use roaring::RoaringTreemap;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::error::{Error, Result};
 use sightline_storage::ids::TableId;
@@ -31,13 +31,15 @@ pub(super) const LOAD: &str = "\u{2}members";
 pub(super) const TEST: &str = "\u{2}member of";
 /// What a key takes at worst, when it is alone in its container and its bitmap.
 const KEY_BYTES_MAX: usize = 128;
-/// Keys below this are gathered as plain bits: 8 MiB at most.
+/// Keys below this are held as plain bits: 8 MiB at most.
 const DENSE_BELOW: u64 = 1 << 26;
 
 /// A set of integers, by their bits.
 #[derive(Debug)]
 pub(crate) struct Members {
-    pub(crate) keys: RoaringTreemap,
+    /// A bit for each key from 0 on, as far as there are keys below [`DENSE_BELOW`].
+    dense: Vec<u64>,
+    sparse: RoaringTreemap,
     _memory: MemoryReservation,
 }
 
@@ -52,23 +54,21 @@ impl Members {
 
     /// The values of the first column; none if one is NULL.
     pub(crate) async fn of(ctx: &QueryContext, mut rows: RowStream) -> Result<Option<Members>> {
-        let (mut keys, mut dense, memory) = (RoaringTreemap::new(), Vec::new(), Members::reserve(ctx, 0)?);
+        let (mut sparse, mut dense, memory) = (RoaringTreemap::new(), Vec::new(), Members::reserve(ctx, 0)?);
         while let Some(batch) = rows.try_next().await? {
             let column = cast(batch.column(0), &DataType::Int64)?;
             if column.null_count() > 0 {
                 return Ok(None);
             }
             memory
-                .try_grow(add(column.as_primitive::<Int64Type>().values(), &mut dense, &mut keys))
+                .try_grow(add(column.as_primitive::<Int64Type>().values(), &mut dense, &mut sparse))
                 .map_err(from_datafusion)?;
         }
-        keys |=
-            RoaringTreemap::from_bitmaps((!dense.is_empty()).then(|| (0, RoaringBitmap::from_lsb0_bytes(0, &dense))));
-        Ok(Some(Members { keys, _memory: memory }))
+        Ok(Some(Members { dense, sparse, _memory: memory }))
     }
 
     /// Those that the table of a segment has, whoever asks.
-    pub(crate) async fn of_segment(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Members> {
+    async fn of_segment(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Members> {
         let sql = format!("SELECT {} FROM {}", ident(&table.columns[0].name), ident(&plain_name(table.id)));
         let rows = run(ctx, plan_query(ctx, &crate::parser::query(&sql)?, &[])?, Vec::new()).await?;
         Members::of(ctx, rows).await?.ok_or_else(|| Error::internal("a segment has a key that is NULL"))
@@ -81,35 +81,57 @@ impl Members {
         Ok(memory)
     }
 
+    /// Takes these keys out, and answers the places of those that were not in.
+    pub(crate) fn remove(&mut self, keys: &[i64]) -> Vec<u32> {
+        let mut was_in = |key: u64| match self.dense.get_mut((key / 64) as usize) {
+            Some(word) => std::mem::replace(word, *word & !(1 << (key % 64))) != *word,
+            None => self.sparse.remove(key),
+        };
+        (0..).zip(keys).filter(|(_, key)| !was_in(key.cast_unsigned())).map(|(place, _)| place).collect()
+    }
+
+    /// Ascending, the negative ones last.
+    pub(crate) fn keys(&self) -> impl Iterator<Item = i64> {
+        let bits = |(n, word): (u64, u64)| (0..64).filter(move |bit| word >> bit & 1 == 1).map(move |bit| n * 64 + bit);
+        (0..)
+            .zip(self.dense.iter().copied())
+            .filter(|(_, word)| *word != 0)
+            .flat_map(bits)
+            .chain(&self.sparse)
+            .map(u64::cast_signed)
+    }
+
     fn contain(&self, keys: &ArrayRef) -> BooleanArray {
         let values = keys.as_primitive::<Int64Type>().values();
-        // Nearly all keys are below 2^32, and spare the search for their bitmap.
-        let low = self.keys.bitmaps().next().filter(|(high, _)| *high == 0).map(|(_, low)| low);
-        let found = BooleanBuffer::collect_bool(values.len(), |row| match (u32::try_from(values[row]), low) {
-            (Ok(key), Some(low)) => low.contains(key),
-            _ => self.keys.contains(values[row].cast_unsigned()),
+        let found = BooleanBuffer::collect_bool(values.len(), |row| {
+            let key = values[row].cast_unsigned();
+            self.dense
+                .get((key / 64) as usize)
+                .map_or_else(|| self.sparse.contains(key), |word| word >> (key % 64) & 1 == 1)
         });
         BooleanArray::new(found, keys.nulls().cloned())
     }
 }
 
 /// Adds small keys to plain bits, where their order costs nothing, and the others to a bitmap. Answers how many more bytes both take.
-fn add(keys: &[i64], dense: &mut Vec<u8>, sparse: &mut RoaringTreemap) -> usize {
+fn add(keys: &[i64], dense: &mut Vec<u64>, sparse: &mut RoaringTreemap) -> usize {
     let (before, mut others) = (dense.len(), Vec::new());
     for key in keys.iter().map(|key| key.cast_unsigned()) {
         if key >= DENSE_BELOW {
             others.push(key);
             continue;
         }
-        let byte = key as usize / 8;
-        if byte >= dense.len() {
-            dense.resize((byte + 1).next_power_of_two(), 0);
+        let word = key as usize / 64;
+        if word >= dense.len() {
+            dense.resize((word + 1).next_power_of_two(), 0);
         }
-        dense[byte] |= 1 << (key % 8);
+        dense[word] |= 1 << (key % 64);
     }
     others.sort_unstable();
     let runs = others.chunk_by(|a, b| a >> 32 == b >> 32);
-    let bytes = dense.len() - before + runs.clone().count() * KEY_BYTES_MAX + others.len() * size_of::<u16>();
+    let bytes = (dense.len() - before) * size_of::<u64>()
+        + runs.clone().count() * KEY_BYTES_MAX
+        + others.len() * size_of::<u16>();
     *sparse |= RoaringTreemap::from_bitmaps(
         runs.map(|run| ((run[0] >> 32) as u32, run.iter().map(|key| *key as u32).collect())),
     );

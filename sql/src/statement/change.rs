@@ -203,7 +203,7 @@ fn values(batch: &RecordBatch, new: &BooleanArray) -> Result<RecordBatch> {
 }
 
 /// How many rows are deleted, by which operations, and their bytes.
-pub(super) fn deleted(table: &TableDef, places: Places) -> Result<(u64, Vec<Op>, u64)> {
+pub(crate) fn deleted(table: &TableDef, places: Places) -> Result<(u64, Vec<Op>, u64)> {
     let rows = places.finish().map_err(from_datafusion)?;
     let (count, bytes) = (rows.rows(), rows.bytes());
     let delete = Op::Delete { table: table.id, rows };

@@ -149,9 +149,9 @@ pub(super) async fn make(
         let few = rows.filter(|rows| rows.count() <= values::ROWS_MAX);
         let rows = match plain::written(ctx, &table, &targets, few, &parameters).await? {
             Some(written) => at_hand(written),
-            None => proposed(ctx, &table, (targets, &filled), whole(), types, parameters.clone()).await?,
+            None => Box::pin(proposed(ctx, &table, (targets, &filled), whole(), types, parameters.clone())).await?,
         };
-        let written = upsert.run(ctx, rows, types, parameters, returning.as_mut()).await?;
+        let written = Box::pin(upsert.run(ctx, rows, types, parameters, returning.as_mut())).await?;
         return Made::new(ctx, allowed, written, returning).await;
     }
     // More rows than are written at once are not at hand afterwards.
@@ -163,7 +163,7 @@ pub(super) async fn make(
         None => match rows_of(whole()) {
             Rows::Defaults => Some(values::defaults(ctx, &table)?),
             Rows::Values(rows) if at_once(rows.len()) => {
-                values::direct(ctx, &table, &targets, named, rows, &parameters).await?
+                Box::pin(values::direct(ctx, &table, &targets, named, rows, &parameters)).await?
             }
             Rows::Values(_) | Rows::Query => None,
         },
@@ -175,7 +175,10 @@ pub(super) async fn make(
             }
             guarded(ctx, &table, written).await?
         }
-        None => from_query(ctx, &table, (targets, &filled), whole(), types, parameters, returning.as_mut()).await?,
+        None => {
+            Box::pin(from_query(ctx, &table, (targets, &filled), whole(), types, parameters, returning.as_mut()))
+                .await?
+        }
     };
     Made::new(ctx, allowed, written, returning).await
 }
@@ -370,16 +373,15 @@ fn target(ctx: &QueryContext, insert: &ast::Insert) -> Result<Arc<TableDef>> {
     let ast::TableObject::TableName(name) = &insert.table else {
         return Err(Error::unsupported("INSERT into a function or query is not supported"));
     };
-    let relation = resolve_relation(ctx, name)?;
-    if let Relation::Sequence(sequence) = &relation {
-        let text = format!("cannot change sequence \"{}\"", sequence.name);
-        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text));
+    match resolve_relation(ctx, name)? {
+        Relation::Table(table) => Ok(table),
+        Relation::Sequence(sequence) => {
+            Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("cannot change sequence \"{}\"", sequence.name)))
+        }
+        Relation::View(view) => Err(Error::unsupported(format!("cannot insert into view \"{}\"", view.name))
+            .hint("Insert into the table that it reads.")),
+        Relation::System(..) => names::table(ctx, name),
     }
-    if let Relation::View(view) = relation {
-        return Err(Error::unsupported(format!("cannot insert into view \"{}\"", view.name))
-            .hint("Insert into the table that it reads."));
-    }
-    names::table(ctx, name)
 }
 
 /// The positions of the columns that the values go to, in order.
@@ -440,7 +442,7 @@ async fn proposed(
     let direct = match rows_of(insert) {
         Rows::Defaults => Some(values::defaults(ctx, table)?),
         Rows::Values(rows) if rows.len() <= values::ROWS_MAX => {
-            values::direct(ctx, table, &targets, !insert.columns.is_empty(), rows, &parameters).await?
+            Box::pin(values::direct(ctx, table, &targets, !insert.columns.is_empty(), rows, &parameters)).await?
         }
         Rows::Values(_) | Rows::Query => None,
     };

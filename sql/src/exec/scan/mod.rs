@@ -68,6 +68,8 @@ pub use self::zones::ZoneCache;
 
 /// Decode cost (see [`hot_cost`]) from which a scan is worth more than one partition.
 const SPLIT_COST_MIN: usize = 1 << 20;
+/// And from so many rows, however few bytes they have: a column of rising keys takes next to none.
+const SPLIT_ROWS_MIN: u64 = 500_000;
 /// Rows of hot chunks that travel as one file: small enough to be shared out, large enough to make opening free.
 const RUN_ROWS: usize = 128 * 1024;
 /// Reading a hot row costs about a quarter of decoding it from Parquet (`leaf.md` §3).
@@ -146,7 +148,7 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     count("cold_rows", parts.iter().map(|p| p.rows()).sum());
     count("deleted_rows", parts.iter().map(|p| p.deleted_rows()).sum());
     count("hot_rows", hot.iter().map(|c| c.num_rows() as u64).sum());
-    let groups = grouped(scan.files, state.config().target_partitions());
+    let groups = grouped(scan.files, parts.iter().map(|p| p.rows()).sum(), state.config().target_partitions());
     let statistics = scan.summaries.into_statistics(&scan.width);
     let config = FileScanConfigBuilder::new(objects_url(), source)
         .with_file_groups(groups)
@@ -307,14 +309,14 @@ fn hot_cost(rows: u64, parts: &[Arc<Part>], width: &RowWidth) -> u64 {
 }
 
 /// One partition for little work, so that small tables come in the order they were written; otherwise equal shares.
-fn grouped(files: Vec<PartitionedFile>, partitions: usize) -> Vec<FileGroup> {
+fn grouped(files: Vec<PartitionedFile>, rows: u64, partitions: usize) -> Vec<FileGroup> {
     let all = vec![FileGroup::new(files)];
     if partitions < 2 {
         return all;
     }
     let split = FileGroupPartitioner::new()
         .with_target_partitions(partitions)
-        .with_repartition_file_min_size(SPLIT_COST_MIN)
+        .with_repartition_file_min_size(if rows >= SPLIT_ROWS_MIN { 0 } else { SPLIT_COST_MIN })
         .repartition_file_groups(&all);
     split.unwrap_or(all)
 }

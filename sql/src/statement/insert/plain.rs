@@ -60,14 +60,14 @@ pub(super) async fn written(
     }
     let fields = positions.iter().map(|at| &table.columns[*at]).map(|c| c.ty.field(&c.name, true));
     let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
-    let mut writer = TableWriter::new(ctx, table, positions)?;
+    let mut writer = Box::new(TableWriter::new(ctx, table, positions)?);
     for start in (0..count).step_by(ROWS_MAX) {
         let range = start..count.min(start + ROWS_MAX);
         let options = RecordBatchOptions::new().with_row_count(Some(range.len()));
         let Some(columns) = columns(range) else { return Ok(None) };
-        writer.write(RecordBatch::try_new_with_options(schema.clone(), columns, &options)?).await?;
+        Box::pin(writer.write(RecordBatch::try_new_with_options(schema.clone(), columns, &options)?)).await?;
     }
-    writer.finish().await.map(Some)
+    Box::pin(writer.finish()).await.map(Some)
 }
 
 /// The values of one column, or none if one takes more than its input.

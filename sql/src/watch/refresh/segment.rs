@@ -6,7 +6,10 @@
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, Int64Array, RecordBatch};
+use arrow::array::{ArrayRef, AsArray, Int64Array, RecordBatch, StringViewArray, UInt32Array, new_null_array};
+use arrow::compute::{cast, concat_batches, take_record_batch};
+use arrow::datatypes::{DataType, Int64Type};
+use futures::TryStreamExt;
 use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{Index, TableId};
@@ -18,8 +21,11 @@ use super::steps::{Held, Steps, named, start};
 use super::{Asked, Delta, Mark, Refreshed, numbered, pairwise};
 use crate::answer::Column;
 use crate::catalog::history;
+use crate::error::from_datafusion;
+use crate::exec::scan::{Place, Places};
 use crate::parser::object::literal;
-use crate::plan::{Given, Members, QueryContext, segment_name};
+use crate::plan::{Given, Members, QueryContext, segment_name, target_name};
+use crate::statement::change::deleted;
 use crate::watch::{Object, as_owner, ident, put_state, state};
 
 /// The last columns of a segment.
@@ -56,6 +62,14 @@ struct Wanted {
     unique: bool,
 }
 
+/// Who moves: the rows of [`difference`](Segment::difference), and how many enter, exit and are updated.
+struct Moves {
+    diff: Held,
+    counts: [i64; 3],
+    /// Where the rows lie that go, if that is known already.
+    places: Option<Places>,
+}
+
 impl<'a> Segment<'a> {
     pub(crate) fn of(ctx: &QueryContext, object: &'a Object) -> Result<Segment<'a>> {
         let hidden = |purpose| ctx.snapshot.catalog.hidden_table(&object.def.hidden_name(purpose)).cloned();
@@ -82,6 +96,12 @@ impl<'a> Segment<'a> {
         (before, after): (&Refreshed, &mut Refreshed),
         asked: Asked,
     ) -> Result<()> {
+        let reason = match before.query.as_str() {
+            "" => "initial",
+            query if query != after.query => "definition",
+            _ => "rule",
+        };
+        let guard = self.object.number("max_change").filter(|_| reason == "rule" && !asked.approve);
         let unique = matches!(shape, Shape::Keys { unique: true, .. });
         let mut wanted = Wanted { rows: self.rule(&after.query), touched: None, unique };
         if let (Shape::Keys { columns, row_local, .. }, Some(deltas)) = (shape, deltas) {
@@ -101,14 +121,9 @@ impl<'a> Segment<'a> {
             };
             wanted.touched = Some(touched);
         } else if self.width == 1 && self.overrides.is_none() && Members::hold(&self.table.def.columns[0].ty) {
-            wanted = self.by_bitmaps(steps, &wanted.rows).await?;
+            let moves = self.by_bitmap(steps, &wanted.rows).await?;
+            return self.write(steps, moves, (reason, guard), after).await;
         }
-        let reason = match before.query.as_str() {
-            "" => "initial",
-            query if query != after.query => "definition",
-            _ => "rule",
-        };
-        let guard = self.object.number("max_change").filter(|_| reason == "rule" && !asked.approve);
         self.publish(steps, wanted, &self.members(), (reason, guard), after).await
     }
 
@@ -235,13 +250,39 @@ impl<'a> Segment<'a> {
             ["change = 'entered'", "change = 'exited'", "change = 'updated'", "copies > 1", &self.any_null("c")];
         let counts = tests.map(|test| format!("count(*) FILTER (WHERE {test})")).join(", ");
         let [entered, exited, updated, twice, nulls] = steps.counts(&format!("SELECT {counts} FROM {diff}")).await?;
-        self.check(twice, nulls, (entered, exited), guard)?;
+        if nulls > 0 {
+            return Err(self.null_key());
+        }
+        if twice > 0 {
+            let text =
+                format!("the query of segment \"{}\" answers a key twice with different traits", self.object.def.name);
+            return Err(Error::new(SqlState::new("23505"), text).hint("Aggregate its rows with GROUP BY the key."));
+        }
+        self.write(steps, Moves { diff, counts: [entered, exited, updated], places: None }, (reason, guard), after)
+            .await
+    }
 
+    /// The next version, if anybody moves.
+    async fn write(
+        &self,
+        steps: &mut Steps,
+        moves: Moves,
+        (reason, guard): (&'static str, Option<f64>),
+        after: &mut Refreshed,
+    ) -> Result<()> {
+        let Moves { diff, counts: [entered, exited, updated], places } = moves;
+        if diff.rows() == 0 {
+            return Ok(());
+        }
+        self.check((entered, exited), guard)?;
         steps.phase("writing", Some(diff.rows() + (entered + updated).unsigned_abs()));
         let (version, mut members) =
             (after.next_version(self.object, steps.ctx.now_us), self.table.rows().cast_signed());
         if self.table.def.kind != TableKind::StaticSegment {
-            self.write_members(steps, &diff, exited + updated > 0, version).await?;
+            if exited + updated > 0 {
+                self.delete_members(steps, &diff, places).await?;
+            }
+            self.write_members(steps, &diff, version).await?;
             members += entered - exited;
         }
         self.write_changes(steps, &diff, version, reason, exited).await?;
@@ -310,15 +351,8 @@ impl<'a> Segment<'a> {
         )
     }
 
-    fn check(&self, twice: i64, nulls: i64, (entered, exited): (i64, i64), guard: Option<f64>) -> Result<()> {
+    fn check(&self, (entered, exited): (i64, i64), guard: Option<f64>) -> Result<()> {
         let (name, members) = (&self.object.def.name, self.table.rows());
-        if nulls > 0 {
-            return Err(self.null_key());
-        }
-        if twice > 0 {
-            let text = format!("the query of segment \"{name}\" answers a key twice with different traits");
-            return Err(Error::new(SqlState::new("23505"), text).hint("Aggregate its rows with GROUP BY the key."));
-        }
         let (moved, empties) = (entered + exited, entered == 0 && exited.unsigned_abs() == members);
         if guard.is_some_and(|share| members > 0 && (empties || moved as f64 > share * members as f64)) {
             let text = format!(
@@ -330,12 +364,17 @@ impl<'a> Segment<'a> {
         Ok(())
     }
 
-    async fn write_members(&self, steps: &mut Steps, diff: &Held, any_go: bool, version: i64) -> Result<()> {
-        if any_go {
-            let stored =
-                self.table.def.columns[..self.keys].iter().map(|c| format!("o.{}", ident(&c.name))).collect::<Vec<_>>();
-            steps.delete(self.table.def.id, diff, &pairwise(&stored, "=", &self.key("t.c"))).await?;
+    async fn delete_members(&self, steps: &mut Steps, diff: &Held, places: Option<Places>) -> Result<()> {
+        if let Some(places) = places {
+            let (_, ops, bytes) = deleted(&self.table.def, places)?;
+            return steps.remove((ops, bytes, None));
         }
+        let stored =
+            self.table.def.columns[..self.keys].iter().map(|c| format!("o.{}", ident(&c.name))).collect::<Vec<_>>();
+        steps.delete(self.table.def.id, diff, &pairwise(&stored, "=", &self.key("t.c"))).await
+    }
+
+    async fn write_members(&self, steps: &mut Steps, diff: &Held, version: i64) -> Result<()> {
         let (row, at) = ([self.key("c"), numbered("n", self.keys..self.width)].concat().join(", "), self.width);
         let sql = format!(
             "SELECT {row}, coalesce(c{at}, now()), coalesce(c{}, {version}) FROM {diff} WHERE change <> 'exited'",
@@ -393,27 +432,60 @@ impl<'a> Segment<'a> {
         steps.hold(&sql).await
     }
 
-    /// Where the key is one integer and there are no traits, two bitmaps tell who moves, and no join has to hold all members.
-    async fn by_bitmaps(&self, steps: &mut Steps, rule: &str) -> Result<Wanted> {
+    /// Where the key is one integer and there are no traits no join is needed. Each member is taken out of the bitmap of who is to
+    /// be in: who is not found there exits, and who is left in it enters.
+    async fn by_bitmap(&self, steps: &mut Steps, rule: &str) -> Result<Moves> {
+        const BATCH_ROWS: usize = 8192;
         steps.phase("computing", None);
-        let new = Members::of(&steps.ctx, start(&steps.ctx, rule).await?.1).await?.ok_or_else(|| self.null_key())?;
-        let old = Members::of_segment(&steps.ctx, &self.table.def).await?;
-        let column = [Column { name: "c0".to_string(), ty: self.table.def.columns[0].ty.clone(), table: 0, number: 0 }];
-        let mut keep = |keys: roaring::RoaringTreemap| {
-            let memory = Members::reserve(&steps.ctx, keys.len() as usize * size_of::<i64>())?;
-            let keys: ArrayRef = Arc::new(Int64Array::from_iter_values(keys.iter().map(u64::cast_signed)));
-            Ok::<_, Error>(steps.keep(Given::of_query(
-                "keys",
-                &column,
-                vec![RecordBatch::try_from_iter([("c0", keys)])?],
-                Some(memory),
-            )?))
+        let mut new =
+            Members::of(&steps.ctx, start(&steps.ctx, rule).await?.1).await?.ok_or_else(|| self.null_key())?;
+        let (def, memory, mut batches) = (&self.table.def, Members::reserve(&steps.ctx, 0)?, Vec::new());
+        let own = by_places(def.columns.iter().map(|c| &c.name));
+        let sql = format!(
+            "SELECT {own}, {}, {} FROM {}",
+            ident(Place::PART),
+            ident(Place::POSITION),
+            ident(&target_name(def.id))
+        );
+        let ((columns, mut members), mut places) =
+            (start(&steps.ctx, &sql).await?, Places::new(self.table.clone(), [].into_iter()));
+        let columns =
+            [&columns[..3], &[Column { name: "change".to_string(), ty: SqlType::Text, table: 0, number: 0 }]].concat();
+        let mut keep = |row: &[ArrayRef], change: &str| {
+            let changes: ArrayRef =
+                Arc::new(StringViewArray::from_iter_values(std::iter::repeat_n(change, row[0].len())));
+            let batch =
+                RecordBatch::try_from_iter(columns.iter().map(|c| &c.name).zip(row.iter().cloned().chain([changes])))?;
+            memory.try_grow(batch.get_array_memory_size()).map_err(from_datafusion)?;
+            batches.push(batch);
+            Ok::<_, Error>(row[0].len() as i64)
         };
-        Ok(Wanted {
-            rows: format!("SELECT * FROM {}", keep(&new.keys - &old.keys)?),
-            touched: Some(keep(&new.keys ^ &old.keys)?),
-            unique: true,
-        })
+        let (mut entered, mut exited, mut gone) = (0, 0, Vec::new());
+        loop {
+            let batch = members.try_next().await?;
+            if let Some(batch) = &batch {
+                let missing = new.remove(cast(batch.column(0), &DataType::Int64)?.as_primitive::<Int64Type>().values());
+                gone.extend(
+                    (!missing.is_empty()).then(|| take_record_batch(batch, &UInt32Array::from(missing))).transpose()?,
+                );
+            }
+            if gone.iter().map(RecordBatch::num_rows).sum::<usize>() >= if batch.is_some() { BATCH_ROWS } else { 1 } {
+                let rows = concat_batches(&gone[0].schema(), &std::mem::take(&mut gone))?;
+                places.take(rows.column(3), rows.column(4)).map_err(from_datafusion)?;
+                exited += keep(&rows.columns()[..3], "exited")?;
+            }
+            if batch.is_none() {
+                break;
+            }
+        }
+        let mut left = new.keys().peekable();
+        while left.peek().is_some() {
+            let keys = Int64Array::from_iter_values(left.by_ref().take(BATCH_ROWS));
+            let [at, since] = OWN_COLUMNS.map(|(_, ty)| new_null_array(&ty.arrow(), keys.len()));
+            entered += keep(&[Arc::new(keys), at, since], "entered")?;
+        }
+        let diff = steps.keep(Given::of_query("moves", &columns, batches, Some(memory))?);
+        Ok(Moves { diff, counts: [entered, exited, 0], places: Some(places) })
     }
 
     fn null_key(&self) -> Error {

@@ -162,7 +162,7 @@ impl Steps {
     }
 
     /// The keys of rows that go are free for those that come.
-    fn remove(&mut self, arrived: Arrived) -> Result<()> {
+    pub(super) fn remove(&mut self, arrived: Arrived) -> Result<()> {
         self.ctx = Arc::new(self.ctx.having_done(&arrived.0)?);
         self.take(arrived);
         Ok(())
