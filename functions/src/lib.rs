@@ -7,6 +7,7 @@
 pub mod aggregate;
 pub mod anomaly;
 pub mod array;
+pub mod chart;
 pub mod comparable;
 pub mod encoding;
 pub mod error;

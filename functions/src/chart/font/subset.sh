@@ -1,0 +1,16 @@
+#!/usr/bin/env bash
+# Makes the font of charts. Needs: apt-get install fonts-noto-cjk; pip install fonttools.
+# It has Latin, Greek, Cyrillic, kana, common signs, all of GB 2312, and the 5,401 common traditional characters of Big5.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+
+characters=$(mktemp)
+trap 'rm -f "$characters"' EXIT
+python3 - >"$characters" <<'PYTHON'
+for encoding, first, last in (("gb2312", 0xA1A1, 0xF7FE), ("big5", 0xA440, 0xC67E)):
+    print("".join(code.to_bytes(2, "big").decode(encoding, "ignore") for code in range(first, last + 1) if code & 0xFF >= 0x40))
+PYTHON
+pyftsubset /usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc --font-number=2 --text-file="$characters" \
+    --unicodes=20-7E,A0-24F,370-4FF,1E00-1EFF,2010-2044,20A0-20BF,2100-22FF,25A0-25FF,2713,3000-3029,3041-30FF,FF01-FF5E,FFE0-FFE6 \
+    --layout-features= --no-hinting --notdef-outline --name-IDs='*' --drop-tables+=vhea,vmtx,VORG,BASE,GSUB,GPOS,GDEF \
+    --output-file=NotoSansCJKsc-subset.otf
