@@ -121,7 +121,7 @@ pub fn wrong_password(user: &str) -> Error {
 }
 
 /// Loopback, also as IPv6 writes an IPv4 address.
-fn is_this_machine(ip: IpAddr) -> bool {
+pub(crate) fn is_this_machine(ip: IpAddr) -> bool {
     ip.to_canonical().is_loopback()
 }
 

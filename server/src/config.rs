@@ -68,6 +68,8 @@ pub struct Config {
     pub http_upload_max: u64,
     /// None: no files of the server.
     pub file_root: Option<PathBuf>,
+    /// More fonts for charts.
+    pub chart_font_dir: Option<PathBuf>,
     /// Private ranges that channels and probes may reach.
     pub outbound_allow: Vec<IpNet>,
     /// None for one in the data directory.
@@ -214,6 +216,7 @@ impl Layers {
                 s.split(',').map(str::trim).filter(|s| !s.is_empty()).map(S3Url::parse).collect()
             })?,
             http_upload_max: self.get("http_upload_max", size)?,
+            chart_font_dir: self.get("chart_font_dir", |s| Some(non_empty(s).map(PathBuf::from)))?,
             file_root: self.get("file_root", |s| Some(non_empty(s).map(PathBuf::from)))?,
             outbound_allow: self.get("outbound_allow", |s| {
                 let range =

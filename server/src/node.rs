@@ -26,6 +26,7 @@ use tracing::{info, warn};
 
 use crate::authenticate::Door;
 use crate::config::{self, Config};
+use crate::http::caller::Open;
 use crate::http::health::Phase;
 use crate::http::router::{Shared, router};
 use crate::http::upload::Uploads;
@@ -123,8 +124,6 @@ pub async fn start(config: Config) -> Result<Node> {
     let pg_address = pg_listener.local_addr()?;
     // One count of wrong passwords for all listeners.
     let door = Door::new(config.trust_remote)?;
-    let uploads = Uploads::new(door.clone(), &config.data_dir, config.http_upload_max)?;
-    shared.uploads.get_or_init(|| uploads);
     let options = PgOptions {
         door,
         tls,
@@ -133,6 +132,8 @@ pub async fn start(config: Config) -> Result<Node> {
         authentication_timeout: config.authentication_timeout,
         statements: Arc::clone(&shared.statements),
     };
+    let uploads = Uploads::new(&config.data_dir, config.http_upload_max)?;
+    shared.open.get_or_init(|| Open { door: options.door.clone(), defaults: options.defaults(), uploads });
     let (outbound, statements) = (Outbound::allowing(&config.outbound_allow), Arc::clone(&shared.statements));
     if config.metrics_interval.is_some() {
         // The first makes its table, which would fail a client's transaction that defines something just then.
@@ -258,6 +259,12 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
         column_cache_bytes: config.column_cache_size,
         unsafe_no_sync: config.unsafe_no_sync,
     };
+    if let Some(folder) = &config.chart_font_dir {
+        let unread = |e| {
+            Error::new(SqlState::new("F0000"), format!("could not read chart_font_dir \"{}\": {e}", folder.display()))
+        };
+        sightline_sql::chart::add_fonts(folder).map_err(unread)?;
+    }
     let engine = Engine::open(options, Arc::new(SystemClock)).await?;
     check_file_root(config)?;
     let options = DatabaseOptions {

@@ -15,6 +15,7 @@ pub mod privileges;
 #[cfg(test)]
 mod tests;
 
+use sightline_storage::catalog::access::Grantable;
 use sightline_storage::catalog::access::Privileges;
 use sightline_storage::catalog::{
     ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TableKind, TenantDef, TypeDef, ViewDef,
@@ -133,6 +134,9 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
             o.name
         ))),
         Action::ChangeObject(o) => check(own(o.owner), || not_owner(o.kind.noun(), &o.name)),
+        Action::UseObject(o) if o.kind.grantable() == Grantable::Picture => {
+            check(own(o.owner) || !held(identity, &Object::of(o)).0.is_empty(), || denied(o.kind.noun(), &o.name))
+        }
         Action::UseObject(o) => {
             // By a grant, and not for owning the database.
             let granted = held(&Identity { owner: false, ..identity.clone() }, &Object::of(o)).0;

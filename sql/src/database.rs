@@ -27,6 +27,7 @@ use crate::sequence::Sequences;
 use crate::session::turns::Turns;
 use crate::session::{CursorInfo, Identity, Kept, Measured, Progress, Session, Startup, Voice};
 use crate::tally::Tally;
+use crate::watch::alert::figure::Traces;
 use crate::watch::refresh::progress::Refreshes;
 use crate::watch::secret::SecretKey;
 
@@ -81,6 +82,8 @@ pub struct Database {
     pub outbox_changed: Notify,
     /// The refreshes that go on.
     pub(crate) refreshes: Refreshes,
+    /// The last values of alerts, for their mails.
+    pub(crate) traces: Traces,
     /// What sessions tell each other.
     pub(crate) notifier: Notifier,
     /// What statements have cost.
@@ -226,6 +229,7 @@ impl Database {
             advisory: Locks::default(),
             jobs_changed: Notify::new(),
             outbox_changed: Notify::new(),
+            traces: Traces::default(),
             refreshes: Refreshes::default(),
             notifier: Notifier::default(),
             tally: Tally::default(),
@@ -481,7 +485,7 @@ pub(crate) fn find_tenant<'a>(meta: &'a MetaCatalog, name: &str) -> Option<&'a A
 }
 
 /// The role with this name: the tenant's own, or else an operator's.
-fn find_role(meta: &MetaCatalog, catalog: Option<&TenantCatalog>, name: &str) -> Result<Arc<RoleDef>> {
+pub(crate) fn find_role(meta: &MetaCatalog, catalog: Option<&TenantCatalog>, name: &str) -> Result<Arc<RoleDef>> {
     let own = catalog.and_then(|c| c.roles.get(name));
     own.or_else(|| meta.roles.get(name))
         .cloned()

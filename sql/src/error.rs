@@ -279,6 +279,10 @@ static FUNCTION_ARGUMENTS: LazyLock<Regex> =
 static COMPARISON: LazyLock<Regex> = LazyLock::new(|| pattern(r"operation (.+?) (\S+) (.+?)(?:$|[;.\n])"));
 
 fn undefined_function(name: &str) -> Error {
+    if crate::chart::pass::ISSUERS.contains(&name) {
+        return Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("function {name} cannot be called here"))
+            .hint("Call it in a SELECT of your own: a view, a chart or a default would sign for whoever comes by.");
+    }
     Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {name} does not exist"))
         .hint("No function matches the given name and argument types. You might need to add explicit type casts.")
 }

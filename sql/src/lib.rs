@@ -5,6 +5,7 @@ mod analysis;
 pub mod answer;
 pub mod authorize;
 pub mod catalog;
+pub mod chart;
 pub mod codec;
 pub mod database;
 pub mod error;

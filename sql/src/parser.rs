@@ -50,6 +50,7 @@ mod tokens;
 mod unicode;
 pub mod user_type;
 pub mod utility;
+pub(crate) mod visualise;
 
 use std::sync::{Arc, OnceLock};
 
@@ -374,7 +375,7 @@ fn with_parser_noting<T>(
     })?;
     depth::check(&tokens)?;
     long_names.extend(tokens.iter_mut().filter_map(|token| cut_long_name(&mut token.token)));
-    let tokens = as_of::plain(tokens);
+    let tokens = as_of::plain(visualise::plain(tokens, text, offset)?);
     if let Some(fault) = grammar::check(&tokens) {
         return Err(grammar_error(&fault, &tokens, text, offset));
     }

@@ -1,5 +1,8 @@
-//! The HTTP listener: health for load balancers, metrics for Prometheus. `router` lists all endpoints on one page.
+//! The HTTP listener: health for load balancers, metrics for Prometheus, uploads, charts. `router` lists all endpoints on one page.
 
+pub mod caller;
+mod chart;
+mod error;
 pub mod health;
 pub mod router;
 pub mod upload;

@@ -9,8 +9,9 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use sightline_sql::database::Database;
 
+use super::caller::Open;
 use super::health::{self, Readiness};
-use super::upload::{self, Uploads};
+use super::{chart, upload};
 use crate::metrics::{self, Statements};
 
 /// What endpoints read. HTTP answers before the database is open, so that a start can be watched.
@@ -20,8 +21,7 @@ pub struct Shared {
     pub database: OnceLock<Arc<Database>>,
     /// What the listeners count.
     pub statements: Arc<Statements>,
-    /// What uploads need, once clients are let in.
-    pub uploads: OnceLock<Uploads>,
+    pub open: OnceLock<Open>,
 }
 
 impl Shared {
@@ -40,6 +40,8 @@ pub fn router(shared: Arc<Shared>) -> Router {
         .route("/ready", get(async |State(shared): State<Arc<Shared>>| shared.ready()))
         .route("/metrics", get(async |State(shared): State<Arc<Shared>>| metrics_answer(&shared)))
         .route("/api/v1/tables/{tenant}/{table}", axum::routing::put(upload::put))
+        .route("/charts/{tenant}/{file}", get(chart::get))
+        .route("/dashboards/{tenant}/{file}", get(chart::get))
         .fallback(async || not_found())
         .method_not_allowed_fallback(async || {
             error(StatusCode::METHOD_NOT_ALLOWED, "the endpoint does not take this method")
@@ -55,7 +57,7 @@ fn metrics_answer(shared: &Shared) -> Response {
 fn not_found() -> Response {
     error(
         StatusCode::NOT_FOUND,
-        "no such endpoint; there are /health, /ready, /metrics and /api/v1/tables/{tenant}/{table}",
+        "no such endpoint; there are /health, /ready, /metrics, /charts/{tenant}/{name}.png, /dashboards/{tenant}/{name} and /api/v1/tables/{tenant}/{table}",
     )
 }
 

@@ -1,8 +1,6 @@
 //! `PUT /api/v1/tables/{tenant}/{table}`: a file becomes rows of a table, all of them or none.
 //!
-//! Who sends it is asked as on the wire: on trust from this machine while nobody has a password, otherwise by basic
-//! authentication against the role's verifier, with the same waiting after wrong ones. The body goes to a file in the data
-//! directory as it comes, up to a limit, and only when it is whole the table is touched.
+//! The body goes to a file in the data directory as it comes, up to a limit, and only when it is whole the table is touched.
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
@@ -14,25 +12,18 @@ use axum::body::Body;
 use axum::extract::{ConnectInfo, Path as Segments, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use futures::StreamExt;
-use sightline_sql::database::Database;
-use sightline_sql::session::Startup;
 use sightline_sql::statement::load::Load;
-use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::error::{Error, Result};
 use tokio::io::AsyncWriteExt;
 
+use super::caller::Caller;
+use super::error::{self, answer};
 use super::router::Shared;
-use crate::authenticate::{Demand, Door, wrong_password};
-
-/// The user on trust, if the request names none.
-const SUPERUSER: &str = "sightline";
 
 /// What uploads need.
 #[derive(Debug)]
 pub struct Uploads {
-    door: Door,
     /// Where files lie until they are rows.
     folder: PathBuf,
     bytes_max: u64,
@@ -44,13 +35,13 @@ impl Uploads {
     ///
     /// # Errors
     /// Those of the disk.
-    pub fn new(door: Door, data_dir: &Path, bytes_max: u64) -> Result<Uploads> {
+    pub fn new(data_dir: &Path, bytes_max: u64) -> Result<Uploads> {
         let folder = data_dir.join("uploads");
         if folder.exists() {
             std::fs::remove_dir_all(&folder)?;
         }
         std::fs::create_dir_all(&folder)?;
-        Ok(Uploads { door, folder, bytes_max, count: AtomicU64::new(0) })
+        Ok(Uploads { folder, bytes_max, count: AtomicU64::new(0) })
     }
 }
 
@@ -93,10 +84,10 @@ pub(super) async fn put(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    let (Some(database), Some(uploads)) = (shared.database.get(), shared.uploads.get()) else {
-        return answer(StatusCode::SERVICE_UNAVAILABLE, "57P03", "the database system is starting up", None);
+    let request = match Caller::new(&shared, peer, &tenant, &headers) {
+        Ok(caller) => Request { uploads: &caller.open.uploads, caller, table, options },
+        Err(e) => return error::refused(&e),
     };
-    let request = Request { database, uploads, peer, tenant, table, options, headers };
     match request.run(body).await {
         Ok(rows) => {
             let body = format!("{{\"rows\":{rows}}}\n");
@@ -107,25 +98,21 @@ pub(super) async fn put(
 }
 
 struct Request<'a> {
-    database: &'a Arc<Database>,
+    caller: Caller<'a>,
     uploads: &'a Uploads,
-    peer: SocketAddr,
-    tenant: String,
     table: String,
     options: HashMap<String, String>,
-    headers: HeaderMap,
 }
 
 impl Request<'_> {
     async fn run(mut self, body: Body) -> std::result::Result<u64, Refusal> {
-        let user = self.authenticate().await?;
+        let user = self.caller.authenticate().await?;
         let (format, charset) = self.format()?;
-        let length = self.header(header::CONTENT_LENGTH.as_str()).and_then(|n| n.parse::<u64>().ok());
+        let length = self.caller.header(header::CONTENT_LENGTH).and_then(|n| n.parse::<u64>().ok());
         if length.is_some_and(|n| n > self.uploads.bytes_max) {
             return Err(Refusal::TooLarge(self.uploads.bytes_max));
         }
-        let startup = Startup { user, database: self.tenant.clone(), peer: Some(self.peer), ..Startup::default() };
-        let mut session = self.database.connect(startup).await?;
+        let mut session = self.caller.session(user).await?;
         let spooled = self.spool(body).await?;
         let mut options = std::mem::take(&mut self.options).into_iter().collect::<Vec<_>>();
         if let Some(charset) = charset.filter(|_| !options.iter().any(|(key, _)| key == "encoding")) {
@@ -144,42 +131,9 @@ impl Request<'_> {
         Ok(rows?)
     }
 
-    fn header(&self, name: &str) -> Option<&str> {
-        self.headers.get(name).and_then(|value| value.to_str().ok())
-    }
-
-    /// Who speaks, if that is proved.
-    async fn authenticate(&self) -> Result<String> {
-        let given = self.header(header::AUTHORIZATION.as_str()).map(basic);
-        let names_nobody = given.is_none();
-        let (user, password) = match given {
-            Some(Some(pair)) => pair,
-            Some(None) => return Err(Error::new(SqlState::INVALID_AUTHORIZATION, "basic authentication is needed")),
-            None => (SUPERUSER.to_string(), String::new()),
-        };
-        let startup = Startup { user: user.clone(), database: self.tenant.clone(), ..Startup::default() };
-        let credential = self.database.credential(&startup)?;
-        let door = &self.uploads.door;
-        let Demand::Password { verifier, hopeless } = door.demand(self.peer, &user, &self.tenant, credential)? else {
-            return Ok(user);
-        };
-        if names_nobody {
-            return Err(Error::new(SqlState::INVALID_AUTHORIZATION, "a user and a password are needed"));
-        }
-        // It takes thousands of hashes.
-        let knows = tokio::task::spawn_blocking(move || verifier.knows(&password));
-        let knows = knows.await.map_err(|e| Error::internal(format!("a check of a password ended early: {e}")))?;
-        if !knows || hopeless {
-            door.failed(self.peer).await;
-            return Err(wrong_password(&user));
-        }
-        door.succeeded(self.peer);
-        Ok(user)
-    }
-
     /// The format of the body, and the encoding that it is said to have.
     fn format(&mut self) -> std::result::Result<(String, Option<String>), Refusal> {
-        let content = self.header(header::CONTENT_TYPE.as_str()).unwrap_or_default().to_ascii_lowercase();
+        let content = self.caller.header(header::CONTENT_TYPE).unwrap_or_default().to_ascii_lowercase();
         let mut parts = content.split(';').map(str::trim);
         let kind = parts.next().unwrap_or_default();
         let charset = parts.find_map(|p| p.strip_prefix("charset=")).map(|c| c.trim_matches('"').to_string());
@@ -223,15 +177,6 @@ impl Request<'_> {
     }
 }
 
-/// User and password of `Basic …`.
-fn basic(value: &str) -> Option<(String, String)> {
-    let (scheme, encoded) = value.split_once(' ')?;
-    let decoded = BASE64_STANDARD.decode(encoded.trim()).ok()?;
-    let text = String::from_utf8(decoded).ok()?;
-    let (user, password) = text.split_once(':')?;
-    scheme.eq_ignore_ascii_case("basic").then(|| (user.to_string(), password.to_string()))
-}
-
 fn refused(refusal: &Refusal) -> Response {
     match refusal {
         Refusal::TooLarge(most) => {
@@ -244,55 +189,6 @@ fn refused(refusal: &Refusal) -> Response {
             answer(StatusCode::UNSUPPORTED_MEDIA_TYPE, "22023", &text, Some(hint))
         }
         Refusal::Broken(why) => answer(StatusCode::BAD_REQUEST, "08006", &format!("the body broke off: {why}"), None),
-        Refusal::Sql(e) => {
-            let more = [e.get_detail(), e.get_context(), e.get_hint()].into_iter().flatten().collect::<Vec<_>>();
-            let more = (!more.is_empty()).then(|| more.join(" "));
-            let mut response = answer(status(e.code()), e.code().as_str(), e.message(), more.as_deref());
-            if response.status() == StatusCode::UNAUTHORIZED {
-                let challenge = header::HeaderValue::from_static("Basic realm=\"sightline\", charset=\"UTF-8\"");
-                response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
-            }
-            response
-        }
+        Refusal::Sql(e) => error::refused(e),
     }
-}
-
-/// What HTTP calls an error.
-fn status(code: SqlState) -> StatusCode {
-    match code.as_str() {
-        "28000" | "28P01" => StatusCode::UNAUTHORIZED,
-        "42501" => StatusCode::FORBIDDEN,
-        "3D000" | "3F000" | "42P01" => StatusCode::NOT_FOUND,
-        "40001" => StatusCode::CONFLICT,
-        "57014" => StatusCode::REQUEST_TIMEOUT,
-        "53100" => StatusCode::INSUFFICIENT_STORAGE,
-        other => match &other[..2] {
-            "0A" | "22" | "23" | "25" | "42" | "54" => StatusCode::BAD_REQUEST,
-            "53" | "57" => StatusCode::SERVICE_UNAVAILABLE,
-            _ => StatusCode::INTERNAL_SERVER_ERROR,
-        },
-    }
-}
-
-/// An error as JSON.
-fn answer(status: StatusCode, code: &str, message: &str, detail: Option<&str>) -> Response {
-    let detail = detail.map_or(String::new(), |detail| format!(",\"detail\":{}", quoted(detail)));
-    let (number, message) = (status.as_u16(), quoted(message));
-    let body = format!("{{\"error\":{{\"status\":{number},\"code\":\"{code}\",\"message\":{message}{detail}}}}}\n");
-    (status, [(header::CONTENT_TYPE, "application/json")], body).into_response()
-}
-
-/// A string of JSON.
-fn quoted(text: &str) -> String {
-    let mut out = String::with_capacity(text.len() + 2);
-    out.push('"');
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => out.extend(['\\', c]),
-            c if c < ' ' => out.push_str(&format!("\\u{:04x}", u32::from(c))),
-            c => out.push(c),
-        }
-    }
-    out.push('"');
-    out
 }

@@ -1,6 +1,7 @@
 //! Notifications by SMTP, as text and as HTML. The Message-ID is that of the notification, so that a second copy is known as one.
 
-use lettre::message::MultiPart;
+use lettre::message::header::ContentType;
+use lettre::message::{Attachment, MultiPart, SinglePart};
 use lettre::transport::smtp::authentication::Credentials;
 use lettre::transport::smtp::client::{Tls, TlsParameters};
 use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
@@ -14,6 +15,8 @@ use super::{failure, items, permanent};
 
 /// Around a message that is no HTML itself.
 const PAGE: &str = include_str!("mail.html");
+/// A part of the mail itself: readers drop `data:` addresses and SVG.
+const PICTURE: &str = r#"<p><img src="cid:{{ id }}" alt="{{ alt_text }}" width="720" style="max-width: 100%"></p>"#;
 
 /// Answers the server's code.
 pub(super) async fn send(guard: &Guard, channel: &Endpoint, message: &Message) -> Result<u16, Failure> {
@@ -79,5 +82,25 @@ fn compose(channel: &Endpoint, message: &Message) -> Result<lettre::Message, Fai
     let page = json!({"subject": message.subject, "text": message.text, "state": message.fields["state"]});
     let html =
         if message.format == "html" { message.body.clone() } else { render(PAGE, "html", &page).map_err(permanent)? };
-    mail.multipart(MultiPart::alternative_plain_html(message.text.clone(), html)).map_err(permanent)
+    mail.multipart(parts(message, html)?).map_err(permanent)
+}
+
+/// With its chart behind the words of each part.
+fn parts(message: &Message, mut html: String) -> Result<MultiPart, Failure> {
+    let Some(chart) = &message.chart else { return Ok(MultiPart::alternative_plain_html(message.text.clone(), html)) };
+    let (id, kind) =
+        (format!("chart.{}@sightline", message.id), |name| ContentType::parse(name).expect("it is a media type"));
+    let picture = render(PICTURE, "html", &json!({"id": id, "alt_text": chart.alt_text})).map_err(permanent)?;
+    html.insert_str(html.rfind("</body>").unwrap_or(html.len()), &picture);
+    let png = Attachment::new_inline(id).body(chart.png.clone(), kind("image/png"));
+    let plain = SinglePart::plain(format!("{}\n\n{}", message.text, chart.text));
+    let words = MultiPart::alternative()
+        .singlepart(plain)
+        .multipart(MultiPart::related().singlepart(SinglePart::html(html)).singlepart(png));
+    Ok(match chart.pdf.clone() {
+        Some((name, bytes)) => {
+            MultiPart::mixed().multipart(words).singlepart(Attachment::new(name).body(bytes, kind("application/pdf")))
+        }
+        None => words,
+    })
 }

@@ -284,7 +284,7 @@ impl Connection {
     /// Does what a message asks for; false if it was the last.
     async fn dispatch(&mut self, message: Frontend) -> Step<bool> {
         match message {
-            Frontend::Query(sql) => self.simple_query(&sql).await?,
+            Frontend::Query(sql) => Box::pin(self.simple_query(&sql)).await?,
             Frontend::Sync => self.sync().await?,
             Frontend::Flush => self.writer.flush().await?,
             Frontend::FunctionCall => {

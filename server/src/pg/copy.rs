@@ -163,7 +163,7 @@ async fn take(mut copy: Box<CopyIn>, mut pieces: mpsc::Receiver<Vec<Bytes>>) -> 
 }
 
 fn format_code(options: &CopyOptions) -> i16 {
-    i16::from(options.format == CopyFormat::Binary)
+    i16::from(matches!(options.format, CopyFormat::Binary | CopyFormat::Raw))
 }
 
 /// Sends all rows; their number. The header of the binary format shares the first row's message, as clients expect.

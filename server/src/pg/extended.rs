@@ -18,7 +18,7 @@ impl Connection {
     /// A message of the extended protocol other than Sync and Flush. After an error all is discarded until Sync.
     pub(super) async fn extended_query(&mut self, message: Frontend) -> Step<()> {
         let done = match message {
-            Frontend::Parse { name, sql, types } => self.parse(&name, &sql, &types).await,
+            Frontend::Parse { name, sql, types } => Box::pin(self.parse(&name, &sql, &types)).await,
             Frontend::Bind(bind) => self.bind(&bind),
             Frontend::Describe(Target::Statement, name) => self.describe_statement(&name),
             Frontend::Describe(Target::Portal, name) => self.describe_portal(&name),
@@ -39,7 +39,7 @@ impl Connection {
     }
 
     async fn parse(&mut self, name: &str, sql: &str, types: &[u32]) -> Step<()> {
-        let mut statements = self.session.parse(sql)?;
+        let mut statements = self.session.parse_for_client(sql, false)?;
         if statements.len() > 1 {
             let message = "cannot insert multiple commands into a prepared statement";
             return Err(Error::new(SqlState::SYNTAX_ERROR, message).into());
@@ -166,8 +166,8 @@ impl Connection {
                 self.send_rows(Cursor::new(columns, rows, RowsTag::Counted("FETCH")), formats, 0).await
             }
             Answer::Done { tag } => self.complete(tag),
-            Answer::CopyIn(copy) => self.copy_in(copy).await,
-            Answer::CopyOut { columns, options, rows } => self.copy_out(columns, &options, rows).await,
+            Answer::CopyIn(copy) => Box::pin(self.copy_in(copy)).await,
+            Answer::CopyOut { columns, options, rows } => Box::pin(self.copy_out(columns, &options, rows)).await,
             Answer::Empty => {
                 self.writer.bare(b'I');
                 Ok(())
@@ -206,7 +206,7 @@ impl Connection {
         let answered = self.answered.take().filter(|answered| answered.is_unsent(&self.writer));
         let ending = self.session.end_pipeline(failed, answered.is_some());
         match (attend(&mut self.reader, &self.link, ending).await, answered) {
-            (Ok(Some(answer)), Some(before)) => self.answer_again(&before, answer).await,
+            (Ok(Some(answer)), Some(before)) => Box::pin(self.answer_again(&before, answer)).await,
             (Ok(_), _) => Ok(()),
             (Err(e), _) => self.report(&e),
         }

@@ -43,6 +43,17 @@ pub struct PgOptions {
     pub statements: Arc<Statements>,
 }
 
+impl PgOptions {
+    /// The settings that sessions begin with, unless their tenant, role or client says otherwise.
+    pub fn defaults(&self) -> Vec<(String, String)> {
+        let times = [
+            ("statement_timeout", self.statement_timeout),
+            ("log_min_duration_statement", self.log_min_duration_statement),
+        ];
+        times.into_iter().filter_map(|(name, time)| Some((name.to_string(), time?.as_millis().to_string()))).collect()
+    }
+}
+
 /// Serves clients until `stop`; then idle connections end with 57P01, running statements have five seconds more.
 ///
 /// # Errors

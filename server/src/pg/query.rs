@@ -27,7 +27,7 @@ impl Connection {
     }
 
     async fn run_string(&mut self, sql: &str) -> Step<()> {
-        let statements = self.session.parse(sql)?;
+        let statements = self.session.parse_for_client(sql, true)?;
         if statements.is_empty() {
             self.writer.bare(b'I');
             return Ok(());

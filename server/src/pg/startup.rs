@@ -139,13 +139,7 @@ async fn open(
     let hello = parse(&packet)?;
     let version = negotiate(writer, &hello)?;
     let mut startup = session_startup(hello.parameters, peer)?;
-    let times = [
-        ("statement_timeout", options.statement_timeout),
-        ("log_min_duration_statement", options.log_min_duration_statement),
-    ];
-    for (name, time) in times {
-        startup.defaults.extend(time.map(|t| (name.to_string(), t.as_millis().to_string())));
-    }
+    startup.defaults.extend(options.defaults());
     authenticate(reader, writer, peer, database, options, &startup).await?;
     Ok((database.connect(startup).await?, version))
 }

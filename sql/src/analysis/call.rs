@@ -65,6 +65,9 @@ struct Written {
 
 impl<'a> Analysis<'a> {
     pub(super) fn function_call(&mut self, expr: &'a Expr, f: &'a ast::Function) -> Result<Ty> {
+        if let Some((function, _)) = crate::plan::chart::call::function(&f.name) {
+            return Err(crate::plan::chart::call::usage(function));
+        }
         let name = folded(&f.name);
         let list = match &f.args {
             FunctionArguments::List(list) => list,

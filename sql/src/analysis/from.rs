@@ -12,7 +12,7 @@ use super::scope::{Column, Named, Table, open_column};
 use super::types::{OPEN, Ty, can_cast, common_type, of_sql, shown};
 use super::{Analysis, Clause, types};
 use crate::parser::joins;
-use crate::plan::{Relation, SEQUENCE_COLUMNS, fold, resolve_relation};
+use crate::plan::{Relation, SEQUENCE_COLUMNS, chart, fold, resolve_relation};
 
 /// The places of a join's tables among those of the query.
 type Side = std::ops::Range<usize>;
@@ -416,6 +416,9 @@ impl<'a> Analysis<'a> {
         alias: Option<&'a TableAlias>,
         ordinality: bool,
     ) -> Result<()> {
+        if let Some((function, _)) = chart::call::function(name) {
+            return self.chart(function, args, alias);
+        }
         let arguments = args
             .iter()
             .map(|arg| match arg {
@@ -456,6 +459,16 @@ impl<'a> Analysis<'a> {
             }
         }
         self.aliased(Table { columns, open: composite, ..Named::unknown(called).table() }, alias)
+    }
+
+    /// Its query is one as any other in FROM; its arguments are for the planner.
+    fn chart(&mut self, function: &str, args: &'a [FunctionArg], alias: Option<&'a TableAlias>) -> Result<()> {
+        if let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Subquery(query)))) = args.first() {
+            self.lateral(true, |a| a.query(query))?;
+        }
+        let columns = chart::columns(function == chart::call::LINES);
+        let columns = columns.iter().map(|(name, ty)| Column { name: (*name).to_string(), ty: of_sql(ty) }).collect();
+        self.aliased(Table { columns, open: false, ..Named::unknown(function.to_string()).table() }, alias)
     }
 
     /// Gives a table its alias.

@@ -84,7 +84,8 @@ pub fn held(identity: &Identity, object: &Object<'_>) -> (Privileges, Privileges
         | Grantable::Database
         | Grantable::Function
         | Grantable::Job
-        | Grantable::Resource => {}
+        | Grantable::Resource
+        | Grantable::Picture => {}
     }
     (held, grantable.common(all))
 }

@@ -33,6 +33,8 @@ pub enum CopyFormat {
     Text,
     Csv,
     Binary,
+    /// The bytes of the only value, and nothing else: a picture.
+    Raw,
 }
 
 /// Whether there is a line with the columns' names.

@@ -21,7 +21,7 @@ use super::tokens::{cascade, expect, is_word, name, object, one_of, options, pee
 use super::{Body, char_position, tokens, unsupported};
 use crate::plan::fold;
 
-pub use self::clauses::{Clauses, Command, Mode, OptionValue, Reference, Route, Source};
+pub use self::clauses::{Clauses, Command, Mode, OptionValue, Parameter, Reference, Route, Row, Source};
 pub use self::trigger::TriggerClause;
 pub(crate) use self::written::{literal, written};
 
@@ -156,6 +156,8 @@ macro_rules! tag {
             ObjectKind::Channel => concat!($verb, " CHANNEL"),
             ObjectKind::Template => concat!($verb, " TEMPLATE"),
             ObjectKind::Secret => concat!($verb, " SECRET"),
+            ObjectKind::Chart => concat!($verb, " CHART"),
+            ObjectKind::Dashboard => concat!($verb, " DASHBOARD"),
         }
     };
 }

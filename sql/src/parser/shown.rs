@@ -28,6 +28,8 @@ fn listed(kind: ObjectKind) -> &'static str {
         ObjectKind::Channel => "type, queued, last_ok_at, last_error FROM sys.channels",
         ObjectKind::Template => "locale, format, subject FROM sys.templates",
         ObjectKind::Secret => "created_at, rotated_at FROM sys.secrets",
+        ObjectKind::Chart => "parameters, path, owner, comment FROM sys.charts",
+        ObjectKind::Dashboard => "charts, path, owner, comment FROM sys.dashboards",
     }
 }
 

@@ -110,6 +110,11 @@ impl KeptPlans {
         self.plans.lock().iter().any(|kept| kept.made.is_some())
     }
 
+    /// Its first plan is to be kept already.
+    pub(crate) fn expect_again(&self) {
+        self.known.store(true, Ordering::Relaxed);
+    }
+
     /// The plan of the statement's query: a kept one, or what `plan` answers.
     ///
     /// # Errors
@@ -241,7 +246,7 @@ fn look(plan: &LogicalPlan, state: &SessionState) -> Option<bool> {
             LogicalPlan::TableScan(scan) => {
                 source_as_provider(&scan.source).is_ok_and(|p| p.downcast_ref::<Table>().is_some_and(Table::is_plain))
             }
-            LogicalPlan::Extension(_) | LogicalPlan::RecursiveQuery(_) => false,
+            LogicalPlan::RecursiveQuery(_) => false,
             _ => true,
         };
         node.apply_expressions(|expr| {

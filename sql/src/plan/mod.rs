@@ -16,6 +16,7 @@ mod arrays;
 mod beside;
 mod blanks;
 mod cast;
+pub(crate) mod chart;
 mod columns;
 mod composites;
 mod ctes;
@@ -477,7 +478,14 @@ impl Reading {
 
     fn provider<'a>(&self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
         let Reading { depth, search_path, reader } = self;
-        provider::Provider { ctx, state, depth: *depth, search_path: search_path.clone(), reader: reader.clone() }
+        provider::Provider {
+            ctx,
+            state,
+            depth: *depth,
+            search_path: search_path.clone(),
+            reader: reader.clone(),
+            parameters: Vec::new(),
+        }
     }
 }
 
@@ -488,7 +496,7 @@ fn to_plan(
     reading: &Reading,
 ) -> Result<LogicalPlan> {
     let ready = ctx.database.plan.state(&ctx.settings);
-    let provider = reading.provider(ctx, &ready.state);
+    let provider = provider::Provider { parameters: parameters.clone(), ..reading.provider(ctx, &ready.state) };
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     let mut context = PlannerContext::new().with_prepare_param_data_types(parameters);
     let asked = relations::asked(&query);
@@ -545,19 +553,7 @@ pub(crate) fn style_now(ctx: &QueryContext) -> crate::codec::Style {
 
 /// The plan of a view's query, its columns under the view's names.
 fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Result<LogicalPlan> {
-    let mut query = crate::parser::query(&view.query)?;
-    if has_time(&query) {
-        ctx.timed.store(true, Ordering::Relaxed);
-    }
-    shorthand::expand(ctx, &view.search_path, &mut query)?;
-    user_types::resolve(ctx, &view.search_path, &mut query);
-    let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
-        true => crate::analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),
-        false => Meanings::default(),
-    };
-    let learned = rewrite::rewrite_view(&mut query, &view.name, &meanings);
-    learned.check()?;
-    let plan = to_plan(ctx, query, vec![], &Reading::view(ctx, view, depth)?)?;
+    let plan = plan_as_owner(ctx, view, crate::parser::query(&view.query)?, Vec::new(), depth)?;
     let exprs = plan
         .schema()
         .columns()
@@ -569,6 +565,28 @@ fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Resu
         .project(exprs)
         .and_then(|b| b.build())
         .map_err(from_datafusion)
+}
+
+/// The plan of a query with the names and the rights of a view.
+fn plan_as_owner(
+    ctx: &Arc<QueryContext>,
+    view: &ViewDef,
+    mut query: ast::Query,
+    parameters: Vec<Option<FieldRef>>,
+    depth: usize,
+) -> Result<LogicalPlan> {
+    if has_time(&query) {
+        ctx.timed.store(true, Ordering::Relaxed);
+    }
+    shorthand::expand(ctx, &view.search_path, &mut query)?;
+    user_types::resolve(ctx, &view.search_path, &mut query);
+    let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
+        true => crate::analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),
+        false => Meanings::default(),
+    };
+    let learned = rewrite::rewrite_view(&mut query, &view.name, &meanings);
+    learned.check()?;
+    to_plan(ctx, query, parameters, &Reading::view(ctx, view, depth)?)
 }
 
 fn parameter_types(plan: &LogicalPlan, count: usize, known: impl Fn(usize) -> Option<SqlType>) -> Result<Vec<SqlType>> {
@@ -640,7 +658,8 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
         return Err(Error::unsupported("cannot use subquery in this expression"));
     }
     let ready = ctx.database.plan.state(&ctx.settings);
-    let provider = Reading::session(ctx).provider(ctx, &ready.state);
+    // Defaults and checks are stored SQL, as views are.
+    let provider = Reading { depth: 1, ..Reading::session(ctx) }.provider(ctx, &ready.state);
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     let planned = planner.sql_to_expr(expr, schema, &mut PlannerContext::new()).map_err(from_datafusion)?;
     let planned = if has_types(ctx) { enums::typed_in(planned, schema).map_err(from_datafusion)? } else { planned };

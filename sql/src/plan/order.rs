@@ -53,7 +53,7 @@ fn ordered(mut aggregate: Aggregate) -> Result<Transformed<LogicalPlan>> {
 }
 
 /// The plan with the keys of the sort below it as its last columns, if its rows come in that order.
-fn carried(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<SortExpr>)>> {
+pub(super) fn carried(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<SortExpr>)>> {
     Ok(match plan {
         LogicalPlan::Sort(sort) if !sort.expr.iter().any(|key| key.expr.is_volatile()) => {
             let own = plan.schema().columns().into_iter().map(Expr::Column);

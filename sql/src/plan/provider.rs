@@ -19,6 +19,7 @@ use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use sightline_storage::catalog::ViewDef;
 use sightline_storage::ids::ColumnId;
 
+use super::chart::named;
 use super::kernel::Kernel;
 use super::types::PgTypePlanner;
 use super::{
@@ -42,6 +43,8 @@ pub(super) struct Provider<'a> {
     pub search_path: Vec<String>,
     /// In whose name relations are read: the session's role, or the owner of the view being planned.
     pub reader: Identity,
+    /// Those of the statement, which it may hand to a chart.
+    pub parameters: Vec<Option<FieldRef>>,
 }
 
 impl Provider<'_> {
@@ -65,13 +68,22 @@ impl Provider<'_> {
     }
 
     fn view(&self, view: &Arc<ViewDef>) -> sightline_storage::error::Result<LogicalPlan> {
+        super::plan_view(self.ctx, view, self.deeper(view)?)
+    }
+
+    fn chart(&self, call: &str) -> sightline_storage::error::Result<LogicalPlan> {
+        let (view, query) = named::view(self.ctx, &self.search_path, &self.reader, call)?;
+        super::plan_as_owner(self.ctx, &view, query, self.parameters.clone(), self.deeper(&view)?)
+    }
+
+    fn deeper(&self, view: &ViewDef) -> sightline_storage::error::Result<usize> {
         if self.depth >= VIEW_DEPTH_MAX {
             return Err(sightline_storage::error::Error::new(
                 sightline_storage::error::SqlState::STATEMENT_TOO_COMPLEX,
                 format!("views are nested too deeply at \"{}\"", view.name),
             ));
         }
-        super::plan_view(self.ctx, view, self.depth + 1)
+        Ok(self.depth + 1)
     }
 }
 
@@ -82,6 +94,12 @@ impl ContextProvider for Provider<'_> {
             // The beginnings of the files are read here.
             let table = super::aside(true, || crate::files::open(self.ctx, &call)).map_err(to_df)?;
             return Ok(provider_as_source(table));
+        }
+        if let Some(call) = name.table().strip_prefix(named::MARK) {
+            return Ok(provider_as_source(Arc::new(datafusion::datasource::ViewTable::new(
+                self.chart(call).map_err(to_df)?,
+                None,
+            ))));
         }
         if let Some(given) = self.ctx.given_named(name.table()) {
             return Ok(provider_as_source(given.provider()?));
@@ -155,6 +173,9 @@ impl ContextProvider for Provider<'_> {
     }
 
     fn get_function_meta(&self, name: &str) -> Option<Arc<ScalarUDF>> {
+        if self.depth > 0 && crate::chart::pass::ISSUERS.contains(&name) {
+            return None;
+        }
         functions::session_function(self.ctx, name)
             .or_else(|| sleep::function(self.ctx, name))
             .or_else(|| advisory::function(self.ctx, name))

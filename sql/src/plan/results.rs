@@ -185,6 +185,13 @@ impl Known {
     }
 }
 
+impl super::Planned {
+    /// How often each table that it reads has changed; none if its rows hang on more than those and the catalog.
+    pub(crate) fn data_version(&self) -> Option<Vec<u64>> {
+        self.optimized.and(tables(&self.plan))?.iter().map(|table| Some(table.upgrade()?.changes())).collect()
+    }
+}
+
 /// The tables that a plan reads, in its order; none if it reads something else as well.
 fn tables(plan: &LogicalPlan) -> Option<Vec<Weak<TableSnapshot>>> {
     let (mut tables, mut others) = (Vec::new(), false);

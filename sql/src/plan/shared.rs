@@ -20,6 +20,7 @@ use sightline_storage::ids::TenantId;
 use sightline_storage::table::TableSnapshot;
 
 use super::arrays::Arrays;
+use super::chart::{Charts, Planner};
 use super::guards::Guards;
 use super::json::JsonOperators;
 use super::late::physical_rules;
@@ -196,7 +197,8 @@ impl Shared {
         let planners =
             [Arc::new(Records) as _, Arc::new(JsonOperators) as _, Arc::new(Arrays) as _, Arc::new(Operators) as _];
         builder.expr_planners().get_or_insert_default().splice(0..0, planners);
-        let state = builder.with_relation_planners(vec![Arc::new(Relations), Arc::new(Past)]).build();
+        let builder = builder.with_relation_planners(vec![Arc::new(Relations), Arc::new(Past), Arc::new(Charts)]);
+        let state = builder.with_query_planner(Arc::new(Planner)).build();
         let context = SessionContext::new_with_state(state);
         for function in sightline_functions::register_all() {
             context.register_udf(function.as_ref().clone());

@@ -25,13 +25,13 @@ pub(crate) const NAMES: [&str; 5] = ["segment", "segment_changes", "alert_rows",
 /// What stands for the nth argument in the text of a piece.
 const ARGUMENT: &str = "\u{2}argument ";
 
-/// Puts the pieces in, and answers the OIDs of the segments that they read.
+/// Puts the pieces in, and answers the OIDs of the segments and charts that they read.
 ///
 /// # Errors
 /// 42883 for wrong arguments, 42P01, 42501.
 pub(crate) fn expand(ctx: &QueryContext, path: &[String], tree: &mut impl VisitMut) -> Result<Vec<u32>> {
-    let mut pass = Pass { ctx, path, segments: Vec::new() };
-    walk::tree_mut(tree, &mut pass).break_value().map_or(Ok(pass.segments), Err)
+    let mut pass = Pass { ctx, path, objects: Vec::new() };
+    walk::tree_mut(tree, &mut pass).break_value().map_or(Ok(pass.objects), Err)
 }
 
 /// Which of them it is, with or without `sys.` in front.
@@ -45,7 +45,7 @@ pub(crate) fn named(name: &ast::ObjectName) -> Option<&'static str> {
 struct Pass<'a> {
     ctx: &'a QueryContext,
     path: &'a [String],
-    segments: Vec<u32>,
+    objects: Vec<u32>,
 }
 
 impl VisitorMut for Pass<'_> {
@@ -75,6 +75,7 @@ impl VisitorMut for Pass<'_> {
 
 impl Pass<'_> {
     fn relation(&mut self, factor: &mut TableFactor) -> Result<()> {
+        self.objects.extend(super::chart::named::prepare(self.ctx, self.path, factor)?);
         let (name, given, alias) = match factor {
             TableFactor::Table { name, args: Some(args), alias, .. } => (name, &args.args, alias),
             TableFactor::Function { name, args, alias, .. } => (name, &*args, alias),
@@ -158,7 +159,7 @@ impl Pass<'_> {
         authorize(&self.ctx.identity, Action::ReadColumns(table, &read.collect::<Vec<_>>()))?;
         // The right was checked here, and not where the table is named: the plan is for this statement alone.
         self.ctx.timed.store(true, Ordering::Relaxed);
-        self.segments.push(segment.def.id.0);
+        self.objects.push(segment.def.id.0);
         Ok(segment)
     }
 

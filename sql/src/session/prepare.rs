@@ -130,7 +130,7 @@ impl Session {
     /// # Errors
     /// That of the first statement that fails; what ran before it in the same string is undone.
     pub async fn run_simple(&mut self, sql: &str) -> Result<Vec<Answer>> {
-        let statements = self.parse(sql)?;
+        let statements = self.parse_for_client(sql, true)?;
         let implicit = statements.len() > 1;
         if implicit {
             self.begin_implicit(true);

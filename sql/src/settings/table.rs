@@ -103,6 +103,13 @@ pub(super) static SETTINGS: &[Setting] = &[
     fixed("block_size", Kind::Integer(8192, 8192, Unit::None), "8192", "Shows the size of a disk block."),
     user("bytea_output", Kind::Enum(&["escape", "hex"]), "hex", CLIENT, "Sets the output format for bytea."),
     user(
+        "chart.output",
+        Kind::Enum(&["auto", "row", "text", "image"]),
+        "auto",
+        CLIENT,
+        "Sets what a statement that ends in VISUALISE answers.",
+    ),
+    user(
         "client_min_messages",
         Kind::Enum(LEVELS),
         "notice",

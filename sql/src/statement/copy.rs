@@ -6,6 +6,7 @@
 
 mod file;
 mod options;
+mod picture;
 mod rejects;
 
 use std::ops::ControlFlow;
@@ -22,7 +23,7 @@ use sightline_storage::ids::TableId;
 
 use self::rejects::Rejects;
 use super::{insert, names};
-use crate::answer::{Answer, Column, Notice};
+use crate::answer::{Answer, Column, Notice, RowStream};
 use crate::authorize::{Action, Allowed, authorize};
 use crate::catalog::is_system_view;
 use crate::codec::copy::CopyDecoder;
@@ -30,7 +31,7 @@ use crate::codec::{Style, binary_texts};
 use crate::exec::write::{TableWriter, Written, abandon};
 use crate::parser;
 use crate::parser::copy::{Copy, CopySource, Endpoint};
-use crate::plan::{Planned, QueryContext, Relation, plan_query, resolve_relation, run as run_plan};
+use crate::plan::{QueryContext, Relation, plan_query, resolve_relation, run as run_plan};
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
 use crate::session::{Inbox, Progress, Session, ShownProgress};
 use crate::walk;
@@ -130,14 +131,17 @@ async fn send(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> Resu
     if let Endpoint::File(path) = &copy.endpoint {
         return file::write(ctx, source, copy, path).await;
     }
-    let (planned, options) = outgoing(ctx, source, copy)?;
-    let columns = planned.columns.clone();
-    let rows = run_plan(ctx, planned, Vec::new()).await?;
+    let (columns, options, rows) = outgoing(ctx, source, copy).await?;
     Ok(Answer::CopyOut { columns, options, rows })
 }
 
 /// What a COPY … TO reads, and how it is written.
-fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> Result<(Planned, CopyOptions)> {
+type Outgoing = (Arc<[Column]>, CopyOptions, RowStream);
+
+async fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> Result<Outgoing> {
+    if let Some(picture) = Box::pin(picture::outgoing(ctx, source, copy)).await? {
+        return Ok(picture);
+    }
     let planned = plan_query(ctx, source, &[])?;
     let columns = planned.columns.clone();
     let options = options::options(&copy.options, false, ctx.settings.style().encoding)?;
@@ -149,7 +153,7 @@ fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> Result
         Some(table) => unknown_in(ctx, table, name),
         None => Some(Error::new(SqlState::UNDEFINED_COLUMN, format!("column \"{name}\" does not exist"))),
     })?;
-    Ok((planned, options))
+    Ok((columns, options, run_plan(ctx, planned, Vec::new()).await?))
 }
 
 /// What takes the data of a COPY … FROM.

@@ -429,7 +429,8 @@ fn defaults(session: &mut Session, roles: &[String], schemas: &[String], grant: 
         | Grantable::Database
         | Grantable::Refreshed
         | Grantable::Job
-        | Grantable::Resource => "relation",
+        | Grantable::Resource
+        | Grantable::Picture => "relation",
     };
     let (wanted, _) = plain(&grant.privileges, kind, noun)?;
     if kind == Grantable::Schema && !schemas.is_empty() {

@@ -43,7 +43,8 @@ use crate::parser::definition::Kind;
 use crate::parser::{Body, utility};
 use crate::session::{Prepared, Session};
 
-/// Runs a statement that is not about the transaction itself.
+/// Runs a statement that is not about the transaction itself. What is rare is boxed, here and on the way of a plain INSERT: a future is
+/// as large as its largest branch, and is copied for each statement.
 ///
 /// # Errors
 /// Whatever it finds wrong.
@@ -55,15 +56,15 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::Chain(chain) => Box::pin(chain::run(session, prepared, chain, parameters)).await,
         Body::Merge(merge) => Box::pin(merge::run(session, prepared, merge, parameters)).await,
         Body::Copy(copy) => Box::pin(copy::run(session, copy)).await,
-        Body::Load(load) => load::run(session, load).await,
+        Body::Load(load) => Box::pin(load::run(session, load)).await,
         Body::Truncate(truncate) => table::truncate(session, truncate),
-        Body::CreateTable(table) if table.execute.is_some() => prepare::create_as(session, table).await,
+        Body::CreateTable(table) if table.execute.is_some() => Box::pin(prepare::create_as(session, table)).await,
         Body::CreateTable(table) if table.query.is_some() => {
-            table::create_as(session, table, &prepared.parameters, parameters).await
+            Box::pin(table::create_as(session, table, &prepared.parameters, parameters)).await
         }
         Body::CreateTable(table) => table::create(session, table),
         Body::CreateView(view) => view::create(session, view),
-        Body::AlterTable(alter) => table::alter(session, alter).await,
+        Body::AlterTable(alter) => Box::pin(table::alter(session, alter)).await,
         Body::CreateSequence(create) => sequence::create(session, &prepared.statement.text, create),
         Body::AlterSequence(alter) => sequence::alter(session, &prepared.statement.text, alter),
         Body::Rename(rename) if rename.kind == Kind::Sequence => sequence::rename(session, rename),
@@ -76,30 +77,30 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::CreateType(create) => user_type::create(session, create),
         Body::AlterType(alter) => user_type::alter(session, alter),
         Body::CreateDomain(create) => user_type::domain::create(session, create),
-        Body::AlterDomain(alter) => user_type::domain::alter(session, alter).await,
+        Body::AlterDomain(alter) => Box::pin(user_type::domain::alter(session, alter)).await,
         Body::Index(statement) => Box::pin(index::run(session, statement)).await,
         Body::Maintain(maintain) => Box::pin(maintain::run(session, &prepared.statement.text, maintain)).await,
         Body::Schema(schema) => schema::create(session, schema),
-        Body::Comment(on) => comment::run(session, on).await,
+        Body::Comment(on) => Box::pin(comment::run(session, on)).await,
         Body::Object(statement) => Box::pin(object::run(session, statement)).await,
-        Body::Tenant(tenant) => tenant::run(session, tenant).await,
-        Body::Role(role) => role::run(session, role).await,
+        Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
+        Body::Role(role) => Box::pin(role::run(session, role)).await,
         Body::Access(statement) => Box::pin(grant::run(session, statement)).await,
         Body::Set(set) => set::set(session, set),
         Body::Show(name) => set::show(session, name),
         Body::Reset(name) => set::reset(session, name.as_deref()),
         Body::Discard(discard) => self::discard(session, *discard),
         Body::Extension(extension) => extension::create(session, extension),
-        Body::Lock(lock) => lock::table(session, lock).await,
+        Body::Lock(lock) => Box::pin(lock::table(session, lock)).await,
         Body::Notify(notify) => notify::run(session, notify),
         Body::Prepare { name, types, statement } => {
-            prepare::prepare(session, name, types, statement, &prepared.statement.source).await
+            Box::pin(prepare::prepare(session, name, types, statement, &prepared.statement.source)).await
         }
-        Body::Execute { name, arguments } => prepare::execute(session, name, arguments).await,
+        Body::Execute { name, arguments } => Box::pin(prepare::execute(session, name, arguments)).await,
         Body::Deallocate(name) => prepare::deallocate(session, name.as_deref()),
-        Body::Explain(explain) => explain::run(session, explain, &prepared.parameters, parameters).await,
-        Body::Declare(declare) => cursor::declare(session, prepared, declare, parameters).await,
-        Body::Fetch(fetch) => cursor::fetch(session, fetch).await,
+        Body::Explain(explain) => Box::pin(explain::run(session, explain, &prepared.parameters, parameters)).await,
+        Body::Declare(declare) => Box::pin(cursor::declare(session, prepared, declare, parameters)).await,
+        Body::Fetch(fetch) => Box::pin(cursor::fetch(session, fetch)).await,
         Body::Close(name) => cursor::close(session, name.as_deref()),
         Body::Nothing(tag) => Ok(done(*tag)),
         Body::Unsupported(message, hint) => {

@@ -2,6 +2,7 @@
 //! [`watch`](crate::watch), and who runs them is `server/src/jobs`.
 
 mod alert;
+mod chart;
 mod command;
 mod control;
 mod define;
@@ -215,5 +216,18 @@ async fn alter(
             authorize(&ctx.identity, Action::GiveTo(def.owner, &role))?;
         }
     }
-    if def == **old { Ok(()) } else { define::store(session, allowed, def).map(drop) }
+    if def == **old {
+        return Ok(());
+    }
+    // Queries keep the name of a chart as they were written.
+    let catalog = &ctx.snapshot.catalog;
+    let views = catalog.views.values().filter(|view| view.depends_on.contains(&def.id.0)).map(|view| &view.name);
+    let objects = catalog.objects.values().filter(|other| other.reads.contains(&def.id.0)).map(|other| &other.name);
+    if let Some(reader) =
+        views.chain(objects).next().filter(|_| def.kind == ObjectKind::Chart && def.owner == old.owner)
+    {
+        let text = format!("cannot rename chart {} because {reader} depends on it", old.name);
+        return Err(Error::unsupported(text).hint("Drop that first, and create it again afterwards."));
+    }
+    define::store(session, allowed, def).map(drop)
 }

@@ -135,7 +135,8 @@ fn defaults_shown(ctx: &QueryContext, default: &DefaultFor) -> String {
         | Grantable::Database
         | Grantable::Refreshed
         | Grantable::Job
-        | Grantable::Resource => "schemas",
+        | Grantable::Resource
+        | Grantable::Picture => "schemas",
     };
     let mut roles = ctx.meta.roles.values().chain(ctx.snapshot.catalog.roles.values());
     let owner = roles.find(|r| r.id == default.owner).map(|r| names::quoted(&r.name)).unwrap_or_default();

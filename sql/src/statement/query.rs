@@ -36,7 +36,7 @@ pub(super) async fn run(
             prepared.statement.plans.planned(&ctx, query, &declared, || plan_query(&ctx, query, &declared))?
         }
     };
-    rows(&ctx, planned, parameters).await
+    Box::pin(rows(&ctx, planned, parameters)).await
 }
 
 /// Plans with the parameter types found before.

@@ -96,10 +96,11 @@ impl Object {
     /// The query that it is made of. That of a static segment has its columns, and no rows.
     pub(crate) fn query(&self, catalog: &TenantCatalog) -> Result<Option<String>> {
         let predicate = match &self.clauses.source {
+            Some(_) if self.def.kind == ObjectKind::Chart => return Ok(Some(self.unbound()?.to_string())),
             Some(Source::Query(query)) => return Ok(Some(query.clone())),
             Some(Source::Where(predicate)) => predicate,
             Some(Source::Static) => "false",
-            Some(Source::Value(_)) | None => return Ok(None),
+            Some(Source::Value(_) | Source::Rows(_)) | None => return Ok(None),
         };
         let Some((table, _)) = self.entity(catalog)? else { return Ok(None) };
         let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
@@ -198,8 +199,12 @@ pub(crate) fn remove(snapshot: &TenantSnapshot, key: &RecordKey) -> Op {
 
 /// An id that is the same wherever and whenever it is made of the same: 128 bits in hex.
 pub(crate) fn identity(of: &impl Serialize) -> String {
-    let digest =
-        ring::digest::digest(&ring::digest::SHA256, &serde_json::to_vec(of).expect("keys of maps are strings"));
+    digest(&serde_json::to_vec(of).expect("keys of maps are strings"))
+}
+
+/// The same of bytes.
+pub(crate) fn digest(bytes: &[u8]) -> String {
+    let digest = ring::digest::digest(&ring::digest::SHA256, bytes);
     digest.as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

@@ -55,6 +55,11 @@ const FULL_REFRESH: Known = ("full_refresh_every", Takes::Duration, Is("1 day"))
 const SEGMENT: &[Known] =
     &[("history", Takes::Duration, Is("30 days")), ("max_change", Takes::Share, Nothing), FULL_REFRESH];
 const VIEW: &[Known] = &[("late_window", Takes::Duration, Nothing), FULL_REFRESH];
+const DASHBOARD: &[Known] = &[
+    ("title", Takes::Text, Nothing),
+    ("theme", Takes::OneOf(&["light", "dark", "print", "report"]), Nothing),
+    ("locale", Takes::OneOf(&["en", "zh", "zh-CN"]), Nothing),
+];
 
 const CHANNEL: &[Known] = &[
     ("locale", Takes::Text, Is("en")),
@@ -89,6 +94,7 @@ const CHANNELS: &[(&str, &[Known])] = &[
             ("password", Takes::Secret, Nothing),
             ("sender", Takes::Addresses, Needed),
             ("recipients", Takes::Addresses, Needed),
+            ("charts", SWITCH, Is("true")),
         ],
     ),
     (
@@ -147,6 +153,11 @@ impl Object {
     /// Whether an option says this word.
     pub fn says(&self, key: &str, word: &str) -> bool {
         self.option(key).is_some_and(|said| said.eq_ignore_ascii_case(word))
+    }
+
+    /// Whether the messages of a channel have pictures.
+    pub(crate) fn shows_charts(&self) -> bool {
+        self.says("charts", "true")
     }
 
     /// The number that an option says.
@@ -218,7 +229,9 @@ impl Object {
             | ObjectKind::Probe
             | ObjectKind::Entity
             | ObjectKind::Template
-            | ObjectKind::Secret => &[],
+            | ObjectKind::Secret
+            | ObjectKind::Chart => &[],
+            ObjectKind::Dashboard => DASHBOARD,
         };
         self.types().iter().filter(|(name, _)| *name == self.of_type()).flat_map(|(_, known)| *known).chain(of_kind)
     }

@@ -21,9 +21,10 @@ use super::alert::machine::{Event, Severity};
 use super::alert::silence::Suppressors;
 use super::alert::{Fields, owe};
 use super::secret::Endpoint;
-use super::template::{Message, word};
+use super::template::{Message, language, word};
 use super::{Object, decoded, identity, put, put_state, remove, state};
 use crate::catalog::{Value, history};
+use crate::chart::mail::Figure;
 use crate::database::Database;
 
 /// A channel holds no more bytes than this, which is some 20,000 usual notifications; what comes then fails at once.
@@ -42,6 +43,9 @@ pub(crate) struct Notification {
     /// None for a test, which has a message instead.
     pub(crate) event: Option<Event>,
     pub(crate) message: Option<String>,
+    /// In place of the usual one.
+    pub(crate) subject: Option<String>,
+    pub(crate) figure: Option<Figure>,
     /// The time of the evaluation, and the zone that times are shown in.
     pub(crate) at: i64,
     pub(crate) zone: String,
@@ -101,6 +105,7 @@ pub struct Delivery {
     pub reached: AtomicUsize,
     tenant: TenantId,
     key: RecordKey,
+    figure: Option<Figure>,
 }
 
 /// Why an attempt has failed.
@@ -326,7 +331,8 @@ impl Database {
                 Some(notification) => self.attempt_of(&mut outbox, notification, now_us)?,
                 None => None,
             };
-            if let (true, Some(delivery)) = (self.try_ops(&snapshot, outbox.finish()?).await?, delivery) {
+            if let (true, Some(mut delivery)) = (self.try_ops(&snapshot, outbox.finish()?).await?, delivery) {
+                Box::pin(self.illustrate(&mut delivery)).await;
                 return Ok(Next::Send(Box::new(delivery)));
             }
         }
@@ -345,6 +351,21 @@ impl Database {
             outbox.attempted(notification, result, self.engine.clock().now_us())?;
             if self.try_ops(&snapshot, outbox.finish()?).await? {
                 return Ok(());
+            }
+        }
+    }
+
+    /// Draws the chart of a mail, in the language of its channel. If that fails the mail says so.
+    async fn illustrate(self: &Arc<Self>, delivery: &mut Delivery) {
+        let Some(mut figure) = delivery.figure.take() else { return };
+        let chinese = language(delivery.channel.object.option("locale").unwrap_or_default()) == "zh";
+        figure.arguments.splice(..0, chinese.then(|| ("locale".to_string(), "zh".to_string())));
+        match self.attachment(delivery.tenant, figure).await {
+            Ok(chart) => delivery.message.chart = Some(chart),
+            Err(error) => {
+                warn!(tenant = %delivery.tenant, id = delivery.message.id, %error, "a mail goes without its chart");
+                let words = if chinese { "图表无法绘制：" } else { "The chart could not be drawn: " };
+                delivery.message.text += &format!("\n\n{words}{}", error.message());
             }
         }
     }
@@ -375,6 +396,7 @@ impl Database {
                         channel,
                         message,
                         reached: notification.reached.into(),
+                        figure: notification.figure,
                         tenant,
                     }));
                 }

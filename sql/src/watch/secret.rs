@@ -25,26 +25,29 @@ impl SecretKey {
 
     /// Nonce and cipher text in base64, which open for this tenant only.
     pub(crate) fn seal(&self, tenant: TenantId, value: &Secret) -> Result<String> {
+        Ok(STANDARD.encode(self.sealed(&tenant.0.to_be_bytes(), value.reveal().into())?))
+    }
+
+    /// Nonce and cipher text, which open for this purpose only.
+    pub(crate) fn sealed(&self, purpose: &[u8], mut bytes: Vec<u8>) -> Result<Vec<u8>> {
         let failed = |_| Error::internal("a secret could not be sealed");
         let nonce: [u8; NONCE_LEN] = generate(&SystemRandom::new()).map_err(failed)?.expose();
-        let mut sealed = value.reveal().as_bytes().to_vec();
         self.0
-            .seal_in_place_append_tag(
-                Nonce::assume_unique_for_key(nonce),
-                Aad::from(tenant.0.to_be_bytes()),
-                &mut sealed,
-            )
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(purpose), &mut bytes)
             .map_err(failed)?;
-        Ok(STANDARD.encode([nonce.as_slice(), &sealed].concat()))
+        Ok([nonce.as_slice(), &bytes].concat())
+    }
+
+    /// None unless this key has sealed them, for this purpose.
+    pub(crate) fn opened(&self, purpose: &[u8], mut bytes: Vec<u8>) -> Option<Vec<u8>> {
+        let (nonce, sealed) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
+        Some(self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::from(purpose), sealed).ok()?.to_vec())
     }
 
     fn open(&self, tenant: TenantId, secret: &ObjectDef) -> Result<Secret> {
         let opened = || {
-            let mut bytes = STANDARD.decode(&secret.clauses).ok()?;
-            let (nonce, sealed) = bytes.split_first_chunk_mut::<NONCE_LEN>()?;
-            let value =
-                self.0.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::from(tenant.0.to_be_bytes()), sealed);
-            std::str::from_utf8(value.ok()?).ok().map(Secret::new)
+            let value = self.opened(&tenant.0.to_be_bytes(), STANDARD.decode(&secret.clauses).ok()?)?;
+            std::str::from_utf8(&value).ok().map(Secret::new)
         };
         opened().ok_or_else(|| {
             let text = format!("secret \"{}\" was sealed by another key than that of secret_key_file", secret.name);

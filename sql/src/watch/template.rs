@@ -41,6 +41,7 @@ pub struct Message {
     pub text: String,
     /// All that a template can name (docs/channels.md).
     pub fields: Json,
+    pub chart: Option<crate::chart::Attachment>,
 }
 
 /// Whether a template can be read.
@@ -103,6 +104,7 @@ pub(super) fn word(
     let (locale, fields) = (channel.option("locale").unwrap_or_default(), fields(database, notification));
     let usual = render(if language(locale) == "zh" { CHINESE } else { ENGLISH }, "text", &fields)?;
     let (subject, text) = usual.split_once('\n').unwrap_or((&usual, ""));
+    let subject = notification.subject.as_deref().unwrap_or(subject);
     let own = notification
         .template
         .map(|oid| in_locale(catalog, oid, locale))
@@ -114,7 +116,15 @@ pub(super) fn word(
     let subject = own.subject.map_or_else(|| Ok(subject.to_string()), |source| render(&source, "text", &fields))?;
     let body = own.body.map_or_else(|| Ok(text.to_string()), |source| render(&source, &format, &fields))?;
     let text = if matches!(format.as_str(), "text" | "markdown") { &body } else { text }.trim_end().to_string();
-    Ok(Message { id: notification.id.clone(), subject: subject.replace(['\r', '\n'], " "), body, format, text, fields })
+    Ok(Message {
+        id: notification.id.clone(),
+        subject: subject.replace(['\r', '\n'], " "),
+        body,
+        format,
+        text,
+        fields,
+        chart: None,
+    })
 }
 
 /// The template of that name in this locale, else in its language, else without a locale, else any. None if it is gone with its alert.
@@ -129,7 +139,7 @@ fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<O
         .transpose()
 }
 
-fn language(locale: &str) -> String {
+pub(super) fn language(locale: &str) -> String {
     locale.split(['-', '_']).next().unwrap_or_default().to_ascii_lowercase()
 }
 

@@ -23,7 +23,7 @@ impl Stage<'_> {
         Ok(())
     }
 
-    fn has_object(&self, oid: u32) -> bool {
+    pub(super) fn has_object(&self, oid: u32) -> bool {
         let catalog = self.catalog();
         let relation = self.table(TableId(oid)).is_some()
             || catalog.view(ViewId(oid)).is_some()

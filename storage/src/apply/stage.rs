@@ -16,7 +16,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, ViewMessage};
 use crate::format::state::HeaderMessage;
 use crate::ids::{
-    FIRST_TENANT_OID, HIDDEN_SCHEMA, Index, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId,
+    FIRST_TENANT_OID, HIDDEN_SCHEMA, Index, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, ViewId,
 };
 use crate::jobs::Job;
 use crate::kv::key::{self, Kind};
@@ -532,15 +532,8 @@ impl<'a> Stage<'a> {
 
     /// What the view reads is still there.
     fn check_dependencies(&self, view: &ViewDef) -> Result<(), Reject> {
-        let catalog = self.catalog();
-        let known = |oid: u32| {
-            let relation = self.table(TableId(oid)).is_some()
-                || catalog.view(ViewId(oid)).is_some()
-                || catalog.sequence(SequenceId(oid)).is_some();
-            relation || catalog.user_type(TypeId(oid)).is_some()
-        };
         // Relations of the system catalog have lower numbers and cannot go.
-        let gone = |oid: &u32| *oid >= FIRST_TENANT_OID && !known(*oid);
+        let gone = |oid: &u32| *oid >= FIRST_TENANT_OID && !self.has_object(*oid);
         if view.depends_on.iter().any(gone) { stale() } else { Ok(()) }
     }
 

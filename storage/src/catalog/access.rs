@@ -133,6 +133,8 @@ pub enum Grantable {
     Job,
     /// A channel, template, secret or entity.
     Resource,
+    /// A chart or dashboard.
+    Picture,
 }
 
 impl Grantable {
@@ -147,6 +149,7 @@ impl Grantable {
             Grantable::Column => CHANGE.and(READ),
             Grantable::Sequence => Privileges::USAGE.and(Privileges::SELECT).and(Privileges::UPDATE),
             Grantable::Schema => Privileges::USAGE.and(Privileges::CREATE),
+            Grantable::Picture => Privileges::SELECT,
             Grantable::Type | Grantable::Resource => Privileges::USAGE,
             Grantable::Database => Privileges::CREATE.and(Privileges::TEMPORARY).and(Privileges::CONNECT),
             Grantable::Function | Grantable::Job => Privileges::EXECUTE,
@@ -166,7 +169,8 @@ impl Grantable {
             | Grantable::Schema
             | Grantable::Refreshed
             | Grantable::Job
-            | Grantable::Resource => Privileges::NONE,
+            | Grantable::Resource
+            | Grantable::Picture => Privileges::NONE,
         }
     }
 
@@ -178,9 +182,12 @@ impl Grantable {
             Grantable::Function => Some('f'),
             Grantable::Type => Some('T'),
             Grantable::Schema => Some('n'),
-            Grantable::Column | Grantable::Database | Grantable::Refreshed | Grantable::Job | Grantable::Resource => {
-                None
-            }
+            Grantable::Column
+            | Grantable::Database
+            | Grantable::Refreshed
+            | Grantable::Job
+            | Grantable::Resource
+            | Grantable::Picture => None,
         }
     }
 

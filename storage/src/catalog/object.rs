@@ -1,5 +1,5 @@
 //! Objects: what Sightline has beside PostgreSQL's relations and types. Some run by themselves, as their owner (schedules, alerts,
-//! probes, segments, materialized views); the others serve these.
+//! probes, segments, materialized views); charts and dashboards are looked at; the others serve these.
 //!
 //! All have one definition. What only one kind says is SQL text here, as the query of a view is. What became of runs is beside the
 //! catalog ([`jobs`](crate::jobs), [`records`](crate::records)): a run changes no definition.
@@ -70,13 +70,15 @@ pub enum ObjectKind {
     Channel,
     Template,
     Secret,
+    Chart,
+    Dashboard,
 }
 
 impl ObjectKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 9] = {
+    pub const ALL: [ObjectKind; 11] = {
         use ObjectKind::*;
-        [Schedule, Alert, Probe, Segment, MaterializedView, Entity, Channel, Template, Secret]
+        [Schedule, Alert, Probe, Segment, MaterializedView, Entity, Channel, Template, Secret, Chart, Dashboard]
     };
 
     /// What messages call it; SQL has the same words.
@@ -91,6 +93,8 @@ impl ObjectKind {
             ObjectKind::Channel => "channel",
             ObjectKind::Template => "template",
             ObjectKind::Secret => "secret",
+            ObjectKind::Chart => "chart",
+            ObjectKind::Dashboard => "dashboard",
         }
     }
 
@@ -109,6 +113,7 @@ impl ObjectKind {
         match (self.is_relation(), self.runs()) {
             (true, _) => Grantable::Refreshed,
             (false, true) => Grantable::Job,
+            (false, false) if matches!(self, ObjectKind::Chart | ObjectKind::Dashboard) => Grantable::Picture,
             (false, false) => Grantable::Resource,
         }
     }

@@ -10,6 +10,7 @@ use super::{Arg, Function, returns};
 use crate::authorize::{Action, authorize};
 use crate::catalog::names;
 use crate::catalog::rows::Value;
+use crate::chart::pass;
 use crate::plan::QueryContext;
 use crate::statement::object::definition;
 use crate::watch::refresh::Refreshed;
@@ -29,7 +30,23 @@ pub(super) const FUNCTIONS: &[Function] = &[
         Ok(named(ctx, args)?.iter().map(shown).collect::<Result<Vec<_>>>()?.join(";\n").into())
     }),
     Function::new("segment_version", &[Arg::Named, Arg::Int], returns::int8, segment_version).required(1),
+    Function::new("chart_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+        address(ctx, ObjectKind::Chart, args)
+    })
+    .required(1),
+    Function::new("dashboard_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+        address(ctx, ObjectKind::Dashboard, args)
+    })
+    .required(1),
+    Function::new("chart_token", &[Arg::Text], returns::text, |ctx, args| {
+        Ok(pass::issue(ctx, None, args.first().and_then(Value::text))?.into())
+    })
+    .required(0),
 ];
+
+fn address(ctx: &QueryContext, kind: ObjectKind, args: &[Value]) -> Result<Value> {
+    Ok(pass::address(ctx, kind, args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text))?.into())
+}
 
 /// The objects of a kind and a name.
 fn named(ctx: &QueryContext, args: &[Value]) -> Result<Vec<Arc<ObjectDef>>> {

@@ -3,6 +3,7 @@
 
 mod alerts;
 mod channels;
+mod charts;
 mod cron;
 mod job_runs;
 mod maintenance;
@@ -28,7 +29,7 @@ use super::relation::Relation;
 use crate::plan::QueryContext;
 
 /// All relations of `sys`.
-pub(super) const RELATIONS: [(&str, Build); 34] = [
+pub(super) const RELATIONS: [(&str, Build); 36] = [
     (parts::SHAPE, parts::build),
     (tenants::SHAPE, tenants::build),
     (memory::SHAPE, memory::build),
@@ -63,6 +64,8 @@ pub(super) const RELATIONS: [(&str, Build); 34] = [
     (segments::SEGMENT_HISTORY, only_stored),
     (segments::SEGMENT_OVERRIDES, only_stored),
     (segments::PROGRESS, segments::progress),
+    (charts::CHARTS, charts::charts),
+    (charts::DASHBOARDS, charts::dashboards),
 ];
 
 /// All rows of such a relation are in a hidden table ([`history`](super::history)).

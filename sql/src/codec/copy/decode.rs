@@ -133,7 +133,7 @@ impl CopyDecoder {
             pending: Vec::new(),
             decoding: match options.format {
                 // Of it only some values are texts.
-                CopyFormat::Binary => Encoding::UTF8.decoding(),
+                CopyFormat::Binary | CopyFormat::Raw => Encoding::UTF8.decoding(),
                 CopyFormat::Text | CopyFormat::Csv => options.encoding.decoding(),
             },
             texts: columns.iter().map(|c| !options.encoding.is_utf8() && is_text(&c.ty)).collect(),
@@ -211,7 +211,7 @@ impl CopyDecoder {
         let mut buffer = std::mem::take(&mut self.pending);
         let decoded = self.decoding.push(data, false, &mut buffer);
         let taken = match self.options.format {
-            CopyFormat::Binary => self.take_binary(&buffer)?,
+            CopyFormat::Binary | CopyFormat::Raw => self.take_binary(&buffer)?,
             CopyFormat::Text | CopyFormat::Csv => self.take_lines(&buffer)?,
         };
         decoded.map_err(|e| self.at_next_line(from_function(&e)))?;

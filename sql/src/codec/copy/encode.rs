@@ -31,7 +31,7 @@ impl CopyEncoder {
         let force_quote = options.force_quote.flags(columns.iter().map(|c| c.name.as_str()));
         let texts = match options.format {
             CopyFormat::Binary => binary_texts(columns.iter().map(|c| &c.ty), options.encoding)?,
-            CopyFormat::Text | CopyFormat::Csv => Vec::new(),
+            CopyFormat::Text | CopyFormat::Csv | CopyFormat::Raw => Vec::new(),
         };
         Ok(CopyEncoder { options: options.clone(), columns, style, force_quote, texts, scratch: Vec::new() })
     }
@@ -71,6 +71,10 @@ impl CopyEncoder {
     pub fn write_row(&mut self, cells: &[Cells], row: usize, out: &mut Vec<u8>) -> Result<()> {
         if self.options.format == CopyFormat::Binary {
             return self.write_binary_row(cells, row, out);
+        }
+        if self.options.format == CopyFormat::Raw {
+            cells[0].write_binary(row, out);
+            return Ok(());
         }
         let at = out.len();
         let mut text = std::mem::take(&mut self.scratch);
@@ -122,7 +126,7 @@ impl CopyEncoder {
     fn write_field(&self, text: &[u8], quoted: bool, out: &mut Vec<u8>) {
         match self.options.format {
             CopyFormat::Csv => self.write_csv(text, quoted, out),
-            CopyFormat::Text | CopyFormat::Binary => self.write_escaped(text, out),
+            CopyFormat::Text | CopyFormat::Binary | CopyFormat::Raw => self.write_escaped(text, out),
         }
     }
 

@@ -17,6 +17,12 @@ use crate::watch::alert::machine::{Event, Fallback, Severity};
 pub struct Clauses {
     /// Names for the columns of a materialized view.
     pub columns: Option<Vec<String>>,
+    /// Those of a chart.
+    pub parameters: Option<Vec<Parameter>>,
+    /// REFRESH EVERY of a dashboard.
+    pub refresh: Option<String>,
+    /// What the mails of an alert show.
+    pub chart: Option<Reference>,
     /// ON: the table of an entity; the entity or table of a segment.
     pub on: Option<Reference>,
     /// KEY, and KEYED BY of an alert.
@@ -67,6 +73,37 @@ pub struct Reference {
     pub oid: u32,
 }
 
+/// A parameter of a chart.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Parameter {
+    pub name: String,
+    pub ty: String,
+    pub default: Option<String>,
+}
+
+/// Charts that stand side by side in a dashboard.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Row {
+    /// Each with its WIDTH in twelfths, if that is said.
+    pub charts: Vec<(Reference, Option<u64>)>,
+    /// In pixels.
+    pub height: Option<u64>,
+}
+
+impl Row {
+    pub(crate) fn said_width(&self) -> u64 {
+        self.charts.iter().filter_map(|(_, width)| *width).fold(0, u64::saturating_add)
+    }
+
+    /// How much of the row each chart has. Those without a WIDTH share what is left.
+    pub(crate) fn shares(&self) -> impl Iterator<Item = f64> {
+        let (said, others) =
+            (self.said_width() as f64, self.charts.iter().filter(|(_, width)| width.is_none()).count() as f64);
+        let whole = if others > 0.0 { crate::chart::ROW_WIDTH as f64 } else { said.max(1.0) };
+        self.charts.iter().map(move |(_, width)| width.map_or((whole - said) / others, |width| width as f64) / whole)
+    }
+}
+
 /// Where an alert's notifications go, and which.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Route {
@@ -101,6 +138,8 @@ pub enum Source {
     Static,
     /// The value of a secret.
     Value(Secret),
+    /// Those of a dashboard.
+    Rows(Vec<Row>),
 }
 
 /// How a segment or materialized view is to be refreshed.
@@ -120,7 +159,9 @@ impl Mode {
 type Reset = fn(&mut Clauses);
 
 /// The clauses that RESET takes away.
-const OPTIONAL: [(&str, Reset); 15] = [
+const OPTIONAL: [(&str, Reset); 17] = [
+    ("CHART", |c| c.chart = None),
+    ("REFRESH EVERY", |c| c.refresh = None),
     ("WHEN", |c| (c.condition, c.levels) = (None, None)),
     ("KEYED BY", |c| c.key = None),
     ("SEVERITY", |c| c.severity = None),
@@ -147,7 +188,7 @@ impl Clauses {
             ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options } };
         }
         laid_over!(columns on key mode trigger of_type contact locale zone format subject body condition severity levels pending
-            keep on_no_data on_error labels annotations notify repeat group inhibited comment command source)
+            keep on_no_data on_error labels annotations notify repeat group inhibited comment command source parameters refresh chart)
     }
 
     /// Takes away the clause that begins with these words.
@@ -168,6 +209,10 @@ impl Clauses {
                 all.push((ObjectKind::Secret, secret));
             }
         }
+        all.extend(self.chart.as_mut().map(|chart| (ObjectKind::Chart, chart)));
+        if let Some(Source::Rows(rows)) = &mut self.source {
+            all.extend(rows.iter_mut().flat_map(|row| &mut row.charts).map(|(chart, _)| (ObjectKind::Chart, chart)));
+        }
         all
     }
 }
@@ -186,6 +231,9 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
     if kind == ObjectKind::MaterializedView && p.peek_token_ref().token == Token::LParen {
         all.columns = Some(list(p, name)?);
     }
+    if kind == ObjectKind::Chart && p.peek_token_ref().token == Token::LParen {
+        all.parameters = Some(list(p, |p| parameter(p, text))?);
+    }
     loop {
         let first = p.peek_token();
         match clause(p, kind, text, &mut all)? {
@@ -198,7 +246,7 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
 
 /// Reads a clause if one follows, and answers whether it had been said before.
 fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Result<Option<bool>, ParserError> {
-    use ObjectKind::{Alert, Channel, Entity, MaterializedView, Probe, Schedule, Segment, Template};
+    use ObjectKind::{Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Segment, Template};
     if kind.runs()
         && let Some(trigger) = trigger(p)?
     {
@@ -216,8 +264,13 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
             let mode = Mode::NAMES.iter().find(|(word, _)| phrase(p, word));
             mode.is_some_and(|(_, mode)| set(&mut c.mode, *mode))
         }
-        Alert | Segment | MaterializedView if phrase(p, "AS") => set(&mut c.source, Source::Query(query(p, text)?)),
+        Alert | Segment | MaterializedView | Chart if phrase(p, "AS") => {
+            set(&mut c.source, Source::Query(query(p, text)?))
+        }
         ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),
+        Dashboard if phrase(p, "AS") => set(&mut c.source, Source::Rows(p.parse_comma_separated(row)?)),
+        Dashboard if phrase(p, "REFRESH EVERY") => set(&mut c.refresh, duration(p)?),
+        Alert if phrase(p, "CHART") => set(&mut c.chart, reference(p)?),
         Segment if phrase(p, "WHERE") => set(&mut c.source, Source::Where(expression(p, text)?)),
         Segment if phrase(p, "STATIC") => set(&mut c.source, Source::Static),
         Segment | Entity if phrase(p, "ON") => set(&mut c.on, reference(p)?),
@@ -310,6 +363,17 @@ pub(super) fn options(p: &mut Parser) -> Result<Vec<(String, OptionValue)>, Pars
 
 fn reference(p: &mut Parser) -> Result<Reference, ParserError> {
     Ok(Reference { name: parts(p)?, oid: 0 })
+}
+
+fn parameter(p: &mut Parser, text: &str) -> Result<Parameter, ParserError> {
+    let (name, ty) = (name(p)?, as_written(p, text, |p| p.parse_data_type().map(drop))?);
+    Ok(Parameter { name, ty, default: behind(p, "DEFAULT", |p| expression(p, text))? })
+}
+
+fn row(p: &mut Parser) -> Result<Row, ParserError> {
+    expect(p, "ROW")?;
+    let charts = list(p, |p| Ok((reference(p)?, behind(p, "WIDTH", |p| p.parse_literal_uint())?)))?;
+    Ok(Row { charts, height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
 }
 
 fn route(p: &mut Parser) -> Result<Route, ParserError> {

@@ -134,6 +134,7 @@ impl Chance {
             labels: self.some(|c| c.several(|c| (c.word(), c.text()))),
             annotations: self.some(|c| c.several(|c| (c.word(), c.text()))),
             notify: self.some(|c| c.several(route)),
+            chart: self.some(Chance::reference),
             repeat: self.maybe(),
             group: self.some(|c| (c.name(), c.maybe())),
             inhibited: self.some(|c| (c.several(Chance::reference), c.some(Chance::name).unwrap_or_default())),
@@ -174,6 +175,21 @@ impl Chance {
                 ..none
             },
             ObjectKind::Secret => none,
+            ObjectKind::Chart => {
+                let parameter = |c: &mut Chance| Parameter {
+                    name: c.word(),
+                    ty: "numeric(9, 2)".to_string(),
+                    default: c.some(Chance::condition),
+                };
+                Clauses { parameters: self.some(|c| c.several(parameter)), source: Some(self.query()), ..none }
+            }
+            ObjectKind::Dashboard => {
+                let row = |c: &mut Chance| Row {
+                    charts: c.several(|c| (c.reference(), c.some(|_| 4))),
+                    height: c.some(|_| 200),
+                };
+                Clauses { refresh: self.maybe(), source: Some(Source::Rows(self.several(row))), ..none }
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use sightline_functions::text::quote::quote_ident;
 use sightline_storage::catalog::ObjectKind;
 
 use super::trigger::OUTCOMES;
-use super::{Clauses, Command, CreateObject, Mode, OptionValue, Route, Source, TriggerClause};
+use super::{Clauses, Command, CreateObject, Mode, OptionValue, Parameter, Route, Row, Source, TriggerClause};
 use crate::watch::alert::machine::{Event, Fallback};
 use crate::watch::name_of;
 
@@ -24,6 +24,7 @@ impl Clauses {
     /// Each on a line of its own, since an expression may end in a comment.
     pub(crate) fn written(&self, kind: ObjectKind) -> String {
         let mut out = self.columns.as_deref().map(|columns| format!(" {}", list(columns))).unwrap_or_default();
+        out.extend(self.parameters.as_deref().map(|all| format!(" ({})", commas(all, ToString::to_string))));
         let mut line =
             |words: &str, value: Option<String>| out.extend(value.map(|value| format!("\n  {words}{value}")));
         let text = |value: &Option<String>| value.as_deref().map(literal);
@@ -64,6 +65,8 @@ impl Clauses {
         line("LABELS ", self.labels.as_deref().map(|labels| pairs(labels, |value| literal(value))));
         line("ANNOTATIONS ", self.annotations.as_deref().map(|notes| pairs(notes, |value| literal(value))));
         line("NOTIFY ", self.notify.as_deref().map(|routes| commas(routes, ToString::to_string)));
+        line("CHART ", self.chart.as_ref().map(|chart| written(&chart.name)));
+        line("REFRESH EVERY ", text(&self.refresh));
         line("REPEAT EVERY ", text(&self.repeat));
         line("GROUP BY ", self.group.as_ref().map(|(by, wait)| list(by) + &behind(" WAIT ", text(wait))));
         line(
@@ -85,9 +88,24 @@ impl Display for Source {
         match self {
             Source::Query(query) => write!(f, "AS {query}"),
             Source::Where(predicate) => write!(f, "WHERE {predicate}"),
+            Source::Rows(rows) => write!(f, "AS {}", commas(rows, ToString::to_string)),
             Source::Static => f.write_str("STATIC"),
             Source::Value(_) => f.write_str("AS '********'"),
         }
+    }
+}
+
+impl Display for Parameter {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let ended = |text: &String| if text.contains("--") { format!("{text}\n") } else { text.clone() };
+        write!(f, "{} {}{}", name(&self.name), ended(&self.ty), behind(" DEFAULT ", self.default.as_ref().map(ended)))
+    }
+}
+
+impl Display for Row {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        let charts = commas(&self.charts, |(chart, width)| written(&chart.name) + &behind(" WIDTH ", *width));
+        write!(f, "ROW ({charts}){}", behind(" HEIGHT ", self.height))
     }
 }
 

@@ -52,6 +52,7 @@ use self::relations::{
 };
 
 use crate::analysis::Meanings;
+use crate::plan::chart;
 use crate::walk;
 
 pub(in crate::plan) use self::calls::named_call;
@@ -454,7 +455,17 @@ impl VisitorMut for Pass {
         ControlFlow::Continue(())
     }
 
+    fn pre_visit_table_factor(&mut self, factor: &mut TableFactor) -> ControlFlow<()> {
+        if let Some(query) = chart::call::query_of(factor) {
+            select_list::name_columns(query, false, &Default::default());
+        }
+        ControlFlow::Continue(())
+    }
+
     fn post_visit_table_factor(&mut self, factor: &mut TableFactor) -> ControlFlow<()> {
+        if matches!(factor, TableFactor::Table { name, args: Some(_), .. } if chart::call::function(name).is_some()) {
+            return ControlFlow::Continue(());
+        }
         match crate::files::relation(factor) {
             Ok(Some(files)) => {
                 *factor = files;

@@ -86,15 +86,13 @@ pub(super) async fn read(session: &mut Session, ctx: &Arc<QueryContext>, copy: C
 /// COPY … TO 'file'. The file takes its name when it is whole.
 pub(super) async fn write(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy, path: &str) -> Result<Answer> {
     let root = Root::of(ctx);
-    let (planned, options) = super::outgoing(ctx, source, copy)?;
+    let (columns, options, mut rows) = super::outgoing(ctx, source, copy).await?;
     let relid = match &copy.source {
         CopySource::Table(name, _) => names::table(ctx, name).map_or(0, |table| table.id.0),
         CopySource::Query(_) | CopySource::Write => 0,
     };
-    let columns = planned.columns.clone();
     let name = path.to_string();
     let mut sink = Sink::start(move || root.create(&name)).await?;
-    let mut rows = crate::plan::run(ctx, planned, Vec::new()).await?;
     let progress = ctx.limits.show_progress(Progress::new(relid, "COPY TO", "FILE", 0));
     let mut encoder = CopyEncoder::new(columns, &options, ctx.settings.style().clone())?;
     let (mut out, mut sent) = (Vec::new(), 0);

@@ -12,6 +12,7 @@ use super::options;
 use crate::answer::Notice;
 use crate::authorize::{Action, authorize};
 use crate::catalog::Value;
+use crate::chart::mail::Figure;
 use crate::codec::datetime_input::parse_timestamptz;
 use crate::parser::object::Name;
 use crate::plan::QueryContext;
@@ -108,7 +109,7 @@ pub(super) fn execute(
     Ok(run_id(def.id.0, last.map_or(number, |(number, _)| number)).cast_signed().into())
 }
 
-/// EXECUTE CHANNEL: a message is queued with the statement's transaction. Answers its id.
+/// EXECUTE CHANNEL: a message, with a chart if one is named, is queued with the statement's transaction. Answers its id.
 pub(super) fn test(
     session: &mut Session,
     ctx: &QueryContext,
@@ -116,16 +117,35 @@ pub(super) fn test(
     given: &[(String, Option<String>)],
 ) -> Result<Value> {
     let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
-    if let Some((key, _)) = given.iter().find(|(key, _)| key != "message") {
-        return Err(unknown(key, &["message"]));
+    const OPTIONS: [&str; 4] = ["subject", "message", "chart", "dashboard"];
+    if let Some((key, _)) = given.iter().find(|(key, _)| !OPTIONS.contains(&key.as_str())) {
+        return Err(unknown(key, &OPTIONS));
     }
+    let said = |name: &str| given.iter().find(|(key, _)| key == name).and_then(|(_, value)| value.clone());
+    let shown = match (said("chart"), said("dashboard")) {
+        (Some(_), Some(_)) => {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, "a message has a chart or a dashboard, not both"));
+        }
+        (chart, dashboard) => {
+            chart.map(|name| (ObjectKind::Chart, name)).or(dashboard.map(|name| (ObjectKind::Dashboard, name)))
+        }
+    };
+    let shown = shown.map(|(kind, wanted)| Figure::named(ctx, kind, &wanted)).transpose()?;
     let (id, now_us) = (uuid::Uuid::new_v4().simple().to_string(), ctx.database.engine.clock().now_us());
     let mut outbox = Outbox::of(&ctx.snapshot, def.id.0)?;
+    if shown.is_some() && !outbox.channel.shows_charts() {
+        let text = format!("channel \"{}\" cannot carry a picture", def.name);
+        return Err(
+            Error::unsupported(text).hint("Use one of type email, or put what chart_url() answers into the message.")
+        );
+    }
     outbox.queue(Notification {
         id: id.clone(),
         object: def.id.0,
         name: def.name.clone(),
-        message: given.first().and_then(|(_, message)| message.clone()),
+        message: said("message"),
+        subject: said("subject").or(shown.as_ref().map(|(_, name)| name.clone())),
+        figure: shown.map(|(figure, _)| figure),
         at: now_us,
         zone: ctx.settings.time_zone().to_string(),
         ..Notification::due(now_us, 0)

@@ -11,7 +11,7 @@ use sightline_storage::ids::{ObjectId, TableId, ViewId};
 use sightline_storage::jobs::Job;
 use sqlparser::ast::Expr;
 
-use super::{alert, command, control, definition, graph, options, relation};
+use super::{alert, chart, command, control, definition, graph, options, relation};
 use crate::answer::{Column, Notice};
 use crate::authorize::{Action, Allowed, authorize};
 use crate::catalog::history;
@@ -98,6 +98,7 @@ pub(super) async fn define(
             command::warn_of_circle(session, &object.def, command)?;
         }
         (ObjectKind::Alert, _) => alert::check(session, &ctx, &object)?,
+        (ObjectKind::Dashboard, _) => chart::check_dashboard(&object)?,
         (kind, _) if kind.is_relation() => relation::prepare(session, allowed, &mut object, old.as_ref(), &columns)?,
         _ => {}
     }
@@ -239,13 +240,15 @@ fn readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
 
 /// It has the clauses that its kind needs, and they make sense. A key that is not said is that of its entity or table.
 fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<()> {
-    use ObjectKind::{Alert, Channel, Entity, MaterializedView, Probe, Schedule, Secret, Segment, Template};
+    use ObjectKind::{
+        Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Secret, Segment, Template,
+    };
     let (kind, entity) = (object.def.kind, object.entity(&ctx.snapshot.catalog)?);
     let c = &mut object.clauses;
     c.key = c.key.take().or(entity.clone().map(|(_, key)| key).filter(|key| !key.is_empty()));
     let missing = match kind {
         Schedule if c.command.is_none() => Some("DO"),
-        Alert | MaterializedView | Secret if c.source.is_none() => Some("AS"),
+        Alert | MaterializedView | Secret | Chart | Dashboard if c.source.is_none() => Some("AS"),
         Segment if c.source.is_none() => Some("WHERE, AS or STATIC"),
         Segment | Entity if c.on.is_none() && !matches!(c.source, Some(Source::Query(_))) => Some("ON"),
         Segment | Entity if c.key.is_none() => Some("KEY, or ON a table with a primary key"),
@@ -299,6 +302,7 @@ fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>>
             return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));
         }
         (Arc::make_mut(&mut object.def).reads, columns) = (relations_of(&owner, query), planned.columns);
+        chart::check_parameters(ctx, object)?;
         if matches!(object.def.trigger, Trigger::Change { every: None, .. }) && ages(ctx, query, &object.def.reads)? {
             return Err(Error::new(
                 SqlState::INVALID_OBJECT_DEFINITION,

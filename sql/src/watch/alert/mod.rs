@@ -6,6 +6,7 @@
 //! 3. `route` makes notifications of the events, but for those that are silenced or inhibited (`silence`).
 //! 4. The new standing, its history and the notifications are operations of one transaction, with the end of the run.
 
+pub(crate) mod figure;
 pub mod machine;
 pub(crate) mod observe;
 mod route;
@@ -105,6 +106,7 @@ pub(crate) fn evaluate(
     let fired = transitions.iter().filter(begins).map(|x| x.fingerprint.clone()).collect();
     let rows = transitions.iter().filter(|x| x.is_history()).map(|x| x.history_row(alert, t, None)).collect();
     let mut ops = Vec::from_iter(history::ALERTS.append(&ctx.snapshot, rows)?);
+    observed.iter().for_each(|observed| figure::remember(ctx, alert, observed, t));
     ops.extend(route::route(ctx, alert, &mut transitions, t)?);
 
     let left = transitions.into_iter().filter(|x| x.instance.phase.state != State::Ok);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use sightline_storage::command::Op;
 use sightline_storage::error::Result;
 
+use super::figure::figure;
 use super::machine::Event;
 use super::silence::Suppressors;
 use super::{Fields, Transition, episode_id, fields, onset};
@@ -73,6 +74,9 @@ pub(super) fn route(
         for ((_, suppressed_by), notification) in grouped {
             match suppressed_by {
                 Some(by) => outbox.suppress(&notification, by),
+                None if outbox.channel.shows_charts() => {
+                    outbox.queue(Notification { figure: figure(ctx, alert, &notification), ..notification })
+                }
                 None => outbox.queue(notification),
             }
         }
