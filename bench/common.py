@@ -42,6 +42,7 @@ class Server:
         if not found:
             raise SystemExit(f"bench: the server did not start, see {self.log.name}")
         self.host, self.port = found[1], int(found[2])
+        self.http = ready.split()[-1]
 
     def flushed(self):
         """Waits until no row is hot: start the server with a small FLUSH_BYTES for it."""

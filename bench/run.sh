@@ -10,6 +10,8 @@ packages=(duckdb datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 
 case ${1:-} in
 tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch) ;;
+# The last kaleido that brings its own browser.
+chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
 '')
     echo 'tpch    TPC-H: 22 queries beside DataFusion on Parquet and DuckDB; all answers are compared'
     echo 'web     hits of web pages: 43 queries beside the same two; all answers are compared'
@@ -24,10 +26,11 @@ tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard 
     echo 'ageing  one-row INSERTs beside OPTIMIZE TABLE, scans after deletes and after it'
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
     echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
+    echo 'chart   lines as PNG and SVG, and a dashboard, beside matplotlib, vl-convert and plotly'
     exit
     ;;
 *)
-    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog, watch" >&2
+    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog, watch, chart" >&2
     exit 2
     ;;
 esac

@@ -186,10 +186,28 @@ Nothing that was acknowledged is lost, nothing is doubled, nothing is half there
     esac
 }
 
+dashboard() {
+    local name from=$EPOCHREALTIME
+    local fetch='import sys, urllib.request; urllib.request.urlretrieve(*sys.argv[1:])'
+    say "a dashboard of the flights"
+    sql -f dashboard.sql
+    mkdir -p out
+    for name in $(ask 'SELECT name FROM sys.charts'); do
+        sql -c "\copy (SELECT * FROM chart('$name')) TO 'out/$name.png' (FORMAT png, SCALE 2)"
+    done
+    for name in flights.{png,pdf,html}; do
+        no_proxy='*' python3 -c "$fetch" "http://$http_address/dashboards/demo/$name" "out/$name"
+    done
+    ask "SELECT * FROM chart_text('daily')"
+    printf '\ndrawn in %s:\n' "$(seconds "$from")"
+    printf '%s\n' "$PWD"/out/*
+}
+
 farewell() {
     say "connect"
     cat <<TEXT
 psql postgres://sightline@$pg_address/demo
+open http://$http_address/dashboards/demo/flights
 curl http://$http_address/metrics
 data $data
 log  $work/server.log
@@ -211,5 +229,6 @@ watch
 crash
 compare
 rollups
+dashboard
 printf '\nThe demo took %s s.\n' "$SECONDS"
 farewell

@@ -10,6 +10,7 @@ import hmac
 import http.server
 import json
 import os
+import re
 import socket
 import ssl
 import sys
@@ -224,6 +225,38 @@ def mail():
     assert not mails
 
 
+def charts_in_mails():
+    def shown():
+        """The subject, the plain part, the alt text and the attachments of the mail that is on its way."""
+        eventually("SELECT 1 FROM sys.channels WHERE name = 'by_none' AND queued = 0")
+        got = mails.pop()[1]
+        found = re.search('<img src="cid:(.*?)" alt="(.*?)"', got.get_body("html").get_content())
+        pictures = [(part["Content-ID"], part.get_content()[:4]) for part in got.walk() if part.get_content_type() == "image/png"]
+        assert pictures == ([(f"<{found[1]}>", b"\x89PNG")] if found else [])
+        files = [(part.get_filename(), part.get_content()[:4]) for part in got.walk() if part.is_attachment()]
+        return got["Subject"], got.get_body("plain").get_content(), found and found[2], files
+
+    db.execute("""CREATE TABLE cpu (n serial, host text, used integer);
+                  CREATE CHART used (p_host text DEFAULT 'none') AS SELECT n, used FROM cpu WHERE host = p_host VISUALISE DRAW line;
+                  CREATE CHART broken AS SELECT 1 / (count(*) - 3) FROM cpu; CREATE DASHBOARD board AS ROW (used);
+                  CREATE ALERT cpu MANUAL KEYED BY (host) WHEN used > 99 THEN P1 WHEN used > 80 THEN P2 NOTIFY by_none
+                      AS SELECT host, count(*), max(used) AS used FROM cpu GROUP BY 1;
+                  CREATE ALERT idle MANUAL KEYED BY (host) NOTIFY by_none CHART used AS SELECT host, min(used) AS least FROM cpu GROUP BY 1 HAVING 15 > min(used)""")
+    for used in (10, 40, 95):
+        db.execute(f"INSERT INTO cpu (host, used) VALUES ('db1', {used})")
+        evaluate("cpu")
+    _, text, alt_text, _ = shown()
+    assert alt_text.endswith("由 10 上升至 95。阈值 80。") and "┤" in text and "╌ 阈值 80" in text, (text, alt_text)
+    evaluate("idle")
+    assert shown()[2].endswith("最低 10（1）。由 10 上升至 95。阈值 15。")
+    db.execute("CREATE SCHEDULE report MANUAL DO EXECUTE CHANNEL by_none WITH (subject = '日报', dashboard = 'board?p_host=db1')")
+    db.execute("SELECT wait_run(run_schedule('report'))")
+    subject, text, alt_text, files = shown()
+    assert (subject, files) == ("日报", [("board.pdf", b"%PDF")]) and "┤" in text and "95" in alt_text
+    db.execute("EXECUTE CHANNEL by_none WITH (chart = 'broken')")
+    assert "division by zero" in shown()[1]
+
+
 def private_addresses():
     for number, host in enumerate(["169.254.169.254", "127.0.0.2", "0x7f000002", "[::ffff:127.0.0.2]", "[::1]"]):
         db.execute(f"CREATE CHANNEL inner{number} TYPE webhook WITH (url = 'http://{host}:{PORT}/'); EXECUTE CHANNEL inner{number}")
@@ -266,6 +299,6 @@ receiver = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Receiver)
 PORT = receiver.server_port
 threading.Thread(target=receiver.serve_forever, daemon=True).start()
 db.execute(f"CREATE SECRET key AS 'hunter2-old'; ALTER SECRET key AS '{KEY}'")
-for check in (webhooks_and_robots, templates, queues, mail, private_addresses, probes, itself):
+for check in (webhooks_and_robots, templates, queues, mail, charts_in_mails, private_addresses, probes, itself):
     check()
     print(check.__name__, "ok", flush=True)

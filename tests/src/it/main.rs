@@ -13,6 +13,7 @@ mod browsing;
 mod budget;
 mod ceiling;
 mod changes;
+mod charts;
 mod clients;
 mod copy;
 mod crash;
@@ -117,6 +118,7 @@ fn trials() -> Vec<Trial> {
     object_storage::trials(&mut trials);
     jobs::trials(&mut trials);
     alerts::trials(&mut trials);
+    charts::trials(&mut trials);
     refresh::trials(&mut trials);
     sync::trials(&mut trials);
     clients::trials(&mut trials);
