@@ -29,12 +29,11 @@ impl Maker<'_> {
     }
 
     pub(super) fn notes(&mut self) -> Result<()> {
-        self.data
-            .spec
-            .threshold
-            .into_iter()
-            .filter(|_| self.data.y.kind.is_amount())
-            .for_each(|value| self.threshold(value));
+        match self.data.spec.threshold {
+            Some(value) if self.data.y.kind.is_amount() && !self.data.y.is_discrete() => self.threshold(value),
+            Some(_) => self.warnings.push("a threshold needs an axis of amounts: it is left out".to_string()),
+            None => {}
+        }
         self.data.spec.places.iter().try_for_each(|place| self.place(place))
     }
 
