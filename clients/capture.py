@@ -6,6 +6,7 @@ PostgreSQL is asked again whenever the corpus runs.
 """
 
 import dataclasses
+import itertools
 import json
 import re
 import socket
@@ -13,10 +14,18 @@ import struct
 import threading
 
 # Places of a corpus where the text names an object by its OID: ⟦class shop.orders⟧.
-OID = re.compile(r"(?<![\w.])[1-9]\d{4,9}(?![\w.])")
+OID = re.compile(r"(?<!\w)(?<![^a-z]\.)[1-9]\d{4,9}(?![\w.])")
 PLACE = re.compile(r"⟦(.+?)⟧")
 # OIDs below are PostgreSQL's own, and the same everywhere.
 FIRST_OID = 16384
+# By a glance at its text: a statement that asks, one that changes objects or rows, one that changes its session.
+ASKS = re.compile(r"(\s|\(|--[^\n]*\n|/\*.*?\*/)*+(select|with|show)\b", re.I | re.S)
+CHANGES = re.compile(r"(?<!['\"])\b((create|alter|drop|insert|update|delete|merge|truncate|grant|revoke|refresh|into|comment on)\s|from stdin|(next|set)val\()", re.I)
+SETS = re.compile(r"set_config|advisory|;\s*\w", re.I)
+# Of a COPY in text form, whole lines are kept up to about this length.
+COPIED = 4000
+# Connections to these are replayed in the corpus's database; any other is one that the client made.
+GIVEN = ("corpus", "postgres", "template1")
 
 
 @dataclasses.dataclass
@@ -33,11 +42,27 @@ class Entry:
     copied: str = ""
     # Parameters of the connection, for the first statement on it.
     startup: dict | None = None
+    # Which of the connections that were open at one time.
+    session: int = 0
     # Why Sightline answers otherwise than PostgreSQL, if it is known to.
     differs: str = ""
 
+    @property
+    def key(self):
+        """What repeats of a statement have in common."""
+        return " ".join(self.sql.split()), str(self.values), self.how == "described"
+
+    @property
+    def changes(self):
+        return bool(CHANGES.search(self.sql))
+
+    @property
+    def only_asks(self):
+        """Whether nothing that follows depends on it."""
+        return bool(ASKS.match(self.sql)) and not self.changes and not SETS.search(self.sql)
+
     def header(self):
-        rest = {k: v for k in ("types", "values", "copied", "differs") if (v := getattr(self, k))}
+        rest = {k: v for k in ("session", "types", "values", "copied", "differs") if (v := getattr(self, k))}
         if self.startup is not None:
             rest["startup"] = self.startup
         return " ".join(["---", self.how, *(["in a block"] if self.block else []), *([json.dumps(rest, ensure_ascii=False)] if rest else [])])
@@ -60,16 +85,17 @@ def write(path, about, entries):
 
 
 def distinct(entries):
-    """Each statement once; the first of a connection keeps its parameters."""
-    kept, seen, startup = [], set(), None
+    """Without questions that were asked before, with no change since; the first of a connection keeps its parameters."""
+    kept, seen, startups = [], set(), {}
     for entry in entries:
-        startup = entry.startup if entry.startup is not None else startup
-        key = (" ".join(entry.sql.split()), str(entry.values), entry.how == "described")
-        if key in seen or not entry.sql.strip():
+        if entry.startup is not None:
+            startups[entry.session] = entry.startup
+        if entry.only_asks and entry.key in seen or not entry.sql.strip():
             continue
-        seen.add(key)
-        kept.append(dataclasses.replace(entry, startup=startup))
-        startup = None
+        if entry.changes:
+            seen.clear()
+        seen.add(entry.key)
+        kept.append(dataclasses.replace(entry, startup=startups.pop(entry.session, None)))
     return kept
 
 
@@ -102,6 +128,10 @@ class Session:
     def __init__(self, client, port, recorder):
         self.client, self.server = client, socket.create_connection(("127.0.0.1", port))
         self.recorder = recorder
+        self.number = next(n for n in itertools.count() if n not in recorder.open)
+        recorder.open.add(self.number)
+        for s in (self.client, self.server):
+            s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.block, self.startup = False, None
         # By name: text and types of statements; the statement and values of portals.
         self.statements, self.portals, self.described, self.last = {}, {}, [], None
@@ -128,7 +158,9 @@ class Session:
                             target.sendall(buffer)
                             return
                         words = buffer[8:length].split(b"\0")
-                        self.startup = {k.decode(): v.decode() for k, v in zip(words[::2], words[1::2]) if k not in (b"", b"user", b"database")}
+                        self.startup = {k.decode(): v.decode() for k, v in zip(words[::2], words[1::2]) if k not in (b"", b"user")}
+                        if self.startup.get("database") in GIVEN:
+                            del self.startup["database"]
                         target.sendall(buffer[:length])
                         buffer, started = buffer[length:], True
                     if len(buffer) < 5 or len(buffer) < 1 + (length := struct.unpack("!I", buffer[1:5])[0]):
@@ -139,6 +171,8 @@ class Session:
         except OSError:
             pass
         finally:
+            if source is self.client:
+                self.recorder.open.discard(self.number)
             for s in (source, target):
                 try:
                     s.shutdown(socket.SHUT_RDWR)
@@ -146,6 +180,13 @@ class Session:
                     pass
 
     def note(self, entry):
+        # A replay gives the protocol's statements no names: there is none to free, and one to execute is prepared by SQL.
+        use = re.search(r'\b(DEALLOCATE|EXECUTE) "?(\w+)', entry.sql, re.I)
+        if use and (statement := self.statements.get(use[2].encode())):
+            if use[1].upper() == "DEALLOCATE":
+                return
+            self.note(Entry(f"PREPARE {use[2]} AS {statement[0]}"))
+        entry.session = self.number
         entry.block, entry.startup, self.startup = self.block, self.startup, None
         named = self.recorder.named
         entry.sql, entry.values = named(entry.sql), [named(v) if isinstance(v, str) else v for v in entry.values]
@@ -176,7 +217,8 @@ class Session:
             statement[3] = True
             self.note(Entry(statement[0], "extended", types=statement[1], values=values))
         elif kind == b"d" and self.last:
-            self.last.copied += body.decode("latin1")
+            if len(self.last.copied) < COPIED or not self.last.copied.endswith("\n") or self.last.copied.startswith("PGCOPY"):
+                self.last.copied += body.decode("latin1")
         elif kind in b"CX":
             gone = [body[1:-1]] if kind == b"C" and body[:1] == b"S" else list(self.statements) if kind == b"X" else []
             for name in gone:
@@ -219,6 +261,8 @@ class Recorder:
     def __init__(self, port, learn):
         self.learn, self.names, self.nameless = learn, learn(), set()
         self.entries, self.listener = [], socket.create_server(("127.0.0.1", 0))
+        # The numbers of the sessions that have not ended.
+        self.open = set()
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, args=(port,), daemon=True).start()
 

@@ -8,6 +8,7 @@ if it gives the same SQLSTATE, or the same columns (name and type OID) and rows.
 import collections
 import dataclasses
 import datetime
+import itertools
 import re
 import subprocess
 import time
@@ -20,16 +21,23 @@ HERE = Path(__file__).parent
 DATABASE = "corpus"
 # Objects that one of the two servers has and the other cannot have: rows that name them are left out.
 OWN = {
-    *("postgres", "template0", "template1", "pg_global", "plpgsql", "pg_toast"),
+    *("postgres", "template0", "template1", "pg_global", "pg_toast"),
     # Columns of PostgreSQL's storage.
-    *("tableoid", "ctid", "xmin", "xmax", "cmin", "cmax", "chunk_id", "chunk_seq", "chunk_data"),
+    *("chunk_id", "chunk_seq", "chunk_data"),
     *("sys", "cron", "cron.job", "cron.job_run_details", "pg_stat_statements", "pg_stat_statements_info"),
+    # Settings of ours.
+    *("chart.output", "memory_limit", "statement_memory_limit", "tenant_memory_limit"),
 }
 # An OID of something in a schema that only one has.
 OF_OWN = re.compile(r"class (sys|cron|pg_toast)\.")
 # Without it, or with fewer rows than there are, the order is the server's own; so it is by OIDs, which tell what was made first.
 ORDERED = re.compile(r"\border\s+by\b(?!.*\))(?!.*\b\w*(oid|relid)\b)", re.I | re.S)
 LIMIT = re.compile(r"\blimit\s+(\d+)\s*;?\s*$", re.I)
+# So is the order within such a column, if nothing in the statement asks for any.
+GATHERED = re.compile(r"\barray_agg\([\w.]+\)\s+as\s+(\w+)", re.I)
+ITEM = re.compile(r'"(?:\\.|[^"\\])*"|[^,{}]+')
+# A plan is the planner's own: of it success, columns and types are compared.
+EXPLAIN = re.compile(r"\s*explain\b", re.I)
 # What names the objects of each catalog that has OIDs.
 OBJECTS = {
     "schema": "SELECT oid, nspname FROM pg_namespace",
@@ -40,15 +48,17 @@ OBJECTS = {
     "database": "SELECT oid, datname FROM pg_database",
     "role": "SELECT oid, rolname FROM pg_roles",
     "rule": "SELECT r.oid, c.relname || '.' || r.rulename FROM pg_rewrite r JOIN pg_class c ON c.oid = r.ev_class",
+    "label": "SELECT e.oid, t.typname || '.' || e.enumlabel FROM pg_enum e JOIN pg_type t ON t.oid = e.enumtypid",
     "function": "SELECT oid, proname FROM pg_proc",
 }
 INT2, INT4, INT8 = 21, 23, 20
+INT2_ARRAY, INT4_ARRAY = 1005, 1007
 # What now() gave while the corpus runs; both servers tell the time in UTC.
 TODAY = re.compile(rf"{datetime.datetime.now(datetime.UTC):%Y-%m-%d} \d\d:\d\d:\d\d\.\d+")
 # How much of a cause a report shows.
 LONGEST = 600
 # How many statements of each client a brief run asks: seconds, not minutes, with a server that is not optimised.
-BRIEF = 4
+BRIEF = 2
 DOCUMENT = HERE.parent / "docs/compatibility.md"
 MARKS = ("<!-- clients: written by ./dev clients --corpus --record -->", "<!-- end of clients -->")
 
@@ -71,19 +81,30 @@ def prepare(port, base):
 
 
 class Server:
-    """One of the two, with a connection that is made anew where the client made one."""
+    """One of the two, with connections that are made anew where the client made one."""
 
     def __init__(self, port):
-        self.port, self.connection = port, None
+        self.port, self.session = port, 0
+        # By session: its connection, and the statements of its open block.
+        self.connections, self.blocks = {}, {}
         self.connect({})
+        self.enter()
+
+    def enter(self):
+        """Each database has OIDs of its own."""
+        self.database = self.connection.database
         self.names, self.numbers, self.nameless = {}, {}, set()
         self.learn()
+
+    @property
+    def connection(self):
+        return self.connections[self.session]
 
     def learn(self):
         """What objects are called, by OID, and the other way round."""
         # Only a block itself sees what it has made.
         inside = self.connection.status == "T"
-        own = self.connection if inside else wire.Connection(self.port, DATABASE)
+        own = self.connection if inside else wire.Connection(self.port, self.database)
         for kind, query in OBJECTS.items():
             for oid, name in own.simple(query)[0].rows:
                 if int(oid) >= capture.FIRST_OID or name.split(".")[0] in OWN:
@@ -91,16 +112,46 @@ class Server:
                     self.numbers[f"{kind} {name}"] = oid
         if not inside:
             own.close()
+        self.stale = False
         return self.names
 
     def connect(self, startup):
-        if self.connection:
+        if self.session in self.connections:
             self.connection.close()
-        self.connection = wire.Connection(self.port, DATABASE, startup)
+        self.connections[self.session] = wire.Connection(self.port, DATABASE, startup)
+        self.blocks[self.session] = []
+
+    def close(self):
+        for connection in self.connections.values():
+            connection.close()
 
     def ask(self, entry):
-        """All results of a statement; one with a code of our own if the server is silent or gone."""
-        if any(name not in self.numbers for name in capture.PLACE.findall(entry.sql + str(entry.values))):
+        """All results of a statement, in the session that it belongs to."""
+        self.session = entry.session
+        if entry.startup is not None:
+            self.connect(entry.startup)
+        if self.connection.database != self.database:
+            self.enter()
+        results = self.send(entry)
+        self.stale |= not entry.only_asks
+        if entry.changes:
+            # A name may mean another object now.
+            self.numbers.clear()
+        if not entry.block:
+            self.blocks[self.session].clear()
+        if self.connection.status == "T" and not entry.only_asks:
+            self.blocks[self.session].append(entry)
+        return results
+
+    def recover(self):
+        """Brings a failed block back to where it was before."""
+        self.connection.simple("ROLLBACK")
+        for entry in self.blocks[self.session]:
+            self.send(entry)
+
+    def send(self, entry):
+        """The results; one with a code of our own if the server is silent or gone."""
+        if any(name not in self.numbers for name in capture.PLACE.findall(entry.sql + str(entry.values + entry.types))):
             self.learn()
         numbered = lambda text: capture.PLACE.sub(lambda m: self.numbers.get(m[1], "0"), text)
         sql, copied = numbered(entry.sql), entry.copied.encode("latin1")
@@ -122,7 +173,7 @@ class Server:
         """A value with the names of what its OIDs mean."""
         if value is None:
             return None
-        if value.isdigit() and int(value) >= capture.FIRST_OID and int(value) not in self.names.keys() | self.nameless and len(value) < 11:
+        if self.stale and value.isdigit() and int(value) >= capture.FIRST_OID and int(value) not in self.names.keys() | self.nameless and len(value) < 11:
             # Of an object that came since, or no OID at all.
             self.learn()
             self.nameless.add(int(value))
@@ -136,6 +187,8 @@ def fitting(types, values):
         number = int(value) if isinstance(value, str) and value.isdigit() else 0
         if kind == INT2 and number >= 1 << 15:
             types[n] = INT4 if number < 1 << 31 else INT8
+        elif kind == INT2_ARRAY:
+            types[n] = INT4_ARRAY
         elif kind == INT4 and number >= 1 << 31:
             values[n] = str(number - (1 << 32))
     return types, values
@@ -150,11 +203,11 @@ def compare(sql, theirs, ours, postgres, sightline, masked):
             continue
         if [n for n, _ in a.columns] != [n for n, _ in b.columns]:
             return f"columns are called {[n for n, _ in b.columns]}, not {[n for n, _ in a.columns]}"
-        type_of = lambda server, oid: server.names.get(oid, oid)
+        type_of = lambda server, oid: server.named(str(oid))
         for (name, x), (_, y) in zip(a.columns, b.columns):
             if type_of(postgres, x) != type_of(sightline, y):
                 return f"type of column {name}: {type_of(sightline, y)}, not {type_of(postgres, x)}"
-        if cause := compare_rows(sql, a, b, postgres, sightline, masked):
+        if not EXPLAIN.match(sql) and (cause := compare_rows(sql, a, b, postgres, sightline, masked)):
             return cause
         if a.tag != b.tag and not a.columns:
             return f"tag {b.tag}, not {a.tag}"
@@ -167,9 +220,12 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
     if limit and not ordered and len(a.rows) == len(b.rows) == int(limit[1]):
         return None
     names = [n for n, _ in a.columns] or ["copied"] * 100
+    gathered = [] if re.search(r"\border\s+by\b", sql, re.I) else GATHERED.findall(sql)
     def rows(result, server):
         for row in result.rows:
             cells = [("(varies)" if v and masked(n) else server.named(v)) for n, v in zip(names, row)]
+            # Of several, the items belong together by their places.
+            cells = [str(sorted(ITEM.findall(cell))) if cell and gathered == [n] else cell for n, cell in zip(names, cells)]
             if not any(cell in OWN or cell and OF_OWN.match(cell) for cell in cells):
                 yield tuple(cells)
     theirs, ours = list(rows(a, postgres)), list(rows(b, sightline))
@@ -214,6 +270,8 @@ class Row:
     statements: int = 0
     agree: int = 0
     seconds: float = 0
+    # Whether the database may be another than before.
+    changed: bool = False
     # (cause, statement) of all that differs, and of what is not known to.
     differ: list = dataclasses.field(default_factory=list)
     new: list = dataclasses.field(default_factory=list)
@@ -236,37 +294,45 @@ def replay(client, postgres, sightline, brief=False, record=False):
     path = corpora()[client]
     about, entries = capture.read(path)
     row, started = Row(client, about), time.monotonic()
+    # A statement counts once, and agrees if it does each time.
+    causes = {}
     for entry in some(entries) if brief else entries:
-        if entry.startup is not None:
-            postgres.connect(entry.startup)
-            sightline.connect(entry.startup)
         cause = compare(entry.sql, postgres.ask(entry), sightline.ask(entry), postgres, sightline, masked)
-        if postgres.connection.status != sightline.connection.status:
-            # What follows is not to suffer from it.
-            for server in (postgres, sightline):
-                server.connection.simple("ROLLBACK")
-        row.statements += 1
-        row.agree += not cause
-        if cause:
-            row.differ.append((cause, entry.sql))
-            if not entry.differs:
-                row.new.append((cause, entry.sql))
-        elif entry.differs:
+        align(postgres, sightline)
+        if not causes.get(entry.key):
+            causes[entry.key] = cause and (cause, entry.sql)
+        if cause and not entry.differs:
+            row.new.append((cause, entry.sql))
+        elif entry.differs and not cause:
             row.healed.append(entry.sql)
         entry.differs = cause and short(cause)
+        row.changed |= entry.changes
+    row.differ = [found for found in causes.values() if found]
+    row.statements, row.agree = len(causes), len(causes) - len(row.differ)
     row.seconds = time.monotonic() - started
     if record:
         capture.write(path, about, entries)
     return row
 
 
+def align(postgres, sightline):
+    """What follows a difference is not to suffer from it, nor to agree only because it then fails on both."""
+    theirs, ours = postgres.connection.status, sightline.connection.status
+    if (theirs, ours) == ("T", "E"):
+        sightline.recover()
+    elif theirs != ours:
+        for server in (postgres, sightline):
+            server.connection.simple("ROLLBACK")
+
+
 def some(entries):
-    """A few statements from all over a corpus, each with the parameters of its connection."""
-    startup, agreeing = {}, []
-    for entry in entries:
-        startup = entry.startup if entry.startup is not None else startup
-        if not entry.differs and not entry.block:
-            agreeing.append(dataclasses.replace(entry, startup=startup))
+    """A few questions from before a corpus changes anything, each with the parameters of its connection."""
+    startups, agreeing = {}, []
+    for entry in itertools.takewhile(lambda e: not e.changes, entries):
+        if entry.startup is not None:
+            startups[entry.session] = entry.startup
+        if entry.only_asks and not entry.differs and "pg_sleep" not in entry.sql:
+            agreeing.append(dataclasses.replace(entry, startup=startups.get(entry.session, {}), session=0, block=False))
     return agreeing[:: max(len(agreeing) // BRIEF, 1)][:BRIEF]
 
 
@@ -276,11 +342,17 @@ def short(cause):
 
 
 def run(chosen, postgres_port, sightline_port, brief=False, record=False):
-    """The table's rows."""
-    for port, base in ((postgres_port, "postgres"), (sightline_port, "sightline")):
-        prepare(port, base)
-    postgres, sightline = Server(postgres_port), Server(sightline_port)
-    return [replay(client, postgres, sightline, brief, record) for client in chosen or corpora()]
+    """The table's rows. Each corpus finds the objects of `schema.sql` as they were made."""
+    rows, servers = [], []
+    for client in chosen or corpora():
+        if not rows or rows[-1].changed:
+            for server in servers:
+                server.close()
+            prepare(postgres_port, "postgres")
+            prepare(sightline_port, "sightline")
+            servers = [Server(postgres_port), Server(sightline_port)]
+        rows.append(replay(client, *servers, brief, record))
+    return rows
 
 
 def table(rows):

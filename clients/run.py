@@ -10,7 +10,7 @@
 
 Each driver's folder has a program that prints `scenario: value` lines for the server of PGHOST, PGPORT, PGUSER and
 PGDATABASE. A line that differs is a failure unless `known.tsv` names it with its cause. Drivers are installed once into
-`~/.cache/sightline`.
+`~/.cache/sightline`. A folder with a `client.toml` (`tools.py`) is named, run and compared as a driver is.
 """
 
 import argparse
@@ -30,19 +30,20 @@ from pathlib import Path
 
 import capture
 import corpus
+import tools
+from tools import CACHE, HERE, NODE, must
 
-HERE = Path(__file__).parent
-CACHE = Path(os.environ.get("SIGHTLINE_CACHE") or Path.home() / ".cache/sightline")
 PG_BIN = Path("/usr/lib/postgresql/15/bin")
 PYTHON = CACHE / "venv/bin/python"
-NODE = CACHE / "node"
 JAR = Path("/usr/share/java/postgresql.jar")
 PIP = ["psycopg[binary]>=3.2,<4", "psycopg2-binary>=2.9,<3", "asyncpg>=0.29,<1"]
 NPM = ["pg@8", "pg-copy-streams@6", "pg-query-stream@4", "postgres@3"]
 # What only a recording needs.
 PIP_CAPTURE = ["sqlalchemy[asyncio]>=2,<3", "pandas>=2,<4", "adbc-driver-postgresql>=1,<2", "pyarrow"]
 NPM_CAPTURE = ["knex@3"]
-TIMEOUT = 240
+TOOLS = tools.find()
+# The line of a program that ended badly.
+END = "end of the program"
 # Roles of `hostile/scenarios.py`.
 WITH_PASSWORD = ["with_password", "expired", "without_login", "nosuch_scram"]
 
@@ -87,7 +88,7 @@ def package(name):
     return ["node", "-p", f"require('{NODE}/node_modules/{name}/package.json').version"]
 
 
-# What is recorded: the program, what tells the client's version, and what is done with it. Corpora without a program are
+# What is only recorded: the program, what tells the client's version, and what is done with it. Corpora without a program are
 # written by hand.
 BROWSERS = {
     "psql": (python("psql/browse.py"), ["psql", "--version"], "all backslash commands, completion of words, cursors, savepoints"),
@@ -102,28 +103,13 @@ BROWSERS = {
 }
 
 
-def must(command, **options):
-    done = subprocess.run([str(c) for c in command], capture_output=True, text=True, **options)
-    if done.returncode:
-        sys.exit(f"{' '.join(map(str, command))}: {done.stdout}{done.stderr}")
-
-
-def install(capturing=False):
-    """What the drivers need, once; several runs may ask at the same time."""
-    import fcntl
-
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(CACHE / "clients.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        probe = [str(PYTHON), "-c", "import psycopg, psycopg2, asyncpg"]
-        if not PYTHON.exists() or subprocess.run(probe, capture_output=True).returncode:
-            must([sys.executable, "-m", "venv", CACHE / "venv"])
-            must([PYTHON, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *PIP])
-        if capturing:
-            must([PYTHON, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", *PIP_CAPTURE])
-        wanted = NPM + NPM_CAPTURE * capturing
-        if not all((NODE / "node_modules" / p.split("@")[0]).is_dir() for p in wanted):
-            must(["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", NODE, *wanted])
+def install(client, capturing):
+    """What a client needs, once."""
+    if client in TOOLS:
+        TOOLS[client].install()
+    else:
+        tools.install_pip(PIP + PIP_CAPTURE * capturing)
+        tools.install_npm(NPM + NPM_CAPTURE * capturing)
 
 
 def free_port():
@@ -196,40 +182,46 @@ def environment_for(port, name):
     }
 
 
+def browser(client):
+    command, version, does = BROWSERS[client]
+    return tools.Tool(HERE, does, command(), version)
+
+
 def record(client, port):
     """Writes the corpus of a client anew, from what it sends to a PostgreSQL."""
-    command, version, does = BROWSERS[client]
+    tool = TOOLS.get(client) or browser(client)
     corpus.prepare(port, "postgres")
     recorder = capture.Recorder(port, corpus.Server(port).learn)
-    done = subprocess.run(command(), env=environment_for(recorder.port, corpus.DATABASE), capture_output=True, text=True, timeout=TIMEOUT)
+    environment = environment_for(recorder.port, corpus.DATABASE) | tool.environment("postgres", port)
+    _, trouble = tools.call(tool.run, environment, tool.folder, tool.timeout)
     recorder.close()
-    if done.returncode:
-        sys.exit(f"{client}: {done.stderr[-2000:]}")
-    number = re.search(r"\d+(\.\d+)+", subprocess.run(version, capture_output=True, text=True).stdout)[0]
+    if trouble:
+        sys.exit(f"{client}: {trouble}")
+    number = re.search(r"\d+(\.\d+)+", tools.call(tool.version, environment, tool.folder)[0])[0]
     entries = capture.distinct(recorder.entries)
     folder, _, driver = client.partition("-") if client.startswith("sqlalchemy") else (client, "", "")
     path = HERE / folder / (f"corpus-{driver}.sql" if driver else "corpus.sql")
-    capture.write(path, f"-- {client} {number}: {does}", entries)
-    print(f"{client:20} {len(entries)} statements")
+    capture.write(path, f"-- {client} {number}: {tool.does}", entries)
+    print(f"{client:20} {len({e.key for e in entries})} statements")
 
 
-def lines(driver, port, base):
-    """What a driver says of one server, by scenario, and how long it took."""
-    name = "clients_" + re.sub(r"\W", "_", driver)
-    database(port, base, name)
-    environment = environment_for(port, name)
+def lines(driver, port, base, peer):
+    """What a driver or tool says of one server, by scenario, and how long it took."""
     started = time.monotonic()
-    try:
-        done = subprocess.run(DRIVERS[driver](), capture_output=True, env=environment, timeout=TIMEOUT)
-        text, trouble = done.stdout.decode(), done.stderr.decode() if done.returncode else ""
-    except subprocess.TimeoutExpired as e:
-        text, trouble = (e.stdout or b"").decode(), f"not done after {TIMEOUT} s"
+    if tool := TOOLS.get(driver):
+        corpus.prepare(port, base)
+        environment = environment_for(port, corpus.DATABASE) | tool.environment(base, peer)
+        text, trouble = tools.call(tool.run, environment, tool.folder, tool.timeout)
+    else:
+        name = "clients_" + re.sub(r"\W", "_", driver)
+        database(port, base, name)
+        text, trouble = tools.call(DRIVERS[driver](), environment_for(port, name))
     found = {}
     for line in text.splitlines():
         scenario, _, value = line.partition(": ")
         found[scenario] = value
     if trouble:
-        found["end of the program"] = trouble.strip()[-2000:]
+        found[END] = trouble
     return found, time.monotonic() - started
 
 
@@ -243,10 +235,18 @@ def known_differences():
 used = set()
 
 
+def failure(driver, said):
+    """What went wrong in a program: its end, or an error in a tool's scenario whose name promises none."""
+    unmeant = lambda scenario, value: driver in TOOLS and value.startswith("error: ") and "error" not in scenario
+    return "\n".join(f"{s}: {v}" for s, v in said.items() if s == END or unmeant(s, v)) if said else "no line"
+
+
 def compare(driver, postgres, sightline, report):
     """One driver on both servers: a row of the table, and the lines that differ."""
-    theirs, _ = lines(driver, postgres, "postgres")
-    ours, took = lines(driver, sightline, "sightline")
+    theirs, _ = lines(driver, postgres, "postgres", postgres)
+    if trouble := failure(driver, theirs):
+        return driver, collections.Counter(differ=1), 0, [f"fails on PostgreSQL itself: {trouble}\n"]
+    ours, took = lines(driver, sightline, "sightline", postgres)
     counts, shown = collections.Counter(), []
     patterns = [(pattern, cause) for d, pattern, cause in known_differences() if fnmatch.fnmatchcase(driver, d)]
     for scenario in dict.fromkeys([*theirs, *ours]):
@@ -261,6 +261,7 @@ def compare(driver, postgres, sightline, report):
     if report:
         report.mkdir(parents=True, exist_ok=True)
         (report / f"{driver}.diff").write_text("\n".join(shown))
+        (report / f"{driver}.postgres").write_text("".join(f"{scenario}: {value}\n" for scenario, value in theirs.items()))
     new = [s for s in shown if "[known: " not in s.split("\n", 1)[0]]
     return driver, counts, took, new
 
@@ -272,7 +273,8 @@ def put_corpus(arguments):
     if arguments.differences:
         arguments.differences.write_text(corpus.report(rows))
     if arguments.record:
-        corpus.document(rows)
+        if not arguments.drivers:
+            corpus.document(rows)
         return False
     for row in rows:
         for sql in row.healed:
@@ -298,9 +300,10 @@ def main():
     arguments = parser.parse_args()
     if arguments.it:
         DRIVERS["tokio-postgres"] = lambda: [str(arguments.it), "--tokio-postgres"]
-    chosen = arguments.drivers or list(DRIVERS)
+    chosen = arguments.drivers or [*(BROWSERS if arguments.capture else DRIVERS), *TOOLS]
     if arguments.capture or not arguments.corpus:
-        install(arguments.capture)
+        for client in chosen:
+            install(client, arguments.capture)
     folder = Path(tempfile.mkdtemp(prefix="sightline-clients-"))
     folder.chmod(0o755)
     started = []
@@ -312,14 +315,16 @@ def main():
             started.append(Sightline(arguments.binary, folder))
             arguments.sightline = started[-1].port
         if arguments.capture:
-            for client in arguments.drivers or BROWSERS:
+            for client in chosen:
                 record(client, arguments.postgres)
             return
         if arguments.corpus:
             sys.exit(put_corpus(arguments))
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             ask = lambda d: compare(d, arguments.postgres, arguments.sightline, arguments.report)
-            rows = list(pool.map(ask, chosen))
+            rows = list(pool.map(ask, [d for d in chosen if d not in TOOLS]))
+        # One after the other: their databases have one name.
+        rows += [ask(d) for d in chosen if d in TOOLS]
     finally:
         for server in started:
             server.stop()

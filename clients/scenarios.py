@@ -6,6 +6,7 @@ by `run.py`: what is right is what PostgreSQL says. A scenario that fails prints
 
 import hashlib
 import json
+import subprocess
 import sys
 import traceback
 from pathlib import Path
@@ -74,3 +75,24 @@ def check(name: str, ask, describe_error) -> None:
         if "--trace" in sys.argv:
             traceback.print_exc()
     say(name, value)
+
+
+def step(name: str, ask) -> None:
+    """Runs one scenario of a tool; its value is shown whole."""
+    try:
+        say(name, repr(ask()))
+    except Exception as e:
+        say(name, f"error: {e}")
+
+
+def output(*command, given: str = "") -> str:
+    """What a program prints; its complaint is raised."""
+    done = subprocess.run(command, input=given, capture_output=True, text=True)
+    if done.returncode:
+        raise RuntimeError(done.stderr.strip() or done.stdout.strip())
+    return done.stdout.strip()
+
+
+def psql(script: str, *options) -> str:
+    """What psql prints of a script, which ends at its first error."""
+    return output("psql", "-XAt", "-v", "ON_ERROR_STOP=1", *options, given=script)

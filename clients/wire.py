@@ -55,6 +55,7 @@ class Connection:
         self.socket = socket.create_connection(("127.0.0.1", port), PATIENCE)
         self.buffer, self.status = b"", "I"
         startup = {"user": "sightline", "database": database, **(parameters or {})}
+        self.database = startup["database"]
         body = struct.pack("!I", 196608) + b"".join(text(k) + text(v) for k, v in startup.items()) + b"\0"
         self.socket.sendall(struct.pack("!I", len(body) + 4) + body)
         if failed := [r for r in self.answers() if r.code]:

@@ -137,3 +137,14 @@ pub fn ordered_bytes(array: &ArrayRef, field: &Field) -> Result<BinaryArray> {
     }
     Ok(out.finish())
 }
+
+/// Floats without the NaN that has a sign, which processors make of `Infinity - Infinity`, and Arrow takes for less than all.
+pub fn one_nan(array: ArrayRef) -> ArrayRef {
+    if let Some(floats) = array.as_primitive_opt::<Float64Type>().filter(|f| f.values().iter().any(|v| v.is_nan())) {
+        return Arc::new(floats.unary::<_, Float64Type>(|v| if v.is_nan() { f64::NAN } else { v }));
+    }
+    match array.as_primitive_opt::<Float32Type>() {
+        Some(floats) => Arc::new(floats.unary::<_, Float32Type>(|v| if v.is_nan() { f32::NAN } else { v })),
+        None => array,
+    }
+}

@@ -298,18 +298,23 @@ impl Decoding {
                     // The first byte may have come with the piece before.
                     let before = self.last.filter(|_| begin.is_none()).into_iter();
                     let fault = before.chain(bytes[begin.unwrap_or(0)..].iter().copied()).take(width);
+                    self.refuse_low(start, out)?;
                     return Err(self.encoding.broken(&fault.collect::<Vec<_>>()));
                 }
             }
         }
         self.last = bytes.last().copied().or(self.last);
+        self.refuse_low(start, out)
+    }
+
+    /// Ends `out` before the first character from `start` on that the table has, and the encoding has not.
+    fn refuse_low(&self, start: usize, out: &mut Vec<u8>) -> Result<()> {
         match self.encoding.how {
             How::High(table) if !out[start..].is_ascii() => {
                 let text = String::from_utf8_lossy(&out[start..]);
-                match text.chars().find(|c| is_low(table, *c)) {
-                    Some(c) => Err(self.encoding.invalid(&table.encode(c.encode_utf8(&mut [0; 4])).0)),
-                    None => Ok(()),
-                }
+                let Some((at, c)) = text.char_indices().find(|(_, c)| is_low(table, *c)) else { return Ok(()) };
+                out.truncate(start + at);
+                Err(self.encoding.invalid(&table.encode(c.encode_utf8(&mut [0; 4])).0))
             }
             _ => Ok(()),
         }

@@ -34,6 +34,7 @@ use udf::Function;
 
 fn all() -> impl Iterator<Item = &'static Function> {
     [
+        aggregate::statistics::STEPS,
         array::FUNCTIONS,
         json::FUNCTIONS,
         json::path::FUNCTIONS,

@@ -41,6 +41,7 @@ pub(crate) enum Type {
     Interval,
     TextArray,
     Int4Array,
+    Float8Array,
     /// A list of lists of text.
     TextArrays,
     /// A list of anything, as it comes.
@@ -75,6 +76,7 @@ impl Type {
             Type::Interval => "interval",
             Type::TextArray => "text[]",
             Type::Int4Array => "integer[]",
+            Type::Float8Array => "double precision[]",
             Type::TextArrays => "text[][]",
             Type::Array => "anyarray",
             Type::Any | Type::Shown => "any",
@@ -118,6 +120,7 @@ impl Type {
             Type::Interval => DataType::Interval(IntervalUnit::MonthDayNano),
             Type::TextArray => DataType::new_list(DataType::Utf8View, true),
             Type::Int4Array => DataType::new_list(DataType::Int32, true),
+            Type::Float8Array => DataType::new_list(DataType::Float64, true),
             Type::TextArrays => DataType::new_list(DataType::new_list(DataType::Utf8View, true), true),
             Type::Shown if *given == DataType::Boolean => DataType::Boolean,
             Type::ShownArray => match given {
@@ -157,7 +160,7 @@ impl Type {
                 _ => list.then_some(1),
             },
             Type::Array | Type::Int4Array => list.then_some(0),
-            Type::TextArray => list.then_some(0).or((*given == DataType::Utf8).then_some(6)),
+            Type::TextArray | Type::Float8Array => list.then_some(0).or((*given == DataType::Utf8).then_some(6)),
             Type::Text | Type::Json | Type::Jsonb => text.then_some(0),
             _ if list => None,
             // A literal of unknown type is Utf8 to the planner, a text Utf8View. Of numbers a double is preferred.

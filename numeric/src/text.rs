@@ -66,7 +66,7 @@ fn parse_exponent(digits: &str, text: &str) -> Result<i64> {
         return Err(NumericError::syntax(text));
     }
     let exponent = digits.parse::<i64>().map_err(|_| NumericError::overflow())?;
-    if exponent.abs() >= EXPONENT_MAX { Err(NumericError::overflow()) } else { Ok(exponent) }
+    if exponent.saturating_abs() >= EXPONENT_MAX { Err(NumericError::overflow()) } else { Ok(exponent) }
 }
 
 impl Decimal {

@@ -1,5 +1,7 @@
 //! What a statement answers, in Arrow; bytes are made of it in `server/pg`.
 
+mod column;
+
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -8,17 +10,8 @@ use futures::Stream;
 use sightline_storage::error::Result;
 use sightline_storage::types::SqlType;
 
+pub use self::column::Column;
 use crate::statement::copy::{CopyIn, CopyOptions};
-
-/// One column of a result, as RowDescription tells it.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Column {
-    pub name: String,
-    pub ty: SqlType,
-    /// `pg_class.oid` and `attnum` if it is a table's column as it stands, else 0.
-    pub table: u32,
-    pub number: i16,
-}
 
 impl Column {
     /// `pg_type.oid`, `typlen` and type modifier that a client is told. Columns of the system catalog may have a type that we hold

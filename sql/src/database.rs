@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::advisory::Locks;
 use crate::answer::Notice;
 use crate::authorize::members::roles_of;
+use crate::catalog::Tended;
 use crate::files::S3Files;
 use crate::memory::Memory;
 use crate::notify::Notifier;
@@ -86,6 +87,8 @@ pub struct Database {
     pub(crate) traces: Traces,
     /// What sessions tell each other.
     pub(crate) notifier: Notifier,
+    /// When tables were vacuumed and analyzed.
+    pub(crate) tended: Tended,
     /// What statements have cost.
     pub(crate) tally: Tally,
 }
@@ -129,7 +132,7 @@ pub(crate) struct Registered {
 pub(crate) struct Requested {
     pub name: String,
     /// None for the default.
-    pub values: Option<Vec<String>>,
+    pub value: Option<String>,
     /// For the transaction only.
     pub local: bool,
 }
@@ -232,6 +235,7 @@ impl Database {
             traces: Traces::default(),
             refreshes: Refreshes::default(),
             notifier: Notifier::default(),
+            tended: Tended::default(),
             tally: Tally::default(),
         }))
     }
@@ -406,9 +410,9 @@ impl Database {
     }
 
     /// Has the session change a setting before its next statement, for `set_config`.
-    pub(crate) fn request_setting(&self, pid: i32, name: &str, values: Option<Vec<String>>, local: bool) {
+    pub(crate) fn request_setting(&self, pid: i32, name: &str, value: Option<String>, local: bool) {
         if let Some(session) = self.sessions.lock().get(&pid) {
-            session.settings.lock().push(Requested { name: name.to_string(), values, local });
+            session.settings.lock().push(Requested { name: name.to_string(), value, local });
         }
     }
 

@@ -1,5 +1,7 @@
 //! DataFusion's errors to ours, with PostgreSQL's SQLSTATE and wording, and ours through DataFusion and back.
 
+mod function;
+
 use std::sync::LazyLock;
 
 use arrow::error::ArrowError;
@@ -10,6 +12,7 @@ use sightline_functions::error::FunctionError;
 use sightline_storage::error::{Error, SqlState};
 use sightline_storage::objects::fault::Fault;
 
+pub(crate) use self::function::from_function;
 use crate::parser::NAME_BYTES_MAX;
 use crate::plan::column_shown;
 
@@ -21,21 +24,6 @@ pub fn to_datafusion(e: Error) -> DataFusionError {
 /// What DataFusion says, as PostgreSQL would.
 pub fn from_datafusion(e: DataFusionError) -> Error {
     translate(&e)
-}
-
-/// What a function refuses, as ours.
-pub(crate) fn from_function(e: &FunctionError) -> Error {
-    let mut error = Error::new(SqlState::new(e.code), e.message.clone());
-    if let Some(detail) = &e.detail {
-        error = error.detail(detail);
-    }
-    if let Some(hint) = e.hint {
-        error = error.hint(hint);
-    }
-    if let Some(context) = &e.context {
-        error = error.context(context);
-    }
-    error
 }
 
 fn ours(e: &(dyn std::error::Error + 'static)) -> Option<Error> {

@@ -11,6 +11,9 @@ pub mod database;
 pub mod error;
 pub mod exec;
 pub mod files;
+#[cfg(test)]
+mod fuzzed;
+pub mod input;
 mod memory;
 pub mod notify;
 pub mod parser;
@@ -24,6 +27,7 @@ mod tally;
 pub mod trigger;
 mod walk;
 pub mod watch;
+mod words;
 pub mod work;
 
 /// The encodings of clients.

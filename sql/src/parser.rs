@@ -17,6 +17,7 @@ pub mod copy;
 pub mod cursor;
 pub mod definition;
 mod depth;
+mod dialect;
 pub mod extension;
 mod fields;
 pub(crate) mod frames;
@@ -35,14 +36,17 @@ pub mod merge;
 pub mod notify;
 pub mod object;
 pub mod overriding;
+pub(crate) mod parts;
+pub mod plpgsql;
 mod precedence;
 pub(crate) mod rows;
 mod search;
 pub mod sequence;
 mod shown;
 mod spelling;
-mod split;
+pub(crate) mod split;
 mod subqueries;
+mod tails;
 pub mod tenant;
 #[cfg(test)]
 mod tests;
@@ -51,6 +55,7 @@ mod unicode;
 pub mod user_type;
 pub mod utility;
 pub(crate) mod visualise;
+pub(crate) mod with;
 
 use std::sync::{Arc, OnceLock};
 
@@ -92,7 +97,7 @@ use crate::tally::Shape;
 use tokens::peek_word;
 
 /// How deep expressions and queries may nest. Deep enough for what programs write, shallow enough for the stack.
-const NESTING_MAX: usize = 128;
+pub(crate) const NESTING_MAX: usize = 128;
 
 /// One parsed statement.
 #[derive(Clone, Debug)]
@@ -184,6 +189,10 @@ pub enum Body {
     },
     /// DEALLOCATE: a name, or all.
     Deallocate(Option<String>),
+    Do {
+        language: Option<String>,
+        code: String,
+    },
     Explain(Explain),
     /// DECLARE … CURSOR.
     Declare(Box<Declare>),
@@ -204,6 +213,9 @@ impl Body {
         match self {
             Body::Role(statement) => statement.redacted(),
             Body::Object(statement) => statement.redacted(),
+            Body::Do { code, .. } if object::mentions_secret(code) || code.to_lowercase().contains("password") => {
+                Some("DO '…'".to_string())
+            }
             _ => None,
         }
     }
@@ -265,6 +277,7 @@ impl Body {
             Body::Prepare { .. } => "PREPARE",
             Body::Execute { .. } => "EXECUTE",
             Body::Deallocate(_) => "DEALLOCATE",
+            Body::Do { .. } => "DO",
             Body::Explain(_) => "EXPLAIN",
             Body::Declare(_) => "DECLARE CURSOR",
             Body::Fetch(fetch) if fetch.moves => "MOVE",
@@ -365,9 +378,8 @@ fn with_parser_noting<T>(
     long_names: &mut Vec<String>,
     rule: impl FnOnce(&mut Parser) -> Result<T, ParserError>,
 ) -> Result<T> {
-    let dialect = PostgreSqlDialect {};
     let text = &*unicode::plain(text, offset)?;
-    let tokens = Tokenizer::new(&dialect, text).tokenize_with_location();
+    let tokens = Tokenizer::new(&PostgreSqlDialect {}, text).tokenize_with_location();
     let mut tokens = tokens.map_err(|e| {
         let position = offset + char_position(text, e.location.line, e.location.column);
         let at = text.chars().skip(position - 1 - offset).take(20).collect::<String>();
@@ -380,7 +392,7 @@ fn with_parser_noting<T>(
         return Err(grammar_error(&fault, &tokens, text, offset));
     }
     let tokens = overriding::plain(calls::plain_calls(spelling::respelled(tokens)));
-    let tokens = lock::plain(conflict::plain(sequence::plain(tokens)));
+    let tokens = lock::plain(conflict::plain(sequence::plain(parts::plain(tokens))));
     let empty =
         |t: &&TokenWithSpan| matches!(&t.token, Token::Word(w) if w.quote_style.is_some() && w.value.is_empty());
     if let Some(token) = tokens.iter().find(empty) {
@@ -393,8 +405,9 @@ fn with_parser_noting<T>(
         let message = format!("syntax error at or near \"{}\"", token.token);
         return Err(Error::new(SqlState::SYNTAX_ERROR, message).position(offset + start));
     }
-    let mut parser = Parser::new(&dialect).with_recursion_limit(NESTING_MAX).with_tokens_with_locations(tokens);
-    let parsed = rule(&mut parser).and_then(|body| match parser.peek_token_ref().token {
+    let dialect = dialect::Bounded::new(tokens.len());
+    let mut parser = dialect.parser(tokens);
+    let parsed = dialect::attempt(|| rule(&mut parser)).and_then(|body| match parser.peek_token_ref().token {
         Token::EOF => Ok(body),
         _ => parser.expected("end of statement", parser.peek_token()),
     });

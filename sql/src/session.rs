@@ -50,6 +50,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::answer::{Answer, Column, Notice};
 use crate::authorize::Allowed;
+use crate::catalog::Lookup;
 use crate::database::{Database, Registered, Requested, Running};
 use crate::exec::point::Known;
 use crate::memory;
@@ -141,6 +142,8 @@ pub struct Prepared {
     pub columns: Option<Arc<[Column]>>,
     /// Whether it asks for one row by its key.
     pub(crate) point: Known,
+    /// If it is a plain query of the system catalog.
+    pub(crate) lookup: Option<Arc<Lookup>>,
 }
 
 /// The plan that `prepare` made to find out a statement's types, good for its execution if that comes next and nothing has
@@ -163,6 +166,8 @@ pub struct Session {
     transaction: Option<Transaction>,
     /// Statements run now belong together until `end_implicit`.
     implicit: bool,
+    /// The running statement is made of others.
+    pub(crate) nested: bool,
     /// The only statement of the implicit transaction so far, to run again if its commit loses a race.
     repeatable: Repeatable,
     /// Operations of a COPY that ended since the last statement.
@@ -233,6 +238,7 @@ impl Session {
             settings: none.clone(),
             transaction: None,
             implicit: false,
+            nested: false,
             repeatable: Repeatable::Nothing,
             inbox: Arc::default(),
             portals: BTreeMap::new(),
@@ -551,7 +557,9 @@ impl Session {
     async fn limited(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
         let limits = self.limits();
         let work = Box::pin(statement::run(self, prepared, parameters));
-        limits.race(work).await?
+        let done = limits.race(work).await;
+        self.nested = false;
+        done?
     }
 
     /// In a failed block everything but its end is refused.
@@ -602,12 +610,12 @@ impl Session {
 
     /// True inside BEGIN … COMMIT, and between statements of one message.
     pub(crate) fn in_block(&self) -> bool {
-        self.implicit || self.transaction.as_ref().is_some_and(|t| t.explicit)
+        self.implicit || self.nested || self.transaction.as_ref().is_some_and(|t| t.explicit)
     }
 
     /// True if other statements share its transaction: what changes more than the tenant is refused then.
     pub(crate) fn shares_transaction(&self) -> bool {
-        self.in_explicit_block() || (self.implicit && matches!(self.repeatable, Repeatable::Many))
+        self.nested || self.in_explicit_block() || (self.implicit && matches!(self.repeatable, Repeatable::Many))
     }
 
     /// True inside BEGIN … COMMIT.
@@ -623,11 +631,11 @@ impl Session {
     /// Makes the changes that `set_config` asked for; it has checked them.
     fn take_requested(&mut self) {
         let requested = std::mem::take(&mut *self.registered.settings.lock());
-        for Requested { name, values, local } in requested {
+        for Requested { name, value, local } in requested {
             if local && self.transaction.is_none() {
                 continue;
             }
-            if let Err(e) = self.change_settings(local, |s| s.set(&name, values.as_deref())) {
+            if let Err(e) = self.change_settings(local, |s| s.set_text(&name, value.as_ref())) {
                 self.notice(Notice::warning(e.code(), e.message()));
             }
         }

@@ -77,8 +77,10 @@ pub enum Unit {
     None,
     Milliseconds,
     Seconds,
+    Minutes,
     Bytes,
     Kilobytes,
+    Megabytes,
     /// Pages of 8 kB.
     Pages,
 }
@@ -104,10 +106,9 @@ pub(crate) struct Actor {
 /// A session's settings.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// By position in [`all`].
-    values: Vec<Arc<str>>,
+    values: Values,
     /// What RESET goes back to: defaults, changed by what the client said when it connected.
-    initial: Vec<Arc<str>>,
+    initial: Values,
     /// Settings with a dot in their name, which programs make up.
     custom: BTreeMap<String, String>,
     search_path: Vec<String>,
@@ -123,6 +124,27 @@ pub struct Settings {
     format_key: Arc<str>,
     planning: Arc<str>,
     acting: Acting,
+}
+
+/// Values by their position in [`all`]. Only those are held that were set: a session changes a handful of some hundreds.
+#[derive(Clone, Debug, Default)]
+struct Values(BTreeMap<usize, Arc<str>>);
+
+impl std::ops::Index<usize> for Values {
+    type Output = Arc<str>;
+
+    fn index(&self, n: usize) -> &Arc<str> {
+        static DEFAULTS: LazyLock<Vec<Arc<str>>> =
+            LazyLock::new(|| all().iter().map(|s| value::initial(s).into()).collect());
+        self.0.get(&n).unwrap_or(&DEFAULTS[n])
+    }
+}
+
+impl std::ops::IndexMut<usize> for Values {
+    fn index_mut(&mut self, n: usize) -> &mut Arc<str> {
+        let present = self[n].clone();
+        self.0.entry(n).or_insert(present)
+    }
 }
 
 static POSITIONS: LazyLock<BTreeMap<String, usize>> =
@@ -151,10 +173,9 @@ pub fn find(name: &str) -> Option<&'static Setting> {
 
 impl Default for Settings {
     fn default() -> Settings {
-        let values = all().iter().map(|s| Arc::from(value::initial(s))).collect::<Vec<Arc<str>>>();
         let mut settings = Settings {
-            initial: values.clone(),
-            values,
+            initial: Values::default(),
+            values: Values::default(),
             custom: BTreeMap::new(),
             search_path: Vec::new(),
             zone: Zone::UTC,
@@ -209,6 +230,19 @@ impl Settings {
         Ok(())
     }
 
+    /// As [`set`](Settings::set), by one text, as `set_config` does: a list of names stays as it is spelled.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn set_text(&mut self, name: &str, text: Option<&String>) -> Result<()> {
+        self.set(name, text.map(std::slice::from_ref))?;
+        if let Some((n, text)) = position(name).filter(|n| matches!(ALL[*n].kind, Kind::Names)).zip(text) {
+            self.values[n] = text.clone().into();
+            self.resolve();
+        }
+        Ok(())
+    }
+
     fn may_change(&self, setting: &Setting) -> Result<()> {
         let name = setting.name;
         let (code, text) = match setting.context {
@@ -257,7 +291,7 @@ impl Settings {
             None => {
                 for (n, setting) in all().iter().enumerate() {
                     let transaction = setting.name.starts_with("transaction_");
-                    if !transaction && self.may_change(setting).is_ok() {
+                    if !transaction && self.values[n] != self.initial[n] && self.may_change(setting).is_ok() {
                         self.values[n] = self.initial[n].clone();
                     }
                 }

@@ -44,6 +44,7 @@ mod apply;
 mod directory;
 mod entry;
 mod flush;
+mod foreign;
 mod format;
 mod hash;
 mod kv;

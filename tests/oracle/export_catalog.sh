@@ -46,7 +46,7 @@ WITH used(oid) AS (
   UNION SELECT unnest(ARRAY[aggfnoid::oid, aggtransfn, aggfinalfn, aggcombinefn, aggserialfn, aggdeserialfn, aggmtransfn, aggminvtransfn, aggmfinalfn]) FROM pg_aggregate
   UNION SELECT amproc::oid FROM pg_amproc UNION SELECT amhandler::oid FROM pg_am UNION SELECT castfunc FROM pg_cast
   UNION SELECT conproc::oid FROM pg_conversion UNION SELECT unnest(ARRAY[rngcanonical::oid, rngsubdiff]) FROM pg_range
-  UNION SELECT lanvalidator FROM pg_language WHERE lanname <> 'plpgsql'
+  UNION SELECT lanvalidator FROM pg_language UNION SELECT unnest(ARRAY[lanplcallfoid, laninline]) FROM pg_language
   UNION SELECT unnest(ARRAY[prsstart::oid, prstoken, prsend, prsheadline, prslextype]) FROM pg_ts_parser
   UNION SELECT unnest(ARRAY[tmplinit::oid, tmpllexize]) FROM pg_ts_template
   UNION SELECT unnest(ARRAY[typinput::oid, typoutput, typreceive, typsend, typmodin, typmodout, typanalyze, typsubscript]) FROM pg_type
@@ -66,8 +66,11 @@ SELECT p.oid, proname, prokind, provolatile, proparallel, proisstrict, proretset
   CASE WHEN pg_get_function_arguments(p.oid) = plain.text THEN '=' ELSE pg_get_function_arguments(p.oid) END,
   prolang, procost, prorows, prosupport::oid
 FROM pg_proc p JOIN plain USING (oid)
-WHERE p.oid < 16384 AND proname NOT LIKE 'plpgsql%'
+WHERE p.oid < 16384
 ORDER BY p.oid" | sed 's/\t12\t1\t0\t0$//; s/\t-\t-\t=$//' > "$out/functions.tsv"
+
+# The names of SQLSTATEs, by which PL/pgSQL catches them.
+awk 'NF == 4 && $2 == "E" {print $1 "\t" $4}' /usr/share/postgresql/15/errcodes.txt > "$out/../../parser/conditions.tsv"
 
 # Key words: what each can be, and whether it can be a label without AS.
 query "SELECT concat(word, E'\t', catcode, E'\t', barelabel) FROM pg_get_keywords() ORDER BY word COLLATE \"C\"" > "$out/keywords.tsv"
@@ -112,8 +115,11 @@ for relation in aggregate amop amproc cast collation conversion opclass operator
     ts_config ts_config_map ts_dict ts_parser ts_template; do
     fixed "pg_catalog.pg_$relation"
 done
-fixed pg_catalog.pg_language "lanname <> ''plpgsql''"
+fixed pg_catalog.pg_language
 fixed pg_catalog.pg_description "objoid < 16384 AND classoid <> 2615"
+# Without TOAST, the rules that change pg_settings, and members of extensions.
+fixed pg_catalog.pg_depend "objid < 16384 AND deptype <> ''e'' AND (classid, refclassid) <> (1259, 1259)
+  AND objid NOT IN (SELECT oid FROM pg_rewrite WHERE ev_type <> ''1'')"
 fixed pg_catalog.pg_timezone_abbrevs
 for relation in features implementation_info parts sizing; do
     fixed "information_schema.sql_$relation"

@@ -154,7 +154,10 @@ fn manifests_inherit_from_the_workspace() {
     for (path, _) in with_extension(&files, "toml").iter().filter(|(path, _)| path.ends_with("/Cargo.toml")) {
         let folder = path.trim_end_matches("/Cargo.toml");
         let listed = root.contains(&format!("\"{folder}\"")) && ARROWS.iter().any(|(name, _)| *name == folder);
-        assert!(listed || folder == "storage/rocksdb", "{path} is no member of the workspace, or unknown to tidy");
+        assert!(
+            listed || ["clients/sqlx", "fuzz", "storage/rocksdb"].contains(&folder),
+            "{path} is no member of the workspace, or unknown to tidy"
+        );
     }
 }
 
@@ -224,6 +227,30 @@ fn rocksdb_archive_is_the_one_we_link() {
     let [root, lock, archive, archive_lock] =
         ["Cargo.toml", "Cargo.lock", "storage/rocksdb/Cargo.toml", "storage/rocksdb/Cargo.lock"].map(|f| &files[f]);
     assert_none(check_rocksdb(root, lock, archive, archive_lock));
+}
+
+/// The fuzzer is built in minutes, and of the versions that we ship.
+fn check_fuzz_lock(lock: &str, fuzz_lock: &str) -> Vec<String> {
+    let shipped = locked(lock);
+    let check = |(name, versions): (&str, Vec<&str>)| {
+        if name.contains("datafusion") || name.contains("rocksdb") {
+            return Some(format!("fuzz/Cargo.lock: the fuzzer must not link {name}"));
+        }
+        let ours = shipped.get(name)?;
+        let other = versions.iter().find(|version| !ours.contains(version))?;
+        Some(format!("fuzz/Cargo.lock: {name} {other} is not in Cargo.lock; see fuzz/README.md"))
+    };
+    locked(fuzz_lock).into_iter().filter_map(check).collect()
+}
+
+#[test]
+fn fuzzer_links_no_datafusion_and_no_rocksdb() {
+    let files = files();
+    assert_none(check_fuzz_lock(&files["Cargo.lock"], &files["fuzz/Cargo.lock"]));
+    let lock = |name: &str, version: u8| format!("name = \"{name}\"\nversion = \"{version}\"\n");
+    for name in ["datafusion-common", "librocksdb-sys", "sqlparser"] {
+        assert_eq!(check_fuzz_lock(&lock("sqlparser", 1), &lock(name, 2)).len(), 1);
+    }
 }
 
 #[test]
@@ -297,7 +324,8 @@ fn sources_open_with_their_purpose_and_stay_short() {
 fn no_source_is_an_orphan() {
     let files = files();
     let sources: BTreeMap<_, _> = with_extension(&files, "rs").into_iter().collect();
-    let orphans = sources.keys().filter(|path| !is_root(path) && !is_declared(path, &sources));
+    let by_path = |path: &str| sources.values().any(|text| text.contains(&format!("../{path}\"]")));
+    let orphans = sources.keys().filter(|path| !is_root(path) && !is_declared(path, &sources) && !by_path(path));
     assert_none(orphans.map(|path| format!("{path}: no module declares it")).collect());
 }
 

@@ -7,7 +7,7 @@ mod hypothetical;
 mod interval;
 mod ordered_set;
 mod single_value;
-mod statistics;
+pub(crate) mod statistics;
 pub mod string_agg;
 mod sum_in_order;
 mod sum_real;

@@ -3,14 +3,15 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, ListArray};
 use arrow::datatypes::{DataType, Field, FieldRef, Float64Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
 
 use crate::error::refuse;
-use crate::udf::no_such_function;
+use crate::udf::Type::{Float8, Float8Array};
+use crate::udf::{Call, Form, Function, no_such_function};
 
 /// What comes of the sums; none is NULL.
 type Final = fn(&Sums) -> Option<f64>;
@@ -260,4 +261,49 @@ impl Accumulator for Sums {
         }
         Ok(())
     }
+}
+
+/// The steps of these aggregates as functions, whose sums are arrays.
+pub(crate) const STEPS: &[Function] = &[
+    Function::new(
+        "float8_accum",
+        "The sums of a variance with one more number.",
+        &[Form::new(&[Float8Array, Float8], Float8Array, |call| step(call, "float8_accum", 3))],
+    ),
+    Function::new(
+        "float8_combine",
+        "The sums of two variances in one.",
+        &[Form::new(&[Float8Array, Float8Array], Float8Array, |call| step(call, "float8_combine", 3))],
+    ),
+    Function::new(
+        "float8_regr_accum",
+        "The sums of a regression with one more pair.",
+        &[Form::new(&[Float8Array, Float8, Float8], Float8Array, |call| step(call, "float8_regr_accum", 6))],
+    ),
+    Function::new(
+        "float8_regr_combine",
+        "The sums of two regressions in one.",
+        &[Form::new(&[Float8Array, Float8Array], Float8Array, |call| step(call, "float8_regr_combine", 6))],
+    ),
+];
+
+/// Merges the arguments that are arrays of `width` sums, and adds the others.
+fn step(call: &Call, name: &str, width: usize) -> Result<ArrayRef> {
+    let (states, numbers): (Vec<_>, Vec<_>) = call.args.iter().partition(|arg| arg.data_type().is_nested());
+    let one = |row: usize| {
+        let mut sums = Sums::default();
+        for state in states.iter().map(|states| states.as_list::<i32>().value(row)) {
+            let given = state.as_primitive_opt::<Float64Type>().filter(|s| s.len() == width && s.null_count() == 0);
+            let Some(given) = given else {
+                return refuse("22023", format!("{name}: expected {width}-element float8 array"));
+            };
+            sums.merge(std::array::from_fn(|n| given.values().get(n).copied().unwrap_or_default()));
+        }
+        if !numbers.is_empty() {
+            sums.update_batch(&numbers.iter().map(|numbers| numbers.slice(row, 1)).collect::<Vec<_>>())?;
+        }
+        Ok([sums.n, sums.sx, sums.sxx, sums.sy, sums.syy, sums.sxy].into_iter().take(width).map(Some))
+    };
+    let rows = (0..call.rows).map(|row| (!call.has_null(row)).then(|| one(row)).transpose());
+    Ok(Arc::new(ListArray::from_iter_primitive::<Float64Type, _, _>(rows.collect::<Result<Vec<_>>>()?)))
 }

@@ -2,6 +2,7 @@
 //! array starts at 1 (<https://www.postgresql.org/docs/15/functions-array.html>).
 
 pub mod any_all;
+pub mod assign;
 mod bounds;
 mod change;
 mod elements;

@@ -5,7 +5,8 @@
 
 use std::cmp::Ordering;
 
-use arrow::array::{Array, ArrayRef, AsArray, BinaryArray};
+use arrow::array::{Array, ArrayRef, AsArray, BinaryArray, UInt32Array};
+use arrow::compute::take;
 use arrow::datatypes::DataType;
 use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, internal_err};
@@ -36,9 +37,6 @@ fn sorted(call: &Call) -> Result<ArrayRef> {
     let (descending, nulls_first) = (call.args[1].as_boolean().value(0), call.args[2].as_boolean().value(0));
     let keys = ordered_bytes(lists.values(), field)?;
     let elements = Elements::new(&call.args[0])?;
-    if elements.dimensions() > 1 {
-        return Ok(call.args[0].clone());
-    }
     // They came in any order, so it is the one that is less by its bytes.
     let looks = match is_plain(field) {
         true => None,
@@ -49,7 +47,7 @@ fn sorted(call: &Call) -> Result<ArrayRef> {
     };
     let (mut offsets, mut places) = (vec![0], Vec::with_capacity(keys.len()));
     for row in 0..call.rows {
-        let mut own = elements.range(row).collect::<Vec<_>>();
+        let mut own = elements.items(0, row).collect::<Vec<_>>();
         own.sort_by(|a, b| {
             compare(&keys, *a, *b, descending, nulls_first).then_with(|| match &looks {
                 Some(looks) => looks.row(*a).cmp(&looks.row(*b)),
@@ -60,7 +58,8 @@ fn sorted(call: &Call) -> Result<ArrayRef> {
         places.extend(own.into_iter().filter_map(|at| u32::try_from(at).ok()));
         offsets.push(offset(places.len()));
     }
-    elements.rebuilt(vec![offsets], places, call.args[0].logical_nulls())
+    let values = take(lists.values(), &UInt32Array::from(places), None)?;
+    elements.wrapped(vec![offsets], values, call.args[0].logical_nulls())
 }
 
 fn compare(keys: &BinaryArray, a: usize, b: usize, descending: bool, nulls_first: bool) -> Ordering {

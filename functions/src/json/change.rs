@@ -18,7 +18,7 @@ fn fault<T>(code: &'static str, message: impl Into<String>) -> lexer::Result<T> 
     Err(Box::new(FunctionError::new(code, message)))
 }
 
-fn parsed(text: &str) -> Result<Value> {
+pub(super) fn parsed(text: &str) -> Result<Value> {
     Ok(Value::parse(text).map_err(|e| *e)?)
 }
 
@@ -75,7 +75,7 @@ pub(super) fn delete_keys(call: &Call) -> Result<ArrayRef> {
 }
 
 /// The place counted from the start, which may be outside.
-fn from_start(place: i64, length: usize) -> i64 {
+pub(super) fn from_start(place: i64, length: usize) -> i64 {
     if place < 0 { place + length as i64 } else { place }
 }
 
@@ -107,7 +107,7 @@ enum Change<'a> {
 }
 
 /// The place that a step of a path names.
-fn place(step: &str, level: usize) -> lexer::Result<i64> {
+pub(super) fn place(step: &str, level: usize) -> lexer::Result<i64> {
     scan::place(step).map_or_else(
         || fault("22P02", format!("path element at position {} is not an integer: \"{step}\"", level + 1)),
         Ok,

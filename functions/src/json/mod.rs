@@ -5,16 +5,17 @@
 
 mod access;
 mod arithmetic;
+mod assign;
 mod change;
 mod compare;
 mod lexer;
 mod number;
 pub(crate) mod path;
-mod record;
 mod scan;
 mod sets;
 mod value;
 
+pub use self::assign::with_member;
 pub(crate) use self::sets::SETS;
 pub use self::value::write_text;
 
@@ -56,6 +57,15 @@ pub fn members(text: &str) -> Result<Option<Vec<Member<'_>>>, Box<FunctionError>
     }
     members.finish()?;
     Ok(Some(all))
+}
+
+/// The items of an array as written. None for what is no array.
+///
+/// # Errors
+/// 22P02.
+pub fn items(text: &str) -> Result<Option<Vec<&str>>, Box<FunctionError>> {
+    let Some(mut items) = scan::Items::of(text)? else { return Ok(None) };
+    std::iter::from_fn(|| items.next().transpose()).collect::<Result<_, _>>().map(Some)
 }
 
 /// What `->>` answers of a value: a string bare, nothing for null.
@@ -186,18 +196,6 @@ pub(crate) const FUNCTIONS: &[Function] = &[
         "-1, 0 or 1 as the first goes before, with or after the second.",
         &[Form::new(&[Jsonb, Jsonb], Int4, access::cmp)],
     ),
-    Function::new(FIELD, "A member as text, for a column.", &[Form::new(&[Json, Text, Text], Text, record::field)]),
-    Function::new(
-        JSON_FIELD,
-        "A member as JSON, for a column.",
-        &[Form::new(&[Json, Text, Text], Text, record::json_field)],
-    ),
-    Function::new(
-        ARRAY_FIELD,
-        "A member as an array's text, for a column.",
-        &[Form::new(&[Json, Text, Text], Text, record::array_field)],
-    ),
-    Function::new(CHECKED_SET, "An array of rows.", &[Form::new(&[Json, Text], Json, record::checked_set)]),
     Function::new(AS_JSON, "The value, said to be json.", &[Form::new(&[Json], Json, |c| Ok(c.args[0].clone()))]),
     Function::new(AS_JSONB, "The value, said to be jsonb.", &[Form::new(&[Jsonb], Jsonb, |c| Ok(c.args[0].clone()))]),
     Function::new(SORT_KEY, "Text that sorts as the values do.", &[Form::new(&[Jsonb], Text, access::sort_key)]),
@@ -272,12 +270,6 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     ),
 ];
 
-/// What `json_to_record` calls for a column of a scalar type, of `json`, and of an array; no names that SQL can say.
-pub const FIELD: &str = "json field";
-pub const JSON_FIELD: &str = "json field as json";
-pub const ARRAY_FIELD: &str = "json field as array";
-/// What `json_to_recordset` calls for its argument.
-pub const CHECKED_SET: &str = "json rows";
 /// What tells the type of a text that has lost it, as one that comes out of a list; no names that SQL can say.
 pub const AS_JSON: &str = "as json";
 pub const AS_JSONB: &str = "as jsonb";

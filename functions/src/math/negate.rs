@@ -31,7 +31,9 @@ fn negate(call: &Call) -> Result<ArrayRef> {
         DataType::Int32 => whole(array.as_primitive::<Int32Type>(), "integer"),
         DataType::Int64 => whole(array.as_primitive::<Int64Type>(), "bigint"),
         DataType::Null => Ok(array.clone()),
-        t if t.is_numeric() || matches!(t, DataType::Interval(_) | DataType::Duration(_)) => Ok(neg(array)?),
+        t if t.is_numeric() || matches!(t, DataType::Interval(_) | DataType::Duration(_)) => {
+            Ok(crate::comparable::one_nan(neg(array)?))
+        }
         _ => refuse("42883", "operator does not exist: - for this type"),
     }
 }

@@ -1,5 +1,6 @@
 //! PostgreSQL's formatting functions: values to text and back by a template.
 
+mod pg_column_size;
 mod pg_size_bytes;
 mod pg_size_pretty;
 mod template;
@@ -10,6 +11,7 @@ mod to_timestamp;
 use crate::udf::Function;
 
 pub(crate) const FUNCTIONS: &[Function] = &[
+    pg_column_size::FUNCTION,
     pg_size_bytes::FUNCTION,
     pg_size_pretty::FUNCTION,
     to_char::FUNCTION,

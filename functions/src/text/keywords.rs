@@ -1,5 +1,18 @@
 //! The words that an identifier must be quoted for: all of PostgreSQL 15's keywords but the unreserved ones.
 
+use std::borrow::Cow;
+
+/// The name as SQL must write it: in double quotes if it has anything but lower-case letters, digits and `_`, or is a
+/// keyword.
+pub fn quote_ident(name: &str) -> Cow<'_, str> {
+    let first = name.bytes().next().is_some_and(|b| b.is_ascii_lowercase() || b == b'_');
+    let rest = name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
+    if first && rest && RESERVED.binary_search(&name).is_err() {
+        return Cow::Borrowed(name);
+    }
+    Cow::Owned(format!("\"{}\"", name.replace('"', "\"\"")))
+}
+
 /// In order, for binary search.
 pub(super) const RESERVED: &[&str] = &[
     "all",

@@ -37,6 +37,7 @@ mod unistr;
 use crate::udf::Function;
 
 pub(crate) use self::format::shown;
+pub use self::regexp::matching;
 pub(crate) use self::regexp::regex_matches;
 
 pub(crate) const FUNCTIONS: &[Function] = &[

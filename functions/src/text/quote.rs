@@ -1,13 +1,12 @@
 //! `quote_ident`, `quote_literal`, `quote_nullable`: text as SQL would have it.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, StringViewArray};
 use datafusion_common::Result;
 
 use super::format::shown;
-use super::keywords::RESERVED;
+pub use super::keywords::quote_ident;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const QUOTE_IDENT: Function = Function::new(
@@ -28,17 +27,6 @@ pub(super) const QUOTE_NULLABLE: Function = Function::new(
     "Quotes a text to be used as a string literal, and writes NULL for NULL.",
     &[Form::new(&[Type::Text], Type::Text, quote_nullable), Form::new(&[Type::Shown], Type::Text, quote_nullable)],
 );
-
-/// The name as SQL must write it: in double quotes if it has anything but lower-case letters, digits and `_`, or is a
-/// keyword.
-pub fn quote_ident(name: &str) -> Cow<'_, str> {
-    let first = name.bytes().next().is_some_and(|b| b.is_ascii_lowercase() || b == b'_');
-    let rest = name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-    if first && rest && RESERVED.binary_search(&name).is_err() {
-        return Cow::Borrowed(name);
-    }
-    Cow::Owned(format!("\"{}\"", name.replace('"', "\"\"")))
-}
 
 /// The text as a string literal; with a backslash in it an `E` literal.
 pub(super) fn quote_literal(text: &str) -> String {
@@ -61,7 +49,8 @@ fn quote_nullable(call: &Call) -> Result<ArrayRef> {
 
 #[cfg(test)]
 mod tests {
-    use super::{RESERVED, quote_ident, quote_literal};
+    use super::{quote_ident, quote_literal};
+    use crate::text::keywords::RESERVED;
 
     #[test]
     fn identifiers_are_quoted_when_needed() {

@@ -155,6 +155,15 @@ pub(crate) fn regex_matches(texts: &ArrayRef, expressions: &ArrayRef, insensitiv
     texts.iter().zip(expressions).map(one).collect()
 }
 
+/// `text ~ expression` of each of these texts, which are held as views.
+///
+/// # Errors
+/// 2201B for what is no regular expression.
+pub fn matching(texts: &ArrayRef, expression: &str) -> Result<BooleanArray> {
+    let pattern = Patterns::default().get(expression, "")?;
+    texts.as_string_view().iter().map(|text| Ok(text.map(|text| pattern.is_match(text)).transpose()?)).collect()
+}
+
 /// Which match is meant, counted from 1.
 fn which(n: i32) -> Result<usize> {
     match usize::try_from(n).ok().and_then(|n| n.checked_sub(1)) {

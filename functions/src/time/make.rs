@@ -167,7 +167,7 @@ fn zone_of(text: &str) -> Result<Zone> {
     if !text.starts_with(['-', '+']) {
         return Zone::of_operator(text);
     }
-    match parse_offset(text) {
+    match parse_offset(text.strip_suffix(':').unwrap_or(text)) {
         Some(seconds) => Ok(Zone::Fixed(seconds)),
         None if text[1..].bytes().all(|b| b.is_ascii_digit() || b == b':') => {
             refuse("22023", format!("numeric time zone \"{text}\" out of range"))

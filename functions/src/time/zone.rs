@@ -74,6 +74,8 @@ impl Zone {
     }
 
     fn iana(name: &str) -> Option<Zone> {
+        // The folder of a system's zones has each of them there again.
+        let name = name.strip_prefix("posix/").unwrap_or(name);
         if let Ok(tz) = name.parse::<Tz>() {
             return Some(Zone::Named(tz));
         }

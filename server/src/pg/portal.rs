@@ -1,7 +1,7 @@
 //! Bind: the values of a portal's parameters, and the formats of its columns.
 
 use sightline_sql::codec::input::ScalarValue;
-use sightline_sql::codec::{Style, binary_texts, from_encoding, input};
+use sightline_sql::codec::{INCORRECT_BINARY, Style, binary_texts, from_encoding, input};
 use sightline_sql::parser::Body;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
@@ -107,7 +107,7 @@ fn in_parameter(e: Error, portal: &str, number: usize, quoted: bool) -> Error {
     if let Some(inner) = e.get_context() {
         context = format!("{inner}\n{context}");
     }
-    if e.message() == input::INCORRECT_BINARY {
+    if e.message() == INCORRECT_BINARY {
         return Error::new(e.code(), format!("{} in bind parameter {number}", e.message())).context(context);
     }
     e.context(context)

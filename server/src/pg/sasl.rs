@@ -122,7 +122,7 @@ impl ClientFirst {
 }
 
 /// The client's last message, `c=<header>,r=<nonce>,p=<proof>`: all before the proof, and the proof.
-fn client_final<'a>(text: &'a str, header: &str, nonce: &str) -> Result<(&'a str, Vec<u8>)> {
+pub(super) fn client_final<'a>(text: &'a str, header: &str, nonce: &str) -> Result<(&'a str, Vec<u8>)> {
     let (unproved, proof) = text.rsplit_once(",p=").ok_or_else(|| malformed("The proof is missing."))?;
     let mut attributes = unproved.split(',');
     let binding = attributes.next().and_then(|a| a.strip_prefix("c=")).unwrap_or_default();

@@ -8,10 +8,8 @@ use std::sync::Arc;
 use bytes::{Buf, Bytes};
 use pgwire::messages::ProtocolVersion;
 use pgwire::messages::startup::{
-    Authentication, BackendKeyData, GssEncRequest, NegotiateProtocolVersion, ParameterStatus, SecretKey, SslRequest,
-    Startup as PgStartup,
+    Authentication, BackendKeyData, GssEncRequest, ParameterStatus, SecretKey, SslRequest,
 };
-use sightline_sql::codec::scalar::text_of;
 use sightline_sql::database::Database;
 use sightline_sql::parser::cut_name;
 use sightline_sql::session::{Session, Startup};
@@ -23,6 +21,7 @@ use tracing::{debug, info};
 
 use super::connection::{Connection, Link};
 use super::error::{Severity, response};
+use super::hello::{ENCRYPTION_REQUESTS_MAX, first_packet, negotiate, options, parse};
 use super::listen::PgOptions;
 use super::sasl;
 use super::wire::{Reader, Writer};
@@ -31,16 +30,6 @@ use crate::logging;
 
 /// The code of CancelRequest, which stands where a version would.
 const CANCEL_REQUEST: i32 = 80_877_102;
-/// Requests for encryption before the client must say something else.
-const ENCRYPTION_REQUESTS_MAX: usize = 3;
-
-/// What a startup packet says.
-#[derive(Debug, PartialEq, Eq)]
-struct Hello {
-    major: u16,
-    minor: u16,
-    parameters: Vec<(String, String)>,
-}
 
 /// Reads until login succeeds; none if there is nothing to serve.
 ///
@@ -112,21 +101,6 @@ async fn encrypted(mut socket: TcpStream, options: &PgOptions) -> io::Result<Opt
     Ok(None)
 }
 
-/// The first packet that does not ask for encryption, which there is already, or not at all.
-async fn first_packet(reader: &mut Reader, writer: &mut Writer) -> io::Result<Option<Bytes>> {
-    for _ in 0..ENCRYPTION_REQUESTS_MAX {
-        let Some(packet) = reader.startup_packet().await? else { return Ok(None) };
-        match (&packet[..4]).get_i32() {
-            SslRequest::BODY_MAGIC_NUMBER | GssEncRequest::BODY_MAGIC_NUMBER => {
-                writer.buffer.push(b'N');
-                writer.flush().await?;
-            }
-            _ => return Ok(Some(packet)),
-        }
-    }
-    Ok(None)
-}
-
 /// Opens the session that the packet asks for.
 async fn open(
     reader: &mut Reader,
@@ -167,51 +141,6 @@ async fn authenticate(
     Err(wrong_password(user))
 }
 
-fn violation(message: &str) -> Error {
-    Error::new(SqlState::PROTOCOL_VIOLATION, message)
-}
-
-/// Takes a startup packet apart.
-fn parse(packet: &[u8]) -> Result<Hello> {
-    let layout = || violation("invalid startup packet layout: expected terminator as last byte");
-    let (mut version, mut rest) = packet.split_at(4);
-    let (major, minor) = (version.get_u16(), version.get_u16());
-    if major != PgStartup::PG_PROTOCOL_LATEST {
-        let message = format!("unsupported frontend protocol {major}.{minor}: server supports 3.0 to 3.2");
-        return Err(Error::unsupported(message));
-    }
-    let mut next = || -> Result<&str> {
-        let end = rest.iter().position(|b| *b == 0).ok_or_else(layout)?;
-        let text = text_of(&rest[..end])?;
-        rest = &rest[end + 1..];
-        Ok(text)
-    };
-    let mut parameters = Vec::new();
-    loop {
-        let name = next()?;
-        if name.is_empty() {
-            break;
-        }
-        parameters.push((name.to_string(), next()?.to_string()));
-    }
-    if rest.is_empty() { Ok(Hello { major, minor, parameters }) } else { Err(layout()) }
-}
-
-/// Chooses 3.0 or 3.2, and tells the client where that is not what it asked for.
-fn negotiate(writer: &mut Writer, hello: &Hello) -> Result<ProtocolVersion> {
-    let version = match hello.minor {
-        0 | 1 => ProtocolVersion::PROTOCOL3_0,
-        _ => ProtocolVersion::PROTOCOL3_2,
-    };
-    let unknown: Vec<String> =
-        hello.parameters.iter().map(|(name, _)| name).filter(|n| n.starts_with("_pq_.")).cloned().collect();
-    if version.version_number().1 != hello.minor || !unknown.is_empty() {
-        let answer = NegotiateProtocolVersion::new(i32::from(version), unknown);
-        writer.message(&answer).map_err(|e| violation("too many protocol options").source(e))?;
-    }
-    Ok(version)
-}
-
 /// What a session needs of the parameters.
 fn session_startup(parameters: Vec<(String, String)>, peer: SocketAddr) -> Result<Startup> {
     let mut startup = Startup { peer: Some(peer), ..Startup::default() };
@@ -236,43 +165,6 @@ fn session_startup(parameters: Vec<(String, String)>, peer: SocketAddr) -> Resul
     Ok(startup)
 }
 
-/// `-c name=value --name=value`: settings as PostgreSQL's command line takes them.
-fn options(text: &str) -> Result<Vec<(String, String)>> {
-    let words = words(text);
-    let mut settings = Vec::new();
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        let setting = match (word.strip_prefix("--"), word.strip_prefix("-c")) {
-            (Some(setting), _) => setting,
-            (None, Some("")) => words.next().map_or("", String::as_str),
-            (None, Some(setting)) => setting,
-            (None, None) => "",
-        };
-        let (name, value) = setting.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or_else(|| {
-            Error::new(SqlState::SYNTAX_ERROR, format!("invalid command-line argument for server process: {word}"))
-        })?;
-        settings.push((name.replace('-', "_"), value.to_string()));
-    }
-    Ok(settings)
-}
-
-/// Splits at blanks; a backslash keeps the next character.
-fn words(text: &str) -> Vec<String> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        if c.is_ascii_whitespace() {
-            words.extend(word.take());
-        } else {
-            let kept = if c == '\\' { chars.next() } else { Some(c) };
-            word.get_or_insert_default().extend(kept);
-        }
-    }
-    words.extend(word);
-    words
-}
-
 /// What a client is told after login, but for ReadyForQuery.
 fn greet(writer: &mut Writer, session: &Session, version: ProtocolVersion) -> io::Result<()> {
     writer.message(&Authentication::Ok)?;
@@ -290,28 +182,6 @@ fn greet(writer: &mut Writer, session: &Session, version: ProtocolVersion) -> io
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn packets() {
-        let hello = parse(b"\0\x03\0\0user\0ann\0database\0demo\0\0").unwrap();
-        assert_eq!((hello.major, hello.minor), (3, 0));
-        assert_eq!(hello.parameters, [("user".into(), "ann".into()), ("database".into(), "demo".into())]);
-        for broken in [&b"\0\x03\0\0user\0"[..], b"\0\x03\0\0user\0a\0", b"\0\x03\0\0\0x", b"\0\x03\0\0"] {
-            assert_eq!(parse(broken).unwrap_err().code(), SqlState::PROTOCOL_VIOLATION);
-        }
-        assert_eq!(parse(b"\0\x02\0\0\0").unwrap_err().code(), SqlState::FEATURE_NOT_SUPPORTED);
-    }
-
-    #[test]
-    fn settings_of_options() {
-        let set = |n: &str, v: &str| (n.to_string(), v.to_string());
-        assert_eq!(
-            options("-c statement_timeout=5s --search-path=a\\ b  -cjit=off").unwrap(),
-            [set("statement_timeout", "5s"), set("search_path", "a b"), set("jit", "off")]
-        );
-        assert_eq!(options("").unwrap(), []);
-        assert!(options("-x").is_err() && options("-c").is_err());
-    }
 
     #[test]
     fn defaults() {

@@ -25,6 +25,9 @@ const NO_AGGREGATE: &str = "No aggregate function matches the given name and arg
 const SEVERAL_FUNCTIONS: &str =
     "Could not choose a best candidate function. You might need to add explicit type casts.";
 
+/// Aggregates that have a direct argument for each key of WITHIN GROUP.
+pub(super) const HYPOTHETICAL: [&str; 4] = ["rank", "dense_rank", "percent_rank", "cume_dist"];
+
 /// What is in the arguments of an aggregate or window function.
 #[derive(Debug, Default)]
 pub(super) struct Around {
@@ -113,11 +116,23 @@ impl<'a> Analysis<'a> {
             }
             // Their argument is a precision, a form, or an array for several arguments.
             "current_timestamp" | "current_time" | "localtimestamp" | "localtime" => return Ok(OPEN),
+            // Of the extension uuid-ossp.
+            "uuid_generate_v4" | "public.uuid_generate_v4" if arguments.is_empty() => return Ok(OPEN),
             "normalize" if arguments.len() == 2 => {
                 self.expression(arguments[0])?;
                 return Ok(TEXT);
             }
             _ if name == crate::parser::VARIADIC => {
+                for array in arguments {
+                    let ty = self.expression(array)?.ty;
+                    if !matches!(ty, OPEN | UNKNOWN) && !matches!(category(ty), 'A' | 'P') {
+                        let message = "VARIADIC argument must be an array";
+                        return Err(self.error_at(SqlState::DATATYPE_MISMATCH, message, array));
+                    }
+                }
+                return Ok(OPEN);
+            }
+            _ if name.starts_with(crate::plan::parts::WITH_PART) => {
                 arguments.iter().try_for_each(|e| self.expression(e).map(|_| ()))?;
                 return Ok(OPEN);
             }
@@ -131,16 +146,7 @@ impl<'a> Analysis<'a> {
                     return Ok(if l.ty == UNKNOWN { TEXT } else { l.ty });
                 }
             }
-            "grouping" => {
-                let clause = self.clause();
-                if !matches!(clause, Clause::Select | Clause::Having | Clause::OrderBy | Clause::Window) {
-                    let message = format!("grouping operations are not allowed in {}", clause.shown());
-                    return Err(self.error(SqlState::GROUPING_ERROR, message, f.name.span().start));
-                }
-                arguments.iter().try_for_each(|e| self.expression(e).map(|_| ()))?;
-                self.scope().aggregates = true;
-                return Ok(INTEGER);
-            }
+            "grouping" => return self.grouping(expr, &arguments, f.name.span().start),
             _ => {}
         }
         let kinds = functions(name.strip_prefix("pg_catalog.").unwrap_or(&name));
@@ -196,6 +202,22 @@ impl<'a> Analysis<'a> {
         Ok(chosen.result)
     }
 
+    /// GROUPING belongs to the query of its columns, as an aggregate does.
+    fn grouping(&mut self, expr: &'a Expr, arguments: &[&'a Expr], at: Location) -> Result<Ty> {
+        let own = self.scopes.len() - 1;
+        self.around.push(Around { scope: own, ..Around::default() });
+        let looked = arguments.iter().try_for_each(|e| self.expression(e).map(drop));
+        let around = self.around.pop().unwrap_or_default();
+        looked?;
+        let clause = self.scopes[around.level.filter(|_| !around.open).unwrap_or(own)].clause;
+        if !matches!(clause, Clause::Select | Clause::Having | Clause::OrderBy | Clause::Window) {
+            let message = format!("grouping operations are not allowed in {}", clause.shown());
+            return Err(self.error(SqlState::GROUPING_ERROR, message, at));
+        }
+        self.aggregate_may_stand(expr, around, at)?;
+        Ok(INTEGER)
+    }
+
     /// `ARRAY(SELECT …)`.
     fn array_of_query(&mut self, f: &'a ast::Function, query: &'a ast::Query) -> Result<Ty> {
         match self.query(query)?.as_deref() {
@@ -225,12 +247,23 @@ impl<'a> Analysis<'a> {
         arguments: &[&'a Expr],
     ) -> Result<Vec<Value<'a>>> {
         let mut values = arguments.iter().map(|e| self.expression(e)).collect::<Result<Vec<_>>>()?;
+        let name = &f.name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
         for clause in &list.clauses {
             if let FunctionArgumentClause::OrderBy(keys) = clause {
                 for key in keys {
                     self.expression(&key.expr)?;
                 }
-                if list.duplicate_treatment == Some(DuplicateTreatment::Distinct) {
+                if let Some(key) = f.within_group.first() {
+                    let at = self.places.word_before(self.places.start(&key.expr), "WITHIN");
+                    return Err(self.error(
+                        SqlState::SYNTAX_ERROR,
+                        "cannot use multiple ORDER BY clauses with WITHIN GROUP",
+                        at,
+                    ));
+                }
+                // That there is no such function is told first.
+                let exists = OWN.contains(name) || !functions(name).is_empty();
+                if exists && list.duplicate_treatment == Some(DuplicateTreatment::Distinct) {
                     let given = arguments.iter().map(|e| self.meaning(e)).collect::<Vec<_>>();
                     if let Some(other) = keys.iter().find(|key| !given.contains(&self.meaning(&key.expr))) {
                         let message =
@@ -242,6 +275,11 @@ impl<'a> Analysis<'a> {
         }
         for key in &f.within_group {
             values.push(self.expression(&key.expr)?);
+        }
+        if HYPOTHETICAL.contains(&name.as_str()) && arguments.len() == f.within_group.len() {
+            for (direct, key) in values.iter().zip(&values[arguments.len()..]) {
+                self.matched(&[*key, *direct], "WITHIN GROUP")?;
+            }
         }
         if let Some(filter) = &f.filter {
             self.within(Clause::Filter, |a| a.condition(filter, "FILTER"))?;
@@ -445,6 +483,11 @@ impl<'a> Analysis<'a> {
         }
         self.scopes[level].aggregates = true;
         if level < own {
+            if self.scopes[level].lateral {
+                let message = "aggregate functions are not allowed in FROM clause of their own query level";
+                return Err(self.error(SqlState::GROUPING_ERROR, message, at));
+            }
+            self.scopes[level].lends = true;
             self.meanings.borrow_mut().aggregates.insert(at);
         }
         self.aggregates.insert(std::ptr::from_ref(expr) as usize, level);

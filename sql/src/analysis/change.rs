@@ -6,9 +6,10 @@ use sightline_storage::error::{Result, SqlState};
 
 use super::expression::Value;
 use super::scope::Scope;
-use super::types::{Context, OPEN, RECORD, can_cast, of_sql, shown};
+use super::types::{Context, INTEGER, OPEN, RECORD, TEXT, Ty, UNKNOWN, can_cast, of_sql, shown};
 use super::{Analysis, Clause};
 use crate::parser::change::Change;
+use crate::plan::parts::Part;
 use crate::plan::{Relation, fold, is_row, resolve_relation};
 use crate::statement::insert::is_default;
 
@@ -35,8 +36,9 @@ impl<'a> Analysis<'a> {
             self.with(with)?;
         }
         self.relation(&change.target, change.alias.as_ref())?;
+        self.scope().changes = true;
         self.from(&change.from)?;
-        if let Some(condition) = &change.selection {
+        if let Some(condition) = change.selection.as_ref().filter(|_| change.cursor().is_none()) {
             self.within(Clause::Where, |a| a.condition(condition, "WHERE"))?;
         }
         self.returning(change.returning.as_deref().unwrap_or_default())?;
@@ -84,19 +86,41 @@ impl<'a> Analysis<'a> {
         Ok(())
     }
 
-    /// The type of a column that is set.
-    fn assigned_column(&self, table: &TableDef, name: &ObjectName) -> Result<super::types::Ty> {
-        let Some(first) = name.0.first().and_then(|p| p.as_ident()) else { return Ok(OPEN) };
+    /// What a message says before the type of a column, or of the part of it that is set; and that type.
+    pub(super) fn assigned_column(&mut self, table: &TableDef, name: &'a ObjectName) -> Result<(String, Ty)> {
+        let Some(first) = name.0.first().and_then(|p| p.as_ident()) else { return Ok((String::new(), OPEN)) };
         let (wanted, at) = (fold(first), first.span.start);
         let Some(column) = table.column(&wanted) else {
             let message = format!("column \"{wanted}\" of relation \"{}\" does not exist", table.name);
             return Err(self.error(SqlState::UNDEFINED_COLUMN, message, at));
         };
-        Ok(if name.0.len() > 1 { OPEN } else { of_sql(&column.ty) })
+        let part = Part::of(column, name).map_err(|e| self.placed(e, at))?;
+        for &subscript in &part.subscripts {
+            let value = self.within(Clause::Update, |a| a.expression(subscript))?;
+            if !matches!(value.ty, OPEN | UNKNOWN) && !can_cast(value.ty, INTEGER, Context::Assignment) {
+                return Err(self.error_at(
+                    SqlState::DATATYPE_MISMATCH,
+                    "array subscript must have type integer",
+                    subscript,
+                ));
+            }
+            self.give(&value, INTEGER)?;
+        }
+        for &key in &part.keys {
+            let value = self.within(Clause::Update, |a| a.expression(key))?;
+            let becomes = |ty| can_cast(value.ty, ty, Context::Implicit);
+            if !matches!(value.ty, OPEN | UNKNOWN) && !becomes(INTEGER) && !becomes(TEXT) {
+                let message = format!("subscript type {} is not supported", shown(value.ty));
+                let hint = "jsonb subscript must be coercible to either integer or text.";
+                return Err(self.error_at(SqlState::DATATYPE_MISMATCH, message, key).hint(hint));
+            }
+            self.give(&value, TEXT)?;
+        }
+        Ok((part.wants(), of_sql(&part.ty)))
     }
 
     fn assignment(&mut self, table: &TableDef, name: &'a ObjectName, value: &'a Expr) -> Result<()> {
-        let ty = self.assigned_column(table, name)?;
+        let (wants, ty) = self.assigned_column(table, name)?;
         if is_default(value) {
             return Ok(());
         }
@@ -105,9 +129,7 @@ impl<'a> Analysis<'a> {
             return Ok(());
         }
         if !can_cast(value.ty, ty, Context::Assignment) {
-            let column = name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
-            let message =
-                format!("column \"{column}\" is of type {} but expression is of type {}", shown(ty), shown(value.ty));
+            let message = format!("{wants} {} but expression is of type {}", shown(ty), shown(value.ty));
             let hint = "You will need to rewrite or cast the expression.";
             return Err(self.error(SqlState::DATATYPE_MISMATCH, message, self.at(&value)).hint(hint));
         }

@@ -54,7 +54,7 @@ pub(super) fn literal(expr: &Expr) -> Option<&str> {
 }
 
 /// An expression without the parentheses around it.
-pub(super) fn bare(expr: &Expr) -> &Expr {
+pub(crate) fn bare(expr: &Expr) -> &Expr {
     match expr {
         Expr::Nested(inner) => bare(inner),
         other => other,
@@ -89,6 +89,10 @@ impl<'a> Analysis<'a> {
     }
 
     fn type_of(&mut self, expr: &'a Expr) -> Result<Ty> {
+        self.type_by_form(expr).inspect(|ty| self.note_type(expr, *ty))
+    }
+
+    fn type_by_form(&mut self, expr: &'a Expr) -> Result<Ty> {
         if let Expr::Subquery(_) | Expr::Exists { .. } | Expr::InSubquery { .. } = expr {
             self.subquery_may_stand(expr)?;
         }
@@ -342,6 +346,7 @@ impl<'a> Analysis<'a> {
         match meant {
             Meant::Column(place, ty) => {
                 self.meant.insert(std::ptr::from_ref(expr) as usize, place);
+                self.note_column(place, if let Expr::Identifier(name) = expr { Some(name.span.start) } else { None });
                 for around in &mut self.around {
                     around.level = Some(around.level.map_or(place.level, |l| l.max(place.level)));
                 }
@@ -361,7 +366,8 @@ impl<'a> Analysis<'a> {
         let (mut ty, chain) = match (bare(root), chain) {
             // A column of a table, also as a field of its row.
             (Expr::Identifier(table), [AccessExpr::Dot(column @ Expr::Identifier(field)), rest @ ..])
-                if starred(expr).is_none() && self.is_row(&fold(table), table.span.start) =>
+                if starred(expr).is_none()
+                    && (matches!(root, Expr::Identifier(_)) || self.is_row(&fold(table), table.span.start)) =>
             {
                 if let Expr::Nested(_) = root {
                     self.meanings.borrow_mut().rows.insert(table.span.start);
@@ -403,6 +409,7 @@ impl<'a> Analysis<'a> {
                     ty = match ty {
                         OPEN | RECORD => return Ok(OPEN),
                         super::types::JSONB => super::types::JSONB,
+                        super::types::NAME if !slice => super::types::CHAR,
                         ty => match element(ty) {
                             Some(_) if slice => ty,
                             Some(item) if chain.len() == 1 => item,
@@ -533,6 +540,7 @@ impl<'a> Analysis<'a> {
     /// 22P02, 22007, 22008, 22003 at the literal, 42P08 at the parameter.
     pub(super) fn give(&self, value: &Value<'a>, ty: Ty) -> Result<()> {
         let (UNKNOWN, Some(expr)) = (value.ty, value.expr) else { return Ok(()) };
+        self.note_type(expr, ty);
         if self.give_parameter(expr, ty)? {
             return Ok(());
         }

@@ -12,7 +12,7 @@ use super::scope::{Column, Named, Table, open_column};
 use super::types::{OPEN, Ty, can_cast, common_type, of_sql, shown};
 use super::{Analysis, Clause, types};
 use crate::parser::joins;
-use crate::plan::{Relation, SEQUENCE_COLUMNS, chart, fold, resolve_relation};
+use crate::plan::{Relation, SEQUENCE_COLUMNS, chart, fold, resolve_read};
 
 /// The places of a join's tables among those of the query.
 type Side = std::ops::Range<usize>;
@@ -230,6 +230,7 @@ impl<'a> Analysis<'a> {
         let is_named = |c: &&Column| !names.iter().any(|(name, _)| *name == c.name);
         let rest = l.iter().filter(is_named).chain(r.iter().filter(is_named)).cloned().collect::<Vec<_>>();
         columns.extend(rest);
+        self.note_read(&self.scopes[self.scopes.len() - 1].tables[left.start..right.end], |_, c| !is_named(&c));
         for table in &mut self.scope().tables[left.start..right.end] {
             table.shows = false;
         }
@@ -357,7 +358,7 @@ impl<'a> Analysis<'a> {
                 return self.aliased(table, alias);
             }
         }
-        let found = match resolve_relation(self.ctx, name) {
+        let found = match resolve_read(self.ctx, name) {
             Ok(found) => found,
             Err(e) => {
                 let later = name.0.len() == 1 && self.scopes.iter().any(|s| s.later.contains(&bare));
@@ -392,7 +393,8 @@ impl<'a> Analysis<'a> {
             Relation::System(schema, name) => {
                 // Their types are simpler than PostgreSQL's here and there.
                 let columns = crate::catalog::system_columns(schema, name);
-                (schema.to_string(), columns.map(open_column).collect::<Vec<_>>(), false)
+                let of = |(name, ty)| Column { ty: if self.typed.is_some() { ty } else { OPEN }, ..open_column(name) };
+                (schema.to_string(), columns.map(of).collect::<Vec<_>>(), false)
             }
         };
         let key = match &found {
@@ -401,9 +403,14 @@ impl<'a> Analysis<'a> {
             }),
             Relation::View(_) | Relation::Sequence(_) | Relation::System(..) => None,
         };
+        let oid = match &found {
+            Relation::Table(def) => Some(def.id.0),
+            Relation::View(view) => Some(view.id.0),
+            Relation::Sequence(_) | Relation::System(..) => None,
+        };
         let relation = Some((schema, bare.clone()));
         self.aliased(
-            Table { relation, columns, open, key: key.unwrap_or_default(), ..Named::unknown(bare).table() },
+            Table { relation, oid, columns, open, key: key.unwrap_or_default(), ..Named::unknown(bare).table() },
             alias,
         )
     }
@@ -499,7 +506,7 @@ impl<'a> Analysis<'a> {
     pub(super) fn finds(&self, schema: &str, name: &str) -> bool {
         let ident = Ident::with_quote('"', name);
         let name = ObjectName::from(vec![ident]);
-        let Ok(found) = resolve_relation(self.ctx, &name) else { return false };
+        let Ok(found) = resolve_read(self.ctx, &name) else { return false };
         let schemas = &self.ctx.snapshot.catalog.schemas;
         let is = |id| schemas.get(schema).is_some_and(|s| s.id == id);
         match found {

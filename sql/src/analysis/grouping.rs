@@ -10,6 +10,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 
 use super::Analysis;
 use super::scope::Place;
+use crate::parser::grouping::{CUBE, EMPTY, ROLLUP, SETS};
 use crate::walk;
 
 /// An expression's text, its columns by what they mean. Two of the same text mean the same.
@@ -62,7 +63,13 @@ impl<'a> Analysis<'a> {
     ///
     /// # Errors
     /// 42803 at the first such column.
-    pub(super) fn grouped(&self, exprs: &[&'a Expr], groups: &[&'a Expr], determined: &[usize]) -> Result<()> {
+    pub(super) fn grouped(
+        &self,
+        select: Location,
+        exprs: &[&'a Expr],
+        groups: &[&'a Expr],
+        determined: &[usize],
+    ) -> Result<()> {
         let level = self.scopes.len() - 1;
         let mut columns = Vec::new();
         let mut others = Vec::new();
@@ -73,8 +80,16 @@ impl<'a> Analysis<'a> {
             }
         }
         for expr in exprs {
-            let mut search =
-                Search { analysis: self, level, columns: &columns, others: &others, determined, inside: 0, queries: 0 };
+            let mut search = Search {
+                analysis: self,
+                select,
+                level,
+                columns: &columns,
+                others: &others,
+                determined,
+                inside: 0,
+                queries: 0,
+            };
             if let ControlFlow::Break(error) = walk::tree(*expr, &mut search) {
                 return Err(error);
             }
@@ -92,6 +107,17 @@ impl<'a> Analysis<'a> {
         whole.map(|(n, _)| n).collect()
     }
 
+    /// Whether an item of GROUP BY has a key in each of its sets.
+    pub(super) fn always_groups(&self, item: &Expr, key: &Expr) -> bool {
+        match bare(item) {
+            Expr::Tuple(items) => items.iter().any(|item| self.always_groups(item, key)),
+            Expr::Function(f) if set_kind(f) == Some(SETS) => {
+                plain_arguments(f).all(|set| self.always_groups(set, key))
+            }
+            other => self.meaning(other) == self.meaning(key),
+        }
+    }
+
     /// Where the first column of a query stands in an expression.
     pub(super) fn first_column(&self, expr: &Expr, level: usize) -> Option<Location> {
         let found = walk::expressions(expr, |e| match self.meant.get(&address(e)) {
@@ -103,7 +129,10 @@ impl<'a> Analysis<'a> {
 }
 
 /// Walks through an expression, past what is grouped or aggregated.
+#[derive(Clone)]
 struct Search<'s, 'a> {
+    /// Where the query's SELECT stands.
+    select: Location,
     analysis: &'s Analysis<'a>,
     level: usize,
     columns: &'s [Place],
@@ -120,19 +149,34 @@ impl Search<'_, '_> {
     /// The argument of a GROUPING that is not grouped by.
     fn not_grouped<'e>(&self, expr: &'e Expr) -> Option<&'e Expr> {
         let Expr::Function(f) = expr else { return None };
-        if !f.name.to_string().eq_ignore_ascii_case("grouping") {
+        if !f.name.to_string().eq_ignore_ascii_case("grouping")
+            || self.analysis.aggregates.get(&address(expr)) != Some(&self.level)
+        {
             return None;
         }
-        let FunctionArguments::List(list) = &f.args else { return None };
-        let arguments = list.args.iter().filter_map(|a| match a {
-            FunctionArg::Unnamed(FunctionArgExpr::Expr(e)) => Some(e),
-            _ => None,
-        });
-        let mut arguments = arguments.filter(|e| match self.analysis.meant.get(&address(bare(e))) {
+        let mut arguments = plain_arguments(f).filter(|e| match self.analysis.meant.get(&address(bare(e))) {
             Some(place) => place.level == self.level && !self.columns.contains(place),
             None => !self.others.contains(&self.analysis.meaning(e)),
         });
         arguments.next()
+    }
+
+    /// Notes a value of the groups, if a subquery needs one of their aggregates.
+    fn lend(&self, expr: &Expr) {
+        if self.analysis.scopes[self.level].lends {
+            self.analysis.meanings.borrow_mut().of_groups.entry(self.select).or_default().push(expr.clone());
+        }
+    }
+
+    /// Those of an ordered-set aggregate are computed once for a group.
+    fn direct_arguments(&self, expr: &Expr) -> ControlFlow<Error> {
+        match expr {
+            Expr::Function(f) if !f.within_group.is_empty() => {
+                let detail = "Direct arguments of an ordered-set aggregate must use only grouped columns.";
+                walk::tree(&f.args, &mut self.clone()).map_break(|error| error.detail(detail))
+            }
+            _ => ControlFlow::Continue(()),
+        }
     }
 
     fn is_closed(&self, expr: &Expr) -> bool {
@@ -164,11 +208,20 @@ impl Visitor for Search<'_, '_> {
             let message = "arguments to GROUPING must be grouping expressions of the associated query level";
             return ControlFlow::Break(self.analysis.error_at(SqlState::GROUPING_ERROR, message, argument));
         }
-        if self.inside > 0 || self.is_closed(expr) {
+        if self.inside == 0 && self.is_closed(expr) {
+            self.direct_arguments(expr)?;
+            self.lend(expr);
+            self.inside = 1;
+            return ControlFlow::Continue(());
+        }
+        if self.inside > 0 {
             self.inside += 1;
             return ControlFlow::Continue(());
         }
         let Some(place) = self.analysis.meant.get(&address(expr)) else { return ControlFlow::Continue(()) };
+        if place.level == self.level {
+            self.lend(expr);
+        }
         if place.level != self.level || self.columns.contains(place) {
             return ControlFlow::Continue(());
         }
@@ -196,4 +249,19 @@ impl Visitor for Search<'_, '_> {
         self.inside = self.inside.saturating_sub(1);
         ControlFlow::Continue(())
     }
+}
+
+/// Which kind of grouping set the parser has made this call of.
+pub(super) fn set_kind(f: &ast::Function) -> Option<&'static str> {
+    let name = &f.name.0.first()?.as_ident()?.value;
+    [SETS, ROLLUP, CUBE, EMPTY].into_iter().find(|kind| kind == name)
+}
+
+/// The arguments of a call that are expressions without a name.
+pub(super) fn plain_arguments(f: &ast::Function) -> impl Iterator<Item = &Expr> {
+    let all = if let FunctionArguments::List(list) = &f.args { list.args.as_slice() } else { &[] };
+    all.iter().filter_map(|argument| match argument {
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(e)) => Some(e),
+        _ => None,
+    })
 }

@@ -15,6 +15,9 @@ impl<'a> Analysis<'a> {
     /// # Errors
     /// 42P01, 42703, 42601, 42712, 42804, and those of its expressions.
     pub(super) fn merge(&mut self, merge: &'a Merge) -> Result<()> {
+        if merge.with.as_ref().is_some_and(|with| with.recursive) {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, "WITH RECURSIVE is not supported for MERGE statement"));
+        }
         let unconditional = |side: Side| {
             let clauses = merge.clauses.iter().filter(|c| c.side == side).collect::<Vec<_>>();
             clauses.iter().rev().skip(1).any(|c| c.condition.is_none())

@@ -31,6 +31,7 @@ mod scope;
 mod select;
 #[cfg(test)]
 mod tests;
+mod typed;
 mod types;
 mod view;
 mod write;
@@ -45,7 +46,9 @@ use sightline_storage::catalog::TableDef;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
+pub(crate) use self::expression::bare;
 pub(crate) use self::printed::{is_call, printed, printed_condition};
+pub(crate) use self::typed::{Typed, typed};
 pub(crate) use self::view::view;
 
 use self::parameters::Parameters;
@@ -141,6 +144,8 @@ pub(super) struct Analysis<'a> {
     last_set: Option<Location>,
     /// What is found out for the planner.
     meanings: RefCell<Meanings>,
+    /// Only if somebody asks for the types of all expressions.
+    typed: Option<RefCell<Typed>>,
     /// For each aggregate around: the level of the innermost column in it, and whether another aggregate is in it.
     around: Vec<call::Around>,
 }
@@ -174,6 +179,10 @@ pub(crate) struct Meanings {
     pub further: HashMap<Location, String>,
     /// Calls of aggregates that belong to a query further out.
     pub aggregates: HashSet<Location>,
+    /// Of the queries that these belong to, by the place of SELECT: all aggregates and keys that are named once there are groups.
+    pub of_groups: HashMap<Location, Vec<Expr>>,
+    /// The items of their select lists that GROUP BY names by a number or an alias.
+    pub group_keys: HashMap<Location, Expr>,
     /// The columns of WITH queries that have a SEARCH or CYCLE clause, without those that it adds.
     pub searched: HashMap<Location, Vec<String>>,
     /// The columns of `t.*` where t is a relation of a query further out.
@@ -187,6 +196,10 @@ pub(crate) struct Meanings {
     pub alone: HashSet<Location>,
     /// The types of literals that were written without one, as far as the planner would not find them out.
     pub literals: HashMap<Location, SqlType>,
+    /// The columns of tables and views that are read: the relation's OID, and the place among its columns.
+    pub read: HashSet<(u32, usize)>,
+    /// The relations of columns that are named alone where other relations are hidden, as one side of a MERGE is.
+    pub sided: HashMap<Location, String>,
 }
 
 /// What names mean in a query that PostgreSQL does not refuse.
@@ -195,6 +208,13 @@ pub(crate) fn meanings(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[
     let mut analysis = Analysis::new(ctx, "", "", declared);
     // What is wrong with it is found by others.
     let _: Result<()> = analysis.query(query).map(drop);
+    analysis.meanings.into_inner()
+}
+
+/// As [`meanings`], of a MERGE.
+pub(crate) fn merge_meanings(ctx: &Arc<QueryContext>, merge: &Merge) -> Meanings {
+    let mut analysis = Analysis::new(ctx, "", "", &[]);
+    let _: Result<()> = analysis.merge(merge);
     analysis.meanings.into_inner()
 }
 
@@ -284,6 +304,7 @@ impl<'a> Analysis<'a> {
             first_terms: HashMap::new(),
             last_set: None,
             meanings: RefCell::default(),
+            typed: None,
             around: vec![],
         }
     }

@@ -4,6 +4,8 @@
 //!
 //! What is not known here (types of users, calls with a syntax of their own) makes the whole unknown: it is shown as written.
 
+mod aggregate;
+
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, CastKind, DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments,
     Ident, UnaryOperator, Value as Literal,
@@ -35,6 +37,10 @@ enum Kind {
     /// A constant's text without its type, and whether that goes without saying.
     Const(String, bool),
     Call(String, Vec<Node>),
+    /// A call with clauses, piece by piece.
+    Clauses(Vec<Node>),
+    /// What such a clause sorts or partitions by.
+    Key(Box<Node>),
     /// The first argument of an aggregate that takes each value once.
     Distinct(Box<Node>),
     /// A cast, and whether it goes by itself.
@@ -79,14 +85,15 @@ pub(super) struct Shown {
     pub(super) text: String,
     /// A call, which PostgreSQL puts into brackets in ORDER BY.
     pub(super) is_call: bool,
+    pub(super) ty: Ty,
 }
 
 /// An expression over columns of any origin; `top` hides a cast around it that goes by itself.
 pub(super) fn known(expr: &Expr, find: &Find<'_>, pretty: bool, top: bool) -> Option<Shown> {
     let node = Reader { find }.read(expr)?;
     let node = if node.ty == UNKNOWN { given(node, TEXT)? } else { node };
-    let is_call = matches!(node.kind, Kind::Call(..));
-    Some(Shown { text: Printer { pretty }.node(&node, top), is_call })
+    let is_call = matches!(node.kind, Kind::Call(..) | Kind::Clauses(_));
+    Some(Shown { text: Printer { pretty }.node(&node, top), is_call, ty: node.ty })
 }
 
 /// Whether it is printed as a call, which needs no brackets in an index's definition.
@@ -177,7 +184,7 @@ impl Reader<'_> {
                 let ty = sql_type(data_type).ok()?;
                 self.cast(self.read(expr)?, &ty)
             }
-            Expr::Function(call) => self.call(call),
+            Expr::Function(call) => self.call_with_clauses(call),
             Expr::Substring { expr, substring_from, substring_for, shorthand: true, .. } => {
                 let rest = [substring_from, substring_for].into_iter().flatten().map(|e| self.read(e));
                 let args = std::iter::once(self.read(expr)).chain(rest).collect::<Option<Vec<_>>>()?;
@@ -317,7 +324,7 @@ impl Reader<'_> {
         let [name] = call.name.0.as_slice() else { return None };
         let name = fold(name.as_ident()?);
         let FunctionArguments::List(list) = &call.args else { return None };
-        if call.over.is_some() || call.filter.is_some() || !list.clauses.is_empty() || !call.within_group.is_empty() {
+        if !list.clauses.is_empty() {
             return None;
         }
         if let [FunctionArg::Unnamed(FunctionArgExpr::Wildcard)] = list.args.as_slice() {
@@ -333,6 +340,9 @@ impl Reader<'_> {
             let ty = args.iter().map(|a| a.ty).find(|t| *t != UNKNOWN)?;
             let args = args.into_iter().map(|a| given(a, ty)).collect::<Option<Vec<_>>>()?;
             return node(Kind::Call(name.to_uppercase(), args), ty);
+        }
+        if name == "grouping" {
+            return node(Kind::Call(name.to_uppercase(), args), INTEGER);
         }
         let made = called(&name, args)?;
         match (list.duplicate_treatment, made.kind) {
@@ -405,6 +415,12 @@ impl Printer {
             Kind::Call(name, args) => {
                 format!("{name}({})", args.iter().map(|a| self.node(a, false)).collect::<Vec<_>>().join(", "))
             }
+            Kind::Clauses(pieces) => pieces.iter().map(|piece| self.node(piece, false)).collect(),
+            Kind::Key(key) => match (&key.kind, self.pretty) {
+                (Kind::Plain(text), _) => text.clone(),
+                (Kind::Call(..) | Kind::Cast(..), _) | (_, true) => format!("({})", self.node(key, false)),
+                _ => self.node(key, false),
+            },
             Kind::Distinct(inner) => format!("DISTINCT {}", self.node(inner, false)),
             Kind::Cast(inner, _, true) if top => self.node(inner, top),
             Kind::Cast(inner, to, _) => match (&inner.kind, self.pretty) {
@@ -462,6 +478,8 @@ fn is_simple(node: &Node, around: Around<'_>) -> bool {
         | Kind::Const(..)
         | Kind::Call(..)
         | Kind::Distinct(_)
+        | Kind::Key(_)
+        | Kind::Clauses(_)
         | Kind::Array(_)
         | Kind::Case(..) => true,
         // A cast by a function counts as its call, any other as what is cast.

@@ -24,6 +24,8 @@ pub(super) struct Table {
     pub(super) name: String,
     /// Schema and name of the relation that an alias hides.
     pub(super) relation: Option<(String, String)>,
+    /// Of a table or view of users.
+    pub(super) oid: Option<u32>,
     pub(super) columns: Vec<Column>,
     /// There may be more columns.
     pub(super) open: bool,
@@ -59,6 +61,10 @@ pub(super) struct Scope {
     /// What is being looked at is LATERAL.
     pub(super) lateral: bool,
     pub(super) aggregates: bool,
+    /// One of its aggregates stands in a subquery.
+    pub(super) lends: bool,
+    /// Its first table is that of an UPDATE or DELETE.
+    pub(super) changes: bool,
     /// The windows of its WINDOW clause.
     pub(super) windows: Vec<String>,
 }
@@ -72,6 +78,8 @@ impl Scope {
             clause: Clause::Select,
             lateral: false,
             aggregates: false,
+            lends: false,
+            changes: false,
             windows: vec![],
         }
     }
@@ -119,6 +127,34 @@ impl<'a> Analysis<'a> {
         Err(self.missing_column(None, name, at))
     }
 
+    /// Notes what a column was found to mean.
+    pub(super) fn note_column(&self, place: Place, alone_at: Option<Location>) {
+        let tables = &self.scopes[place.level].tables;
+        let table = &tables[place.table];
+        if table.join {
+            self.note_read(&tables[..place.table], |t, c| !t.shows && c.name == table.columns[place.column].name);
+        }
+        let mut meanings = self.meanings.borrow_mut();
+        meanings.read.extend(table.oid.map(|oid| (oid, place.column)));
+        if table.qualifies && place.level == 0 && tables.iter().any(|t| t.lateral.is_some()) {
+            meanings.sided.extend(alone_at.filter(|at| at.line > 0).map(|at| (at, table.name.clone())));
+        }
+    }
+
+    /// Notes that some columns of these tables are read.
+    pub(super) fn note_read(&self, tables: &[Table], is_read: impl Fn(&Table, &Column) -> bool) {
+        for (table, oid) in tables.iter().filter_map(|t| Some((t, t.oid?))) {
+            let read = table.columns.iter().enumerate().filter(|(_, c)| is_read(table, c));
+            self.meanings.borrow_mut().read.extend(read.map(|(n, _)| (oid, n)));
+        }
+    }
+
+    /// Notes what `*` or `t.*` reads.
+    pub(super) fn note_star(&self, of: Option<&Ident>) {
+        let (of, tables) = (of.map(fold), &self.scopes[self.scopes.len() - 1].tables);
+        self.note_read(tables, |t, _| of.as_ref().is_none_or(|name| *name == t.name));
+    }
+
     /// Whether there is a table of this name whose columns are known.
     fn has_row(&self, name: &str) -> bool {
         let mut named = self.scopes.iter().rev().flat_map(|s| s.seen()).filter(|(_, t)| t.qualifies && t.name == name);
@@ -143,6 +179,7 @@ impl<'a> Analysis<'a> {
                         let message = format!("column reference \"{name}\" is ambiguous");
                         return Err(self.error(SqlState::AMBIGUOUS_COLUMN, message, at));
                     }
+                    self.may_name(scope, table, at)?;
                     found = Some(Meant::Column(Place { level, table, column }, c.ty));
                 }
             }
@@ -209,18 +246,30 @@ impl<'a> Analysis<'a> {
                     let message = format!("table reference \"{name}\" is ambiguous");
                     return Err(self.error(SqlState::new("42P09"), message, at));
                 }
-                (Some((number, entry)), None) => {
-                    if entry.lateral == Some(false) {
-                        let message = format!("invalid reference to FROM-clause entry for table \"{name}\"");
-                        let detail = "The combining JOIN type must be INNER or LEFT for a LATERAL reference.";
-                        return Err(self.error(SqlState::new("42P10"), message, at).detail(detail));
-                    }
+                (Some((number, _)), None) => {
+                    self.may_name(scope, number, at)?;
                     return Ok(Some((level, number)));
                 }
                 _ => {}
             }
         }
         Ok(None)
+    }
+
+    /// Refuses a table that LATERAL sees and must not read.
+    fn may_name(&self, scope: &Scope, number: usize, at: Location) -> Result<()> {
+        let Table { name, lateral, .. } = &scope.tables[number];
+        let error = || {
+            let message = format!("invalid reference to FROM-clause entry for table \"{name}\"");
+            self.error(SqlState::new("42P10"), message, at)
+        };
+        match lateral {
+            Some(false) => {
+                Err(error().detail("The combining JOIN type must be INNER or LEFT for a LATERAL reference."))
+            }
+            Some(true) if scope.changes && number == 0 => Err(error().hint(out_of_reach(name))),
+            _ => Ok(()),
+        }
     }
 
     /// 42P01 for a table that no FROM has, or that cannot be seen from here.
@@ -243,9 +292,7 @@ impl<'a> Analysis<'a> {
         if entry.name != name && reachable {
             return error.hint(format!("Perhaps you meant to reference the table alias \"{}\".", entry.name));
         }
-        let hint =
-            format!("There is an entry for table \"{name}\", but it cannot be referenced from this part of the query.");
-        error.hint(hint)
+        error.hint(out_of_reach(name))
     }
 
     /// 42703, with the column that was meant by PostgreSQL's rule: the one or two nearest by Levenshtein's distance, if
@@ -320,6 +367,7 @@ impl Named {
         Table {
             name: self.name.clone(),
             relation: None,
+            oid: None,
             columns: self.columns.clone(),
             open: self.open,
             join: false,
@@ -339,4 +387,8 @@ impl Named {
 /// A column of a type not known here.
 pub(super) fn open_column(name: &str) -> Column {
     Column { name: name.to_string(), ty: OPEN }
+}
+
+fn out_of_reach(name: &str) -> String {
+    format!("There is an entry for table \"{name}\", but it cannot be referenced from this part of the query.")
 }

@@ -18,7 +18,7 @@ use super::types::{JSON, OPEN, RECORD, TEXT, Ty, UNKNOWN, can_cast, common_type,
 use super::{Analysis, Clause, types};
 use crate::parser::chain::is_write;
 use crate::parser::{clauses, frames, grouping, starred};
-use crate::plan::{column_name, fold};
+use crate::plan::{check_recursion, column_name, fold};
 use crate::walk;
 
 /// The columns of a query; none if they are not known here.
@@ -102,7 +102,8 @@ impl<'a> Analysis<'a> {
             let first = if with.recursive { self.first_term(cte)? } else { None };
             let mut columns = self.query(&cte.query)?;
             if let (Some((first, term)), Some(all)) = (&first, &columns) {
-                self.same_types(&names[n], first, all, term)?;
+                // A wrong form is told before wrong types.
+                self.same_types(&names[n], first, all, term).or_else(|e| check_recursion(with).and(Err(e)))?;
             }
             if let (None, Some(_), SetExpr::SetOperation { left, .. }) =
                 (&columns, clauses(cte), cte.query.body.as_ref())
@@ -316,6 +317,9 @@ impl<'a> Analysis<'a> {
         }
         self.window_specs(select)?;
         let grouped = self.scope().aggregates || !groups.is_empty() || select.having.is_some() || has_group_by(select);
+        if grouped {
+            self.note_grouped(select);
+        }
         if grouped && known {
             let listed = outputs.iter().filter_map(|o| o.expr);
             let sorted = sorted.iter().filter_map(|s| *s);
@@ -324,8 +328,14 @@ impl<'a> Analysis<'a> {
                 _ => &[],
             };
             let exprs = listed.chain(sorted).chain(on).chain(&select.having).collect::<Vec<_>>();
-            let determined = if has_sets(select) { vec![] } else { self.determined(&groups) };
-            self.grouped(&exprs, &groups, &determined)?;
+            let mut common = groups.clone();
+            if has_sets(select)
+                && let GroupByExpr::Expressions(items, _) = &select.group_by
+            {
+                common.retain(|key| items.iter().any(|item| self.always_groups(item, key)));
+            }
+            let determined = self.determined(&common);
+            self.grouped(select.select_token.0.span.start, &exprs, &groups, &determined)?;
             self.starred_are_grouped(select, &groups, &determined)?;
         }
         Ok(known.then(|| outputs.into_iter().map(|o| Column { name: o.name, ty: o.ty }).collect()))
@@ -341,6 +351,7 @@ impl<'a> Analysis<'a> {
                 SelectItem::UnnamedExpr(expr) => (expr, None),
                 SelectItem::ExprWithAlias { expr, alias } => (expr, Some(fold(alias))),
                 SelectItem::Wildcard(_) => {
+                    self.note_star(None);
                     if self.scope().tables.is_empty() {
                         let at = item.span().start;
                         let message = "SELECT * with no tables specified is not valid";
@@ -350,6 +361,7 @@ impl<'a> Analysis<'a> {
                     continue;
                 }
                 SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), _) => {
+                    self.note_star(name.0.last().and_then(|part| part.as_ident()));
                     let parts = name.0.iter().filter_map(|p| p.as_ident()).map(fold).collect::<Vec<_>>();
                     let at = name.span().start;
                     let found = match parts.as_slice() {
@@ -518,6 +530,9 @@ impl<'a> Analysis<'a> {
             if let Some(item) = item {
                 // An aggregate or window function of the select list may not be grouped by.
                 self.may_group(item)?;
+                if self.scope().lends && !std::ptr::eq(item, expr) {
+                    self.meanings.borrow_mut().group_keys.insert(expr.span().start, item.clone());
+                }
                 groups.push(item);
             }
         }

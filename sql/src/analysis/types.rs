@@ -30,6 +30,8 @@ pub(super) const RECORD: Ty = 2249;
 /// `record[]`, a pseudo-type that `pg_type` does not call an array.
 const RECORDS: Ty = 2287;
 pub(super) const ANY: Ty = 2276;
+/// `"char"`, one byte.
+pub(super) const CHAR: Ty = 18;
 pub(super) const NAME: Ty = 19;
 pub(super) const JSONB: Ty = 3802;
 

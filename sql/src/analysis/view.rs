@@ -1,26 +1,32 @@
 //! Views as PostgreSQL prints them: columns with their relations, casts that go by themselves written out, a line for each
 //! column, relation and clause (<https://www.postgresql.org/docs/15/functions-info.html#FUNCTIONS-INFO-CATALOG>).
 //!
-//! What is not known here (subqueries, WITH, windows, functions in FROM) makes the whole unknown: it is shown as written.
+//! What is not known here (subqueries, named windows, VALUES) makes the whole unknown: it is shown as written.
+
+mod with;
 
 use datafusion::sql::sqlparser::ast::{
-    Distinct, Expr, GroupByExpr, Ident, Join, JoinConstraint, JoinOperator, LimitClause, OrderBy, OrderByExpr,
-    OrderByKind, OrderByOptions, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, SetOperator,
-    SetQuantifier, TableFactor, TableWithJoins, Value,
+    Distinct, Expr, GroupByExpr, Ident, Join, JoinConstraint, JoinOperator, LimitClause, ObjectName, OrderBy,
+    OrderByExpr, OrderByKind, OrderByOptions, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr,
+    SetOperator, SetQuantifier, TableFactor, TableWithJoins, Value,
 };
 use sightline_functions::text::quote::quote_ident;
 use sightline_storage::catalog::ViewDef;
 use sightline_storage::types::SqlType;
 
+use super::grouping::{plain_arguments, set_kind};
 use super::printed::{Shown, known};
+use crate::parser::grouping::{CUBE, ROLLUP, SETS};
 use crate::plan::{QueryContext, Relation, SEQUENCE_COLUMNS, fold, resolve_relation};
 
 /// The view's query; `pretty` leaves out brackets that change nothing. None if something in it is not known here.
 pub(crate) fn view(ctx: &QueryContext, view: &ViewDef, pretty: bool) -> Option<String> {
     let inside = ctx.of_view(view).ok()?;
-    let query = crate::parser::query(&view.query).ok()?;
+    let mut query = crate::parser::query(&view.query).ok()?;
     let names = view.columns.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
-    Writer { ctx, inside: &inside, pretty }.query(&query, &names).map(|text| format!("{text};"))
+    let mut writer = Writer { ctx, inside: &inside, pretty, named: Vec::new() };
+    let with = query.with.take().map_or(Some(String::new()), |with| writer.with(&with))?;
+    writer.query(&query, &names).map(|text| format!("{with}{text};"))
 }
 
 struct Writer<'a> {
@@ -29,13 +35,17 @@ struct Writer<'a> {
     /// Where the names in the view are looked up.
     inside: &'a QueryContext,
     pretty: bool,
+    /// The WITH queries so far.
+    named: Vec<Source>,
 }
 
 /// A relation of FROM.
 struct Source {
     name: String,
-    columns: Vec<(String, SqlType)>,
+    columns: Columns,
 }
+
+type Columns = Vec<(String, SqlType)>;
 
 /// One column of the result.
 struct Item {
@@ -43,6 +53,7 @@ struct Item {
     /// The column's own name, if it is one.
     column: Option<String>,
     is_call: bool,
+    ty: Option<SqlType>,
 }
 
 impl Item {
@@ -160,7 +171,8 @@ impl Writer<'_> {
             return None;
         }
         if !groups.is_empty() {
-            let keys = groups.iter().map(|e| self.key(e, &items, names, &sources, false));
+            let keys =
+                groups.iter().map(|e| grouping_set(e, false, &|key| self.key(key, &items, names, &sources, false)));
             text.push_str(&format!("\n  GROUP BY {}", keys.collect::<Option<Vec<_>>>()?.join(", ")));
         }
         if let Some(condition) = &select.having {
@@ -188,22 +200,22 @@ impl Writer<'_> {
             _ => &[],
         };
         if !parts.is_empty() {
-            let (text, name, _) = column(sources, parts)?;
-            return Some(Item { text, column: Some(name), is_call: false });
+            let (text, name, ty) = column(sources, parts)?;
+            return Some(Item { text, column: Some(name), is_call: false, ty: Some(ty) });
         }
-        let Shown { text, is_call } = self.shown(expr, sources, false)?;
-        Some(Item { text, column: None, is_call })
+        let Shown { text, is_call, ty } = self.shown(expr, sources, false)?;
+        Some(Item { text, column: None, is_call, ty: SqlType::from_oid(ty) })
     }
 
     fn items(&self, projection: &[SelectItem], sources: &[Source]) -> Option<Vec<Item>> {
         let mut items = Vec::new();
         let all = |source: &Source| {
             let prefix = quote_ident(&source.name).into_owned();
-            let item = move |name: &String| {
+            let item = move |(name, ty): &(String, SqlType)| {
                 let text = format!("{prefix}.{}", quote_ident(name));
-                Item { text, column: Some(name.clone()), is_call: false }
+                Item { text, column: Some(name.clone()), is_call: false, ty: Some(ty.clone()) }
             };
-            source.columns.iter().map(|(name, _)| item(name)).collect::<Vec<_>>()
+            source.columns.iter().map(item).collect::<Vec<_>>()
         };
         for item in projection {
             match item {
@@ -279,7 +291,30 @@ impl Writer<'_> {
     }
 
     fn factor(&self, factor: &TableFactor, sources: &mut Vec<Source>) -> Option<String> {
-        let TableFactor::Table { name, alias, args: None, version: None, .. } = factor else { return None };
+        let TableFactor::Table { name, alias, args: None, version: None, .. } = factor else {
+            return self.series(factor, sources);
+        };
+        let bare = fold(name.0.last()?.as_ident()?);
+        let (mut text, relation, columns) = match self.named.iter().find(|with| with.name == bare) {
+            Some(with) if name.0.len() == 1 => (quote_ident(&bare).into_owned(), bare, with.columns.clone()),
+            Some(_) => return None,
+            None => self.relation(name)?,
+        };
+        let name = match alias {
+            Some(alias) if !alias.columns.is_empty() => return None,
+            Some(alias) => {
+                let alias = fold(&alias.name);
+                text.push_str(&format!(" {}", quote_ident(&alias)));
+                alias
+            }
+            None => relation,
+        };
+        sources.push(Source { name, columns });
+        Some(text)
+    }
+
+    /// A relation as it is shown, its own name, and its columns.
+    fn relation(&self, name: &ObjectName) -> Option<(String, String, Columns)> {
         let own = |columns: &[(String, SqlType)]| columns.to_vec();
         let (oid, relation, columns) = match resolve_relation(self.inside, name).ok()? {
             Relation::Table(t) => {
@@ -293,23 +328,48 @@ impl Writer<'_> {
             }
             Relation::System(..) => return None,
         };
-        let mut text = crate::catalog::relation_shown(self.ctx, oid);
-        let name = match alias {
-            Some(alias) if !alias.columns.is_empty() => return None,
-            Some(alias) => {
-                let alias = fold(&alias.name);
-                text.push_str(&format!(" {}", quote_ident(&alias)));
-                alias
-            }
-            None => relation,
+        Some((crate::catalog::relation_shown(self.ctx, oid), relation, columns))
+    }
+
+    /// `generate_series` in FROM.
+    fn series(&self, factor: &TableFactor, sources: &mut Vec<Source>) -> Option<String> {
+        let TableFactor::Table { name, alias, args: Some(args), with_ordinality: false, .. } = factor else {
+            return None;
         };
-        sources.push(Source { name, columns });
+        let function = Some(fold(name.0.last()?.as_ident()?)).filter(|name| name == "generate_series")?;
+        let arguments = args.args.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
+        let call = self.item(&crate::parser::parse_expr(&format!("{function}({arguments})")).ok()?, &[])?;
+        let name = alias.as_ref().map_or(function, |alias| fold(&alias.name));
+        let column = alias.as_ref().and_then(|a| a.columns.first()).map_or_else(|| name.clone(), |c| fold(&c.name));
+        let text = format!("{} {}({})", call.text, quote_ident(&name), quote_ident(&column));
+        sources.push(Source { name, columns: vec![(column, call.ty?)] });
         Some(text)
     }
 }
 
+/// An item of GROUP BY. Among GROUPING SETS, `listed`, one key by itself stands in brackets, too.
+fn grouping_set(item: &Expr, listed: bool, key: &dyn Fn(&Expr) -> Option<String>) -> Option<String> {
+    let (word, items, listed) = match item {
+        Expr::Nested(inner) => return grouping_set(inner, listed, key),
+        Expr::Tuple(items) => ("", items.iter().collect(), false),
+        Expr::Function(f) if let Some(kind) = set_kind(f) => {
+            let word = match kind {
+                SETS => "GROUPING SETS ",
+                ROLLUP => "ROLLUP",
+                CUBE => "CUBE",
+                _ => "",
+            };
+            (word, plain_arguments(f).collect(), kind == SETS)
+        }
+        _ if listed => ("", vec![item], false),
+        _ => return key(item),
+    };
+    let items = items.into_iter().map(|item| grouping_set(item, listed, key));
+    Some(format!("{word}({})", items.collect::<Option<Vec<_>>>()?.join(", ")))
+}
+
 /// A whole number as written.
-fn digits(expr: &Expr) -> Option<String> {
+pub(super) fn digits(expr: &Expr) -> Option<String> {
     match expr {
         Expr::Value(value) => match &value.value {
             Value::Number(digits, _) if digits.bytes().all(|b| b.is_ascii_digit()) => Some(digits.clone()),
@@ -320,7 +380,7 @@ fn digits(expr: &Expr) -> Option<String> {
 }
 
 /// NULLs come last, with DESC first, unless something else is said.
-fn direction(options: &OrderByOptions) -> &'static str {
+pub(super) fn direction(options: &OrderByOptions) -> &'static str {
     match (options.asc == Some(false), options.nulls_first) {
         (false, None | Some(false)) => "",
         (false, Some(true)) => " NULLS FIRST",

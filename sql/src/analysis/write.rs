@@ -40,6 +40,10 @@ impl<'a> Analysis<'a> {
             done?;
         }
         self.scopes.push(Scope::new());
+        // The parser has put a WITH that stood in front of the statement in front of its rows.
+        if let Some(with) = insert.source.as_ref().and_then(|rows| rows.with.as_ref()).filter(|_| insert.on.is_some()) {
+            self.with(with)?;
+        }
         let own = self.written_table(&table, insert);
         self.scope().tables.push(own);
         let done = self.behind_rows(insert, &table);
@@ -47,29 +51,29 @@ impl<'a> Analysis<'a> {
         done
     }
 
-    /// The columns that values go to, with their types; none if one is said in a way that others refuse.
+    /// What values go to, as [`assigned_column`](Analysis::assigned_column) tells it; none if one is said in a way that others refuse.
     ///
     /// # Errors
     /// 42703, 42701.
-    pub(super) fn targets(&self, table: &TableDef, columns: &[ObjectName]) -> Result<Option<Vec<(String, Ty)>>> {
+    pub(super) fn targets(&mut self, table: &TableDef, columns: &'a [ObjectName]) -> Result<Option<Vec<(String, Ty)>>> {
         let mut targets: Vec<(String, Ty)> = Vec::new();
+        let mut named = Vec::new();
         for column in columns {
-            // `t.c` would be a field of a column t.
-            let parts = column.0.iter().filter_map(|p| p.as_ident()).collect::<Vec<_>>();
-            let Some(first) = parts.first() else { return Ok(None) };
-            let (wanted, at) = (fold(first), first.span.start);
-            let Some(found) = table.columns.iter().find(|c| c.name == wanted) else {
-                let message = format!("column \"{wanted}\" of relation \"{}\" does not exist", table.name);
-                return Err(self.error(SqlState::UNDEFINED_COLUMN, message, at));
-            };
-            if targets.iter().any(|(name, _)| *name == wanted) {
+            let Some(first) = column.0.first().and_then(|p| p.as_ident()) else { return Ok(None) };
+            self.scopes.push(Scope::new());
+            let target = self.assigned_column(table, column);
+            self.scopes.pop();
+            targets.push(target?);
+            let (wanted, whole) = (fold(first), column.0.len() == 1);
+            if named.iter().any(|(name, was_whole)| *name == wanted && (whole || *was_whole)) {
                 let message = format!("column \"{wanted}\" specified more than once");
-                return Err(self.error(SqlState::DUPLICATE_COLUMN, message, at));
+                return Err(self.error(SqlState::DUPLICATE_COLUMN, message, first.span.start));
             }
-            targets.push((wanted, of_sql(&found.ty)));
+            named.push((wanted, whole));
         }
         if targets.is_empty() {
-            targets = table.columns.iter().map(|c| (c.name.clone(), of_sql(&c.ty))).collect();
+            targets =
+                table.columns.iter().map(|c| (format!("column \"{}\" is of type", c.name), of_sql(&c.ty))).collect();
         }
         Ok(Some(targets))
     }
@@ -193,16 +197,12 @@ impl<'a> Analysis<'a> {
             let error = self.error(SqlState::SYNTAX_ERROR, message, columns[values.len()]);
             return Err(error);
         }
-        for ((value, at), (column, ty)) in values.iter().zip(places).zip(targets) {
+        for ((value, at), (wants, ty)) in values.iter().zip(places).zip(targets) {
             if matches!(value.ty, OPEN | RECORD) || *ty == OPEN {
                 continue;
             }
             if !can_cast(value.ty, *ty, Context::Assignment) {
-                let message = format!(
-                    "column \"{column}\" is of type {} but expression is of type {}",
-                    shown(*ty),
-                    shown(value.ty)
-                );
+                let message = format!("{wants} {} but expression is of type {}", shown(*ty), shown(value.ty));
                 let hint = "You will need to rewrite or cast the expression.";
                 return Err(self.error(SqlState::DATATYPE_MISMATCH, message, *at).hint(hint));
             }

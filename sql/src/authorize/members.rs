@@ -38,8 +38,8 @@ pub(crate) fn is_member(meta: &MetaCatalog, catalog: &TenantCatalog, member: Rol
     find(meta, catalog, member).is_some_and(|member| roles_of(meta, catalog, member, false).contains(&role))
 }
 
-/// A role that the tenant knows; predefined ones are members of none.
+/// A role that the tenant knows.
 fn find<'a>(meta: &'a MetaCatalog, catalog: &'a TenantCatalog, id: RoleId) -> Option<&'a RoleDef> {
     let roles = if id.is_operator() { &meta.roles } else { &catalog.roles };
-    roles.values().find(|r| r.id == id).map(Arc::as_ref)
+    roles.values().chain(crate::catalog::predefined_roles()).find(|r| r.id == id).map(Arc::as_ref)
 }

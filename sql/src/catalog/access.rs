@@ -1,9 +1,9 @@
 //! Access lists as the catalog shows them: `joe=r*w/ann` is what ann has given to joe, `*` marks what he may give on
 //! (<https://www.postgresql.org/docs/15/ddl-priv.html>). Their type, `aclitem`, is text here.
 
-use sightline_storage::catalog::access::{Acl, AclItem, EVERYBODY, Privileges, list_of};
+use sightline_storage::catalog::access::{Acl, AclItem, EVERYBODY, Grantable, Privileges, list_of};
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::RoleId;
+use sightline_storage::ids::{PG_CATALOG, RoleId, SUPERUSER};
 
 use super::objects::{self, Object, Schema};
 use super::rows::Value;
@@ -31,8 +31,26 @@ pub(super) fn of_object(ctx: &QueryContext, oid: u32, owner: RoleId) -> Value {
     list_of(&ctx.snapshot.catalog.access, oid, owner).map(|acl| shown(ctx, &acl)).into()
 }
 
+/// The list of a relation or schema of PostgreSQL's own: everybody may look.
+pub(super) fn of_system(kind: Grantable) -> Acl {
+    let item = |grantee, privileges| AclItem { grantee, grantor: SUPERUSER, privileges, grantable: Privileges::NONE };
+    let looks = kind.all().common(Privileges::SELECT.and(Privileges::USAGE));
+    Acl(vec![item(SUPERUSER, kind.all()), item(EVERYBODY, looks)])
+}
+
+/// `relacl`.
+pub(super) fn of_relation(ctx: &QueryContext, object: &Object<'_>) -> Value {
+    if matches!(object, Object::System(r) if !r.is_ours()) {
+        return shown(ctx, &of_system(Grantable::Table)).into();
+    }
+    granted(object).map_or(Value::Null, |granted| of_object(ctx, granted.oid, granted.owner))
+}
+
 /// The list of a schema, under the name that its owner has in the catalog.
 pub(super) fn of_schema(ctx: &QueryContext, schema: &Schema<'_>) -> Value {
+    if [PG_CATALOG.0, super::relation::INFORMATION_SCHEMA_OID].contains(&schema.oid) {
+        return shown(ctx, &of_system(Grantable::Schema)).into();
+    }
     let owner = objects::schema_owner(ctx, schema);
     let named = |role| if role == schema.owner { owner } else { role };
     let item = |i: AclItem| AclItem { grantee: named(i.grantee), grantor: named(i.grantor), ..i };

@@ -1,5 +1,5 @@
 //! What has an OID, by it. The catalog is kept by names, and functions that are asked of each row of `pg_class` cannot look
-//! through all of it each time: a statement makes this when it first asks.
+//! through all of it each time: the first statement that asks makes this.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, OnceLock};
@@ -13,9 +13,18 @@ use crate::plan::QueryContext;
 /// The catalog of a statement by OIDs.
 #[derive(Debug, Default)]
 pub(crate) struct ByOid {
-    relations: OnceLock<Relations>,
+    objects: OnceLock<Arc<Objects>>,
+    /// The first schema that the statement looks for relations in, behind `pg_catalog`.
+    pub(super) first_schema: OnceLock<Option<u32>>,
     /// The segments that `in_segment` has read.
     pub(crate) members: crate::plan::Loaded,
+}
+
+/// What all statements over one catalog share.
+#[derive(Debug, Default)]
+pub(super) struct Objects {
+    relations: OnceLock<Relations>,
+    charts: OnceLock<Vec<Arc<ViewDef>>>,
     constraints: OnceLock<HashMap<u32, Place>>,
 }
 
@@ -76,7 +85,7 @@ pub(super) fn is_referred(ctx: &QueryContext, table: TableId) -> bool {
 
 /// A constraint of a table or of a domain.
 pub(super) fn constraint(ctx: &QueryContext, oid: u32) -> Option<Constraint<'_>> {
-    Some(match ctx.by_oid.constraints.get_or_init(|| constraints(ctx)).get(&oid)? {
+    Some(match shared(ctx).constraints.get_or_init(|| constraints(ctx)).get(&oid)? {
         Place::Check(table, at) => Constraint::Check(table, table.checks.get(*at)?),
         Place::Domain(def, at) => Constraint::Domain(def, objects::conditions(def).get(*at)?),
         Place::Key(table, at) => Constraint::Key(table, table.indexes.get(*at)?),
@@ -84,8 +93,18 @@ pub(super) fn constraint(ctx: &QueryContext, oid: u32) -> Option<Constraint<'_>>
     })
 }
 
+/// The charts of the tenant as views.
+pub(super) fn charts(ctx: &QueryContext) -> &[Arc<ViewDef>] {
+    let all = ctx.snapshot.catalog.objects.values();
+    shared(ctx).charts.get_or_init(|| all.filter_map(|def| crate::plan::chart::named::as_view(ctx, def)).collect())
+}
+
+fn shared(ctx: &QueryContext) -> &Objects {
+    ctx.by_oid.objects.get_or_init(|| ctx.database.plan.catalog_rows.objects(&ctx.snapshot.catalog))
+}
+
 fn relations(ctx: &QueryContext) -> &Relations {
-    ctx.by_oid.relations.get_or_init(|| {
+    shared(ctx).relations.get_or_init(|| {
         let mut found = Relations::default();
         for table in objects::tables(ctx) {
             found.by_oid.insert(table.id.0, Held::Table(table.clone()));

@@ -25,7 +25,12 @@ pub(super) fn default(ctx: &QueryContext, column: &ColumnDef) -> Option<String> 
     if written.eq_ignore_ascii_case("null") {
         return None;
     }
-    Some(reference::shown(ctx, &expression(written, &column.ty)))
+    Some(shown(ctx, written, &column.ty))
+}
+
+/// A DEFAULT of a column or a domain.
+pub(super) fn shown(ctx: &QueryContext, written: &str, ty: &SqlType) -> String {
+    super::qualified::types(ctx, &[], &reference::shown(ctx, &expression(written, ty)))
 }
 
 /// The column's expression, if it is a generated one, in the brackets that PostgreSQL puts around an operator.
@@ -47,7 +52,7 @@ pub(super) fn generated(column: &ColumnDef) -> Option<String> {
 
 fn expression(written: &str, ty: &SqlType) -> String {
     if is_string(written) {
-        return format!("{written}::{}", name(ty));
+        return bare(written.trim_matches('\'').trim(), ty).unwrap_or_else(|| format!("{written}::{}", name(ty)));
     }
     if written.strip_prefix('-').is_some_and(|digits| digits.trim_start().parse::<f64>().is_ok()) {
         let digits = written.replace(' ', "");
@@ -60,6 +65,20 @@ fn expression(written: &str, ty: &SqlType) -> String {
         return written.to_lowercase();
     }
     written.to_string()
+}
+
+/// The text of a constant without quotes, if it tells its type by itself then.
+fn bare(text: &str, ty: &SqlType) -> Option<String> {
+    match ty {
+        SqlType::Integer => text.parse::<u32>().ok().map(|number| number.to_string()),
+        SqlType::Numeric(_) if text.contains('.') && text.starts_with(|c: char| c.is_ascii_digit()) => {
+            Some(text.to_string())
+        }
+        SqlType::Boolean => {
+            Some((text.starts_with(['t', 'T', 'y', 'Y', '1']) || text.eq_ignore_ascii_case("on")).to_string())
+        }
+        _ => None,
+    }
 }
 
 /// One string literal and nothing else.

@@ -2,43 +2,98 @@
 //! ten times over, and its rows change only with the tenant's state.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use arrow::array::RecordBatch;
 use parking_lot::Mutex;
-use sightline_storage::catalog::MetaCatalog;
+use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::engine::TenantSnapshot;
 use sightline_storage::error::Result;
+use sightline_storage::ids::RoleId;
 
+use super::by_oid::Objects;
+use super::lookup::Cell;
 use super::relation::Relation;
 use crate::plan::QueryContext;
 
-/// Relations whose rows hang on the tenant's state and the operators' roles, and on nothing that a session has.
-const KEPT: [&str; 5] = ["pg_attribute", "pg_class", "pg_constraint", "pg_index", "pg_type"];
-/// Four clients that browse four tenants.
-const ENTRIES_MAX: usize = 20;
-/// Of all entries together: some ten thousand tables.
+/// So many tenants can be browsed at a time.
+const TENANTS_MAX: usize = 4;
+const ENTRIES_MAX: usize = 10 * TENANTS_MAX;
+/// Of all entries together: some ten thousand tables. Their indexes take less than as much again.
 const BYTES_MAX: usize = 24 << 20;
 
 /// What a node keeps.
 #[derive(Debug, Default)]
 pub(crate) struct KeptRows {
     entries: Mutex<VecDeque<Entry>>,
+    objects: Mutex<VecDeque<(Weak<TenantCatalog>, Arc<Objects>)>>,
+}
+
+/// The rows of a relation, and for each column that was searched their numbers in its order.
+#[derive(Debug)]
+pub(super) struct Indexed {
+    pub(super) rows: RecordBatch,
+    indexes: Vec<OnceLock<Vec<u32>>>,
 }
 
 #[derive(Debug)]
 struct Entry {
-    snapshot: Weak<TenantSnapshot>,
-    meta: Weak<MetaCatalog>,
-    relation: u32,
-    rows: RecordBatch,
+    key: Key,
+    rows: Arc<Indexed>,
 }
 
-impl Entry {
-    fn is_of(&self, ctx: &QueryContext, relation: &Relation) -> bool {
-        self.relation == relation.oid
-            && std::ptr::eq(self.snapshot.as_ptr(), Arc::as_ptr(&ctx.snapshot))
-            && std::ptr::eq(self.meta.as_ptr(), Arc::as_ptr(&ctx.meta))
+/// What the rows of a relation hang on.
+#[derive(Debug)]
+struct Key {
+    relation: u32,
+    catalog: Weak<TenantCatalog>,
+    meta: Weak<MetaCatalog>,
+    /// If they tell how large tables are.
+    snapshot: Option<Weak<TenantSnapshot>>,
+    /// If they have names as a session would write them: its process id, role and settings.
+    session: Option<(i32, RoleId, Arc<str>)>,
+}
+
+impl Key {
+    /// None for a relation that is not kept.
+    fn of(ctx: &QueryContext, relation: &Relation) -> Option<Key> {
+        let (snapshot, session) = match relation.name {
+            "pg_class" => (Some(Arc::downgrade(&ctx.snapshot)), None),
+            "pg_attrdef" => (None, Some((ctx.pid, ctx.identity.role, ctx.settings.planning().clone()))),
+            "pg_attribute" | "pg_collation" | "pg_constraint" | "pg_depend" | "pg_description" | "pg_index"
+            | "pg_type" => (None, None),
+            _ => return None,
+        };
+        let (catalog, meta) = (Arc::downgrade(&ctx.snapshot.catalog), Arc::downgrade(&ctx.meta));
+        Some(Key { relation: relation.oid, catalog, meta, snapshot, session })
+    }
+
+    fn is(&self, other: &Key) -> bool {
+        (self.relation, &self.session) == (other.relation, &other.session)
+            && self.catalog.ptr_eq(&other.catalog)
+            && self.meta.ptr_eq(&other.meta)
+            && self.snapshot.as_ref().map(Weak::as_ptr) == other.snapshot.as_ref().map(Weak::as_ptr)
+    }
+
+    /// A state that nobody has any more does not come back.
+    fn may_come(&self) -> bool {
+        self.catalog.strong_count() > 0
+            && self.meta.strong_count() > 0
+            && self.snapshot.as_ref().is_none_or(|snapshot| snapshot.strong_count() > 0)
+    }
+}
+
+impl Indexed {
+    /// The numbers of the rows that have this value in a column, in their order.
+    pub(super) fn find(&self, column: usize, value: &Cell) -> &[u32] {
+        let cell = |row: u32| Cell::of(self.rows.column(column).as_ref(), row as usize);
+        let index = self.indexes[column].get_or_init(|| {
+            let mut rows = (0..).take(self.rows.num_rows()).collect::<Vec<_>>();
+            rows.sort_by_cached_key(|row| cell(*row));
+            rows
+        });
+        let from = &index[index.partition_point(|row| cell(*row) < *value)..];
+        &from[..from.partition_point(|row| cell(*row) == *value)]
     }
 }
 
@@ -52,26 +107,36 @@ impl KeptRows {
         ctx: &QueryContext,
         relation: &'static Relation,
         make: impl FnOnce() -> Result<RecordBatch>,
-    ) -> Result<RecordBatch> {
-        if relation.schema != "pg_catalog" || !KEPT.contains(&relation.name) {
-            return make();
-        }
-        if let Some(entry) = self.entries.lock().iter().find(|entry| entry.is_of(ctx, relation)) {
+    ) -> Result<Arc<Indexed>> {
+        let make = || Ok(Arc::new(Indexed { rows: make()?, indexes: vec![OnceLock::new(); relation.columns.len()] }));
+        let Some(key) = Key::of(ctx, relation) else { return make() };
+        if let Some(entry) = self.entries.lock().iter().find(|entry| entry.key.is(&key)) {
             return Ok(entry.rows.clone());
         }
-        let rows = make()?;
-        if rows.get_array_memory_size() <= BYTES_MAX {
-            let (snapshot, meta) = (Arc::downgrade(&ctx.snapshot), Arc::downgrade(&ctx.meta));
+        let (rows, bytes) = (make()?, |kept: &Indexed| kept.rows.get_array_memory_size());
+        if bytes(&rows) <= BYTES_MAX {
             let mut entries = self.entries.lock();
-            // A state that nobody has any more does not come back.
-            entries.retain(|entry| entry.snapshot.strong_count() > 0 && entry.meta.strong_count() > 0);
-            entries.push_back(Entry { snapshot, meta, relation: relation.oid, rows: rows.clone() });
+            entries.retain(|entry| entry.key.may_come());
+            entries.push_back(Entry { key, rows: rows.clone() });
             while entries.len() > ENTRIES_MAX
-                || entries.iter().map(|entry| entry.rows.get_array_memory_size()).sum::<usize>() > BYTES_MAX
+                || entries.iter().map(|entry| bytes(&entry.rows)).sum::<usize>() > BYTES_MAX
             {
                 entries.pop_front();
             }
         }
         Ok(rows)
+    }
+
+    /// Where the objects of a catalog are kept by their OIDs.
+    pub(super) fn objects(&self, catalog: &Arc<TenantCatalog>) -> Arc<Objects> {
+        let (mut kept, key) = (self.objects.lock(), Arc::downgrade(catalog));
+        if let Some((_, objects)) = kept.iter().find(|(of, _)| of.ptr_eq(&key)) {
+            return objects.clone();
+        }
+        let objects = Arc::new(Objects::default());
+        kept.retain(|(of, _)| of.strong_count() > 0);
+        kept.push_front((key, objects.clone()));
+        kept.truncate(TENANTS_MAX);
+        objects
     }
 }

@@ -17,23 +17,30 @@ pub(crate) mod history;
 mod indexdef;
 mod information_schema;
 mod kept_rows;
+mod lookup;
 mod names;
 mod objects;
 mod pg_catalog;
 mod provider;
+mod qualified;
 mod relation;
 mod rows;
 mod signatures;
 mod system;
 mod system_index;
 pub mod table;
+mod tended;
 
 pub(crate) use by_oid::{ByOid, index_named};
 pub(crate) use indexdef::keys as index_keys;
 pub(crate) use kept_rows::KeptRows;
+pub(crate) use lookup::{Lookup, reads_only_catalog};
 pub(crate) use objects::predefined_roles;
 pub(crate) use provider::{is_populated, unpopulated};
+pub(crate) use qualified::replaced;
 pub(crate) use rows::{Value, batch};
+pub(crate) use signatures::{function_as_operator, function_parameters};
+pub(crate) use tended::Tended;
 
 #[cfg(test)]
 mod tests;
@@ -179,7 +186,7 @@ pub(crate) fn is_never_immutable(name: &str) -> bool {
         "session_user",
         "user",
     ];
-    KEYWORDS.contains(&name) || pg_catalog::pg_proc::is_never_immutable(name)
+    KEYWORDS.contains(&name) || name == "uuid_generate_v4" || pg_catalog::pg_proc::is_never_immutable(name)
 }
 
 /// Whether PostgreSQL has a function of this name.
@@ -192,9 +199,13 @@ pub(crate) fn is_collation(name: &str) -> bool {
     matches!(name, "default" | "C" | "POSIX" | "C.UTF-8" | "C.utf8" | "ucs_basic") || name.ends_with("-x-icu")
 }
 
-/// The columns of a relation of the system.
-pub(crate) fn system_columns(schema: &str, name: &str) -> impl Iterator<Item = &'static str> {
-    relation::find(schema, name).into_iter().flat_map(|r| r.columns.iter().map(|c| c.name))
+/// `pg_type.oid` of `pg_node_tree`, which is held as a text.
+pub(crate) const NODE_TREE: u32 = 194;
+
+/// The columns of a relation of the system, and the types that functions and operators take them for.
+pub(crate) fn system_columns(schema: &str, name: &str) -> impl Iterator<Item = (&'static str, u32)> {
+    let columns = relation::find(schema, name).into_iter().flat_map(|r| &r.columns);
+    columns.map(|c| (c.name, if c.type_oid == NODE_TREE { NODE_TREE } else { c.ty.oid() }))
 }
 
 /// `typcategory` and `typispreferred` of a built-in type.

@@ -112,10 +112,21 @@ pub(super) fn regtype_in(ctx: &QueryContext, text: &str) -> Result<u32> {
     if let Some(oid) = pg_type::oid_by_name(text.strip_prefix("pg_catalog.").unwrap_or(text)) {
         return Ok(oid);
     }
+    // In quotes it is the internal name, whatever SQL means by the word.
+    if let Some(parts) = split(text).ok().filter(|_| text.ends_with('"'))
+        && let ["pg_catalog", name] | [name] = parts.iter().map(String::as_str).collect::<Vec<_>>()[..]
+        && let Some(oid) = pg_type::oid_by_name(name)
+    {
+        return Ok(oid);
+    }
     if let Some(domain) = text.strip_prefix("information_schema.").and_then(pg_type::by_name) {
         return Ok(domain.oid);
     }
     let unknown = || Error::new(SqlState::UNDEFINED_OBJECT, format!("type \"{text}\" does not exist"));
+    // sqlparser follows types within types until the stack ends.
+    if text.matches(['(', '[', '<']).count() > crate::parser::NESTING_MAX {
+        return Err(crate::parser::too_deep());
+    }
     let mut parser = Parser::new(&PostgreSqlDialect {}).try_with_sql(text).map_err(|e| unknown().source(e))?;
     let ty = parser.parse_data_type().map_err(|e| unknown().source(e))?;
     Ok(sql_type_in(ctx, &ty)?.oid())

@@ -140,9 +140,9 @@ pub(super) fn tables(ctx: &QueryContext) -> impl Iterator<Item = &Arc<TableDef>>
     ctx.snapshot.catalog.tables.values().filter(|table| table.schema != HIDDEN_SCHEMA)
 }
 
-/// The views of the tenant.
+/// The views of the tenant, and its charts.
 pub(super) fn views(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ViewDef>> {
-    ctx.snapshot.catalog.views.values()
+    ctx.snapshot.catalog.views.values().chain(by_oid::charts(ctx))
 }
 
 /// The indexes of the tenant, with their tables.
@@ -171,12 +171,16 @@ pub(super) fn relation(ctx: &QueryContext, oid: u32) -> Option<Object<'_>> {
 pub(super) fn schemas(ctx: &QueryContext) -> impl Iterator<Item = Schema<'_>> {
     let system = [
         (PG_CATALOG.0, "pg_catalog", "system catalog schema"),
-        (INFORMATION_SCHEMA_OID, "information_schema", "the catalog as the SQL standard has it"),
+        (INFORMATION_SCHEMA_OID, "information_schema", ""),
         (SYS_OID, "sys", "Sightline's own relations"),
         (CRON_OID, "cron", "schedules as pg_cron shows them"),
     ];
-    let system =
-        system.into_iter().map(|(oid, name, comment)| Schema { oid, name, owner: SUPERUSER, comment: Some(comment) });
+    let system = system.into_iter().map(|(oid, name, comment)| Schema {
+        oid,
+        name,
+        owner: SUPERUSER,
+        comment: Some(comment).filter(|text| !text.is_empty()),
+    });
     system.chain(ctx.snapshot.catalog.schemas.values().map(|s| Schema {
         oid: s.id.0,
         name: &s.name,
@@ -205,6 +209,8 @@ pub(super) fn roles(ctx: &QueryContext) -> impl Iterator<Item = &Arc<RoleDef>> {
 
 /// PostgreSQL's predefined role that nobody can be made a member of: it is whoever owns the database.
 const DATABASE_OWNER: RoleId = RoleId(6171);
+const READ_ALL_SETTINGS: RoleId = RoleId(3374);
+const STAT_SCAN_TABLES: RoleId = RoleId(3377);
 
 /// Whom the catalog names as the owner of a schema: `public` belongs to the database's owner, whoever that is.
 pub(super) fn schema_owner(ctx: &QueryContext, schema: &Schema<'_>) -> RoleId {
@@ -224,6 +230,11 @@ pub(crate) fn predefined_roles() -> &'static [Arc<RoleDef>] {
             (WRITE_SERVER_FILES, "pg_write_server_files"),
             (READ_ALL_DATA, "pg_read_all_data"),
             (WRITE_ALL_DATA, "pg_write_all_data"),
+            // Scripts grant these. What they allow in PostgreSQL everybody may do here, or nobody.
+            (READ_ALL_SETTINGS, "pg_read_all_settings"),
+            (STAT_SCAN_TABLES, "pg_stat_scan_tables"),
+            (RoleId(4544), "pg_checkpoint"),
+            (RoleId(4571), "pg_execute_server_program"),
         ];
         known.into_iter().map(|(id, name)| predefined_role(id, name)).collect()
     });
@@ -243,7 +254,7 @@ fn predefined_role(id: RoleId, name: &str) -> Arc<RoleDef> {
         verifier: None,
         valid_until: None,
         comment: None,
-        member_of: Vec::new(),
+        member_of: if id == MONITOR { vec![READ_ALL_SETTINGS, READ_ALL_STATS, STAT_SCAN_TABLES] } else { Vec::new() },
         admin_of: Vec::new(),
         inherit: true,
     })
@@ -355,7 +366,7 @@ pub(super) fn find(ctx: &QueryContext, parts: &[String]) -> Result<(u32, u32)> {
         return Ok((table.schema.0, index.0));
     }
     let quoted = parts.iter().map(|p| ast::Ident::with_quote('"', p)).collect::<Vec<_>>();
-    Ok(match plan::resolve_relation(ctx, &ast::ObjectName::from(quoted))? {
+    Ok(match plan::resolve_read(ctx, &ast::ObjectName::from(quoted))? {
         plan::Relation::Table(t) => (t.schema.0, t.id.0),
         plan::Relation::View(v) => (v.schema.0, v.id.0),
         plan::Relation::Sequence(s) => (s.schema.0, s.id.0),

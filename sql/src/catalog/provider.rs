@@ -15,6 +15,7 @@ use sightline_storage::error::{Error, SqlState};
 use sightline_storage::ids::ObjectId;
 use sightline_storage::records::{RecordKey, RecordKind};
 
+use super::kept_rows::Indexed;
 use super::relation::Relation;
 use crate::error::to_datafusion;
 use crate::plan::QueryContext;
@@ -38,11 +39,11 @@ impl std::fmt::Debug for SystemTable {
 }
 
 /// All rows of the relation.
-pub(super) fn rows(ctx: &QueryContext, relation: &'static Relation) -> sightline_storage::error::Result<RecordBatch> {
-    match relation.build {
-        Some(build) => ctx.database.plan.catalog_rows.of(ctx, relation, || build(ctx, relation)),
+pub(super) fn rows(ctx: &QueryContext, relation: &'static Relation) -> sightline_storage::error::Result<Arc<Indexed>> {
+    ctx.database.plan.catalog_rows.of(ctx, relation, || match relation.build {
+        Some(build) => build(ctx, relation),
         None => Ok(RecordBatch::new_empty(relation.arrow.clone())),
-    }
+    })
 }
 
 #[async_trait]
@@ -62,7 +63,7 @@ impl TableProvider for SystemTable {
         _filters: &[Expr],
         _limit: Option<usize>,
     ) -> Result<Arc<dyn ExecutionPlan>> {
-        let batch = rows(&self.ctx, self.relation).map_err(to_datafusion)?;
+        let batch = rows(&self.ctx, self.relation).map_err(to_datafusion)?.rows.clone();
         let plan = MemorySourceConfig::try_new_exec(&[vec![batch]], self.schema(), projection.cloned())?;
         Ok(plan)
     }

@@ -60,6 +60,11 @@ impl Relation {
         Some(Relation { oid, schema, name, kind, columns, row_type, arrow, build: build(schema, name) })
     }
 
+    /// Whether PostgreSQL has it not.
+    pub(super) fn is_ours(&self) -> bool {
+        !matches!(self.schema, "pg_catalog" | "information_schema")
+    }
+
     /// `pg_namespace.oid` of its schema.
     pub(super) fn schema_oid(&self) -> u32 {
         match self.schema {

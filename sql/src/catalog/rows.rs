@@ -16,7 +16,7 @@ use arrow::datatypes::{
 use sightline_storage::error::{Error, Result};
 use sightline_storage::types::SqlType;
 
-use super::relation::Relation;
+use super::relation::{Column, Relation};
 
 /// One value of a catalog column or of an argument of a system function.
 #[derive(Clone, Debug, PartialEq)]
@@ -178,11 +178,21 @@ impl<const N: usize> Rows<N> {
 
     /// All rows in the columns of the relation.
     pub(super) fn finish(self) -> Result<RecordBatch> {
+        self.with_zeros(|column| column.not_null)
+    }
+
+    /// The same of statistics: counters that are not given are 0, as with `track_counts` off; NULL those of what there is not.
+    pub(super) fn finish_counters(self) -> Result<RecordBatch> {
+        let absent = |name: &str| ["toast_", "tidx_", "checksum_"].iter().any(|what| name.starts_with(what));
+        self.with_zeros(|column| matches!(column.ty, SqlType::BigInt | SqlType::Double) && !absent(column.name))
+    }
+
+    fn with_zeros(self, is_zero: impl Fn(&Column) -> bool) -> Result<RecordBatch> {
         let count = self.columns.first().map_or(0, Vec::len);
         let arrays =
             self.relation.columns.iter().map(|column| match self.names.iter().position(|n| *n == column.name) {
                 Some(i) => array(&column.ty, &self.columns[i]),
-                None if column.not_null => array(&column.ty, &vec![Value::zero(&column.ty); count]),
+                None if is_zero(column) => array(&column.ty, &vec![Value::zero(&column.ty); count]),
                 None => Ok(new_null_array(&column.ty.arrow(), count)),
             });
         let arrays = arrays.collect::<Result<Vec<_>>>()?;

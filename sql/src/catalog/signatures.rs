@@ -1,10 +1,12 @@
 //! `regprocedure`, `regoper` and `regoperator`: functions and operators by name and by the types that they take; and
 //! `regcollation`, `regconfig` and `regdictionary`, whose objects are PostgreSQL's own.
 
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use sightline_functions::text::quote::quote_ident;
 use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::types::SqlType;
 
 use super::names::{number, regtype_in, split};
 use super::pg_catalog::{fixed, pg_proc, pg_type};
@@ -16,16 +18,54 @@ struct Operator {
     name: &'static str,
     left: u32,
     right: u32,
+    function: u32,
 }
 
 static OPERATORS: LazyLock<Vec<Operator>> = LazyLock::new(|| {
     let parsed = fixed::lines("pg_operator").map(|fields| {
         let fields = fields.collect::<Vec<_>>();
         let number = |at: usize| fields.get(at)?.parse::<u32>().ok();
-        Some(Operator { oid: number(0)?, name: fields.get(1).copied()?, left: number(5)?, right: number(6)? })
+        Some(Operator {
+            oid: number(0)?,
+            name: fields.get(1).copied()?,
+            left: number(5)?,
+            right: number(6)?,
+            function: number(10)?,
+        })
     });
     parsed.collect::<Option<Vec<_>>>().expect("the file of the operators is checked by a test")
 });
+
+/// What a function means that we have only as its operator, e.g. `$1::integer + $2::integer`.
+pub(crate) fn function_as_operator(name: &str) -> Option<&'static str> {
+    static MEANINGS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
+        let operand = |n: u8, ty: u32| match SqlType::from_oid(ty) {
+            // A cast would cut it.
+            Some(SqlType::Char(_)) => Some(format!("${n}")),
+            Some(ty) => Some(format!("${n}::{ty}")),
+            None => matches!(shown(ty).as_str(), "anyarray" | "anyenum").then(|| format!("${n}")),
+        };
+        let callable = pg_proc::callable();
+        let meaning = |o: &Operator| {
+            let name: &'static str = &pg_proc::by_oid(o.function)?.name;
+            let text = match o.left {
+                0 => format!("{} {}", o.name, operand(1, o.right)?),
+                _ => format!("{} {} {}", operand(1, o.left)?, o.name, operand(2, o.right)?),
+            };
+            (!callable.contains_key(name) && !pg_proc::is_overloaded(name)).then_some((name, text))
+        };
+        OPERATORS.iter().filter_map(meaning).collect()
+    });
+    MEANINGS.get(name).map(String::as_str)
+}
+
+/// Names and defaults of a function's parameters, if they have names; of several forms those of the longest.
+pub(crate) fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
+    let forms = pg_proc::all().iter().filter(|f| f.name == name && !f.names.is_empty());
+    let function = forms.max_by_key(|f| f.takes().len())?;
+    let default = |n: usize| Some(function.shown?.split(", ").nth(n)?.split_once(" DEFAULT ")?.1);
+    Some(function.names.iter().take(function.takes().len()).enumerate().map(|(n, name)| (*name, default(n))).collect())
+}
 
 /// Whether there is an operator with this OID.
 pub(super) fn is_operator(oid: u32) -> bool {

@@ -64,7 +64,7 @@ impl Table {
 
     /// The same rows with their places, in two hidden columns.
     pub(crate) fn with_places(&self) -> Arc<Table> {
-        let (snapshot, schema) = (self.snapshot.clone(), scan::with_places(&self.schema));
+        let (snapshot, schema) = (self.snapshot.clone(), scan::with_places(&self.snapshot.schema()));
         Arc::new(Table {
             snapshot,
             tenant: self.tenant,
@@ -99,6 +99,11 @@ impl Table {
     /// The snapshot it shows.
     pub fn snapshot(&self) -> &Arc<TableSnapshot> {
         &self.snapshot
+    }
+
+    /// Where its parts are.
+    pub(crate) fn objects(&self) -> &Arc<dyn ObjectStore> {
+        &self.objects
     }
 
     /// Whose table it is.

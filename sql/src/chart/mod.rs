@@ -39,8 +39,7 @@ const SHORT: [(&str, &str); 6] =
     [("w", "width"), ("h", "height"), ("tz", "timezone"), ("zone", "timezone"), ("x0", "x_min"), ("x1", "x_max")];
 /// The argument by which a page asks for one chart of its dashboard.
 const PANEL: &str = "panel";
-/// A row of a dashboard is so many twelfths wide, and so many pixels high unless it says.
-pub(crate) const ROW_WIDTH: u64 = 12;
+/// A row of a dashboard is so many pixels high unless it says.
 const ROW_HEIGHT: u64 = 300;
 /// Panels whose queries run at a time.
 const PANELS_AT_ONCE: usize = 4;

@@ -3,7 +3,7 @@
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
-use super::input::INCORRECT_BINARY;
+use super::INCORRECT_BINARY;
 
 /// An element of an array's text.
 #[derive(Debug, PartialEq, Eq)]
@@ -83,7 +83,11 @@ impl Parser<'_> {
         }
         loop {
             self.skip_blanks();
-            elements.push(self.element()?);
+            match (elements.last(), self.rest.as_bytes().first()) {
+                (Some(Element::Null | Element::Value(_)), Some(b'{')) => return Err("Unexpected \"{\" character."),
+                (Some(Element::Nested(_)), Some(b'\\')) => return Err("Unexpected \"\\\" character."),
+                _ => elements.push(self.element()?),
+            }
             self.skip_blanks();
             let mut chars = self.rest.chars();
             let next = chars.next();

@@ -15,9 +15,9 @@ use sightline_numeric::{Numeric, bytes, wire};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::{EnumType, SqlType};
 
+use super::INCORRECT_BINARY;
 use super::array::Element;
 use super::datetime::{PG_EPOCH_DAYS, PG_EPOCH_US};
-use super::input::INCORRECT_BINARY;
 use super::record::RecordBuilder;
 use super::{Style, array, datetime_input, float, interval_input, json, numeric, precise, scalar};
 
@@ -417,8 +417,9 @@ impl ListBuilder {
 
     fn append_elements(&mut self, elements: &[Element], style: &Style) -> Result<()> {
         for element in elements {
-            self.append_element(element, style)?;
             self.length += 1;
+            // COPY may go on behind a wrong value: no element is left half made.
+            self.append_element(element, style).inspect_err(|_| self.items.append_null())?;
         }
         self.close(true);
         Ok(())

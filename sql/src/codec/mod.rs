@@ -15,7 +15,6 @@ pub mod datetime;
 pub mod datetime_input;
 pub mod faithful;
 pub mod float;
-pub mod input;
 pub mod interval;
 pub mod interval_input;
 pub mod json;
@@ -37,6 +36,10 @@ use sightline_storage::error::{Error, Result};
 use sightline_storage::types::SqlType;
 
 use crate::error::from_function;
+pub use crate::input;
+
+/// What is said of bytes that are more than the value has.
+pub const INCORRECT_BINARY: &str = "incorrect binary data format";
 
 /// Output settings of a session, as SET takes them.
 #[derive(Clone, Debug, PartialEq)]

@@ -33,7 +33,9 @@ pub fn timestamp(ty: &SqlType, us: i64) -> i64 {
         return us;
     }
     match us.checked_sub(super::datetime::PG_EPOCH_US) {
-        Some(since_2000) => rounded(since_2000, *digits, US_PER_SECOND) + super::datetime::PG_EPOCH_US,
+        Some(since_2000) => {
+            rounded(since_2000, *digits, US_PER_SECOND).checked_add(super::datetime::PG_EPOCH_US).unwrap_or(us)
+        }
         None => us,
     }
 }

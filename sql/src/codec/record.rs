@@ -15,16 +15,18 @@ pub(super) struct RecordBuilder {
     of: Arc<CompositeType>,
     fields: Vec<ColumnBuilder>,
     nulls: NullBufferBuilder,
+    /// Fields that a refused text has left behind: the NULL that takes its place completes them.
+    begun: usize,
 }
 
 impl RecordBuilder {
     pub(super) fn new(of: &Arc<CompositeType>) -> RecordBuilder {
         let fields = of.fields.iter().map(|(_, ty)| ColumnBuilder::new(ty)).collect();
-        RecordBuilder { of: of.clone(), fields, nulls: NullBufferBuilder::new(0) }
+        RecordBuilder { of: of.clone(), fields, nulls: NullBufferBuilder::new(0), begun: 0 }
     }
 
     pub(super) fn append_null(&mut self) {
-        self.fields.iter_mut().for_each(ColumnBuilder::append_null);
+        self.fields.iter_mut().skip(std::mem::take(&mut self.begun)).for_each(ColumnBuilder::append_null);
         self.nulls.append(false);
     }
 
@@ -34,9 +36,9 @@ impl RecordBuilder {
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("malformed record literal: \"{text}\""))
                 .detail(detail)
         })?;
-        for (field, value) in self.fields.iter_mut().zip(values) {
+        for (n, (field, value)) in self.fields.iter_mut().zip(values).enumerate() {
             match value {
-                Some(value) => field.append_text(&value, style)?,
+                Some(value) => field.append_text(&value, style).inspect_err(|_| self.begun = n)?,
                 None => field.append_null(),
             }
         }
@@ -75,7 +77,7 @@ impl RecordBuilder {
             }
         }
         if !rest.is_empty() {
-            let text = super::input::INCORRECT_BINARY;
+            let text = super::INCORRECT_BINARY;
             return Err(Error::new(SqlState::INVALID_BINARY_REPRESENTATION, text));
         }
         self.nulls.append(true);

@@ -7,12 +7,10 @@ use datafusion::sql::sqlparser::ast::{
     CastKind, DataType, Expr, FunctionArg, FunctionArgExpr, TableFactor, TableVersion, TimezoneInfo, Value, VisitMut,
     VisitorMut,
 };
-use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::keywords::Keyword;
-use datafusion::sql::sqlparser::parser::Parser;
 use datafusion::sql::sqlparser::tokenizer::{Token, TokenWithSpan, Word};
 
-use super::NESTING_MAX;
+use super::dialect::{Bounded, attempt};
 use crate::walk;
 
 /// The first argument, which no user can write.
@@ -32,13 +30,14 @@ pub(super) fn plain(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     if !tokens.iter().any(|t| is(t, WORDS[1])) {
         return tokens;
     }
+    let dialect = Bounded::new(tokens.len());
     let mut from = 0;
     while let Some(at) = (from..tokens.len()).find(|n| is(&tokens[*n], WORDS[0])) {
         from = at + 1;
         let words = (at..tokens.len()).filter(|n| significant(&tokens[*n])).take(4).collect::<Vec<_>>();
         let all = words.len() == 4 && words.iter().zip(WORDS).all(|(n, word)| is(&tokens[*n], word));
         let Some(relation) = relation_end(&tokens[..at]).filter(|_| all) else { continue };
-        let Some(end) = expression_end(&tokens, words[3] + 1) else { continue };
+        let Some(end) = expression_end(&dialect, &tokens, words[3] + 1) else { continue };
         let span = tokens[at].span;
         let made = |token| TokenWithSpan::new(token, span);
         let mark = Word { value: MARK.to_string(), quote_style: Some('"'), keyword: Keyword::NoKeyword };
@@ -84,11 +83,9 @@ fn behind_relation(tokens: &[TokenWithSpan]) -> bool {
 }
 
 /// Where the expression ends that begins at `start`; none if there is none.
-fn expression_end(tokens: &[TokenWithSpan], start: usize) -> Option<usize> {
-    let dialect = PostgreSqlDialect {};
-    let rest = tokens[start..].to_vec();
-    let mut parser = Parser::new(&dialect).with_recursion_limit(NESTING_MAX).with_tokens_with_locations(rest);
-    parser.parse_expr().ok()?;
+fn expression_end(dialect: &Bounded, tokens: &[TokenWithSpan], start: usize) -> Option<usize> {
+    let mut parser = dialect.parser(tokens[start..].to_vec());
+    attempt(|| parser.parse_expr()).ok()?;
     Some(start + parser.get_current_index() + 1)
 }
 

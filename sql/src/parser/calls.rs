@@ -26,8 +26,24 @@ fn word(token: &TokenWithSpan) -> Option<String> {
     }
 }
 
+/// Behind a schema their names are those of any function: `pg_catalog.substring(a, b)`.
+fn qualified(tokens: &mut [TokenWithSpan]) {
+    use Keyword::{CEIL, EXTRACT, FLOOR, OVERLAY, POSITION, SUBSTR, SUBSTRING};
+    let mut dotted = false;
+    for token in tokens.iter_mut().map(|t| &mut t.token).filter(|t| !matches!(t, Token::Whitespace(_))) {
+        if dotted
+            && let Token::Word(w) = token
+            && matches!(w.keyword, CEIL | EXTRACT | FLOOR | OVERLAY | POSITION | SUBSTR | SUBSTRING)
+        {
+            w.keyword = Keyword::NoKeyword;
+        }
+        dotted = *token == Token::Period;
+    }
+}
+
 /// Rewrites such calls.
-pub(super) fn plain_calls(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+pub(super) fn plain_calls(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    qualified(&mut tokens);
     let special = |t: &TokenWithSpan| {
         word(t).is_some_and(|w| matches!(w.as_str(), "VARIADIC" | "SIMILAR" | "BOTH" | "LEADING" | "TRAILING" | "TRIM"))
     };

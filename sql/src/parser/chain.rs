@@ -29,6 +29,8 @@ pub struct Link {
     pub body: Body,
     /// Only then others may name it.
     pub returns: bool,
+    /// It stands in a WITH RECURSIVE.
+    pub recursive: bool,
 }
 
 /// Whether one of the queries writes.
@@ -43,7 +45,10 @@ pub(crate) fn is_write(query: &ast::Query) -> bool {
 
 /// Takes the queries that write out of a WITH, and answers what is left of it for the last statement.
 pub(super) fn links(with: With, p: &mut Parser) -> Result<(Vec<Link>, Option<With>), ParserError> {
-    let With { with_token, recursive, cte_tables } = with;
+    let With { with_token, recursive, mut cte_tables } = with;
+    if recursive {
+        super::with::order(&mut cte_tables);
+    }
     let mut left = With { with_token, recursive, cte_tables: Vec::new() };
     let mut links = Vec::new();
     for mut cte in cte_tables {
@@ -53,7 +58,7 @@ pub(super) fn links(with: With, p: &mut Parser) -> Result<(Vec<Link>, Option<Wit
             let body = std::mem::replace(&mut cte.query, returned(links.len()));
             let body = write(*body, before, own, p)?;
             let returns = returns(&body);
-            links.push(Link { name: fold(&cte.alias.name), body, returns });
+            links.push(Link { name: fold(&cte.alias.name), body, returns, recursive });
             if !returns {
                 continue;
             }

@@ -2,7 +2,6 @@
 
 use datafusion::sql::sqlparser::ast::{self, FromTable, Statement, TableFactor, TableWithJoins, UpdateTableFromKind};
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
-use datafusion::sql::sqlparser::tokenizer::Token;
 
 use super::{Body, as_of, depth, precedence, tokens};
 
@@ -22,7 +21,18 @@ pub struct Change {
     pub returning: Option<Vec<ast::SelectItem>>,
 }
 
+/// What stands for `CURRENT OF`, with the cursor's name behind it.
+pub(super) const CURRENT_OF: &str = "\u{1}current of ";
+
 impl Change {
+    /// The cursor of `WHERE CURRENT OF`.
+    pub fn cursor(&self) -> Option<&str> {
+        match &self.selection {
+            Some(ast::Expr::Identifier(mark)) => mark.value.strip_prefix(CURRENT_OF),
+            _ => None,
+        }
+    }
+
     /// `UPDATE` or `DELETE`.
     pub fn command(&self) -> &'static str {
         if self.assignments.is_some() { "UPDATE" } else { "DELETE" }
@@ -53,11 +63,10 @@ pub(super) fn of_statement(
     };
     match change {
         Some(mut change) => {
-            for expr in change.selection.iter_mut().chain(change.assignments.iter_mut().flatten().map(|a| &mut a.value))
-            {
-                precedence::mended(expr);
-                depth::balance(expr);
-            }
+            precedence::mended(&mut change.selection);
+            precedence::mended(&mut change.assignments);
+            depth::balance(&mut change.selection);
+            depth::balance(&mut change.assignments);
             Ok(Body::Change(Box::new(change)))
         }
         None => p.expected("a statement", p.peek_token()),
@@ -103,16 +112,4 @@ fn target(table: TableWithJoins) -> Option<(ast::ObjectName, Option<ast::TableAl
         }
         _ => None,
     }
-}
-
-/// `WHERE CURRENT OF cursor`, which the library does not read.
-pub(super) fn current_of(p: &Parser) -> bool {
-    (0..)
-        .map_while(|n| match p.peek_nth_token(n).token {
-            Token::EOF => None,
-            _ => Some(n),
-        })
-        .any(|n| {
-            tokens::is_word(p, n, "WHERE") && tokens::is_word(p, n + 1, "CURRENT") && tokens::is_word(p, n + 2, "OF")
-        })
 }

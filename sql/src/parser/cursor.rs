@@ -122,7 +122,8 @@ fn count(p: &mut Parser) -> Result<i64, ParserError> {
     Ok(signed(p)?.unwrap_or(1))
 }
 
-fn needed(p: &mut Parser) -> Result<i64, ParserError> {
+/// A whole number that must be there.
+pub(super) fn needed(p: &mut Parser) -> Result<i64, ParserError> {
     match signed(p)? {
         Some(count) => Ok(count),
         None => p.expected("a count", p.peek_token()),

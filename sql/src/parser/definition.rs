@@ -131,6 +131,16 @@ pub enum AlterAction {
     Unsupported(&'static str),
     /// How a column gets its values.
     Column(String, ColumnAction),
+    /// How PostgreSQL would keep a column.
+    Tune(String, Tuning),
+}
+
+/// What ALTER COLUMN … SET says of that.
+#[derive(Clone, Debug)]
+pub enum Tuning {
+    Statistics(i64),
+    Storage(String),
+    Compression(String),
 }
 
 /// Which kind of thing is named.
@@ -567,6 +577,9 @@ fn alter_action(p: &mut Parser) -> Result<Vec<AlterAction>, ParserError> {
         p.advance_token();
         return Ok(vec![AlterAction::ResetOptions(options(p)?.into_iter().map(|(k, _)| k).collect())]);
     }
+    if let Some(action) = p.maybe_parse(tuning)? {
+        return Ok(vec![action]);
+    }
     if let Some((column, action)) = super::sequence::column_action(p)? {
         return Ok(vec![AlterAction::Column(column, action)]);
     }
@@ -626,4 +639,18 @@ pub(super) fn comment(p: &mut Parser) -> Result<Body, ParserError> {
     expect(p, "IS")?;
     let text = if words(p, &["NULL"]) { None } else { Some(string(p)?).filter(|s| !s.is_empty()) };
     Ok(Body::Comment(Box::new(CommentOn { kind, name, text })))
+}
+
+fn tuning(p: &mut Parser) -> Result<AlterAction, ParserError> {
+    expect(p, "ALTER")?;
+    words(p, &["COLUMN"]);
+    let column = name(p)?;
+    expect(p, "SET")?;
+    let tuning = match one_of(p, &["STATISTICS", "STORAGE", "COMPRESSION"]) {
+        Some("STATISTICS") => Tuning::Statistics(super::cursor::needed(p)?),
+        Some("STORAGE") => Tuning::Storage(name(p)?),
+        Some(_) => Tuning::Compression(name(p)?),
+        None => return p.expected("STORAGE", p.peek_token()),
+    };
+    Ok(AlterAction::Tune(column, tuning))
 }

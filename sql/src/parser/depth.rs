@@ -14,6 +14,12 @@ use crate::walk;
 
 /// Operators one after another in one expression, AND and OR aside.
 const OPERATORS_MAX: usize = 300;
+/// Words and brackets in one expression, for chains that are not told from names here: `IN (…) IN (…)`, `int[][]`.
+const WORDS_MAX: usize = 4000;
+/// What INTERVAL counts as: sqlparser reads its operand by a recursion that it does not count.
+const INTERVAL_WORDS: usize = 10;
+/// Open parentheses: sqlparser does not count those of types.
+const OPEN_MAX: usize = 2 * super::NESTING_MAX;
 /// ANDs and ORs one after another.
 const LOGICAL_MAX: usize = 20_000;
 /// Shorter chains stay as they are. A bush of the longest chain has a shorter left edge, so none is made twice.
@@ -30,6 +36,7 @@ pub(crate) fn too_deep() -> Error {
 #[derive(Clone, Copy, Default)]
 struct Level {
     operators: usize,
+    words: usize,
     logical: usize,
     sets: usize,
     /// Between FROM and what follows: commas join.
@@ -43,35 +50,37 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> Result<()> {
     for token in tokens {
         match &token.token {
             Token::LParen | Token::LBracket => {
+                level.words += 1;
                 outer.push(level);
                 level = Level::default();
             }
             Token::RParen | Token::RBracket => level = outer.pop().unwrap_or_default(),
             Token::Comma | Token::SemiColon => {
                 level.sets += usize::from(level.from);
-                (level.operators, level.logical) = (0, 0);
+                (level.operators, level.words, level.logical) = (0, 0, 0);
             }
             Token::Word(w) => match w.keyword {
                 Keyword::FROM => level.from = true,
                 Keyword::GROUP | Keyword::ORDER | Keyword::WINDOW | Keyword::LIMIT => level.from = false,
                 Keyword::UNION | Keyword::INTERSECT | Keyword::EXCEPT | Keyword::JOIN => level.sets += 1,
                 Keyword::SELECT | Keyword::WHERE | Keyword::HAVING => {
-                    level.operators = 0;
+                    (level.operators, level.words) = (0, 0);
                     level.logical = 0;
                     level.from = false;
                 }
                 Keyword::ON | Keyword::WHEN | Keyword::THEN => {
-                    level.operators = 0;
+                    (level.operators, level.words) = (0, 0);
                     level.logical = 0;
                 }
                 Keyword::AND | Keyword::OR if w.quote_style.is_none() => {
-                    level.operators = 0;
+                    (level.operators, level.words) = (0, 0);
                     level.logical += 1;
                 }
                 Keyword::NOT | Keyword::IS | Keyword::LIKE | Keyword::ILIKE if w.quote_style.is_none() => {
                     level.operators += 1;
                 }
-                _ => {}
+                Keyword::INTERVAL => level.words += INTERVAL_WORDS,
+                _ => level.words += 1,
             },
             Token::Whitespace(_)
             | Token::Period
@@ -82,7 +91,8 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> Result<()> {
             | Token::EOF => {}
             _ => level.operators += 1,
         }
-        if level.operators > OPERATORS_MAX || level.logical > LOGICAL_MAX || level.sets > SET_OPERATORS_MAX {
+        let long = level.operators > OPERATORS_MAX || level.words > WORDS_MAX || level.logical > LOGICAL_MAX;
+        if long || outer.len() > OPEN_MAX || level.sets > SET_OPERATORS_MAX {
             return Err(too_deep());
         }
     }

@@ -17,6 +17,17 @@ pub(super) fn plain(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             tokens[star].token = Token::make_word(ALL, Some('"'));
         }
     }
+    // sqlparser ends an item of a select list at `t.*`, also before a cast.
+    for window in places.windows(5).rev() {
+        let [before, table, dot, star, cast] = [0, 1, 2, 3, 4].map(|n| &tokens[window[n]].token);
+        if matches!((table, dot, star, cast), (Token::Word(_), Token::Period, Token::Mul, Token::DoubleColon))
+            && *before != Token::Period
+        {
+            for (at, bracket) in [(window[4], Token::RParen), (window[1], Token::LParen)] {
+                tokens.insert(at, TokenWithSpan::new(bracket, tokens[at].span));
+            }
+        }
+    }
     tokens
 }
 

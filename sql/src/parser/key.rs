@@ -129,6 +129,7 @@ pub(super) fn elements(p: &mut Parser) -> Result<Elements, ParserError> {
                 }
             }
         } else {
+            super::tokens::not_reserved(p)?;
             let (column, keys) = column(p)?;
             all.columns.push(column);
             all.keys.extend(keys);

@@ -4,7 +4,7 @@
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::tokenizer::{Token, Tokenizer};
 
-use super::{calls, fields, frames, grouping, joins};
+use super::{Clauses, calls, fields, frames, grouping, joins};
 
 /// The text without the marks.
 pub(crate) fn shown(text: &str) -> String {
@@ -55,6 +55,12 @@ pub(crate) fn shown(text: &str) -> String {
                     if let Some(alias) = name.strip_prefix(joins::ALIAS) {
                         unlist(&mut out);
                         around.behind = format!(" AS {alias}");
+                    } else if let Some(clauses) = Clauses::decode(&name.replace("\"\"", "\"")) {
+                        unlist(&mut out);
+                        // The list of columns may be there for the mark alone.
+                        around.made = out.ends_with('(');
+                        out.truncate(out.len() - usize::from(around.made));
+                        next.behind = clauses.written(crate::words::ident);
                     } else if let Some(what) = name.strip_prefix(frames::EXCLUDE) {
                         unlist(&mut out);
                         let bare = out.strip_suffix("ORDER BY").map(|b| b.trim_end().len());

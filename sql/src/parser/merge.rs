@@ -191,7 +191,7 @@ fn when(p: &mut Parser) -> Result<When, ParserError> {
         Some("UPDATE") => {
             tokens::expect(p, "SET")?;
             let mut assignments = p.parse_comma_separated(Parser::parse_assignment)?;
-            assignments.iter_mut().for_each(|a| mend(&mut a.value));
+            mend(&mut assignments);
             Action::Update(assignments)
         }
         Some(_) => Action::Insert(new(p)?),

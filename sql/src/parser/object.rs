@@ -25,6 +25,9 @@ pub use self::clauses::{Clauses, Command, Mode, OptionValue, Parameter, Referenc
 pub use self::trigger::TriggerClause;
 pub(crate) use self::written::{literal, written};
 
+/// A row of a dashboard is so many twelfths wide.
+pub(crate) const ROW_WIDTH: u64 = 12;
+
 /// The folded parts of a name that may say its schema.
 pub type Name = Vec<String>;
 

@@ -41,6 +41,20 @@ impl Clauses {
         self.search.iter().map(|s| s.sequence.clone()).chain(cycle).collect()
     }
 
+    /// As SQL, with a blank in front of each.
+    pub(crate) fn written(&self, name: impl Fn(&str) -> String) -> String {
+        let list = |columns: &[String]| columns.iter().map(|c| name(c)).collect::<Vec<_>>().join(", ");
+        let search = self.search.iter().map(|Search { breadth, columns, sequence }| {
+            let way = if *breadth { "BREADTH" } else { "DEPTH" };
+            format!(" SEARCH {way} FIRST BY {} SET {}", list(columns), name(sequence))
+        });
+        let cycle = self.cycle.iter().map(|Cycle { columns, mark, values, path }| {
+            let values = values.as_ref().map(|(to, default)| format!(" TO {to} DEFAULT {default}")).unwrap_or_default();
+            format!(" CYCLE {} SET {}{values} USING {}", list(columns), name(mark), name(path))
+        });
+        search.chain(cycle).collect()
+    }
+
     fn encode(&self) -> String {
         let mut words = Vec::new();
         if let Some(search) = &self.search {
@@ -57,7 +71,8 @@ impl Clauses {
         words.iter().map(|w| format!("{MARK}{w}")).collect()
     }
 
-    fn decode(text: &str) -> Option<Clauses> {
+    /// The clauses that a name stands for.
+    pub(super) fn decode(text: &str) -> Option<Clauses> {
         let mut words = text.strip_prefix(MARK)?.split(MARK).map(str::to_string);
         let mut clauses = Clauses::default();
         let mut word = words.next();

@@ -4,23 +4,27 @@
 use datafusion::sql::sqlparser::keywords::Keyword;
 use datafusion::sql::sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Whitespace};
 
-use super::{fields, frames, grouping, inherited, joins, search, subqueries};
+use super::{fields, frames, grouping, inherited, joins, search, subqueries, tails};
 
 /// The tokens that sqlparser reads as PostgreSQL means.
 pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
-    let tokens = current_schema(symmetric(order_using(expand_table(joined_strings(signs(names(tokens)))))));
-    let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(dropped(tokens)))));
+    let tokens = current_schema(symmetric(order_using(expand_table(joined_strings(signs(names(quantified(tokens))))))));
+    let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(tails::plain(dropped(
+        record_aliases(array_types(tokens)),
+    ))))));
     search::plain(inherited::plain(fields::plain(double_equals(precise_intervals(tokens)))))
 }
 
-fn keyword(token: &TokenWithSpan) -> Keyword {
+/// The keyword that a token is, if it stands without quotes.
+pub(super) fn keyword(token: &TokenWithSpan) -> Keyword {
     match &token.token {
         Token::Word(w) if w.quote_style.is_none() => w.keyword,
         _ => Keyword::NoKeyword,
     }
 }
 
-fn significant(token: &&TokenWithSpan) -> bool {
+/// Whether it is neither a blank nor a comment.
+pub(super) fn significant(token: &&TokenWithSpan) -> bool {
     !matches!(token.token, Token::Whitespace(_))
 }
 
@@ -101,6 +105,70 @@ fn names(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             && let Token::Word(word) = &tokens[at].token
         {
             tokens[at].token = Token::make_word(&word.value.to_lowercase(), Some('"'));
+        }
+    }
+    tokens
+}
+
+/// `integer ARRAY[4]` and `integer ARRAY` are `integer[]`.
+fn array_types(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    use Keyword as K;
+    for at in (0..tokens.len()).rev() {
+        if keyword(&tokens[at]) != K::ARRAY {
+            continue;
+        }
+        let Some(before) = tokens[..at].iter().rev().find(significant) else { continue };
+        let whole = matches!(keyword(before), K::SMALLINT | K::INT | K::INTEGER | K::BIGINT | K::INT4 | K::INT8);
+        let other = matches!(keyword(before), K::TEXT | K::VARCHAR | K::NUMERIC | K::REAL | K::BOOLEAN | K::DATE);
+        let span = tokens[at].span;
+        match tokens[at + 1..].iter().find(significant).map(|t| &t.token) {
+            Some(Token::LBracket) if whole || other => tokens[at].token = Token::Whitespace(Whitespace::Space),
+            Some(Token::LBracket | Token::LParen) => {}
+            _ if before.token == Token::Period || matches!(keyword(before), K::AS | K::SELECT) => {}
+            _ => drop(tokens.splice(at..=at, [Token::LBracket, Token::RBracket].map(|t| TokenWithSpan::new(t, span)))),
+        }
+    }
+    tokens
+}
+
+/// `json_to_record(j) AS (a integer)` gets the function's name for an alias.
+fn record_aliases(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    for at in (0..tokens.len()).rev() {
+        let Token::Word(word) = &tokens[at].token else { continue };
+        let is_json = word.value.get(..4).is_some_and(|start| start.eq_ignore_ascii_case("json"));
+        if !is_json || !["_to_record", "_populate_record"].iter().any(|f| word.value.to_lowercase().contains(f)) {
+            continue;
+        }
+        let mut depth = 0;
+        let mut behind = tokens.iter().enumerate().skip(at + 1).filter(|(_, t)| significant(t)).skip_while(|(_, t)| {
+            depth += i32::from(t.token == Token::LParen) - i32::from(t.token == Token::RParen);
+            depth > 0
+        });
+        if let (Some((_, word)), Some((n, open))) = (behind.nth(1), behind.next())
+            && keyword(word) == Keyword::AS
+            && open.token == Token::LParen
+        {
+            tokens.insert(n, tokens[at].clone());
+        }
+    }
+    tokens
+}
+
+/// `OPERATOR(pg_catalog.=) ANY` is `= ANY`: sqlparser takes only a bare operator there.
+fn quantified(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    for at in 0..tokens.len() {
+        if keyword(&tokens[at]) != Keyword::OPERATOR {
+            continue;
+        }
+        let places = (at + 1..tokens.len()).filter(|n| significant(&&tokens[*n])).take(6).collect::<Vec<_>>();
+        let words = places.iter().map(|n| tokens[*n].token.to_string().to_lowercase()).collect::<Vec<_>>();
+        let operator = match words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+            ["(", "pg_catalog", ".", _, ")", "any" | "some" | "all"] => 3,
+            ["(", _, ")", "any" | "some" | "all", ..] => 1,
+            _ => continue,
+        };
+        for n in (at..=places[operator + 1]).filter(|n| *n != places[operator]) {
+            tokens[n].token = Token::Whitespace(Whitespace::Space);
         }
     }
     tokens
@@ -192,9 +260,10 @@ fn order_using(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             continue;
         }
         let Some(next) = (at + 1..tokens.len()).find(|n| significant(&&tokens[*n])) else { continue };
-        let direction = match tokens[next].token {
-            Token::Lt => "ASC",
-            Token::Gt => "DESC",
+        let direction = match tokens[next].token.to_string().as_str() {
+            // Text is ordered by its bytes anyway.
+            "<" | "~<~" => "ASC",
+            ">" | "~>~" => "DESC",
             _ => continue,
         };
         tokens[at].token = Token::make_keyword(direction);

@@ -8,7 +8,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 ///
 /// # Errors
 /// 42601 for a string, name or comment without end.
-pub(super) fn split(sql: &str) -> Result<Vec<Range<usize>>> {
+pub(crate) fn split(sql: &str) -> Result<Vec<Range<usize>>> {
     let bytes = sql.as_bytes();
     let mut pieces = Vec::new();
     // Where the statement starts and where its last token ends.

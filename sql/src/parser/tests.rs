@@ -135,7 +135,7 @@ fn statements_that_sqlparser_does_not_know() {
     for (locks, command) in [("NO KEY UPDATE", "SELECT FOR UPDATE"), ("KEY SHARE", "SELECT FOR SHARE")] {
         assert_eq!(one(&format!("SELECT * FROM t FOR {locks} SKIP LOCKED")).command(), command);
     }
-    assert!(matches!(one("DO $$ x $$"), Body::Unsupported(..)));
+    assert!(matches!(one("DO $$ x $$"), Body::Do { language: None, .. }));
 }
 
 #[test]
@@ -253,4 +253,19 @@ fn rows_that_are_not_plain_are_left_to_sqlparser() {
     }
     let wrong = format!("INSERT INTO t VALUES {} RETURNING FROM", vec!["(1)"; 100].join(", "));
     assert_eq!(error(&wrong), ("syntax error at or near \"FROM\"".into(), Some(wrong.len() - 3)));
+}
+
+#[test]
+fn nesting_does_not_double_the_time() {
+    let nested = |open: &str, close: &str, n| parse(&format!("SELECT {}1{}", open.repeat(n), close.repeat(n)));
+    let all = move || {
+        nested("replace(", ", 'a', b => 'b')", 40).unwrap();
+        nested("sum(CASE value WHEN 1 THEN ", " END)", 20).unwrap();
+        let hostile =
+            [("CAST(", ")", 40), ("* FROM ((SELECT ", ") a)", 30), ("a::TABLE(", ")", 5000), ("", " IN (1)", 5000)];
+        for (open, close, n) in hostile {
+            assert_eq!(nested(open, close, n).unwrap_err().code(), SqlState::STATEMENT_TOO_COMPLEX, "{open}{close}");
+        }
+    };
+    std::thread::Builder::new().stack_size(64 << 20).spawn(all).unwrap().join().unwrap();
 }

@@ -68,7 +68,8 @@ pub(super) fn own_name(p: &mut Parser) -> Result<String, ParserError> {
     name(p)
 }
 
-fn not_reserved(p: &Parser) -> Result<(), ParserError> {
+/// Fails unless a name follows that PostgreSQL does not reserve.
+pub(super) fn not_reserved(p: &Parser) -> Result<(), ParserError> {
     match &p.peek_token_ref().token {
         Token::Word(w) if w.quote_style.is_some() || !RESERVED.contains(&w.keyword) => Ok(()),
         _ => p.expected("a name", p.peek_token()),

@@ -89,9 +89,6 @@ pub(super) fn utility(p: &mut Parser, first: &str) -> Result<Body, ParserError> 
         "DISCARD" => discard(p),
         "EXECUTE" => execute(p),
         "DEALLOCATE" => deallocate(p),
-        "UPDATE" | "DELETE" if change::current_of(p) => {
-            Ok(unsupported(p, "WHERE CURRENT OF is not supported", Some("Name the row by its key.")))
-        }
         "UPDATE" | "DELETE" => change::change(p),
         "MERGE" => merge::merge(p),
         "ANALYZE" | "ANALYSE" => maintain::analyze(p),
@@ -107,7 +104,8 @@ pub(super) fn utility(p: &mut Parser, first: &str) -> Result<Body, ParserError> 
         "LOCK" => lock::lock(p),
         "REINDEX" => super::index::reindex(p),
         "CLUSTER" => super::index::cluster(p),
-        "DO" | "CALL" | "REFRESH" | "SECURITY" | "LOAD" | "IMPORT" => {
+        "DO" => super::plpgsql::statement(p),
+        "CALL" | "REFRESH" | "SECURITY" | "LOAD" | "IMPORT" => {
             Ok(unsupported(p, format!("{first} is not supported"), None))
         }
         _ => p.expected("a statement", p.peek_token()),

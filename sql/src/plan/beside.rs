@@ -248,11 +248,24 @@ pub(super) fn set_operation(mut join: Join, known: &dyn Fn(&SqlType) -> bool) ->
                 join.right = Arc::new(with_column(Arc::unwrap_or_clone(join.right), j, &ty)?);
                 changed = true;
             }
+            (false, false) if is_narrower(left.data_type(), right.data_type()) => {
+                let ty = SqlType::from_arrow(right.data_type());
+                matched(what, left, right, known)?;
+                join.left = Arc::new(with_column(Arc::unwrap_or_clone(join.left), i, &ty)?);
+                changed = true;
+            }
             (false, false) => matched(what, left, right, known)?,
         }
     }
     let plan = LogicalPlan::Join(join);
     if changed { plan.recompute_schema().map(Transformed::yes) } else { Ok(Transformed::no(plan)) }
+}
+
+/// Whether the left side, whose rows are the result, must take the type of the right one. Numerics are another pass's.
+fn is_narrower(left: &DataType, right: &DataType) -> bool {
+    let widths = [DataType::Int16, DataType::Int32, DataType::Int64, DataType::Float32, DataType::Float64];
+    let [l, r] = [left, right].map(|ty| widths.iter().position(|known| known == ty));
+    (l.is_some() && l < r) || matches!((left, right), (DataType::Date32, DataType::Timestamp(..)))
 }
 
 fn place(plan: &LogicalPlan, column: &Column) -> Option<usize> {

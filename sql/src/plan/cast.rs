@@ -175,7 +175,7 @@ pub fn assignment_cast(expr: Expr, from: &SqlType, to: &SqlType, column: &str) -
 }
 
 /// 22001 for more than `n` characters, blanks at the end aside.
-fn fit(ty: SqlType, n: u32, pad: bool) -> Body {
+pub(super) fn fit(ty: SqlType, n: u32, pad: bool) -> Body {
     let n = n as usize;
     Arc::new(move |arrays| {
         let strings = arrow::compute::cast(&arrays[0], &DataType::Utf8View)?;

@@ -76,7 +76,6 @@ fn figure(expr: &Expr) -> Named {
             Err(_) => t.data_type.to_string().to_lowercase(),
         }),
         Expr::Interval(_) => Named::Weak("interval".to_string()),
-        Expr::Value(v) if matches!(v.value, ast::Value::Boolean(_)) => Named::Weak("bool".to_string()),
         Expr::Case { else_result, .. } => match else_result.as_deref().map(figure) {
             Some(Named::Strong(name)) => Named::Strong(name),
             _ => Named::Weak("case".to_string()),
@@ -162,11 +161,12 @@ pub fn type_name(ty: &SqlType) -> String {
 
 /// For each output column the table's OID and the column's number, where it is a table's column as it stands.
 pub(super) fn origins(ctx: &QueryContext, plan: &LogicalPlan) -> Vec<Option<(u32, i16)>> {
-    let names = match plan {
+    let exprs = match plan {
         LogicalPlan::Sort(s) => return origins(ctx, &s.input),
         LogicalPlan::Limit(l) => return origins(ctx, &l.input),
         LogicalPlan::Distinct(datafusion::logical_expr::Distinct::All(input)) => return origins(ctx, input),
-        LogicalPlan::Projection(p) => p.expr.iter().map(plain_column).collect::<Vec<_>>(),
+        LogicalPlan::Projection(p) => &p.expr,
+        LogicalPlan::Distinct(logical::Distinct::On(on)) => &on.select_expr,
         _ => return vec![],
     };
     let mut tables = Vec::new();
@@ -185,13 +185,70 @@ pub(super) fn origins(ctx: &QueryContext, plan: &LogicalPlan) -> Vec<Option<(u32
     if walked.is_err() {
         return vec![];
     }
-    names.iter().map(|column| column.as_ref().and_then(|c| origin(ctx, c, &tables))).collect()
+    exprs.iter().map(|expr| origin_of(ctx, expr, &tables)).collect()
 }
 
-fn plain_column(expr: &logical::Expr) -> Option<Column> {
+/// The column of the catalog that the n-th one hands on through subqueries and UNIONs, if its type is one that we hold as another.
+pub(super) fn disguised(plan: &LogicalPlan, n: usize) -> Option<(u32, i16)> {
+    match plan {
+        LogicalPlan::TableScan(scan) => {
+            let (table, field) = (&scan.table_name, scan.projected_schema.fields().get(n)?);
+            let found =
+                crate::catalog::column_origin(table.schema().unwrap_or("pg_catalog"), table.table(), field.name())?;
+            let (told, ..) = crate::catalog::told_type(found.0, found.1)?;
+            let foreign = SqlType::from_oid(told).is_none();
+            (foreign && !field.data_type().is_nested()).then_some(found)
+        }
+        LogicalPlan::Projection(p) => handed_on(p.expr.get(n)?, &p.input),
+        LogicalPlan::Distinct(logical::Distinct::On(on)) => handed_on(on.select_expr.get(n)?, &on.input),
+        LogicalPlan::Join(_) => {
+            let column = Column::from(plan.schema().iter().nth(n)?);
+            plan.inputs().into_iter().find_map(|side| disguised(side, side.schema().maybe_index_of_column(&column)?))
+        }
+        LogicalPlan::SubqueryAlias(_)
+        | LogicalPlan::Filter(_)
+        | LogicalPlan::Sort(_)
+        | LogicalPlan::Limit(_)
+        | LogicalPlan::Distinct(_)
+        | LogicalPlan::Union(_) => {
+            let mut all = plan.inputs().into_iter().map(|input| disguised(input, n));
+            all.next()?.filter(|first| all.all(|other| other == Some(*first)))
+        }
+        _ => None,
+    }
+}
+
+fn handed_on(expr: &logical::Expr, input: &LogicalPlan) -> Option<(u32, i16)> {
     match expr {
-        logical::Expr::Column(c) => Some(c.clone()),
-        logical::Expr::Alias(alias) => plain_column(&alias.expr),
+        logical::Expr::Column(column) => disguised(input, input.schema().maybe_index_of_column(column)?),
+        logical::Expr::Alias(alias) => handed_on(&alias.expr, input),
+        logical::Expr::ScalarSubquery(query) => disguised(&query.subquery, 0),
+        logical::Expr::Case(case) if case.else_expr.is_none() && case.when_then_expr.len() == 1 => {
+            handed_on(&case.when_then_expr[0].1, input)
+        }
+        _ => None,
+    }
+}
+
+fn origin_of(
+    ctx: &QueryContext,
+    expr: &logical::Expr,
+    tables: &[(TableReference, TableReference)],
+) -> Option<(u32, i16)> {
+    match expr {
+        logical::Expr::Column(column) => origin(ctx, column, tables),
+        logical::Expr::Alias(alias) => origin_of(ctx, &alias.expr, tables),
+        // These types are held as texts: only as a column of the catalog is one told as what it is.
+        logical::Expr::Case(case) => {
+            const ACLITEMS: u32 = 1034;
+            const ANYARRAY: u32 = 2277;
+            let (table, number) = origin_of(ctx, &case.when_then_expr.first()?.1, tables)?;
+            matches!(crate::catalog::told_type(table, number), Some((ACLITEMS | ANYARRAY, ..)))
+                .then_some((table, number))
+        }
+        logical::Expr::ScalarFunction(call) if call.name() == "acldefault" => {
+            crate::catalog::column_origin("pg_catalog", "pg_class", "relacl")
+        }
         _ => None,
     }
 }

@@ -43,7 +43,7 @@ use crate::error::{from_datafusion, to_datafusion};
 /// Puts functions in the place of such subqueries.
 pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_storage::error::Result<LogicalPlan> {
     let rewritten = plan.transform_up_with_subqueries(|node| {
-        let node = match node {
+        let node = match super::subqueries::plain(node)? {
             LogicalPlan::Filter(filter) => return filtered(ctx, filter),
             LogicalPlan::Join(join) => LogicalPlan::Join(with_filters(ctx, join)?),
             other => other,
@@ -52,6 +52,7 @@ pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_s
         let names = NamePreserver::new(&node);
         let aggregates = matches!(node, LogicalPlan::Aggregate(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_));
         let schema = merge_schema(&node.inputs());
+        let joins = matches!(node, LogicalPlan::Join(_));
         let mut calls = Vec::new();
         let node = node.map_expressions(|expr| {
             let saved = names.save(&expr);
@@ -59,6 +60,9 @@ pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_s
             let done = expr.transform_up(|e| match e {
                 // Neither a join nor an asynchronous function can stand in these: it moves below.
                 e if aggregates => below(ctx, e, &schema, &mut calls),
+                Expr::ScalarSubquery(subquery) if joins && !free(&subquery.subquery)?.is_empty() => {
+                    Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
+                }
                 Expr::ScalarFunction(call) => Ok(super::jobs::fused(ctx, call)),
                 e => any(ctx, e, &schema, false),
             })?;
@@ -135,7 +139,7 @@ fn named_by(condition: &Expr) -> Result<Vec<Column>> {
     Ok(all)
 }
 
-fn has_subquery(expr: &Expr) -> Result<bool> {
+pub(super) fn has_subquery(expr: &Expr) -> Result<bool> {
     expr.exists(|e| Ok(matches!(e, Expr::InSubquery(_) | Expr::ScalarSubquery(_) | Expr::Exists(_))))
 }
 
@@ -347,7 +351,8 @@ fn filters_only(plan: &LogicalPlan, schema: &DFSchema) -> Result<bool> {
     Ok(taken.is_empty() || (near && plain))
 }
 
-fn aggregates(plan: &LogicalPlan) -> bool {
+/// Whether it is one aggregate over all rows, and so has one row.
+pub(super) fn aggregates(plan: &LogicalPlan) -> bool {
     match plan {
         LogicalPlan::Projection(p) => aggregates(&p.input),
         LogicalPlan::SubqueryAlias(a) => aggregates(&a.input),
@@ -386,12 +391,15 @@ fn equality(expr: &Expr) -> bool {
     }
     match expr {
         Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }) => {
-            (left.contains_outer() && !right.contains_outer() && !right.column_refs().is_empty())
-                || (right.contains_outer() && !left.contains_outer() && !left.column_refs().is_empty())
+            (left.contains_outer() && !left.any_column_refs() && right.try_as_col().is_some())
+                || (right.contains_outer() && !right.any_column_refs() && left.try_as_col().is_some())
         }
         _ => false,
     }
 }
+
+/// So many bytes of answers are kept from one batch to the next.
+const KNOWN_BYTES_MAX: usize = 1 << 20;
 
 /// What a dependent subquery answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -412,19 +420,21 @@ pub(super) struct Dependent {
     answer: Answer,
     /// The last argument says for which rows it is asked.
     guards: bool,
+    /// The answers for earlier batches, and their bytes: a join asks with each row of one side for all of the other.
+    known: parking_lot::Mutex<(HashMap<Vec<ScalarValue>, ScalarValue>, usize)>,
     field: FieldRef,
     signature: Signature,
 }
 
 impl Dependent {
     fn value_of(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema) -> Result<Expr> {
-        let field = subquery.subquery.schema().field(0).as_ref().clone();
+        let field = super::told::only_column(&subquery.subquery);
         Self::call(ctx, subquery.subquery, around, Answer::Value, field, None)
     }
 
     /// The value where the condition holds, else NULL.
     fn value_where(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema, guard: Expr) -> Result<Expr> {
-        let field = subquery.subquery.schema().field(0).as_ref().clone();
+        let field = super::told::only_column(&subquery.subquery);
         Self::call(ctx, subquery.subquery, around, Answer::Value, field, Some(guard))
     }
 
@@ -464,6 +474,7 @@ impl Dependent {
             outer,
             answer,
             guards,
+            known: Default::default(),
             field: Arc::new(field.with_nullable(true)),
             signature: match args.len() {
                 0 => Signature::nullary(volatility),
@@ -581,7 +592,7 @@ impl ScalarUDFImpl for Dependent {
 #[async_trait]
 impl AsyncScalarUDFImpl for Dependent {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let mut known: HashMap<Vec<ScalarValue>, ScalarValue> = HashMap::new();
+        let (mut known, mut bytes) = std::mem::take(&mut *self.known.lock());
         let mut arrays: Vec<ArrayRef> =
             args.args.into_iter().map(|a| a.into_array(args.number_rows)).collect::<Result<_>>()?;
         let guard = if self.guards { arrays.pop() } else { None };
@@ -598,12 +609,16 @@ impl AsyncScalarUDFImpl for Dependent {
             let value = match known.get(&key).filter(|_| !anew) {
                 Some(value) => value.clone(),
                 None => {
-                    let value = self.value(&key).await?;
+                    let value = self.ctx.limits.race(Box::pin(self.value(&key))).await.map_err(to_datafusion)??;
+                    bytes += value.size() + key.iter().map(ScalarValue::size).sum::<usize>();
                     known.insert(key, value.clone());
                     value
                 }
             };
             values.push(value);
+        }
+        if bytes <= KNOWN_BYTES_MAX {
+            *self.known.lock() = (known, bytes);
         }
         if values.is_empty() {
             return Ok(ColumnarValue::Array(new_empty_array(self.field.data_type())));

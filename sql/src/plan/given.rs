@@ -18,19 +18,7 @@ use super::numeric::cast_body;
 use crate::answer::Column;
 use crate::error::from_datafusion;
 use crate::statement::table::stored_type;
-
-/// What the name of such a relation begins with: nothing that a user would write.
-const GIVEN: &str = "\u{2}given ";
-
-/// The name of the relation that [`QueryContext::given`](super::QueryContext) has at this place.
-pub(crate) fn given_name(place: usize) -> String {
-    format!("{GIVEN}{place}")
-}
-
-/// The place that a name stands for.
-pub(super) fn given_place(name: &str) -> Option<usize> {
-    name.strip_prefix(GIVEN)?.parse().ok()
-}
+pub(crate) use crate::words::{given_name, given_place};
 
 /// The rows of one relation, in order.
 #[derive(Debug)]

@@ -10,7 +10,12 @@ use datafusion::logical_expr::{Aggregate, Expr, GroupingSet, LogicalPlan, Projec
 /// Rewrites a plan fresh from the planner.
 pub(super) fn projected(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_with_subqueries(|node| match node {
-        LogicalPlan::Aggregate(aggregate) => rewritten(aggregate),
+        LogicalPlan::Aggregate(mut aggregate) => {
+            // Its schema has each key once, and later passes count by the keys.
+            let mut seen = std::collections::HashSet::new();
+            aggregate.group_expr.retain(|key| seen.insert(key.clone()));
+            rewritten(aggregate)
+        }
         other => Ok(Transformed::no(other)),
     })
     .map(|t| t.data)

@@ -40,10 +40,20 @@ pub(super) struct Kernel {
 }
 
 impl Kernel {
+    /// An expression as it is, of which the optimiser knows no more than this field.
+    pub(super) fn same(field: FieldRef, expr: Expr) -> Expr {
+        Kernel::call("same", field, vec![expr], Arc::new(|arrays| Ok(arrays[0].clone())))
+    }
+
     /// A call of a kernel.
     pub(super) fn call(name: &str, field: FieldRef, args: Vec<Expr>, body: Body) -> Expr {
-        let signature = Signature::any(args.len(), Volatility::Immutable);
-        ScalarUDF::new_from_impl(Kernel { name: name.to_string(), field, signature, body }).call(args)
+        Kernel::function(name, field, args.len(), body).call(args)
+    }
+
+    /// A kernel of so many arguments.
+    pub(super) fn function(name: &str, field: FieldRef, arguments: usize, body: Body) -> ScalarUDF {
+        let signature = Signature::any(arguments, Volatility::Immutable);
+        ScalarUDF::new_from_impl(Kernel { name: name.to_string(), field, signature, body })
     }
 }
 
@@ -92,6 +102,14 @@ impl ScalarUDFImpl for Kernel {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        // The optimiser tries conditions with a column `?` of no type in the place of a key, and takes an error for "unknown".
+        if args.arg_fields.iter().any(|field| field.data_type().is_null() && (field.name() == "?" || self.is_strict()))
+        {
+            return match self.is_strict() {
+                true => Ok(ColumnarValue::Scalar(self.field.data_type().try_into()?)),
+                false => datafusion::common::exec_err!("{} of a column without a type", self.name),
+            };
+        }
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let arrays = ColumnarValue::values_to_arrays(&args.args)?;
         let out = (self.body)(&arrays)?;

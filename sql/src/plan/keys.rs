@@ -213,6 +213,36 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     })
 }
 
+/// BETWEEN of arrays whose types have been coerced: to Arrow a NULL in them comes first.
+pub(super) fn between(mut between: Between, schema: &DFSchema) -> Transformed<Expr> {
+    let sides = [&mut between.expr, &mut between.low, &mut between.high];
+    let changed = sides.map(|side| by_key(side, schema, is_nested, bytes)).contains(&true);
+    Transformed::new_transformed(Expr::Between(between), changed)
+}
+
+/// Whether it is `greatest` or `least` of such.
+pub(super) fn chooses(call: &ScalarFunction, schema: &DFSchema) -> bool {
+    let nested = |arg: &Expr| arg.to_field(schema).is_ok_and(|(_, field)| is_nested(&field));
+    matches!(call.name(), "greatest" | "least") && call.args.first().is_some_and(nested)
+}
+
+/// That call, by keys.
+pub(super) fn choice(call: ScalarFunction, schema: &DFSchema) -> Result<Expr> {
+    let (field, greatest) = (call.args[0].to_field(schema)?.1, call.name() == "greatest");
+    let of = field.clone();
+    let body: Body = Arc::new(move |arrays| {
+        let arrays = arrays.iter().map(|a| Ok(arrow::compute::cast(a, of.data_type())?)).collect::<Result<Vec<_>>>()?;
+        let keys = arrays.iter().map(|array| ordered_bytes(array, &of)).collect::<Result<Vec<_>>>()?;
+        let chosen = (0..arrays[0].len()).map(|row| {
+            let (valid, key) = ((0..keys.len()).filter(|n| arrays[*n].is_valid(row)), |n: &usize| keys[*n].value(row));
+            (if greatest { valid.rev().max_by_key(key) } else { valid.min_by_key(key) }.unwrap_or(0), row)
+        });
+        let all = arrays.iter().map(AsRef::as_ref).collect::<Vec<&dyn Array>>();
+        Ok(arrow::compute::interleave(&all, &chosen.collect::<Vec<_>>())?)
+    });
+    Ok(Kernel::call(&format!("{} by keys", call.name()), field, call.args, body))
+}
+
 fn is_float(expr: &Expr, schema: &DFSchema) -> bool {
     expr.get_type(schema).is_ok_and(|t| t.is_floating())
 }

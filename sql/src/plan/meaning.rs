@@ -7,10 +7,11 @@
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::compute::kernels::bitwise::bitwise_xor;
 use arrow::compute::kernels::concat_elements::concat_elements_dyn;
 use arrow::compute::kernels::numeric::{add, div, mul, sub};
 use arrow::compute::{CastOptions, cast, cast_with_options};
-use arrow::datatypes::{DataType, FieldRef, Float32Type, Float64Type};
+use arrow::datatypes::{DataType, FieldRef, Float32Type, Float64Type, Int64Type};
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchema, Result};
@@ -21,13 +22,14 @@ use datafusion::logical_expr::{BinaryExpr, Case, Cast, Expr, ExprSchemable, Logi
 use datafusion::optimizer::AnalyzerRule;
 use datafusion::scalar::ScalarValue;
 use sightline_functions::check_batch;
+use sightline_functions::comparable::one_nan;
 use sightline_storage::error::{Error, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::elements::{elementwise, item_field};
 use super::kernel::{Body, Kernel};
 use super::operators::compares;
-use super::{arithmetic, integers, intervals, numeric, temporal};
+use super::{arithmetic, integers, intervals, keys, lists, numeric, temporal};
 use crate::codec::{self, Format, Style};
 use crate::error::to_datafusion;
 
@@ -48,8 +50,18 @@ impl Meaning {
             Expr::BinaryExpr(binary) => match of_times(binary, schema, &self.format)? {
                 Ok(shifted) => Ok(Transformed::yes(shifted)),
                 Err(binary) if binary.op == Operator::StringConcat => concatenated(binary, schema),
+                Err(binary) if binary.op.is_logic_operator() => Ok(lists::apart(binary)),
+                Err(binary) if binary.op == Operator::BitwiseXor => exclusive_or(binary, schema),
                 Err(binary) => arithmetic(binary, schema),
             },
+            Expr::ScalarSubquery(scalar) => Ok(Transformed::yes(Expr::ScalarSubquery(
+                scalar.with_plan(super::subqueries::nullable(&scalar.subquery)?),
+            ))),
+            Expr::InList(list) => lists::of_constants(list, |equal| Ok(self.rewrite(equal, schema)?.data)),
+            Expr::Between(between) => Ok(keys::between(between, schema)),
+            Expr::ScalarFunction(call) if keys::chooses(&call, schema) => {
+                keys::choice(call, schema).map(Transformed::yes)
+            }
             Expr::ScalarFunction(call) if arithmetic::chooses(call.func.name()) => arithmetic::choice(call, schema),
             Expr::Case(case) => guarded(case, schema),
             Expr::Negative(inner) if matches!(inner.get_type(schema)?, DataType::Interval(_)) => {
@@ -439,6 +451,16 @@ fn arithmetic(binary: BinaryExpr, schema: &DFSchema) -> Result<Transformed<Expr>
     Ok(Transformed::yes(Kernel::call(&name, field, vec![*binary.left, *binary.right], checked_op(op, ty))))
 }
 
+/// DataFusion makes 0 of `x # x`, also of a NULL.
+fn exclusive_or(binary: BinaryExpr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let field = SqlType::from_arrow(&binary.left.get_type(schema)?).field_ref("");
+    let body: Body = Arc::new(|arrays| {
+        let (left, right) = (cast(&arrays[0], &DataType::Int64)?, cast(&arrays[1], &DataType::Int64)?);
+        Ok(Arc::new(bitwise_xor::<Int64Type>(left.as_primitive(), right.as_primitive())?))
+    });
+    Ok(Transformed::yes(Kernel::call("#", field, vec![*binary.left, *binary.right], body)))
+}
+
 /// Texts put together: their length is looked at before.
 fn concatenated(binary: BinaryExpr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let text = |e: &Expr| Ok::<_, DataFusionError>(e.get_type(schema)? == DataType::Utf8View);
@@ -486,7 +508,7 @@ fn checked_op(op: Operator, ty: SqlType) -> Body {
     Arc::new(move |arrays| {
         let (left, right) = (&arrays[0], &arrays[1]);
         if op == Operator::Divide {
-            return checked_division(left, right);
+            return checked_division(left, right).map(one_nan);
         }
         if let Some(done) = integers::computed(op, left, right) {
             return Ok(done);
@@ -503,7 +525,7 @@ fn checked_op(op: Operator, ty: SqlType) -> Body {
         if op == Operator::Multiply && underflows(&done, left, right) {
             return Err(float_out_of_range("underflow"));
         }
-        Ok(done)
+        Ok(one_nan(done))
     })
 }
 

@@ -71,7 +71,7 @@ impl Membership {
         if let Some(values) = sets.get(&outer) {
             return Ok(values.clone());
         }
-        let values = Arc::new(self.read(&outer, ty).await?);
+        let values = Arc::new(self.ctx.limits.race(Box::pin(self.read(&outer, ty))).await.map_err(to_datafusion)??);
         sets.insert(outer, values.clone());
         Ok(values)
     }

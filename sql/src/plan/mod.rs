@@ -19,8 +19,12 @@ mod cast;
 pub(crate) mod chart;
 mod columns;
 mod composites;
+mod counts;
 mod ctes;
+mod ctid;
 mod dependent;
+mod detour;
+mod distinct_on;
 mod domains;
 mod eager;
 mod elements;
@@ -40,18 +44,22 @@ mod kernel;
 mod keys;
 mod late;
 mod lateral;
+mod lists;
 mod meaning;
 mod members;
 mod membership;
 mod multisets;
 mod names;
+mod namesakes;
 mod numbers;
 mod numeric;
 mod operators;
 mod order;
 mod outer;
+pub(crate) mod parts;
 mod pass;
 mod past;
+pub(crate) mod placed;
 mod position;
 mod provider;
 mod records;
@@ -59,13 +67,16 @@ mod relations;
 mod repeated;
 mod results;
 mod rewrite;
+mod rules;
 mod run;
+mod sample;
 mod sequences;
 mod series;
 mod shared;
 pub(crate) mod shorthand;
 mod sleep;
 mod steps;
+mod subqueries;
 mod system_types;
 mod temporal;
 mod texts;
@@ -73,6 +84,7 @@ mod ties;
 mod told;
 mod types;
 mod user_types;
+mod waited;
 mod yielding;
 
 use std::collections::HashMap;
@@ -123,10 +135,10 @@ pub(crate) use jobs::names as job_functions;
 pub use kept::KeptPlans;
 pub(crate) use kept::has_time;
 pub(crate) use members::{Loaded, Members};
-pub(crate) use names::{TEMPORARY, plain_name, segment_name, target_name, written_name};
+pub(crate) use names::{TEMPORARY, plain_name, resolve_read, segment_name, target_name, written_name};
 pub use names::{find_index, find_index_by_parts, fold, resolve_creation, resolve_relation, resolve_temporary};
 pub use position::positioned;
-pub(crate) use rewrite::{is_row, needs_type};
+pub(crate) use rewrite::{check_recursion, is_row, needs_type};
 pub(crate) use run::conform;
 pub use run::{explain, run};
 pub(crate) use sequences::{COLUMNS as SEQUENCE_COLUMNS, NAMES as SEQUENCE_FUNCTIONS, may_draw};
@@ -374,6 +386,7 @@ fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<Sql
         true => crate::analysis::meanings(ctx, &query, declared),
         false => Meanings::default(),
     };
+    rewrite::name_ctids(ctx, &path, &mut query);
     let learned = rewrite::rewrite(&mut query, &meanings);
     let count = learned.count.max(declared.len());
     let known = |n: usize| declared.get(n).cloned().flatten().or_else(|| learned.parameters.get(&(n + 1)).cloned());
@@ -500,7 +513,7 @@ fn to_plan(
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     let mut context = PlannerContext::new().with_prepare_param_data_types(parameters);
     let asked = relations::asked(&query);
-    let statement = ast::Statement::Query(Box::new(query));
+    let statement = ast::Statement::Query(Box::new(detour::marked(query)));
     let plan = planner.sql_statement_to_plan_with_context(statement, &mut context).map_err(from_datafusion)?;
     relations::unambiguous(&plan, &asked).map_err(from_datafusion)?;
     let plan = ctes::resolved(plan, &ctx.limits, &|plan| {
@@ -515,6 +528,7 @@ fn to_plan(
 fn meant(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<LogicalPlan> {
     let plan = relations::merged(plan)
         .and_then(grouping::projected)
+        .and_then(distinct_on::projected)
         .and_then(order::inherited)
         .and_then(elements::told)
         .and_then(|plan| system_types::meant(ctx, plan))
@@ -584,6 +598,7 @@ fn plan_as_owner(
         true => crate::analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),
         false => Meanings::default(),
     };
+    rewrite::name_ctids(ctx, &view.search_path, &mut query);
     let learned = rewrite::rewrite_view(&mut query, &view.name, &meanings);
     learned.check()?;
     to_plan(ctx, query, parameters, &Reading::view(ctx, view, depth)?)
@@ -615,7 +630,8 @@ fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -
         .iter()
         .enumerate()
         .map(|(n, field)| {
-            let (table, number) = origins.get(n).copied().flatten().unwrap_or((0, 0));
+            let origin = origins.get(n).copied().flatten().or_else(|| columns::disguised(fresh, n));
+            let (table, number) = origin.unwrap_or((0, 0));
             let ty = match crate::catalog::is_vector(table, number) {
                 true => SqlType::Text,
                 false => told::told(fresh, n, SqlType::of_field(field)),

@@ -94,7 +94,7 @@ fn ranked(plan: LogicalPlan, last: &Expr) -> Result<LogicalPlan> {
             let call = Expr::from(WindowFunction::new(WindowFunctionDefinition::WindowUDF(rank_udwf()), vec![]));
             let call = call.order_by(sort.expr.clone()).build()?.alias(NUMBER);
             let input = window(sort.input.as_ref().clone(), call)?;
-            let within = binary_expr(cast(ident(NUMBER), DataType::Int64), Operator::LtEq, last.clone());
+            let within = binary_expr(cast(ident(NUMBER), DataType::Int64), Operator::LtEq, last.clone()).is_not_false();
             let input = LogicalPlan::Filter(Filter::try_new(within, Arc::new(input))?);
             let input = LogicalPlanBuilder::from(input).project(columns.into_iter().map(Expr::Column))?.build()?;
             Ok(LogicalPlan::Sort(Sort { expr: sort.expr, input: Arc::new(input), fetch: None }))

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
-use sightline_storage::catalog::TableDef;
+use sightline_storage::catalog::{ObjectKind, TableDef};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{IndexId, ObjectId, SchemaId, TableId};
 
@@ -16,17 +16,13 @@ use crate::authorize::{Action, authorize};
 use crate::exec::scan::Place;
 use crate::session::temporary::is_temporary;
 use crate::watch::refresh::segment::CHANGES;
+pub use crate::words::fold;
 
 /// Schemas of the system, which every search finds; `pg_catalog` is searched first even if `search_path` has not got it.
 pub(super) const SYSTEM_SCHEMAS: [&str; 4] = ["pg_catalog", "information_schema", "sys", "cron"];
 
 /// What the schema of a session's temporary relations is called in it; its name is this, `_`, and the process id.
 pub(crate) const TEMPORARY: &str = "pg_temp";
-
-/// An identifier as PostgreSQL folds it in UTF-8: letters of ASCII to lower case unless quoted.
-pub fn fold(ident: &ast::Ident) -> String {
-    if ident.quote_style.is_some() { ident.value.clone() } else { ident.value.to_ascii_lowercase() }
-}
 
 /// The parts of a qualified name, folded.
 ///
@@ -279,6 +275,19 @@ const EXTENSIONS: [&str; 2] = ["pg_stat_statements", "pg_stat_statements_info"];
 /// As [`find_relation`].
 pub fn resolve_relation(ctx: &QueryContext, name: &ast::ObjectName) -> Result<Relation> {
     find_relation(ctx, &ctx.relation_path(), &parts(name)?)
+}
+
+/// As [`resolve_relation`], for who only reads: he finds charts, too.
+pub(crate) fn resolve_read(ctx: &QueryContext, name: &ast::ObjectName) -> Result<Relation> {
+    let (path, name) = (ctx.relation_path(), parts(name)?);
+    find_relation(ctx, &path, &name).or_else(|e| or_chart(ctx, &path, &name, e))
+}
+
+/// The chart of a name that no relation has.
+pub(super) fn or_chart(ctx: &QueryContext, path: &[String], name: &[String], missing: Error) -> Result<Relation> {
+    let found = crate::watch::find_in(ctx, path, ObjectKind::Chart, name).ok();
+    let view = found.and_then(|all| super::chart::named::as_view(ctx, all.first()?));
+    view.filter(|_| missing.code() == SqlState::UNDEFINED_TABLE).map(Relation::View).ok_or(missing)
 }
 
 /// The name of a new temporary relation, if CREATE says so by itself or by the schema it names.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use arrow::datatypes::FieldRef;
+use datafusion::common::metadata::FieldMetadata;
 use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, Result};
 use datafusion::logical_expr::expr::{Exists, InSubquery, Placeholder};
@@ -101,7 +102,11 @@ pub(super) fn free(plan: &LogicalPlan) -> Result<Vec<(FieldRef, Column)>> {
 
 /// The subquery with values in the place of what it takes from outside.
 pub(super) fn bound(plan: &LogicalPlan, outer: &[Outer], values: &[ScalarValue]) -> Result<LogicalPlan> {
-    replaced(plan.clone(), |e| outer.iter().position(|o| o.is(e)).map(|n| Expr::Literal(values[n].clone(), None)))
+    let typed = |n: usize| match &outer[n] {
+        Outer::Column(field, _) if !field.metadata().is_empty() => Some(FieldMetadata::new_from_field(field)),
+        Outer::Column(..) | Outer::Parameter(_) => None,
+    };
+    replaced(plan.clone(), |e| outer.iter().position(|o| o.is(e)).map(|n| Expr::Literal(values[n].clone(), typed(n))))
 }
 
 /// The plan with its outer columns that `by` knows replaced, its subqueries included; and without the marks of lateral
@@ -137,7 +142,7 @@ fn unmarked(mut plan: LogicalPlan) -> LogicalPlan {
 }
 
 /// A subquery's expression with the list of what it takes from outside as it is now.
-fn told(expr: Expr) -> Result<Expr> {
+pub(super) fn told(expr: Expr) -> Result<Expr> {
     let again = |subquery: Subquery| -> Result<Subquery> {
         let outer = free(&subquery.subquery)?;
         let outer_ref_columns = outer.into_iter().map(|(f, c)| Expr::OuterReferenceColumn(f, c)).collect();

@@ -58,9 +58,10 @@ impl Provider<'_> {
             }
         };
         let relation = match self.depth {
-            0 => names::find_relation(self.ctx, &self.search_path, &parts)?,
-            _ => names::find_known(self.ctx, &self.search_path, &parts)?,
+            0 => names::find_relation(self.ctx, &self.search_path, &parts),
+            _ => names::find_known(self.ctx, &self.search_path, &parts),
         };
+        let relation = relation.or_else(|e| names::or_chart(self.ctx, &self.search_path, &parts, e))?;
         if !names::is_ours(name.table()) {
             authorize(&self.reader, Action::Read(&relation))?;
         }
@@ -100,6 +101,9 @@ impl ContextProvider for Provider<'_> {
                 self.chart(call).map_err(to_df)?,
                 None,
             ))));
+        }
+        if let Some((table, column)) = super::ctid::asked(&name) {
+            return super::ctid::added(self.ctx, &self.get_table_source(table)?, column);
         }
         if let Some(given) = self.ctx.given_named(name.table()) {
             return Ok(provider_as_source(given.provider()?));
@@ -188,6 +192,8 @@ impl ContextProvider for Provider<'_> {
             .or_else(|| composites::function(self.ctx, name))
             .or_else(|| records::function(self.ctx, &self.search_path, name))
             .or_else(|| json::subscripts(name))
+            .or_else(|| json::populate::function(self.ctx, name))
+            .or_else(|| super::parts::function(name))
             .or_else(|| crate::catalog::system_function(self.ctx, name))
             .or_else(|| self.state.scalar_functions().get(name).cloned())
     }

@@ -91,6 +91,7 @@ async fn optimized(
             ready.simplifier.optimize(plan, &ready.state, |_, _| {}).map_err(from_datafusion)?
         }
     };
+    let optimized = super::counts::computed(ctx, optimized).await?;
     let ready =
         if is_small(ctx, &optimized, &ready.state) { ctx.database.plan.ready(&ctx.settings, true) } else { ready };
     let physical =
@@ -125,7 +126,7 @@ fn shown_names(ctx: &Arc<QueryContext>, plan: LogicalPlan, told: &[Column]) -> R
         return Ok(plan);
     }
     let type_of = |n: usize, field: &FieldRef| match told.get(n).map(|c| &c.ty) {
-        Some(ty) if printer(ty).is_some() => ty.clone(),
+        Some(ty) if printer(ty).is_some() || *ty == SqlType::Oid => ty.clone(),
         _ => SqlType::of_field(field),
     };
     let schema = plan.schema().clone();
@@ -255,7 +256,7 @@ fn conform_array(array: &ArrayRef, ty: &SqlType) -> Result<ArrayRef> {
     if keep {
         return Ok(array.clone());
     }
-    if let (DataType::List(_), DataType::List(item)) = (array.data_type(), &wanted)
+    if let (DataType::List(_), Some(item)) = (array.data_type(), super::elements::item_field(&wanted))
         && let Some(body) = super::numeric::cast_body(array.data_type(), &ty.field("", true).into())
         && *item.data_type() == sightline_functions::numeric::NUMERIC
     {

@@ -47,12 +47,13 @@ impl ScalarUDFImpl for Series {
         match types.first() {
             Some(moment @ DataType::Timestamp(..)) => Ok(DataType::new_list(moment.clone(), true)),
             _ if is_exact(types) => Ok(DataType::new_list(numeric::NUMERIC, true)),
+            _ if is_integer(types) => Ok(DataType::new_list(DataType::Int32, true)),
             _ => self.inner.return_type(types),
         }
     }
 
     fn coerce_types(&self, types: &[DataType]) -> Result<Vec<DataType>> {
-        if is_exact(types) {
+        if is_exact(types) || is_integer(types) {
             return Ok(types.to_vec());
         }
         match of_moments(types) {
@@ -76,7 +77,11 @@ impl ScalarUDFImpl for Series {
         if lengths(&arrays)? > i128::from(VALUES_MAX) {
             return Err(too_long());
         }
-        self.inner.invoke_with_args(args)
+        let wanted = args.return_type().clone();
+        let wide = args.args.iter().map(|a| a.cast_to(&DataType::Int64, None)).collect::<Result<_>>()?;
+        let return_field =
+            Arc::new(args.return_field.as_ref().clone().with_data_type(DataType::new_list(DataType::Int64, true)));
+        self.inner.invoke_with_args(ScalarFunctionArgs { args: wide, return_field, ..args })?.cast_to(&wanted, None)
     }
 }
 
@@ -145,6 +150,11 @@ fn moments(args: &ScalarFunctionArgs, zoned: bool) -> Result<ColumnarValue> {
         lists.append(true);
     }
     Ok(ColumnarValue::Array(Arc::new(lists.finish())))
+}
+
+/// Whether it is a series of `integer`, where DataFusion's is of `bigint`.
+fn is_integer(types: &[DataType]) -> bool {
+    (2..=3).contains(&types.len()) && types.iter().all(|t| matches!(t, DataType::Int16 | DataType::Int32))
 }
 
 /// Whether the arguments are numbers, and one of them a numeric.

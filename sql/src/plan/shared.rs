@@ -172,7 +172,11 @@ impl Shared {
         options.execution.time_zone = Some(settings.time_zone().to_string());
         options.execution.parquet.pushdown_filters = false;
         options.execution.parquet.bloom_filter_on_read = true;
+        // Logical and physical expressions do not agree on what can be NULL, as of `b IS TRUE`.
+        options.execution.skip_physical_aggregate_schema_check = true;
         options.execution.collect_statistics = true;
+        // A simplified expression may differ from the written one in whether it can be NULL, which harms no aggregate.
+        options.execution.skip_physical_aggregate_schema_check = true;
         options.execution.sort_spill_reservation_bytes = self.sort_reserve;
         if self.threads <= FEW_THREADS {
             options.optimizer.hash_join_single_partition_threshold = BUILD_BYTES_MAX;
@@ -191,13 +195,24 @@ impl Shared {
             .with_runtime_env(self.runtime.clone())
             .with_default_features()
             .with_analyzer_rules(rules)
+            .with_optimizer_rules(super::rules::logical())
             .with_physical_optimizer_rules(physical_rules())
             .with_physical_optimizer_rule(Arc::new(Guards))
             .with_physical_optimizer_rule(Arc::new(Ties));
-        let planners =
-            [Arc::new(Records) as _, Arc::new(JsonOperators) as _, Arc::new(Arrays) as _, Arc::new(Operators) as _];
+        let planners = [
+            Arc::new(Records) as _,
+            Arc::new(JsonOperators) as _,
+            Arc::new(Arrays) as _,
+            Arc::new(Operators) as _,
+            Arc::new(super::detour::Detour) as _,
+        ];
         builder.expr_planners().get_or_insert_default().splice(0..0, planners);
-        let builder = builder.with_relation_planners(vec![Arc::new(Relations), Arc::new(Past), Arc::new(Charts)]);
+        let builder = builder.with_relation_planners(vec![
+            Arc::new(super::sample::Sample),
+            Arc::new(Relations),
+            Arc::new(Past),
+            Arc::new(Charts),
+        ]);
         let state = builder.with_query_planner(Arc::new(Planner)).build();
         let context = SessionContext::new_with_state(state);
         for function in sightline_functions::register_all() {

@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
-use arrow::array::AsArray;
+use arrow::array::{AsArray, StringViewArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field, FieldRef, Int32Type, UInt32Type};
-use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, Result};
-use datafusion::logical_expr::{BinaryExpr, Cast, Expr, ExprSchemable, LogicalPlan};
+use datafusion::logical_expr::{BinaryExpr, Cast, Expr, ExprSchemable, LogicalPlan, Operator};
 use datafusion::scalar::ScalarValue;
 use sightline_functions::VECTOR;
 use sightline_storage::types::{PG_TYPE, SqlType};
@@ -24,9 +24,20 @@ pub(super) fn meant(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<Logica
     let mut found = false;
     plan.apply_with_subqueries(|node| {
         found = found || node.schema().fields().iter().any(|field| is_of_catalog(field));
+        node.apply_expressions(|expr| {
+            found = found || expr.exists(|e| Ok(looks_up(e)))?;
+            Ok(TreeNodeRecursion::Continue)
+        })?;
         Ok(if found { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
     })?;
     if found { over_plan(plan, |expr, schema| rewrite(ctx, expr, schema)) } else { Ok(plan) }
+}
+
+/// Whether it is a call that answers a `reg*`.
+fn looks_up(expr: &Expr) -> bool {
+    let Expr::ScalarFunction(call) = expr else { return false };
+    let name = call.name();
+    name == "pg_typeof" || name.starts_with("to_reg") || (name.starts_with("reg") && name.ends_with("_in"))
 }
 
 fn is_of_catalog(field: &Field) -> bool {
@@ -50,8 +61,53 @@ fn rewrite(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Result<Tra
             let binary = Expr::BinaryExpr(BinaryExpr::new(Box::new(left.data), op, Box::new(right.data)));
             Ok(if changed { Transformed::yes(binary) } else { Transformed::no(binary) })
         }
-        other => Ok(Transformed::no(other)),
+        mut other => {
+            let changed = match &mut other {
+                Expr::BinaryExpr(BinaryExpr { left, op: Operator::StringConcat, right }) => {
+                    as_names(ctx, [left.as_mut(), right.as_mut()], schema)
+                }
+                Expr::Case(case) => {
+                    let results = case.when_then_expr.iter_mut().map(|(_, then)| then.as_mut());
+                    as_oids(case.else_expr.as_deref_mut().into_iter().chain(results).collect(), schema)
+                }
+                Expr::ScalarFunction(call) => match call.func.name() {
+                    "concat" | "concat_ws" | "format" | "quote_literal" | "quote_nullable" => {
+                        as_names(ctx, &mut call.args, schema)
+                    }
+                    "coalesce" | "greatest" | "least" => as_oids(call.args.iter_mut().collect(), schema),
+                    _ => false,
+                },
+                _ => false,
+            };
+            Ok(Transformed::new_transformed(other, changed))
+        }
     }
+}
+
+/// Of values that go into a text, those of a `reg*` type become their names. False if there is none.
+fn as_names<'a>(ctx: &Arc<QueryContext>, values: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
+    let mut changed = false;
+    for value in values {
+        let name = value.to_field(schema).ok().and_then(|(_, field)| printer(&SqlType::of_field(&field)));
+        if let Some(function) = name.and_then(|name| crate::catalog::system_function(ctx, &name)) {
+            *value = function.call(vec![std::mem::take(value)]);
+            changed = true;
+        }
+    }
+    changed
+}
+
+/// Integers that are results beside an OID become such. False if there is none.
+fn as_oids(results: Vec<&mut Expr>, schema: &DFSchema) -> bool {
+    let oid = results.iter().filter_map(|e| e.to_field(schema).ok()).find(|(_, f)| *f.data_type() == DataType::UInt32);
+    let Some((_, oid)) = oid else { return false };
+    let mut changed = false;
+    for integer in results.into_iter().filter(|e| e.get_type(schema).is_ok_and(|ty| ty.is_signed_integer())) {
+        *integer =
+            Expr::Cast(Cast { expr: Box::new(std::mem::take(integer)), field: SqlType::of_field(&oid).field_ref("") });
+        changed = true;
+    }
+    changed
 }
 
 /// `x::text` by the function that prints the type of `x`.
@@ -103,4 +159,21 @@ pub(super) fn oid_of_integer(expr: Expr, field: FieldRef) -> Expr {
             Kernel::call("integer_to_oid", field, vec![other], wrapped)
         }
     }
+}
+
+/// `name[0]`: a name is 64 of `"char"`, counted from 0.
+pub(super) fn byte_of_name(name: Expr, at: Expr) -> Expr {
+    let body: Body = Arc::new(|arrays| {
+        let (names, places) = (cast(&arrays[0], &DataType::Utf8View)?, cast(&arrays[1], &DataType::Int32)?);
+        let byte = |(name, at): (Option<&str>, Option<i32>)| {
+            Some(match name?.as_bytes().get(usize::try_from(at?).ok().filter(|at| *at < 64)?) {
+                None => String::new(),
+                Some(byte) if byte.is_ascii() => char::from(*byte).to_string(),
+                Some(byte) => format!("\\{byte:o}"),
+            })
+        };
+        let bytes = names.as_string_view().iter().zip(places.as_primitive::<Int32Type>()).map(byte);
+        Ok(Arc::new(bytes.collect::<StringViewArray>()))
+    });
+    Kernel::call("byte_of_name", SqlType::InternalChar.field_ref(""), vec![name, at], body)
 }

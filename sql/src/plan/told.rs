@@ -2,26 +2,42 @@
 //! and takes for the type of a UNION what any of its queries says
 //! (<https://www.postgresql.org/docs/15/typeconv-union-case.html>).
 
+use arrow::datatypes::Field;
 use datafusion::logical_expr::{Distinct, Expr, ExprSchemable, JoinType, LogicalPlan};
 use datafusion::scalar::ScalarValue;
-use sightline_storage::types::{RegKind, SqlType};
+use sightline_storage::types::{PG_TYPE, RegKind, SqlType};
 
 /// The type of the n-th column of a plan, which is `own` as far as DataFusion knows. `plan` is fresh from the planner, where
 /// literals have no type yet.
 pub(super) fn told(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
+    if matches!(own, SqlType::Reg(_)) && column_type(plan, n) == Some(SqlType::Oid) {
+        return SqlType::Oid;
+    }
     if !is_vague(&own) {
         return own;
     }
     match column_type(plan, n) {
+        Some(SqlType::Varchar(_)) if own == SqlType::Text => SqlType::Varchar(None),
+        Some(SqlType::Text) if matches!(own, SqlType::Varchar(_)) => SqlType::Text,
         Some(ty) if (own == SqlType::Name || is_of_catalog(&ty)) && is_held_alike(&ty, &own) => ty,
         _ => own,
+    }
+}
+
+/// The column of a subquery that leaves the plan, with what would have been told of it.
+pub(super) fn only_column(plan: &LogicalPlan) -> Field {
+    let field = plan.schema().field(0).as_ref().clone();
+    let own = SqlType::of_field(&field);
+    match told(plan, 0, own.clone()) {
+        ty if ty == own => field,
+        ty => field.with_metadata([(PG_TYPE.to_string(), ty.encode())].into()),
     }
 }
 
 /// What it may look like without being it.
 fn is_vague(ty: &SqlType) -> bool {
     match ty {
-        SqlType::Text | SqlType::Name | SqlType::Oid => true,
+        SqlType::Text | SqlType::Varchar(_) | SqlType::Name | SqlType::Oid => true,
         SqlType::Array(item) => is_vague(item),
         _ => false,
     }
@@ -51,6 +67,14 @@ fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
         LogicalPlan::Sort(node) => column_type(&node.input, n),
         LogicalPlan::Limit(node) => column_type(&node.input, n),
         LogicalPlan::Distinct(Distinct::All(input)) => column_type(input, n),
+        LogicalPlan::Distinct(Distinct::On(node)) => expr_type(node.select_expr.get(n)?, &node.input),
+        LogicalPlan::Unnest(node) if node.struct_type_columns.is_empty() => {
+            let from = *node.dependency_indices.get(n)?;
+            match column_type(&node.input, from)? {
+                SqlType::Array(item) if node.list_type_columns.iter().any(|(list, _)| *list == from) => Some(*item),
+                other => Some(other),
+            }
+        }
         // Names and texts go together without a cast, so that the first decides.
         LogicalPlan::Union(node) => node.inputs.iter().find_map(|input| column_type(input, n)),
         LogicalPlan::Join(node) => {
@@ -92,8 +116,11 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
         }
         Expr::ScalarFunction(call) => match call.func.name() {
             "coalesce" | "greatest" | "least" => call.args.iter().find_map(|e| expr_type(e, input)),
-            // The latter is what ARRAY(SELECT …) is made of.
-            "nullif" | "array_or_empty" => expr_type(call.args.first()?, input),
+            // It answers what `=` takes.
+            "nullif" => expr_type(call.args.first()?, input)
+                .map(|ty| if let SqlType::Varchar(_) = ty { SqlType::Text } else { ty }),
+            // What ARRAY(SELECT …) is made of.
+            "array_sorted" | "array_or_empty" => expr_type(call.args.first()?, input),
             "make_array" => array_of(call.args.iter().find_map(|e| expr_type(e, input))?),
             _ => known(expr, input),
         },

@@ -14,7 +14,7 @@ use crate::settings::Settings;
 
 impl Session {
     /// Runs a statement that controls the transaction.
-    pub(super) async fn control(&mut self, control: &Control) -> Result<Answer> {
+    pub(crate) async fn control(&mut self, control: &Control) -> Result<Answer> {
         let done = |tag: &str| Ok(Answer::Done { tag: tag.to_string() });
         match control {
             Control::Begin { tag, modes } => {
@@ -192,7 +192,7 @@ impl Session {
     }
 
     fn block(&mut self, what: &str) -> Result<&mut Transaction> {
-        let in_block = self.in_explicit_block();
+        let in_block = self.nested || self.in_explicit_block();
         match &mut self.transaction {
             Some(transaction) if in_block => Ok(transaction),
             _ => Err(Error::new(

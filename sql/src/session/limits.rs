@@ -14,7 +14,7 @@ use crate::database::Registered;
 use crate::plan::Given;
 
 /// The most messages that functions of one statement keep for the client.
-const NOTICES_MAX: usize = 1000;
+pub(super) const NOTICES_MAX: usize = 1000;
 
 /// The limits of whatever its session runs now. They are looked up each time: a portal that goes on later goes on under
 /// the cancel and the time of the Execute that asks for it.

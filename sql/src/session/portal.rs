@@ -4,6 +4,8 @@
 //! A portal ends with its transaction, but for one WITH HOLD: the rest of its rows is read at COMMIT and kept. ROLLBACK TO
 //! ends those made since its savepoint (<https://www.postgresql.org/docs/15/sql-declare.html>).
 
+mod current;
+
 use std::sync::Arc;
 
 use datafusion::execution::memory_pool::MemoryConsumer;
@@ -11,6 +13,7 @@ use datafusion::scalar::ScalarValue;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::sync::Mutex;
 
+pub(crate) use self::current::Origin;
 use super::prepare::check_unchanged;
 use super::scan::{self, Back, Scan};
 use super::transaction::Transaction;
@@ -31,6 +34,8 @@ pub struct Portal {
     held: bool,
     /// How many savepoints there were when it was made.
     savepoints: usize,
+    /// Where its rows are from, if they can be changed through it.
+    origin: Option<Origin>,
 }
 
 /// How far a portal has run.
@@ -68,6 +73,7 @@ pub(crate) struct Declared {
     pub columns: Arc<[Column]>,
     pub rows: RowStream,
     pub back: Back,
+    pub origin: Option<Origin>,
     pub hold: bool,
     pub binary: bool,
 }
@@ -122,6 +128,7 @@ impl Session {
             parameters,
             formats,
             state: State::New,
+            origin: None,
             hold: false,
             held: false,
             savepoints: self.savepoints(),
@@ -135,7 +142,7 @@ impl Session {
     /// # Errors
     /// 42P03 if the name is taken.
     pub(crate) fn declare_portal(&mut self, declared: Declared) -> Result<()> {
-        let Declared { name, source, columns, rows, back, hold, binary } = declared;
+        let Declared { name, source, columns, rows, back, origin, hold, binary } = declared;
         self.free_name(&name)?;
         let scroll = back != Back::Refused;
         let info = CursorInfo { statement: source, hold, binary, scroll, created_us: self.now_us() };
@@ -145,6 +152,7 @@ impl Session {
             parameters: Vec::new(),
             formats: vec![false; opened.columns.len()],
             state: State::Open(opened),
+            origin,
             hold,
             held: false,
             savepoints: self.savepoints(),
@@ -272,12 +280,14 @@ impl Session {
     /// After ROLLBACK TO: portals made when there were more savepoints than `savepoints` are gone.
     pub(super) fn end_portals_since(&mut self, savepoints: usize) {
         self.retain_portals(|portal| portal.held || portal.savepoints <= savepoints);
+        self.portals.values_mut().flat_map(|p| &mut p.origin).for_each(|origin| origin.roll_back(savepoints));
     }
 
     /// After RELEASE: what was made since the savepoint belongs to what was before it.
     pub(super) fn release_portals(&mut self, savepoints: usize) {
         for portal in self.portals.values_mut() {
             portal.savepoints = portal.savepoints.min(savepoints);
+            portal.origin.iter_mut().for_each(|origin| origin.release(savepoints));
         }
     }
 
@@ -316,7 +326,8 @@ impl Session {
         let running = self.running_pool.upgrade();
         let pool = running.unwrap_or_else(|| self.statement_memory(&self.database.engine.meta()).pool());
         let reservation = MemoryConsumer::new("rows of a cursor").register(&pool);
-        Opened { columns, tag, binary, scan: Arc::new(Mutex::new(Scan::new(rows, back, reservation))) }
+        let scan = Arc::new(Mutex::new(Scan::new(rows, columns.len(), back, reservation)));
+        Opened { columns, tag, binary, scan }
     }
 }
 

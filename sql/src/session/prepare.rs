@@ -3,12 +3,15 @@
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
+use datafusion::sql::sqlparser::ast::Query;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
+use super::limits::NOTICES_MAX;
 use super::{FirstPlan, Prepared, Session};
 use crate::analysis;
 use crate::answer::{Answer, Column};
+use crate::catalog::Lookup;
 use crate::exec::point::{Known, Point};
 use crate::parser::chain;
 use crate::parser::copy::CopySource;
@@ -156,16 +159,55 @@ impl Session {
         self.execute(&prepared, Vec::<ScalarValue>::new()).await
     }
 
+    /// As [`prepare`](Session::prepare), for a statement that is a part of the running one: an error does not fail the transaction.
+    ///
+    /// # Errors
+    /// Whatever analysis finds wrong; 0A000 for what cannot be such a part.
+    pub(crate) async fn prepare_nested(
+        &mut self,
+        statement: &Arc<Statement>,
+        declared: &[Option<SqlType>],
+    ) -> Result<Prepared> {
+        if matches!(statement.body, Body::Transaction(_) | Body::Do { .. }) {
+            return Err(Error::unsupported("DO and transaction commands are not supported inside of DO"));
+        }
+        self.take_arrived()?;
+        self.take_requested();
+        self.notices.truncate(NOTICES_MAX);
+        self.command = statement.body.command();
+        Box::pin(self.settle()).await?;
+        self.describe(statement, declared)
+    }
+
     fn describe(&mut self, statement: &Arc<Statement>, declared: &[Option<SqlType>]) -> Result<Prepared> {
         if let Body::Query(query) = &statement.body
             && Point::is_like(query)
             && let Some(point) = Point::of(self.context()?.as_ref(), query, declared)
         {
             let (parameters, columns) = (point.parameters.clone(), Some(point.shown.clone()));
-            return Ok(Prepared { statement: statement.clone(), parameters, columns, point: Known::new(point) });
+            return Ok(Prepared {
+                statement: statement.clone(),
+                parameters,
+                columns,
+                point: Known::new(point),
+                lookup: None,
+            });
         }
-        let (parameters, columns) = self.types(statement, &statement.body, declared)?;
-        Ok(Prepared { statement: statement.clone(), parameters, columns, point: Known::default() })
+        let lookup = match &statement.body {
+            Body::Query(query) if declared.is_empty() && Lookup::is_like(query) => Lookup::of(&self.context()?, query),
+            _ => None,
+        };
+        let (parameters, columns) = match &lookup {
+            Some(lookup) => (Vec::new(), Some(lookup.columns.clone())),
+            None => self.types(statement, &statement.body, declared)?,
+        };
+        Ok(Prepared {
+            statement: statement.clone(),
+            parameters,
+            columns,
+            point: Known::default(),
+            lookup: lookup.map(Arc::new),
+        })
     }
 
     /// Looks at a statement that is to run later: what it names must be there.
@@ -178,17 +220,25 @@ impl Session {
         described.map(drop)
     }
 
+    /// Those of a query with FOR UPDATE or FOR SHARE.
+    fn locking_types(
+        &mut self,
+        statement: &Statement,
+        query: &Query,
+        declared: &[Option<SqlType>],
+    ) -> Result<Described> {
+        let (ctx, plain) = (self.context()?, statement::lock::without_locks(query));
+        let known = analysis::check_query(&ctx, statement, &plain, declared)?;
+        let planned = plan_query(&ctx, &plain, &known)?;
+        statement::lock::check(&ctx, query, &planned.plan)?;
+        Ok((planned.parameters, Some(planned.columns)))
+    }
+
     /// Types of parameters and, if it answers rows, of columns.
     fn types(&mut self, statement: &Arc<Statement>, body: &Body, declared: &[Option<SqlType>]) -> Result<Described> {
         let as_declared = || declared.iter().map(|t| t.clone().unwrap_or(SqlType::Text)).collect::<Vec<_>>();
         match body {
-            Body::Query(query) if !query.locks.is_empty() => {
-                let (ctx, plain) = (self.context()?, statement::lock::without_locks(query));
-                let known = analysis::check_query(&ctx, statement, &plain, declared)?;
-                let planned = plan_query(&ctx, &plain, &known)?;
-                statement::lock::check(&ctx, query, &planned.plan)?;
-                Ok((planned.parameters, Some(planned.columns)))
-            }
+            Body::Query(query) if !query.locks.is_empty() => self.locking_types(statement, query, declared),
             Body::Query(query) => {
                 let ctx = self.context()?;
                 let plan = || {
@@ -235,7 +285,7 @@ impl Session {
             }
             Body::Explain(explain) => {
                 let (parameters, _) = self.types(statement, &explain.statement.body, declared)?;
-                Ok((parameters, Some(statement::explain::columns())))
+                Ok((parameters, Some(statement::explain::columns(explain))))
             }
             Body::CreateTable(table) => match &table.query {
                 Some(query) => {
@@ -264,6 +314,9 @@ impl Session {
             }
             Body::Copy(copy) => {
                 if let CopySource::Query(query) = &copy.source {
+                    if !query.locks.is_empty() {
+                        self.locking_types(statement, query, declared)?;
+                    }
                     let ctx = self.context()?;
                     analysis::check_query(&ctx, statement, query, declared)?;
                 }
@@ -283,6 +336,9 @@ impl Session {
             Body::Execute { name, .. } => Ok((as_declared(), self.find_prepared(name)?.columns)),
             Body::Declare(declare) => {
                 statement::cursor::check(declare)?;
+                if !declare.query.locks.is_empty() {
+                    return Ok((self.locking_types(statement, &declare.query, declared)?.0, None));
+                }
                 let ctx = self.context()?;
                 let known = analysis::check_query(&ctx, statement, &declare.query, declared)?;
                 let planned = plan_query(&ctx, &declare.query, &known)?;

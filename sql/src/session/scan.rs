@@ -8,8 +8,9 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use arrow::array::{RecordBatch, UInt32Array};
+use arrow::array::{AsArray, RecordBatch, UInt32Array};
 use arrow::compute::take_record_batch;
+use arrow::datatypes::Int64Type;
 use datafusion::execution::memory_pool::MemoryReservation;
 use futures::TryStreamExt;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -50,10 +51,14 @@ pub(crate) struct Scan {
     at_start: bool,
     at_end: bool,
     failed: bool,
+    /// How many columns are the client's: a cursor may have the places of its rows behind them.
+    shown: usize,
+    /// Those of the row that it came by last.
+    places: Vec<i64>,
 }
 
 impl Scan {
-    pub(crate) fn new(rows: RowStream, back: Back, reservation: MemoryReservation) -> Scan {
+    pub(crate) fn new(rows: RowStream, shown: usize, back: Back, reservation: MemoryReservation) -> Scan {
         Scan {
             rest: Some(rows),
             kept: VecDeque::new(),
@@ -65,6 +70,8 @@ impl Scan {
             at_start: true,
             at_end: false,
             failed: false,
+            shown,
+            places: Vec::new(),
         }
     }
 
@@ -166,7 +173,7 @@ impl Scan {
         self.position += rows as u64;
         self.at_start = false;
         self.forget();
-        Ok(Some(slice))
+        self.passed(slice).map(Some)
     }
 
     /// The rows before, nearest first, at most so many; none in front of the first one.
@@ -186,7 +193,22 @@ impl Scan {
         let reversed = take_record_batch(batch, &UInt32Array::from(order))?;
         self.position = behind + 1 - rows as u64;
         self.at_end = false;
-        Ok(Some(reversed))
+        self.passed(reversed).map(Some)
+    }
+
+    /// Part and position of the row that it stands on, in the `n`th table of which it has them.
+    pub(crate) fn row_place(&self, n: usize) -> Option<(i64, i64)> {
+        Some((*self.places.get(2 * n)?, *self.places.get(2 * n + 1)?)).filter(|_| self.on_row())
+    }
+
+    /// The rows as the client gets them; it stands on the last one.
+    fn passed(&mut self, rows: RecordBatch) -> Result<RecordBatch> {
+        if rows.num_columns() <= self.shown {
+            return Ok(rows);
+        }
+        let places = rows.columns()[self.shown..].iter();
+        self.places = places.filter_map(|c| c.as_primitive_opt::<Int64Type>()?.values().last().copied()).collect();
+        Ok(rows.project(&(0..self.shown).collect::<Vec<_>>())?)
     }
 
     /// Reads a batch of the plan; false at its end.

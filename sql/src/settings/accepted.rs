@@ -1,4 +1,4 @@
-//! Settings of PostgreSQL that are taken, checked and shown, and change nothing here: clients and scripts set them.
+//! Settings of PostgreSQL that are taken, checked and shown, and change nothing here: clients and scripts set or ask them.
 //!
 //! The file beside this one has them as PostgreSQL 15's `pg_settings` does: name, context, vartype, unit, boot_val, min_val,
 //! max_val, enumvals, category, short_desc.
@@ -25,6 +25,8 @@ fn setting(line: &'static str) -> Option<Setting> {
     let unit = match unit {
         "ms" => Unit::Milliseconds,
         "s" => Unit::Seconds,
+        "min" => Unit::Minutes,
+        "MB" => Unit::Megabytes,
         "B" => Unit::Bytes,
         "kB" => Unit::Kilobytes,
         "8kB" => Unit::Pages,

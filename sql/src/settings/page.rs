@@ -18,13 +18,13 @@ pub fn page() -> String {
     let mut settings = all().to_vec();
     settings.sort_by_key(|s| s.name.to_lowercase());
     section(&mut page, "## What changes something", settings.iter().filter(|s| s.effect && may_set(s)));
-    section(&mut page, "## What can only be read", settings.iter().filter(|s| !may_set(s)));
+    section(&mut page, "## What can only be read", settings.iter().filter(|s| s.effect && !may_set(s)));
     section(
         &mut page,
         "## What is taken and changes nothing\n\nScripts and clients set these for PostgreSQL's planner, storage or log.",
         settings.iter().filter(|s| !s.effect && may_set(s)),
     );
-    page
+    page + "\nThe other settings of a PostgreSQL server (`shared_buffers`, `wal_level` …) can be read, for tools that ask, and tell nothing of this one.\n"
 }
 
 fn may_set(setting: &Setting) -> bool {

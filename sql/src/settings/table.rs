@@ -143,8 +143,8 @@ pub(super) static SETTINGS: &[Setting] = &[
         "Sets the maximum allowed idle time between queries, when in a transaction.",
     ),
     timeout("idle_session_timeout", "Sets the maximum allowed idle time between queries, when not in a transaction."),
-    fixed("lc_collate", Kind::Text, "C", "Shows the collation order locale."),
-    fixed("lc_ctype", Kind::Text, "C", "Shows the character classification and case conversion locale."),
+    fixed("lc_collate", Kind::Text, "C.UTF-8", "Shows the collation order locale."),
+    fixed("lc_ctype", Kind::Text, "C.UTF-8", "Shows the character classification and case conversion locale."),
     at_start(fixed(
         "max_connections",
         Kind::Integer(1, 262_143, Unit::None),

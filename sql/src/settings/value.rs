@@ -164,6 +164,8 @@ impl Unit {
             Unit::None => "",
             Unit::Milliseconds => " ms",
             Unit::Seconds => " s",
+            Unit::Minutes => " min",
+            Unit::Megabytes => " MB",
             Unit::Bytes => " B",
             Unit::Kilobytes => " kB",
             Unit::Pages => " 8kB",
@@ -177,6 +179,8 @@ impl Unit {
             Unit::None => &[],
             Unit::Milliseconds => &[("d", 86.4e6), ("h", 3.6e6), ("min", 6e4), ("s", 1e3), ("ms", 1.0), ("us", 1e-3)],
             Unit::Seconds => &[("d", 86_400.0), ("h", 3600.0), ("min", 60.0), ("s", 1.0), ("ms", 1e-3), ("us", 1e-6)],
+            Unit::Minutes => &[("d", 1440.0), ("h", 60.0), ("min", 1.0)],
+            Unit::Megabytes => &[("TB", K * K), ("GB", K), ("MB", 1.0)],
             Unit::Bytes => &[("TB", K * K * K * K), ("GB", K * K * K), ("MB", K * K), ("kB", K), ("B", 1.0)],
             Unit::Kilobytes => &[("TB", K * K * K), ("GB", K * K), ("MB", K), ("kB", 1.0), ("B", 1.0 / K)],
             Unit::Pages => {
@@ -189,10 +193,10 @@ impl Unit {
     fn hint(self) -> Option<&'static str> {
         match self {
             Unit::None => None,
-            Unit::Milliseconds | Unit::Seconds => {
+            Unit::Milliseconds | Unit::Seconds | Unit::Minutes => {
                 Some("Valid units for this parameter are \"us\", \"ms\", \"s\", \"min\", \"h\", and \"d\".")
             }
-            Unit::Bytes | Unit::Kilobytes | Unit::Pages => {
+            Unit::Bytes | Unit::Kilobytes | Unit::Megabytes | Unit::Pages => {
                 Some("Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", and \"TB\".")
             }
         }

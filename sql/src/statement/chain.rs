@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use futures::TryStreamExt;
-use sightline_storage::error::{Error, Result};
+use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::TableId;
 use sightline_storage::types::SqlType;
 
@@ -121,8 +121,12 @@ pub(crate) fn describe(
     declared: &[Option<SqlType>],
 ) -> Result<Described> {
     let (mut ctx, mut known) = (ctx.clone(), declared.to_vec());
-    for (n, Link { name, body, returns: _ }) in chain.links.iter().enumerate() {
+    for (n, Link { name, body, returns: _, recursive }) in chain.links.iter().enumerate() {
         let described = described(&ctx, statement, body, &known);
+        if *recursive && described.as_ref().is_err_and(|e| is_missing(e, name)) {
+            let text = format!("recursive query \"{name}\" must not contain data-modifying statements");
+            return Err(Error::new(SqlState::new("42P19"), text));
+        }
         let (types, columns) = described.map_err(|e| without_rows(e, &chain.links[..n]))?;
         learn(&mut known, types);
         let given = match columns {
@@ -139,7 +143,7 @@ pub(crate) fn describe(
 
 /// A link without RETURNING is no relation, which PostgreSQL says in other words.
 fn without_rows(e: Error, links: &[Link]) -> Error {
-    let named = |link: &&Link| !link.returns && e.message() == format!("relation \"{}\" does not exist", link.name);
+    let named = |link: &&Link| !link.returns && is_missing(&e, &link.name);
     let Some(link) = links.iter().find(named) else { return e };
     let text = format!("WITH query \"{}\" does not have a RETURNING clause", link.name);
     match e.get_position() {
@@ -180,4 +184,8 @@ fn described(
         _ => return Err(Error::internal("a WITH query that does not write")),
     };
     Ok((types, columns))
+}
+
+fn is_missing(e: &Error, name: &str) -> bool {
+    e.message() == format!("relation \"{name}\" does not exist")
 }

@@ -63,8 +63,19 @@ pub(super) async fn run(
     if prepared.parameters.is_empty() {
         analysis::check_change(&ctx, &prepared.statement, change, &[])?;
     }
-    let made = make(&ctx, change, (&prepared.parameters, parameters)).await?;
-    made.answer(session, change.command()).await
+    let Some(cursor) = change.cursor() else {
+        let made = make(&ctx, change, (&prepared.parameters, parameters)).await?;
+        return made.answer(session, change.command()).await;
+    };
+    let target = Target::find(&ctx, change)?;
+    let current = session.current_row(&ctx, cursor, &target.table).await?;
+    let made = make(&ctx, &target.at(current.place), (&prepared.parameters, parameters)).await?;
+    let replaces = change.assignments.is_some() && made.written.rows > 0;
+    let answer = made.answer(session, change.command()).await?;
+    if replaces {
+        session.follow_row(cursor, current);
+    }
+    Ok(answer)
 }
 
 /// Finds the rows and makes the new ones.
@@ -76,6 +87,9 @@ pub(crate) async fn make(
     change: &Change,
     (types, parameters): Parameters<'_>,
 ) -> Result<Made> {
+    if change.cursor().is_some() {
+        return Err(Error::unsupported("WHERE CURRENT OF is not supported with WITH queries that write"));
+    }
     let target = Target::find(ctx, change)?;
     let query = target.query(ctx)?;
     let allowed = leave(ctx, &target)?;
@@ -93,7 +107,7 @@ pub(crate) async fn make(
 }
 
 /// Asks for the right to change the rows, and to read what the statement names of them.
-fn leave(ctx: &QueryContext, target: &Target<'_>) -> Result<Allowed> {
+pub(super) fn leave(ctx: &QueryContext, target: &Target<'_>) -> Result<Allowed> {
     let (table, change) = (&target.table, target.change);
     let assignments = change.assignments.as_deref().unwrap_or_default();
     let reads = Reads::new(table, fold(&target.ident())).set(assignments).beside(&change.from);

@@ -33,7 +33,7 @@ use crate::parser;
 use crate::parser::copy::{Copy, CopySource, Endpoint};
 use crate::plan::{QueryContext, Relation, plan_query, resolve_relation, run as run_plan};
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
-use crate::session::{Inbox, Progress, Session, ShownProgress};
+use crate::session::{Inbox, Prepared, Progress, Session, ShownProgress};
 use crate::walk;
 
 pub use crate::codec::copy::{CopyFormat, CopyOptions, Force};
@@ -42,7 +42,7 @@ pub use crate::codec::copy::{CopyFormat, CopyOptions, Force};
 const BATCH_ROWS: usize = 8192;
 
 /// Starts a COPY.
-pub(super) async fn run(session: &mut Session, copy: &Copy) -> Result<Answer> {
+pub(super) async fn run(session: &mut Session, prepared: &Prepared, copy: &Copy) -> Result<Answer> {
     if copy.filter.is_some() && !copy.from {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "WHERE clause not allowed with COPY TO"));
     }
@@ -72,7 +72,11 @@ pub(super) async fn run(session: &mut Session, copy: &Copy) -> Result<Answer> {
             {
                 return Err(Error::unsupported("COPY (SELECT INTO) is not supported"));
             }
-            send(&ctx, query, copy).await
+            if query.locks.is_empty() {
+                return send(&ctx, query, copy).await;
+            }
+            let (ctx, name) = ctx.with_given(super::lock::at_hand(session, prepared, query, &[]).await?);
+            send(&ctx, &parser::query(&format!("SELECT * FROM \"{name}\""))?, copy).await
         }
         (CopySource::Write, false) => Err(Error::unsupported("COPY of a statement that writes is not supported")),
         (_, true) => Err(Error::new(SqlState::SYNTAX_ERROR, "COPY FROM needs a table")),

@@ -7,10 +7,11 @@ use datafusion::sql::sqlparser::ast;
 use futures::TryStreamExt;
 use sightline_storage::error::{Error, Result, SqlState};
 
-use super::done;
+use super::{done, lock};
 use crate::answer::{Answer, RowStream};
 use crate::parser::cursor::{self, Declare, Direction, Fetch};
-use crate::plan::run as run_plan;
+use crate::plan::{placed, run as run_plan};
+use crate::session::portal::Origin;
 use crate::session::scan::{self, ALL, Back, Scan};
 use crate::session::{Declared, Opened, Prepared, Session};
 
@@ -32,6 +33,18 @@ pub(crate) fn check(declare: &Declare) -> Result<()> {
     if declare.insensitive && declare.asensitive {
         return refused("ASENSITIVE", "INSENSITIVE");
     }
+    if let Some(lock) = declare.query.locks.first() {
+        let read_only = |code, cursor, verdict, kind| {
+            let text = format!("DECLARE {cursor} ... FOR {} is not {verdict}", lock.lock_type);
+            Err(Error::new(SqlState::new(code), text).detail(format!("{kind} cursors must be READ ONLY.")))
+        };
+        match (declare.hold, declare.scroll, declare.insensitive) {
+            (true, ..) => return read_only("0A000", "CURSOR WITH HOLD", "supported", "Holdable"),
+            (_, true, _) => return read_only("0A000", "SCROLL CURSOR", "supported", "Scrollable"),
+            (.., true) => return read_only("42P11", "INSENSITIVE CURSOR", "valid", "Insensitive"),
+            _ => {}
+        }
+    }
     if let ast::SetExpr::Select(select) = declare.query.body.as_ref()
         && select.into.is_some()
     {
@@ -47,11 +60,6 @@ pub(super) async fn declare(
     parameters: Vec<ScalarValue>,
 ) -> Result<Answer> {
     check(declare)?;
-    let ctx = session.context()?;
-    let planned = match session.first_plan(prepared, &ctx) {
-        Some(planned) => planned,
-        None => super::query::plan(&ctx, &declare.query, &prepared.parameters)?,
-    };
     if declare.name.is_empty() {
         return Err(Error::new(SqlState::INVALID_CURSOR_NAME, "invalid cursor name: must not be empty"));
     }
@@ -59,24 +67,45 @@ pub(super) async fn declare(
         let text = "DECLARE CURSOR can only be used in transaction blocks";
         return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
     }
-    let back = match (declare.scroll, declare.no_scroll) {
-        (true, _) => Back::All,
-        (_, true) => Back::Refused,
-        _ if goes_back(&planned.plan) => Back::Window,
-        _ => Back::Refused,
+    let ((columns, rows, origin), back) = match declare.query.locks.is_empty() {
+        true => start(session, prepared, declare, parameters).await?,
+        false => (lock::read(session, prepared, &declare.query, parameters).await?, Back::Refused),
     };
-    let columns = planned.columns.clone();
-    let rows = run_plan(&ctx, planned, parameters).await?;
     session.declare_portal(Declared {
         name: declare.name.clone(),
         source: prepared.statement.source.clone(),
         columns,
         rows,
         back,
+        origin,
         hold: declare.hold,
         binary: declare.binary,
     })?;
     Ok(done("DECLARE CURSOR"))
+}
+
+/// Starts a query that locks nothing.
+async fn start(
+    session: &mut Session,
+    prepared: &Prepared,
+    declare: &Declare,
+    parameters: Vec<ScalarValue>,
+) -> Result<(lock::Read, Back)> {
+    let ctx = session.context()?;
+    let mut planned = match session.first_plan(prepared, &ctx) {
+        Some(planned) => planned,
+        None => super::query::plan(&ctx, &declare.query, &prepared.parameters)?,
+    };
+    let back = match (declare.scroll, declare.no_scroll) {
+        (true, _) => Back::All,
+        (_, true) => Back::Refused,
+        _ if goes_back(&planned.plan) || declare.query.fetch.as_ref().is_some_and(|f| f.with_ties) => Back::Window,
+        _ => Back::Refused,
+    };
+    let columns = planned.columns.clone();
+    let table = if declare.hold || session.writable().is_err() { None } else { placed::add(&mut planned, None) };
+    let origin = table.map(|table| Origin::new(ctx.snapshot.clone(), vec![table], false));
+    Ok(((columns, run_plan(&ctx, planned, parameters).await?, origin), back))
 }
 
 /// Whether PostgreSQL's executor could run such a plan backward, which makes a cursor scrollable that says nothing of it.

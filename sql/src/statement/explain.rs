@@ -1,4 +1,8 @@
 //! EXPLAIN: the plan as DataFusion displays it, optimised and physical; with ANALYZE run, and its metrics shown.
+//! What programs read of it is in PostgreSQL's form: the [`cost`] in the first line, and FORMAT [`json`].
+
+mod cost;
+mod json;
 
 use std::sync::Arc;
 
@@ -9,15 +13,24 @@ use datafusion::sql::sqlparser::ast;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
+use self::cost::Cost;
+use super::change::Target;
 use super::set::{text_column, text_rows};
 use crate::answer::{Answer, Column};
 use crate::parser::Body;
 use crate::parser::utility::Explain;
+use crate::plan::QueryContext;
 use crate::session::Session;
 
 /// The one column that EXPLAIN answers.
-pub(crate) fn columns() -> Arc<[Column]> {
-    [text_column("QUERY PLAN")].into()
+pub(crate) fn columns(explain: &Explain) -> Arc<[Column]> {
+    let ty = if option(explain, "format") == Some("json") { SqlType::Json } else { SqlType::Text };
+    [Column { ty, ..text_column("QUERY PLAN") }].into()
+}
+
+/// What was last said of an option.
+fn option<'a>(explain: &'a Explain, name: &str) -> Option<&'a str> {
+    explain.options.iter().rfind(|(said, _)| said == name)?.1.as_deref()
 }
 
 pub(super) async fn run(
@@ -29,15 +42,14 @@ pub(super) async fn run(
     for (name, value) in &explain.options {
         match (name.as_str(), value.as_deref()) {
             ("costs" | "buffers" | "timing" | "summary" | "wal" | "settings" | "generic_plan", _) => {}
-            ("format", Some("text")) => {}
-            ("format", Some(format)) if !matches!(format, "json" | "xml" | "yaml") => {
+            ("format", Some("text" | "json")) => {}
+            ("format", Some(format)) if !matches!(format, "xml" | "yaml") => {
                 let text = format!("unrecognized value for EXPLAIN option \"format\": \"{format}\"");
                 return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text));
             }
             ("format", Some(format)) => {
-                return Err(
-                    Error::unsupported(format!("EXPLAIN format \"{format}\" is not supported")).hint("Use TEXT.")
-                );
+                return Err(Error::unsupported(format!("EXPLAIN format \"{format}\" is not supported"))
+                    .hint("Use TEXT or JSON."));
             }
             _ => {
                 let text = format!("unrecognized EXPLAIN option \"{name}\"");
@@ -53,14 +65,20 @@ pub(super) async fn run(
         Some((prepared, values)) => (&prepared.statement.body, prepared.parameters.as_slice(), values.clone()),
         None => (&explain.statement.body, types, parameters),
     };
-    let query = explained(body)?;
     let ctx = session.context()?;
-    let planned = super::query::plan(&ctx, query, types)?;
+    let (query, operation) = explained(&ctx, body, types)?;
+    let planned = super::query::plan(&ctx, &query, types)?;
     if explain.analyze && !matches!(body, Body::Query(_)) {
         return Err(Error::unsupported("EXPLAIN ANALYZE of a statement that writes is not supported")
             .hint("EXPLAIN shows how its rows are read; EXPLAIN ANALYZE takes a query."));
     }
     let (optimized, physical) = crate::plan::explain(&ctx, planned, parameters, explain.analyze).await?;
+    let cost = (!matches!(option(explain, "costs"), Some("false" | "off" | "0"))).then(|| Cost::of(physical.as_ref()));
+    if option(explain, "format") == Some("json") {
+        let rows = physical.metrics().and_then(|metrics| metrics.output_rows()).filter(|_| explain.analyze);
+        let text = json::document(&optimized, operation, explain.verbose, cost, rows);
+        return text_rows(columns(explain), vec![vec![text]], "EXPLAIN");
+    }
     let mut lines = Vec::new();
     let show = |plan: &dyn ExecutionPlan, indent: &str, lines: &mut Vec<String>| {
         let shown = match explain.analyze {
@@ -70,6 +88,9 @@ pub(super) async fn run(
         lines.extend(shown.lines().map(|line| format!("{indent}{line}")));
     };
     show(physical.as_ref(), "", &mut lines);
+    if let Some((first, cost)) = lines.first_mut().zip(cost) {
+        first.push_str(&format!("  {cost}"));
+    }
     for (name, shared) in crate::plan::shared_plans(&physical) {
         lines.push(format!("{name}:"));
         show(shared.as_ref(), "  ", &mut lines);
@@ -80,16 +101,23 @@ pub(super) async fn run(
         let shown = optimized.display_indent().to_string().replace("\u{1}read_", "read_").replace('\u{1}', ":");
         lines.extend(shown.lines().map(|l| format!("  {l}")));
     }
-    text_rows(columns(), vec![lines], "EXPLAIN")
+    text_rows(columns(explain), vec![lines], "EXPLAIN")
 }
 
-/// The query inside: an INSERT or CREATE TABLE AS is explained by what it reads.
-fn explained(body: &Body) -> Result<&ast::Query> {
-    match body {
-        Body::Query(query) => Ok(query),
-        Body::Declare(declare) => Ok(&declare.query),
-        Body::Insert(insert) if insert.source.is_some() => Ok(insert.source.as_ref().expect("checked by the guard")),
-        Body::CreateTable(table) if table.query.is_some() => Ok(table.query.as_ref().expect("checked by the guard")),
-        _ => Err(Error::unsupported("this statement cannot be explained")),
-    }
+/// The query inside, and what is done with its rows: a statement that writes is explained by what it reads.
+fn explained(ctx: &QueryContext, body: &Body, types: &[SqlType]) -> Result<(ast::Query, Option<&'static str>)> {
+    Ok(match body {
+        Body::Query(query) => (super::lock::without_locks(query), None),
+        Body::Declare(declare) => (super::lock::without_locks(&declare.query), None),
+        Body::CreateTable(table) if let Some(query) = &table.query => (ast::Query::clone(query), None),
+        Body::Insert(insert) => (super::insert::source(ctx, insert, types)?, Some("Insert")),
+        Body::Change(change) => {
+            let change = super::lock::without_inner_locks(change);
+            let target = Target::find(ctx, &change)?;
+            let query = target.query(ctx)?;
+            super::change::leave(ctx, &target)?;
+            (query, Some(if change.assignments.is_some() { "Update" } else { "Delete" }))
+        }
+        _ => return Err(Error::unsupported("this statement cannot be explained")),
+    })
 }

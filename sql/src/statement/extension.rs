@@ -10,6 +10,10 @@ use crate::session::Session;
 
 pub(super) fn create(session: &mut Session, create: &CreateExtension) -> Result<Answer> {
     let name = &create.name;
+    // It has only functions, which are known anyway.
+    if name == "uuid-ossp" {
+        return Ok(done("CREATE EXTENSION"));
+    }
     if !is_extension(name) {
         return Err(Error::unsupported(format!("extension \"{name}\" is not available"))
             .hint("See pg_available_extensions for those that are built in."));

@@ -7,6 +7,7 @@
 
 mod arbiter;
 mod filled;
+mod parts;
 mod plain;
 mod upsert;
 mod values;
@@ -95,7 +96,7 @@ pub(crate) fn check(
     insert: &Insert,
     declared: &[Option<SqlType>],
 ) -> Result<()> {
-    let plain = insert.rows().is_some_and(|rows| !rows.have_parameters());
+    let plain = insert.rows().is_some_and(|rows| !rows.have_parameters()) && !parts::has_parts(insert);
     if plain && analysis::check_insert(ctx, statement, insert.head(), declared).is_ok() {
         return Ok(());
     }
@@ -113,7 +114,7 @@ pub(crate) fn is_plain(insert: &Insert) -> bool {
     }
     let head = insert.head();
     match rows_of(head) {
-        _ if head.returning.is_some() || head.on.is_some() => false,
+        _ if head.returning.is_some() || head.on.is_some() || parts::has_parts(insert) => false,
         Rows::Defaults => true,
         Rows::Values(_) if insert.rows().is_some() => true,
         Rows::Values(rows) => rows.iter().flat_map(|row| &row.content).all(plain),
@@ -130,6 +131,8 @@ pub(super) async fn make(
     insert: &Insert,
     (types, parameters): Parameters<'_>,
 ) -> Result<Made> {
+    let without_parts = parts::without_parts(ctx, insert)?;
+    let insert = without_parts.as_ref().unwrap_or(insert);
     let head = insert.head();
     let table = target(ctx, head)?;
     let targets = targets(&table, head)?;
@@ -265,6 +268,8 @@ pub(crate) fn placeholder(expr: &ast::Expr) -> Option<usize> {
 
 /// The types of its parameters, and of its columns if it returns some.
 pub(crate) fn describe(ctx: &Arc<QueryContext>, insert: &Insert, declared: &[Option<SqlType>]) -> Result<Described> {
+    let without_parts = parts::without_parts(ctx, insert)?;
+    let insert = without_parts.as_ref().unwrap_or(insert);
     let types = parameters_of_rows(ctx, insert, declared)?;
     let head = insert.head();
     let (conflict, items) = (conflict(head).filter(|c| c.assignments.is_some()), &head.returning);
@@ -338,7 +343,7 @@ fn parameters_of_rows(ctx: &Arc<QueryContext>, insert: &Insert, declared: &[Opti
     if only_alone && known.iter().all(Option::is_some) {
         return Ok(known.into_iter().flatten().collect());
     }
-    let query = without_defaults(ctx, source, &table, &targets)?;
+    let query = without_defaults(ctx, source, &table, &targets, &known)?;
     Ok(plan_query(ctx, &query, &known)?.parameters)
 }
 
@@ -496,8 +501,7 @@ impl Source {
         parameters: Vec<ScalarValue>,
     ) -> Result<Source> {
         let source = insert.source.as_ref().ok_or_else(|| Error::internal("an INSERT without rows"))?;
-        let mut source = without_defaults(ctx, source, table, &targets)?;
-        values_as_selects(&mut source)?;
+        let source = runnable(ctx, source, table, &targets, types)?;
         let planned = query::plan(ctx, &source, types)?;
         let columns = source_columns(&planned);
         check_width(planned.columns.len(), &targets, !insert.columns.is_empty())?;
@@ -535,6 +539,28 @@ pub(super) fn outputs(plan: &LogicalPlan) -> &[Expr] {
         LogicalPlan::Limit(limit) => outputs(&limit.input),
         _ => &[],
     }
+}
+
+/// The query that makes its rows, for EXPLAIN.
+pub(super) fn source(ctx: &QueryContext, insert: &Insert, types: &[SqlType]) -> Result<ast::Query> {
+    let table = target(ctx, insert)?;
+    match &insert.source {
+        Some(source) => runnable(ctx, source, &table, &targets(&table, insert)?, types),
+        None => parser::query("SELECT"),
+    }
+}
+
+fn runnable(
+    ctx: &QueryContext,
+    source: &ast::Query,
+    table: &TableDef,
+    targets: &[usize],
+    types: &[SqlType],
+) -> Result<ast::Query> {
+    let types = types.iter().cloned().map(Some).collect::<Vec<_>>();
+    let mut query = without_defaults(ctx, source, table, targets, &types)?;
+    values_as_selects(&mut query)?;
+    Ok(query)
 }
 
 /// VALUES with subqueries in them as SELECTs, which DataFusion can run.
@@ -582,28 +608,45 @@ fn without_defaults(
     source: &ast::Query,
     table: &TableDef,
     targets: &[usize],
+    types: &[Option<SqlType>],
 ) -> Result<ast::Query> {
     let mut query = source.clone();
     if let ast::SetExpr::Select(select) = query.body.as_mut() {
         times_of_columns(select, table, targets);
     }
     if let ast::SetExpr::Values(values) = query.body.as_mut() {
+        let parameter =
+            |n| values.rows.iter().find_map(|row| types.get(placeholder(row.content.get::<usize>(n)?)?)?.as_ref());
+        // Without a length that would cut it.
+        let uncut = |ty: &SqlType| match ty.base() {
+            SqlType::Varchar(_) | SqlType::Char(_) => SqlType::Varchar(None),
+            SqlType::Array(item) if matches!(**item, SqlType::Varchar(_) | SqlType::Char(_)) => {
+                SqlType::Array(Box::new(SqlType::Varchar(None)))
+            }
+            other => other.clone(),
+        };
+        let parameters = (0..targets.len()).map(|n| parameter(n).map(uncut)).collect::<Vec<_>>();
+        let several = values.rows.len() > 1;
         for row in &mut values.rows {
             check_width(row.content.len(), targets, false)?;
-            for (item, position) in row.content.iter_mut().zip(targets) {
+            for ((item, position), parameter) in row.content.iter_mut().zip(targets).zip(&parameters) {
                 let column = &table.columns[*position];
-                if is_default(item) {
-                    *item = match column_default(ctx, column) {
-                        Some(text) => parser::parse_expr(&text)?,
-                        None => ast::Expr::value(ast::Value::Null),
-                    };
-                } else if !column.ty.users().is_empty() && (is_row(item) || is_null(item)) {
-                    let row = std::mem::replace(item, ast::Expr::value(ast::Value::Null));
-                    *item = cast_to(row, &column.ty);
-                } else if is_text_literal(item) {
+                let default = is_default(item);
+                if default {
+                    *item = parser::parse_expr(column_default(ctx, column).as_deref().unwrap_or("NULL"))?;
+                }
+                let users = !column.ty.users().is_empty() && (is_row(item) || is_null(item));
+                let text = default && matches!(column.ty, SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_));
+                let own = placeholder(item).filter(|_| several).and_then(|n| types.get(n)?.as_ref()).map(uncut);
+                let ty = match is_text_literal(item) {
                     // Like PostgreSQL: a bare string takes the type of its column, row by row.
-                    let literal = std::mem::replace(item, ast::Expr::value(ast::Value::Null));
-                    *item = cast_to(literal, &column.ty);
+                    literal if users || (literal && !text) => Some(&column.ty),
+                    // The planner wants one type of all rows.
+                    literal if literal || is_null(item) => parameter.as_ref(),
+                    _ => own.as_ref(),
+                };
+                if let Some(ty) = ty {
+                    *item = cast_to(std::mem::replace(item, ast::Expr::value(ast::Value::Null)), ty);
                 }
             }
         }

@@ -6,6 +6,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::ColumnId;
 use sightline_storage::types::SqlType;
 
+use super::tuning;
 use crate::codec::{Style, input};
 use crate::parser::definition::parse_exprs;
 use crate::plan::fold;
@@ -28,6 +29,10 @@ pub(super) fn set_options(
     for (n, (name, value)) in options.iter().enumerate() {
         if options[..n].iter().any(|(other, _)| other == name) {
             return Err(invalid(format!("parameter \"{name}\" specified more than once")));
+        }
+        if let Some(takes) = tuning::parameter(name) {
+            takes.check(name, value.as_deref().unwrap_or("true"))?;
+            continue;
         }
         let value =
             || value.as_deref().ok_or_else(|| invalid(format!("parameter \"{name}\" needs a value")).hint(usage(name)));
@@ -53,6 +58,7 @@ pub(super) fn set_options(
 pub(super) fn reset_options(table: &mut TableDef, names: &[String], altered_us: i64) -> Result<()> {
     for name in names {
         match name.as_str() {
+            _ if tuning::parameter(name).is_some() => {}
             "retention" => table.retention_us = None,
             "history" => set_history(table, History::default().length_us, Some(altered_us)),
             "partition_by" | "cluster_by" => {

@@ -77,6 +77,7 @@ impl Session {
             long_names: Vec::new(),
         };
         let prepared = crate::session::Prepared {
+            lookup: None,
             statement: Arc::new(statement),
             parameters: vec![],
             columns: None,

@@ -26,15 +26,17 @@ use self::window::Window;
 use super::change::Target;
 use super::{done, query};
 use crate::advisory::{Key, Lasts, Request};
-use crate::answer::{Answer, Column, RowsTag};
+use crate::answer::{Answer, Column, RowStream, RowsTag};
 use crate::authorize::{Action, authorize};
+use crate::parser::Body;
 use crate::parser::change::Change;
 use crate::parser::lock::Lock;
-use crate::plan::{QueryContext, Relation, resolve_relation, run as run_plan};
+use crate::plan::{QueryContext, Relation, fold, placed, resolve_relation, run as run_plan};
+use crate::session::portal::Origin;
 use crate::session::transaction::serialization_failure;
 use crate::session::{Prepared, Session};
 
-pub(super) use self::inner::{resolved, without_inner_locks};
+pub(super) use self::inner::{at_hand, resolved, without_inner_locks};
 pub(crate) use self::rows::{check, without_locks};
 
 /// How often rows are looked at again that others change while they are being locked.
@@ -47,6 +49,20 @@ pub(super) async fn select(
     query: &ast::Query,
     parameters: Vec<ScalarValue>,
 ) -> Result<Answer> {
+    let (columns, rows, _) = read(session, prepared, query, parameters).await?;
+    Ok(Answer::Rows { columns, rows, tag: RowsTag::Counted("SELECT") })
+}
+
+/// Columns and rows; those of a cursor have their places behind the columns.
+pub(super) type Read = (Arc<[Column]>, RowStream, Option<Origin>);
+
+/// Locks the rows of a statement's query, and reads them.
+pub(super) async fn read(
+    session: &mut Session,
+    prepared: &Prepared,
+    query: &ast::Query,
+    parameters: Vec<ScalarValue>,
+) -> Result<Read> {
     session.writable()?;
     // What it locks now may be newer than what it goes on with.
     let held = std::mem::take(&mut session.transaction().holds_rows);
@@ -61,7 +77,7 @@ async fn current_rows(
     prepared: &Prepared,
     query: &ast::Query,
     parameters: Vec<ScalarValue>,
-) -> Result<Answer> {
+) -> Result<Read> {
     let (database, tenant) = (session.database.clone(), session.identity().tenant);
     for _ in 0..TRIES_MAX {
         let before = database.engine.snapshot(tenant)?.index;
@@ -73,7 +89,7 @@ async fn current_rows(
         if is_current && !found.is_short {
             session.transaction().holds_rows = locked.iter().any(|l| !l.shared);
             let rows = Box::pin(futures::stream::iter(found.rows.into_iter().map(Ok)));
-            return Ok(Answer::Rows { columns: found.columns, rows, tag: RowsTag::Counted("SELECT") });
+            return Ok((found.columns, rows, found.origin));
         }
     }
     Err(serialization_failure())
@@ -83,6 +99,7 @@ async fn current_rows(
 struct Found {
     columns: Arc<[Column]>,
     rows: Vec<RecordBatch>,
+    origin: Option<Origin>,
     /// Some of the locks were not held before.
     new_locks: bool,
     /// There may be more rows in place of those that were skipped.
@@ -102,10 +119,15 @@ async fn lock_rows(
         true => Window::of(ctx, &mut keyed, parameters, rows::of_others(ctx, locked))?,
         false => Window::default(),
     };
-    let planned = query::plan(ctx, &keyed, &prepared.parameters)?;
+    let mut planned = query::plan(ctx, &keyed, &prepared.parameters)?;
     let keys = locked.iter().map(|l| l.keyed.columns.len()).sum::<usize>();
     let own = planned.columns.len() - keys;
     let columns = planned.columns[..own].into();
+    let origin = matches!(prepared.statement.body, Body::Declare(_)).then(|| {
+        let tables = locked.iter().filter_map(|l| placed::add(&mut planned, Some(&fold(&l.name))));
+        Origin::new(ctx.snapshot.clone(), tables.collect(), true)
+    });
+    let answered = (0..own).chain(own + keys..planned.columns.len()).collect::<Vec<_>>();
     let mut stream = run_plan(ctx, planned, parameters.to_vec()).await?;
     let (mut rows, mut new_locks) = (Vec::new(), false);
     while let Some(batch) = stream.try_next().await? {
@@ -113,7 +135,7 @@ async fn lock_rows(
         let mut at = own;
         for l in locked {
             let end = at + l.keyed.columns.len();
-            wanted.push((l, l.keyed.requests(ctx, &batch.columns()[at..end], l.shared)?));
+            wanted.push((l, l.keyed.requests(ctx, &batch.columns()[at..end], batch.num_rows(), l.shared)?));
             at = end;
         }
         let mut kept = vec![false; batch.num_rows()];
@@ -135,10 +157,10 @@ async fn lock_rows(
             }
             *kept = free && window.takes();
         }
-        let batch = batch.project(&(0..own).collect::<Vec<_>>())?;
+        let batch = batch.project(&answered)?;
         rows.push(filter_record_batch(&batch, &BooleanArray::from(kept))?);
     }
-    Ok(Found { columns, rows, new_locks, is_short: window.is_short() })
+    Ok(Found { columns, rows, origin, new_locks, is_short: window.is_short() })
 }
 
 /// Locks a row, and answers whether that is new. None if it is to be skipped.
@@ -176,13 +198,18 @@ pub(super) async fn rows_to_change(
         session.settle().await?;
         let ctx = session.context()?;
         let target = Target::find(&ctx, change)?;
-        let Some(keyed) = Keyed::of(&ctx, &target.table) else { return Ok(()) };
+        let current = match change.cursor() {
+            Some(cursor) => Some(target.at(session.current_row(&ctx, cursor, &target.table).await?.place)),
+            None => None,
+        };
+        let target = Target { change: current.as_ref().unwrap_or(change), ..target };
+        let keyed = Keyed::of(&ctx, &target.table);
         let keys = keyed.columns.iter().map(|column| SelectItem::UnnamedExpr(target.column(column))).collect();
         let planned = query::plan(&ctx, &target.query_of(keys)?, &prepared.parameters)?;
         let mut rows = run_plan(&ctx, planned, parameters.to_vec()).await?;
         let mut waited = false;
         while let Some(batch) = rows.try_next().await? {
-            for request in keyed.requests(&ctx, batch.columns(), false)?.into_iter().flatten() {
+            for request in keyed.requests(&ctx, batch.columns(), batch.num_rows(), false)?.into_iter().flatten() {
                 if ctx.database.advisory.is_taken(&request) {
                     wait(&ctx, request).await?;
                     waited = true;

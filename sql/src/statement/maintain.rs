@@ -52,7 +52,8 @@ pub(super) async fn run(session: &mut Session, text: &str, maintain: &Maintain) 
             }
             // Statistics are kept with the rows, always up to date.
             let ctx = session.context()?;
-            tables_of(session, &ctx, tables, "analyze", true)?;
+            let found = tables_of(session, &ctx, tables, "analyze", true)?.iter().map(|t| t.id).collect::<Vec<_>>();
+            ctx.database.tended.note(&ctx, &found, tables.is_empty(), [false, true]);
         }
         Maintain::DropPartition { table, table_may_miss, if_exists, partition } => {
             changes_node(session, "ALTER TABLE ... DROP PARTITION")?;
@@ -114,8 +115,9 @@ async fn vacuum(session: &mut Session, text: &str, options: &[Choice], tables: &
     }
     no_block(session, "VACUUM")?;
     let ctx = session.context()?;
-    let tables = tables_of(session, &ctx, tables, "vacuum", analyzes)?.iter().map(|t| t.id).collect();
-    put_in_order(session, ctx, tables, full).await
+    let found = tables_of(session, &ctx, tables, "vacuum", analyzes)?.iter().map(|t| t.id).collect::<Vec<_>>();
+    ctx.database.tended.note(&ctx, &found, tables.is_empty(), [!full, analyzes]);
+    put_in_order(session, ctx, found, full).await
 }
 
 /// One table after the other; nothing is kept of what the statement saw, or no file would go before its end.

@@ -21,6 +21,7 @@ pub mod names;
 mod notify;
 pub(crate) mod object;
 mod owned;
+mod plpgsql;
 pub mod prepare;
 pub mod query;
 mod reads;
@@ -31,6 +32,7 @@ mod sequence;
 pub mod set;
 pub mod table;
 pub mod tenant;
+mod tuning;
 pub mod user_type;
 pub mod view;
 
@@ -55,7 +57,7 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::Change(change) => Box::pin(change::run(session, prepared, change, parameters)).await,
         Body::Chain(chain) => Box::pin(chain::run(session, prepared, chain, parameters)).await,
         Body::Merge(merge) => Box::pin(merge::run(session, prepared, merge, parameters)).await,
-        Body::Copy(copy) => Box::pin(copy::run(session, copy)).await,
+        Body::Copy(copy) => Box::pin(copy::run(session, prepared, copy)).await,
         Body::Load(load) => Box::pin(load::run(session, load)).await,
         Body::Truncate(truncate) => table::truncate(session, truncate),
         Body::CreateTable(table) if table.execute.is_some() => Box::pin(prepare::create_as(session, table)).await,
@@ -98,6 +100,7 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         }
         Body::Execute { name, arguments } => Box::pin(prepare::execute(session, name, arguments)).await,
         Body::Deallocate(name) => prepare::deallocate(session, name.as_deref()),
+        Body::Do { language, code } => Box::pin(plpgsql::run(session, language.as_deref(), code)).await,
         Body::Explain(explain) => Box::pin(explain::run(session, explain, &prepared.parameters, parameters)).await,
         Body::Declare(declare) => Box::pin(cursor::declare(session, prepared, declare, parameters)).await,
         Body::Fetch(fetch) => Box::pin(cursor::fetch(session, fetch)).await,

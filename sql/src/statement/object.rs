@@ -3,7 +3,7 @@
 
 mod alert;
 mod chart;
-mod command;
+pub(super) mod command;
 mod control;
 mod define;
 mod graph;
@@ -48,7 +48,17 @@ pub(super) async fn run(session: &mut Session, statement: &ObjectStatement) -> R
     };
     let counted = |count: usize| Ok(done(format!("{tag} {count}")));
     match &statement.verb {
-        Verb::Create(create) => define::create(session, create).await?,
+        Verb::Create(create) => {
+            define::create(session, create).await?;
+            if kind == ObjectKind::MaterializedView && create.with_data {
+                let (key, now) = (crate::plan::resolve_creation(&ctx, &object_name(&create.name))?, session.context()?);
+                let new =
+                    now.snapshot.catalog.tables.get(&key).filter(|_| !ctx.snapshot.catalog.tables.contains_key(&key));
+                if let Some(table) = new.and_then(|table| now.snapshot.tables.get(&table.id)) {
+                    return Ok(done(format!("SELECT {}", table.rows())));
+                }
+            }
+        }
         Verb::Alter { name, if_exists, change } => {
             let all = found(session, &ctx, kind, name, *if_exists)?;
             if all.len() > 1 && matches!(change, AlterObject::Set(_) | AlterObject::ResetClause(_)) {

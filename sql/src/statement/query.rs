@@ -4,13 +4,15 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{self, Visitor};
+use datafusion::sql::sqlparser::ast::{self, Spanned, Visitor};
+use datafusion::sql::sqlparser::tokenizer::Span;
 use sightline_storage::error::Result;
 use sightline_storage::types::SqlType;
 
 use crate::answer::{Answer, RowsTag};
+use crate::catalog::reads_only_catalog;
 use crate::exec::point;
-use crate::plan::{Planned, QueryContext, Relation, fold, plan_query, resolve_relation, run as run_plan, shorthand};
+use crate::plan::{Planned, QueryContext, Relation, fold, plan_query, resolve_read, run as run_plan, shorthand};
 use crate::session::{Prepared, Session};
 use crate::walk;
 
@@ -28,6 +30,17 @@ pub(super) async fn run(
         return Ok(answer);
     }
     let ctx = session.context()?;
+    if let Some(lookup) = prepared.lookup.as_ref().filter(|_| reads_only_catalog(&ctx, query)) {
+        let columns = lookup.columns.clone();
+        return match lookup.rows(&ctx)? {
+            Some(found) => Ok(Answer::Rows {
+                columns,
+                rows: Box::pin(futures::stream::iter([Ok(found)])),
+                tag: RowsTag::Counted("SELECT"),
+            }),
+            None => Box::pin(rows(&ctx, Planned { columns, ..plan_query(&ctx, query, &[])? }, parameters)).await,
+        };
+    }
     prepared.point.renew(&ctx, query, &prepared.parameters);
     let planned = match session.first_plan(prepared, &ctx) {
         Some(planned) => planned,
@@ -54,19 +67,25 @@ async fn rows(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarV
 
 /// The relations of users that a query names, by OID.
 pub(crate) fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
+    let mut oids = named_relations(ctx, query).into_iter().map(|(_, oid)| oid).collect::<Vec<_>>();
+    // Planning tells what is wrong with them.
+    oids.extend(shorthand::expand(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
+    oids.sort_unstable();
+    oids.dedup();
+    oids
+}
+
+/// Where a query has the name of a relation of users, and its OID.
+pub(crate) fn named_relations(ctx: &QueryContext, query: &ast::Query) -> Vec<(Span, u32)> {
     let mut named = Named { ctx, oids: Vec::new(), scopes: Vec::new() };
     let _: ControlFlow<()> = walk::tree(query, &mut named);
-    // Planning tells what is wrong with them.
-    named.oids.extend(shorthand::expand(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
-    named.oids.sort_unstable();
-    named.oids.dedup();
     named.oids
 }
 
 /// Looks the relations of a query up, those aside that its WITH queries hide.
 struct Named<'a> {
     ctx: &'a QueryContext,
-    oids: Vec<u32>,
+    oids: Vec<(Span, u32)>,
     scopes: Vec<With>,
 }
 
@@ -107,10 +126,10 @@ impl Visitor for Named<'_> {
                 return ControlFlow::Continue(());
             }
         }
-        match resolve_relation(self.ctx, name) {
-            Ok(Relation::Table(table)) => self.oids.push(table.id.0),
-            Ok(Relation::View(view)) => self.oids.push(view.id.0),
-            Ok(Relation::Sequence(sequence)) => self.oids.push(sequence.id.0),
+        match resolve_read(self.ctx, name) {
+            Ok(Relation::Table(table)) => self.oids.push((name.span(), table.id.0)),
+            Ok(Relation::View(view)) => self.oids.push((name.span(), view.id.0)),
+            Ok(Relation::Sequence(sequence)) => self.oids.push((name.span(), sequence.id.0)),
             Ok(Relation::System(..)) | Err(_) => {}
         }
         ControlFlow::Continue(())

@@ -40,9 +40,9 @@ impl<'a> Reads<'a> {
         self
     }
 
-    /// With those of new values.
+    /// With those of new values, and of subscripts.
     pub(super) fn set(self, assignments: &[Assignment]) -> Reads<'a> {
-        assignments.iter().fold(self, |reads, assignment| reads.within(&assignment.value))
+        assignments.iter().fold(self, |reads, assignment| reads.within(assignment))
     }
 
     /// With those of relations beside the table: only what is LATERAL sees it.

@@ -9,6 +9,7 @@ mod filling;
 mod foreign_keys;
 mod generated;
 mod keys;
+mod renamed;
 mod retype;
 mod rewrite;
 
@@ -35,6 +36,7 @@ pub(crate) use create::{of_columns, stored_type};
 pub(crate) use dependents::{check_views, dependent_views};
 pub(crate) use filled::serial;
 pub(super) use keys::{free_name, joined};
+pub(super) use renamed::followers;
 
 /// TRUNCATE. RESTART IDENTITY sets the sequences that columns own to their start, as part of the transaction.
 pub(super) fn truncate(session: &mut Session, truncate: &Truncate) -> Result<Answer> {

@@ -150,7 +150,11 @@ pub(super) fn rename(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<V
             }
         }
     }
-    session.apply(allowed, vec![Op::PutView(view)])?;
+    let mut ops = vec![Op::PutView(view.clone())];
+    if matches!(to, RenameTo::Name(_) | RenameTo::Schema(_)) {
+        ops.extend(table::followers(ctx, view.id.0, view.schema, &view.name)?);
+    }
+    session.apply(allowed, ops)?;
     let changed = session.context()?;
     table::check_views(&changed, &[old.id.0], |reader| {
         Error::unsupported(format!("cannot rename in view {} because view {} depends on it", old.name, reader.name))

@@ -29,6 +29,7 @@ use crate::plan::{QueryContext, TEMPORARY};
 use crate::settings::Settings;
 use crate::statement::query::relations_of;
 use crate::statement::set::at_startup;
+pub(crate) use crate::words::{ident, name_of};
 use crate::work::{LAST_SUCCESS_AT, RUN_ID, SCHEDULED_AT};
 
 /// An object with its clauses read.
@@ -206,14 +207,4 @@ pub(crate) fn identity(of: &impl Serialize) -> String {
 pub(crate) fn digest(bytes: &[u8]) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, bytes);
     digest.as_ref()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-/// A name for SQL that we write ourselves.
-pub(crate) fn ident(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
-/// The first name that a table of names has for a value.
-pub(crate) fn name_of<T: PartialEq>(names: &[(&'static str, T)], value: T) -> &'static str {
-    names.iter().find(|(_, v)| *v == value).map_or("", |(name, _)| name)
 }

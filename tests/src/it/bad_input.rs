@@ -246,7 +246,7 @@ async fn thousands_of_errors() -> Outcome {
     }
     let growth = server.resident_bytes()?.saturating_sub(before);
     ensure!(growth < 48 << 20, "errors took {} MiB", growth >> 20);
-    ensure!(!server.logged()?.contains("panicked"), "{}", server.logged()?);
+    ensure!(!server.logged()?.contains("panic"), "{}", server.logged()?);
     Ok(())
 }
 

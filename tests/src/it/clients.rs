@@ -18,6 +18,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("clients::psycopg", psycopg));
     trials.push(trial("clients::node_postgres", node_postgres));
     trials.push(trial("clients::recorded_statements", recorded));
+    trials.push(trial("clients::random_queries", random_queries));
     for driver in DRIVERS {
         trials.push(trial(format!("clients::like_postgresql::{driver}"), move || like_postgresql(driver)));
     }
@@ -39,6 +40,13 @@ async fn recorded() -> Outcome {
     let mut command = scenarios()?;
     command.arg("--corpus").args(sized(Some("--brief"), None));
     ask(command).await
+}
+
+/// Random queries of one seed on both servers (`tests/random`).
+async fn random_queries() -> Outcome {
+    let mut python = Command::new("python3");
+    python.arg(repository().join("tests/random/run.py")).args(["--seed", "1", "--queries", sized("200", "3000")]);
+    ask(python).await
 }
 
 fn scenarios() -> Outcome<Command> {
@@ -124,7 +132,7 @@ pub(crate) async fn ask_of(server: &Server, mut client: Command) -> Outcome {
     let said = [output.stdout, output.stderr].map(|o| String::from_utf8_lossy(&o).into_owned()).join("\n");
     ensure!(output.status.success(), "{}\n{said}\nserver: {}", output.status, server.logged()?);
     let logged = server.logged()?;
-    ensure!(!logged.contains("panicked"), "a panic: {logged}");
+    ensure!(!logged.contains("panic"), "a panic: {logged}");
     Ok(())
 }
 

@@ -7,7 +7,7 @@ mod tests;
 
 use arrow::array::{ArrayRef, AsArray, PrimitiveArray};
 use arrow::datatypes::{
-    Float64Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, Time64MicrosecondType,
+    Float32Type, Float64Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, Time64MicrosecondType,
     TimestampMicrosecondType,
 };
 use datafusion_common::Result;
@@ -31,7 +31,10 @@ pub(super) const FUNCTION: Function = Function::new(
         }),
         Form::new(&[Type::Int8, Type::Text], Type::Text, integer),
         Form::new(&[Type::Numeric, Type::Text], Type::Text, numeric),
-        Form::new(&[Type::Float8, Type::Text], Type::Text, float),
+        Form::new(&[Type::Float8, Type::Text], Type::Text, |call| float(call, call.primitive(0), f64::DIGITS)),
+        Form::new(&[Type::Float4, Type::Text], Type::Text, |call| {
+            float(call, &call.primitive::<Float32Type>(0).unary(f64::from), f32::DIGITS)
+        }),
     ],
 )
 .stable();
@@ -100,9 +103,11 @@ fn integer(call: &Call) -> Result<ArrayRef> {
     })
 }
 
-fn float(call: &Call) -> Result<ArrayRef> {
-    let (numbers, formats) = (call.primitive::<Float64Type>(0), call.text(1));
-    call.map_text(|row| number::to_char(&number::Input::Float(numbers.value(row)), formats.value(row)).map(Some))
+fn float(call: &Call, numbers: &PrimitiveArray<Float64Type>, digits: u32) -> Result<ArrayRef> {
+    let formats = call.text(1);
+    call.map_text(|row| {
+        number::to_char(&number::Input::Float(numbers.value(row), digits), formats.value(row)).map(Some)
+    })
 }
 
 fn numeric(call: &Call) -> Result<ArrayRef> {
@@ -111,7 +116,7 @@ fn numeric(call: &Call) -> Result<ArrayRef> {
         let value = numbers.value(row);
         let input = match value.decimal() {
             Some(_) => number::Input::Exact(&value.to_string()),
-            None => number::Input::Float(value.to_f64().unwrap_or(f64::NAN)),
+            None => number::Input::Float(value.to_f64().unwrap_or(f64::NAN), u32::MAX),
         };
         number::to_char(&input, formats.value(row)).map(Some)
     })

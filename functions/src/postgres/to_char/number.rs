@@ -5,14 +5,12 @@ use datafusion_common::Result;
 
 use crate::error::{FunctionError, refuse};
 
-/// The most significant digits that a double is printed with.
-const DOUBLE_DIGITS: usize = 15;
-
 /// What is printed.
 pub(super) enum Input<'a> {
     /// All digits, as text.
     Exact(&'a str),
-    Float(f64),
+    /// With the most significant digits that it is printed with.
+    Float(f64, u32),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -277,17 +275,11 @@ pub(super) fn to_char(input: &Input<'_>, template: &str) -> Result<String> {
     }
     let mut text = match input {
         Input::Exact(text) => round(&shifted(text, format.multi), format.post),
-        Input::Float(value) if value.is_nan() => "NaN".to_string(),
-        Input::Float(value) if value.is_infinite() => format!("{}Infinity", if *value < 0.0 { "-" } else { "" }),
-        Input::Float(value) => {
+        Input::Float(value, digits) => {
             let value = value * 10_f64.powi(i32::try_from(format.multi).unwrap_or(i32::MAX));
-            let length = format!("{:.0}", value.abs()).len();
-            if length >= DOUBLE_DIGITS {
-                format.post = 0;
-            } else if length + format.post > DOUBLE_DIGITS {
-                format.post = DOUBLE_DIGITS - length;
-            }
-            format!("{value:.*}", format.post)
+            let shown = |value: f64, places: usize| format!("{value:.places$}").replace("inf", "Infinity");
+            format.post = format.post.min((*digits as usize).saturating_sub(shown(value.abs(), 0).len()));
+            shown(value, format.post)
         }
     };
     let sign = if text.starts_with('-') { '-' } else { '+' };
@@ -579,7 +571,7 @@ const ROMAN_WIDTH: usize = 15;
 fn roman(input: &Input<'_>, format: &Format) -> String {
     let value = match input {
         Input::Exact(text) => round(text, 0).parse::<i64>().unwrap_or(-1),
-        Input::Float(value) => round(&format!("{value:.6}"), 0).parse().unwrap_or(-1),
+        Input::Float(value, _) => round(&format!("{value:.6}"), 0).parse().unwrap_or(-1),
     };
     let numeral = numeral(value);
     let mut out = String::new();
@@ -630,10 +622,10 @@ fn numeral(value: i64) -> String {
 fn exponent(input: &Input<'_>, format: &Format) -> Result<String> {
     let value = match input {
         Input::Exact(text) => exact_exponent(text, format.post),
-        Input::Float(value) if !value.is_finite() => {
+        Input::Float(value, _) if !value.is_finite() => {
             return Ok(format!(" {}.{}{}", "#".repeat(format.pre), "#".repeat(format.post), "####"));
         }
-        Input::Float(value) => spelled_exponent(&format!("{value:.*e}", format.post)),
+        Input::Float(value, _) => spelled_exponent(&format!("{value:.*e}", format.post)),
     };
     Ok(if value.starts_with('-') { value } else { format!(" {value}") })
 }

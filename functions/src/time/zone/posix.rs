@@ -83,7 +83,7 @@ impl Rule {
             Day::Julian(n) => days_from_civil(year, 1, 1) + n - 1 + i64::from(n >= 60 && is_leap(year)),
             Day::Ordinal(n) => days_from_civil(year, 1, 1) + n,
         };
-        day * US_PER_DAY + i64::from(self.second - offset) * US_PER_SECOND
+        day.saturating_mul(US_PER_DAY).saturating_add(i64::from(self.second - offset) * US_PER_SECOND)
     }
 }
 

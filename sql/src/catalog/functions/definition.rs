@@ -14,10 +14,20 @@ use crate::plan::QueryContext;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("format_type", &[Arg::Oid, Arg::Int], returns::text, format_type).called_on_null(),
-    Function::new("pg_get_expr", &[Arg::Text, Arg::Oid, Arg::Bool], returns::text, pg_get_expr).required(2),
+    Function::new("pg_get_expr", &[Arg::Text, Arg::Oid, Arg::Bool], returns::text, |c, a| {
+        Ok(with_schemas(c, pg_get_expr(c, a)?))
+    })
+    .required(2),
     Function::new("pg_get_viewdef", &[Arg::Named, Arg::Bool], returns::text, pg_get_viewdef).required(1),
-    Function::new("pg_get_constraintdef", &[Arg::Oid, Arg::Bool], returns::text, pg_get_constraintdef).required(1),
-    Function::new("pg_get_indexdef", &[Arg::Oid, Arg::Int, Arg::Bool], returns::text, pg_get_indexdef).required(1),
+    Function::new("pg_get_constraintdef", &[Arg::Oid, Arg::Bool], returns::text, |c, a| {
+        Ok(with_schemas(c, pg_get_constraintdef(c, a)?))
+    })
+    .required(1),
+    Function::new("pg_get_indexdef", &[Arg::Oid, Arg::Int, Arg::Bool], returns::text, |c, a| {
+        Ok(with_schemas(c, pg_get_indexdef(c, a)?))
+    })
+    .required(1),
+    Function::new("oidvectortypes", &[Arg::Oids], returns::text, oidvectortypes),
     Function::new("pg_get_triggerdef", &[Arg::Oid, Arg::Bool], returns::text, null).required(1),
     Function::new("pg_get_ruledef", &[Arg::Oid, Arg::Bool], returns::text, pg_get_ruledef).required(1),
     Function::new("pg_partition_ancestors", &[Arg::Named], returns::regclasses, |_, _| Ok(Value::List(Vec::new()))),
@@ -31,6 +41,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_relation_is_updatable", &[Arg::Named, Arg::Bool], returns::int4, updatable),
     Function::new("pg_column_is_updatable", &[Arg::Named, Arg::Int, Arg::Bool], returns::bool, column_updatable),
 ];
+
+/// A definition with the schemas of the types that the session would not find.
+fn with_schemas(ctx: &QueryContext, definition: Value) -> Value {
+    definition.text().map(|text| crate::catalog::qualified::types(ctx, &[], text)).into()
+}
 
 /// There are no publications.
 fn no(_: &QueryContext, _: &[Value]) -> Result<Value> {
@@ -54,13 +69,14 @@ fn column_updatable(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
 /// The rule that a view is to PostgreSQL.
 fn pg_get_ruledef(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let pretty = args.get(1).and_then(Value::bool).unwrap_or(false);
-    let view = args[0].oid().and_then(|oid| objects::views(ctx).find(|v| pg_rewrite::rule_oid(v) == oid));
+    let view = args[0].oid().and_then(|oid| pg_rewrite::view_of(ctx, oid));
     let Some(view) = view else { return Ok(Value::Null) };
-    let of = match objects::schema_name(ctx, view.schema.0) {
-        Some(schema) if !pretty => format!("{}.{}", quote_ident(schema), quote_ident(&view.name)),
-        _ => names::regclass_out(ctx, view.id.0),
+    let of = match objects::schema_name(ctx, view.schema().0) {
+        Some(schema) if !pretty => format!("{}.{}", quote_ident(schema), quote_ident(view.name())),
+        _ => names::regclass_out(ctx, view.oid()),
     };
-    let definition = pg_views::view_definition(ctx, view, pretty);
+    let action = pg_rewrite::action(ctx, &view, pretty)?;
+    let definition = action.text().unwrap_or_default();
     Ok(format!("CREATE RULE \"{}\" AS\n    ON SELECT TO {of} DO INSTEAD {definition}", pg_rewrite::RULE).into())
 }
 
@@ -79,6 +95,12 @@ fn format_type(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         0 => "-".into(),
         oid => pg_type::format_in(ctx, oid, typmod).unwrap_or_else(|| "???".to_string()).into(),
     })
+}
+
+fn oidvectortypes(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let Value::List(types) = &args[0] else { return Ok(Value::Null) };
+    let names = types.iter().map(|ty| format_type(ctx, &[ty.clone(), Value::Null])).collect::<Result<Vec<_>>>()?;
+    Ok(names.iter().filter_map(Value::text).collect::<Vec<_>>().join(", ").into())
 }
 
 /// The text is as it is without `pretty`.

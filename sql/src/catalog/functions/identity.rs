@@ -7,9 +7,9 @@ use sightline_storage::ids::TypeId;
 use super::{Arg, Function, returns};
 use crate::catalog::objects::{self, Object, Schema};
 use crate::catalog::pg_catalog::pg_description::{PG_CLASS, PG_CONSTRAINT, PG_NAMESPACE, PG_TYPE};
-use crate::catalog::pg_catalog::pg_rewrite::{RULE, rule_oid};
+use crate::catalog::pg_catalog::pg_rewrite::{RULE, view_of};
 use crate::catalog::pg_catalog::pg_shdescription::{PG_AUTHID, PG_DATABASE};
-use crate::catalog::pg_catalog::{pg_proc, pg_type};
+use crate::catalog::pg_catalog::{fixed, pg_proc, pg_type};
 use crate::catalog::rows::Value;
 use crate::catalog::signatures::{Fixed, regoperator_out, regprocedure_out};
 use crate::catalog::{names, signatures};
@@ -21,6 +21,7 @@ pub(super) const FUNCTIONS: &[Function] =
 /// `pg_class.oid` of other catalogs.
 const PG_ATTRDEF: u32 = 2604;
 const PG_PROC: u32 = 1255;
+const PG_LANGUAGE: u32 = 2612;
 const PG_OPERATOR: u32 = 2617;
 const PG_REWRITE: u32 = 2618;
 const PG_COLLATION: u32 = 3456;
@@ -57,7 +58,10 @@ fn of(ctx: &QueryContext, args: &[Value]) -> Option<Identity> {
             let shown = pg_type::format_in(ctx, oid, None)?;
             let (schema, name) = match ctx.snapshot.catalog.user_type(TypeId(oid)) {
                 Some(def) => (objects::schema_name(ctx, def.schema.0)?.to_string(), def.name.clone()),
-                None => ("pg_catalog".to_string(), pg_type::by_oid(oid)?.name.to_string()),
+                None => match pg_type::by_oid(oid) {
+                    Some(ty) => ("pg_catalog".to_string(), ty.name.to_string()),
+                    None => implied_type(ctx, oid)?,
+                },
             };
             let found = Identity::new("type", shown.clone(), format!("type {shown}"));
             Some(Identity { schema: Some(schema), name: Some(name), ..found })
@@ -72,6 +76,11 @@ fn of(ctx: &QueryContext, args: &[Value]) -> Option<Identity> {
             let shown = regoperator_out(oid);
             let found = Identity::new("operator", format!("pg_catalog.{shown}"), format!("operator {shown}"));
             Some(Identity { schema: Some("pg_catalog".to_string()), ..found })
+        }
+        PG_LANGUAGE => {
+            let name = fixed::lines("pg_language")
+                .find_map(|mut row| row.next().filter(|n| n.parse() == Ok(oid)).and(row.next()))?;
+            Some(Identity::new("language", name.to_string(), format!("language {name}")))
         }
         PG_COLLATION => {
             let shown = Fixed::Collation.shown(oid);
@@ -96,13 +105,25 @@ fn of(ctx: &QueryContext, args: &[Value]) -> Option<Identity> {
             Some(Identity::new("default value", identity, format!("default value for column {column} of table {of}")))
         }
         PG_REWRITE => {
-            let view = objects::views(ctx).find(|v| rule_oid(v) == oid)?;
-            let identity = format!("\"{RULE}\" on {}", qualified(ctx, &Object::View(view)));
-            let of = names::regclass_out(ctx, view.id.0);
-            Some(Identity::new("rule", identity, format!("rule {RULE} on view {of}")))
+            let view = view_of(ctx, oid)?;
+            let identity = format!("\"{RULE}\" on {}", qualified(ctx, &view));
+            let of = relation(ctx, view.oid(), 0)?.description;
+            Some(Identity::new("rule", identity, format!("rule {RULE} on {of}")))
         }
         _ => None,
     }
+}
+
+/// Schema and name of a type that comes with something else: that of a relation's rows, or an array.
+fn implied_type(ctx: &QueryContext, oid: u32) -> Option<(String, String)> {
+    let (schema, name) = match ctx.snapshot.catalog.types.values().find(|def| def.array.0 == oid) {
+        Some(def) => (def.schema, format!("_{}", def.name)),
+        None => {
+            let of = objects::relations(ctx).find(|of| of.row_type().0 == oid || of.row_type().1 == oid)?;
+            (of.schema(), format!("{}{}", if of.row_type().1 == oid { "_" } else { "" }, of.name()))
+        }
+    };
+    Some((objects::schema_name(ctx, schema.0)?.to_string(), name))
 }
 
 fn qualified(ctx: &QueryContext, object: &Object<'_>) -> String {

@@ -41,7 +41,7 @@ use crate::plan::{QueryContext, void_field};
 
 /// What an argument is made to before the call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Arg {
+pub(super) enum Arg {
     Text,
     Int,
     Bool,
@@ -56,16 +56,17 @@ enum Arg {
 }
 
 /// One function: its name, arguments, what it answers, and how.
-struct Function {
+#[derive(Debug)]
+pub(super) struct Function {
     name: &'static str,
-    args: &'static [Arg],
+    pub(super) args: &'static [Arg],
     /// How many of `args` must be there.
-    required: usize,
-    returns: fn() -> SqlType,
+    pub(super) required: usize,
+    pub(super) returns: fn() -> SqlType,
     /// With it a NULL argument answers NULL without a call.
     strict: bool,
     /// It does something: it is called for each row, and not while a statement is planned.
-    volatile: bool,
+    pub(super) volatile: bool,
     call: fn(&QueryContext, &[Value]) -> sightline_storage::error::Result<Value>,
 }
 
@@ -78,6 +79,11 @@ impl Function {
         call: fn(&QueryContext, &[Value]) -> sightline_storage::error::Result<Value>,
     ) -> Function {
         Function { name, args, required: args.len(), returns, strict: true, volatile: false, call }
+    }
+
+    /// Its value for these arguments.
+    pub(super) fn of(&self, ctx: &QueryContext, args: &[Value]) -> sightline_storage::error::Result<Value> {
+        if self.strict && args.contains(&Value::Null) { Ok(Value::Null) } else { (self.call)(ctx, args) }
     }
 
     /// What it answers.
@@ -214,6 +220,11 @@ fn all() -> impl Iterator<Item = &'static Function> {
     FAMILIES.into_iter().flatten()
 }
 
+/// The function of this name, unless it returns a set.
+pub(super) fn named(name: &str) -> Option<&'static Function> {
+    all().find(|f| f.name == name)
+}
+
 /// The names of all functions here.
 pub(super) fn names() -> impl Iterator<Item = &'static str> {
     all().map(|f| f.name).chain([pg_typeof::NAME]).chain(sets::names())
@@ -232,7 +243,7 @@ pub(super) fn find(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>
     if let Some(set) = sets::find(ctx, name) {
         return Some(set);
     }
-    let function = all().find(|f| f.name == name)?;
+    let function = named(name)?;
     let volatility = if function.volatile { Volatility::Volatile } else { Volatility::Stable };
     let signature = match function.args {
         [] => Signature::nullary(volatility),
@@ -293,17 +304,16 @@ impl ScalarUDFImpl for Bound {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        let constant = !self.function.volatile && args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
+        // Without a row nothing is asked, and so nothing fails.
+        let constant = args.number_rows > 0
+            && !self.function.volatile
+            && args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let count = if constant { 1 } else { args.number_rows };
         let arrays = args.args.iter().map(|a| a.to_array(count)).collect::<Result<Vec<_>>>()?;
         let mut values = Vec::with_capacity(count);
         for row in 0..count {
             let row = arrays.iter().map(|a| Value::of(a, row)).collect::<Vec<_>>();
-            if self.function.strict && row.contains(&Value::Null) {
-                values.push(Value::Null);
-            } else {
-                values.push((self.function.call)(&self.ctx, &row).map_err(to_datafusion)?);
-            }
+            values.push(self.function.of(&self.ctx, &row).map_err(to_datafusion)?);
         }
         let result = match (self.function.returns)() {
             SqlType::Void => array(&SqlType::Text, &values),

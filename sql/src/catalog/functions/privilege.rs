@@ -49,7 +49,9 @@ fn asked<'a>(ctx: &QueryContext, args: &'a [Value], without_role: usize) -> Resu
         Value::Text(name) if name == "public" => nobody(ctx, &[]),
         arg => {
             let role = role(ctx, arg)?;
-            ctx.identity_of(role).unwrap_or_else(|_| nobody(ctx, &[role]))
+            // A predefined one.
+            let member_of = objects::role(ctx, role.0).map(|def| def.member_of.clone()).unwrap_or_default();
+            ctx.identity_of(role).unwrap_or_else(|_| nobody(ctx, &[vec![role], member_of].concat()))
         }
     };
     Ok((identity, &args[1..]))
@@ -203,7 +205,8 @@ fn schema(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         return Ok(wanted.any(held(&identity, &Granted::schema(schema))).into());
     }
     let of_system = objects::schemas(ctx).any(|s| s.oid == oid);
-    Ok(of_system.then(|| wanted.any((Privileges::USAGE, Privileges::NONE))).into())
+    let has = if identity.superuser { Grantable::Schema.all() } else { Privileges::USAGE };
+    Ok(of_system.then(|| wanted.any((has, Privileges::NONE))).into())
 }
 
 fn database(ctx: &QueryContext, args: &[Value]) -> Result<Value> {

@@ -1,5 +1,6 @@
 //! Who and where: user, database, schemas, server.
 
+use sightline_functions::encoding::{Encoding, Named};
 use sightline_storage::error::Result;
 
 use super::{Arg, Function, null, returns};
@@ -10,8 +11,51 @@ use crate::session::temporary::is_temporary;
 
 /// The release of PostgreSQL whose protocol and catalogs we speak.
 const POSTGRES_VERSION: &str = "15.18";
-/// PostgreSQL's number of the only encoding.
-const UTF8: i64 = 6;
+/// PostgreSQL's encodings by their numbers, and the most bytes of a character.
+const ENCODINGS: [(&str, i32); 42] = [
+    ("SQL_ASCII", 1),
+    ("EUC_JP", 3),
+    ("EUC_CN", 3),
+    ("EUC_KR", 3),
+    ("EUC_TW", 4),
+    ("EUC_JIS_2004", 3),
+    ("UTF8", 4),
+    ("MULE_INTERNAL", 4),
+    ("LATIN1", 1),
+    ("LATIN2", 1),
+    ("LATIN3", 1),
+    ("LATIN4", 1),
+    ("LATIN5", 1),
+    ("LATIN6", 1),
+    ("LATIN7", 1),
+    ("LATIN8", 1),
+    ("LATIN9", 1),
+    ("LATIN10", 1),
+    ("WIN1256", 1),
+    ("WIN1258", 1),
+    ("WIN866", 1),
+    ("WIN874", 1),
+    ("KOI8R", 1),
+    ("WIN1251", 1),
+    ("WIN1252", 1),
+    ("ISO_8859_5", 1),
+    ("ISO_8859_6", 1),
+    ("ISO_8859_7", 1),
+    ("ISO_8859_8", 1),
+    ("WIN1250", 1),
+    ("WIN1253", 1),
+    ("WIN1254", 1),
+    ("WIN1255", 1),
+    ("WIN1257", 1),
+    ("KOI8U", 1),
+    ("SJIS", 2),
+    ("BIG5", 2),
+    ("GBK", 2),
+    ("UHC", 2),
+    ("GB18030", 4),
+    ("JOHAB", 3),
+    ("SHIFT_JIS_2004", 2),
+];
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_database", &[], returns::name, database),
@@ -41,15 +85,13 @@ pub(super) const FUNCTIONS: &[Function] = &[
         Ok(ctx.limits.peer().map(|p| i32::from(p.port())).into())
     }),
     Function::new("getdatabaseencoding", &[], returns::name, |_, _| Ok("UTF8".into())),
-    Function::new("pg_client_encoding", &[], returns::name, |_, _| Ok("UTF8".into())),
+    Function::new("pg_client_encoding", &[], returns::name, |ctx, _| {
+        Ok(ctx.settings.show("client_encoding")?.to_string().into())
+    }),
     Function::new("pg_encoding_to_char", &[Arg::Int], returns::name, encoding_name),
     Function::new("pg_char_to_encoding", &[Arg::Text], returns::int4, encoding_number),
     Function::new("pg_encoding_max_length", &[Arg::Int], returns::int4, |_, args| {
-        Ok(match args[0].int() {
-            Some(0) => 1.into(),
-            Some(UTF8) => 4.into(),
-            _ => Value::Null,
-        })
+        Ok(encoding(&args[0]).map(|(_, bytes)| bytes).into())
     }),
     Function::new("pg_safe_snapshot_blocking_pids", &[Arg::Int], returns::int4s, |_, _| Ok(Value::List(Vec::new()))),
     Function::new("pg_collation_actual_version", &[Arg::Oid], returns::text, null),
@@ -123,20 +165,16 @@ fn pg_get_userbyid(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     Ok(args[0].oid().map(|oid| objects::role_name(ctx, oid).into_owned()).into())
 }
 
+fn encoding(number: &Value) -> Option<(&'static str, i32)> {
+    ENCODINGS.get(usize::try_from(number.int()?).ok()?).copied()
+}
+
 fn encoding_name(_: &QueryContext, args: &[Value]) -> Result<Value> {
-    Ok(match args[0].int() {
-        Some(0) => "SQL_ASCII".into(),
-        Some(UTF8) => "UTF8".into(),
-        _ => "".into(),
-    })
+    Ok(encoding(&args[0]).map_or("", |(name, _)| name).into())
 }
 
 fn encoding_number(_: &QueryContext, args: &[Value]) -> Result<Value> {
-    let bare = args[0].text().unwrap_or_default().to_lowercase().replace(['-', '_'], "");
-    Ok(match bare.as_str() {
-        "utf8" | "unicode" => UTF8,
-        "sqlascii" => 0,
-        _ => -1,
-    }
-    .into())
+    let given = args[0].text().unwrap_or_default();
+    let name = if let Named::There(known) = Encoding::named(given) { known.name } else { given };
+    Ok((0..).zip(ENCODINGS).find(|(_, (known, _))| known.eq_ignore_ascii_case(name)).map_or(-1, |(n, _)| n).into())
 }

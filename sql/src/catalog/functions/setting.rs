@@ -5,7 +5,6 @@ use sightline_storage::error::{Error, Result, SqlState};
 use super::{Arg, Function, returns};
 use crate::catalog::rows::Value;
 use crate::plan::QueryContext;
-use crate::settings::Settings;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_setting", &[Arg::Text, Arg::Bool], returns::text, current_setting).required(1),
@@ -32,12 +31,11 @@ fn set_config(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let Some(name) = args[0].text() else {
         return Err(Error::new(SqlState::new("22004"), "SET requires parameter name"));
     };
-    let list = name.eq_ignore_ascii_case("search_path");
     // NULL is the default.
-    let values = args[1].text().map(|v| if list { Settings::names(v) } else { vec![v.to_string()] });
+    let value = args[1].text().map(str::to_string);
     let mut settings = (*ctx.settings).clone();
-    settings.set(name, values.as_deref())?;
+    settings.set_text(name, value.as_ref())?;
     let shown = settings.show(name)?.to_string();
-    ctx.database.request_setting(ctx.pid, name, values, args[2].bool().unwrap_or_default());
+    ctx.database.request_setting(ctx.pid, name, value, args[2].bool().unwrap_or_default());
     Ok(shown.into())
 }

@@ -38,7 +38,7 @@ fn relation(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         // One row, on a page of its own.
         Some(Object::Sequence(_)) => 8192.into(),
         Some(_) => 0.into(),
-        None => Value::Null,
+        None => crate::catalog::system_index::by_oid(oid).map(|_| 0).into(),
     })
 }
 

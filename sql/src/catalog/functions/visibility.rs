@@ -10,7 +10,7 @@ use super::{Arg, Function, null, returns};
 use crate::catalog::pg_catalog::{fixed, pg_proc, pg_type};
 use crate::catalog::rows::Value;
 use crate::catalog::{objects, relation, system_index};
-use crate::plan::QueryContext;
+use crate::plan::{QueryContext, TEMPORARY};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_table_is_visible", &[Arg::Oid], returns::bool, table),
@@ -65,7 +65,17 @@ fn table(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         return Ok(pg_type::is_visible(ctx, def).into());
     }
     let object = args[0].oid().and_then(|oid| objects::relation(ctx, oid));
-    Ok(object.map(|o| objects::is_visible(ctx, o.schema().0, o.name())).into())
+    Ok(object.map(|o| comes_first(ctx, &o) || objects::is_visible(ctx, o.schema().0, o.name())).into())
+}
+
+/// Whether nothing can hide a relation: so it is with most, which saves the search for each row of `pg_class`.
+fn comes_first(ctx: &QueryContext, object: &objects::Object) -> bool {
+    let first = ctx.by_oid.first_schema.get_or_init(|| {
+        let path = ctx.relation_path();
+        let usable = |name: &String| objects::schemas(ctx).find(|s| s.name == name && objects::may_use(ctx, s));
+        path.iter().take_while(|name| *name != TEMPORARY).find_map(usable).map(|schema| schema.oid)
+    });
+    *first == Some(object.schema().0) && !object.name().starts_with("pg_")
 }
 
 fn ty(ctx: &QueryContext, args: &[Value]) -> Result<Value> {

@@ -10,7 +10,7 @@ use sightline_storage::ids::{ColumnId, RoleId};
 use super::yes_no;
 use crate::authorize::members::roles_of;
 use crate::authorize::privileges::Object as Granted;
-use crate::catalog::access::{counted, granted, has_role};
+use crate::catalog::access::{counted, granted, has_role, of_system};
 use crate::catalog::objects::{self, Object};
 use crate::catalog::relation::Relation;
 use crate::catalog::rows::{Rows, Value};
@@ -80,8 +80,10 @@ pub(super) fn tables(ctx: &QueryContext, relation: &'static Relation) -> Result<
         "with_hierarchy",
     ];
     let mut rows = Rows::new(relation, names);
-    for (object, granted) in relations(ctx) {
-        for grant in grants(ctx, relation, &counted(ctx, &granted), granted.owner, Grantable::Table.all()) {
+    let own = relations(ctx).map(|(object, granted)| (object, counted(ctx, &granted)));
+    let system = objects::relations(ctx).filter(|o| matches!(o, Object::System(r) if !r.is_ours()));
+    for (object, acl) in own.chain(system.map(|object| (object, of_system(Grantable::Table)))) {
+        for grant in grants(ctx, relation, &acl, object.owner(), Grantable::Table.all()) {
             rows.push([
                 grant.grantor,
                 grant.grantee,

@@ -23,13 +23,14 @@ macro_rules! files {
 }
 
 /// Relations by name, with their rows as text.
-const FILES: [(&str, &str); 22] = files![
+const FILES: [(&str, &str); 23] = files![
     "pg_aggregate",
     "pg_amop",
     "pg_amproc",
     "pg_cast",
     "pg_collation",
     "pg_conversion",
+    "pg_depend",
     "pg_description",
     "pg_language",
     "pg_opclass",

@@ -15,6 +15,7 @@ pub(super) mod pg_description;
 mod pg_enum;
 pub(super) mod pg_extension;
 mod pg_index;
+mod pg_init_privs;
 mod pg_locks;
 mod pg_namespace;
 pub(super) mod pg_opclass;
@@ -78,6 +79,7 @@ pub(super) fn builder(name: &str) -> Option<Build> {
         "pg_group" => pg_roles::build_group,
         "pg_index" => pg_index::build,
         "pg_indexes" => pg_index::build_view,
+        "pg_init_privs" => pg_init_privs::build,
         "pg_locks" => pg_locks::build,
         "pg_namespace" => pg_namespace::build,
         "pg_prepared_statements" => pg_prepared_statements::build,

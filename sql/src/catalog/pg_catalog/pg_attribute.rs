@@ -49,6 +49,8 @@ struct Attribute<'a> {
     /// PostgreSQL's type where it is not ours.
     type_oid: Option<u32>,
     number: u16,
+    /// Its number is negative.
+    system: bool,
     not_null: bool,
     has_default: bool,
     identity: &'static str,
@@ -64,12 +66,18 @@ impl<'a> Attribute<'a> {
             ty,
             type_oid: None,
             number,
+            system: false,
             not_null: false,
             has_default: false,
             identity: "",
             generated: "",
         }
     }
+}
+
+/// Nobody has declared the dimensions of a view's arrays.
+fn is_view(ctx: &QueryContext, oid: u32) -> bool {
+    objects::relation(ctx, oid).is_some_and(|of| super::pg_rewrite::rule_oid(&of).is_some())
 }
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -135,7 +143,21 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             ));
         }
     }
+    system_columns(ctx).for_each(|row| rows.push(row));
     rows.finish()
+}
+
+/// The columns that PostgreSQL gives whatever has rows of its own, numbered from -1 down.
+fn system_columns(ctx: &QueryContext) -> impl Iterator<Item = [Value; COLUMNS.len()]> {
+    const TYPES: [(&str, u32); 6] =
+        [("ctid", 27), ("xmin", 28), ("cmin", 29), ("xmax", 28), ("cmax", 29), ("tableoid", 26)];
+    let own = objects::tables(ctx).map(|t| t.id.0).chain(objects::sequences(ctx).map(|s| s.id.0));
+    own.chain(relation::all().iter().filter(|r| r.kind == "r").map(|r| r.oid)).flat_map(move |oid| {
+        (1..).zip(TYPES).map(move |(number, (name, ty))| {
+            let column = Attribute::new(oid, name, &SqlType::Oid, number);
+            values(ctx, &Attribute { type_oid: Some(ty), not_null: true, system: true, ..column })
+        })
+    })
 }
 
 fn key_type<'a>(table: &'a TableDef, key: &'a IndexKey) -> Option<&'a SqlType> {
@@ -150,20 +172,21 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
     // An enum is held as a number.
     let base = if matches!(a.ty.base(), SqlType::Enum(_)) { SqlType::Integer.oid() } else { a.ty.base().oid() };
     let ty = pg_type::by_oid(oid).or_else(|| pg_type::by_oid(base));
+    let computed = |r: &Relation| r.kind == "v" && r.schema == "pg_catalog";
     let collation = match ty.map_or(0, |t| t.collation) {
         0 if a.type_oid != Some(CSTRING) => 0,
         // The catalog's own texts are ordered by their bytes, whatever the database says.
-        _ if a.type_oid.is_some() => C,
+        _ if a.type_oid.is_some() && !relation::by_oid(a.relation).is_some_and(computed) => C,
         own => own,
     };
     [
         a.relation.into(),
         a.name.to_string().into(),
         oid.into(),
-        (-1).into(),
+        (if a.system { 0 } else { -1 }).into(),
         a.type_oid.and(ty).map_or_else(|| a.ty.typlen(), |t| t.len).into(),
-        a.number.into(),
-        i32::from(matches!(a.ty, SqlType::Array(_))).into(),
+        (i32::from(a.number) * if a.system { -1 } else { 1 }).into(),
+        i32::from(matches!(a.ty, SqlType::Array(_)) && !is_view(ctx, a.relation)).into(),
         (-1).into(),
         // That of a domain's base is the domain's.
         (if matches!(a.ty, SqlType::Domain(_)) { -1 } else { a.ty.typmod() }).into(),
@@ -178,6 +201,6 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
         false.into(),
         true.into(),
         collation.into(),
-        access::of_column(ctx, a.relation, a.number),
+        if a.system { Value::Null } else { access::of_column(ctx, a.relation, a.number) },
     ]
 }

@@ -17,8 +17,13 @@ use crate::session::temporary::is_temporary;
 /// The page size that clients multiply `relpages` by.
 const PAGE_BYTES: u64 = 8192;
 
-const COLUMNS: [&str; 20] = [
+/// The catalogs that PostgreSQL has once for all databases.
+const SHARED: [u32; 11] = [1213, 1214, 1260, 1261, 1262, 2396, 2964, 3592, 6000, 6100, 6243];
+
+const COLUMNS: [&str; 22] = [
     "oid",
+    "relisshared",
+    "reltablespace",
     "reltype",
     "relname",
     "relnamespace",
@@ -57,9 +62,15 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     rows.finish()
 }
 
+fn tablespace(table: u32) -> Value {
+    (if SHARED.contains(&table) { super::pg_tablespace::GLOBAL } else { 0 }).into()
+}
+
 fn of_system(index: &SystemIndex) -> [Value; COLUMNS.len()] {
     [
         index.oid.into(),
+        SHARED.contains(&index.table.oid).into(),
+        tablespace(index.table.oid),
         0.into(),
         index.name.into(),
         index.table.schema_oid().into(),
@@ -86,6 +97,8 @@ fn of_system(index: &SystemIndex) -> [Value; COLUMNS.len()] {
 fn composite(def: &TypeDef, fields: usize) -> [Value; COLUMNS.len()] {
     [
         objects::composite_relation(def).into(),
+        false.into(),
+        0.into(),
         def.id.0.into(),
         (&def.name).into(),
         def.schema.0.into(),
@@ -117,9 +130,11 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
         Object::System(r) => (r.kind, r.columns.len(), 0),
     };
     let (rows, bytes) = size(ctx, object);
-    let (table, view) = (kind == "r" || kind == "m", kind == "v");
+    let (table, view) = (matches!(kind, "r" | "m"), matches!(kind, "v" | "m"));
     [
         object.oid().into(),
+        SHARED.contains(&object.oid()).into(),
+        tablespace(object.oid()),
         object.row_type().0.into(),
         object.name().to_string().into(),
         object.schema().0.into(),
@@ -149,7 +164,7 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
         }
         .into(),
         matches!(object, Object::Table(t) if has_triggers(ctx, t)).into(),
-        access::granted(object).map_or(Value::Null, |granted| access::of_object(ctx, granted.oid, granted.owner)),
+        access::of_relation(ctx, object),
     ]
 }
 
@@ -184,6 +199,8 @@ fn size(ctx: &QueryContext, object: &Object<'_>) -> (f64, u64) {
 /// `WITH (…)` of a table, as `name=value`.
 fn options(object: &Object<'_>) -> Option<Vec<String>> {
     let options = match object {
+        // Those of its table are none that CREATE would take.
+        _ if object.is_materialized() => return None,
         Object::Table(table) => crate::catalog::system::table_options(table),
         Object::Index(_, index) => index.options.iter().map(|(n, v)| (n.as_str(), v.clone())).collect(),
         Object::View(_) | Object::Sequence(_) | Object::System(_) => return None,

@@ -68,7 +68,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         }
     }
     for extension in pg_extension::EXTENSIONS {
-        push(extension.oid(), pg_extension::PG_EXTENSION, 0, extension.comment);
+        push(extension.oid, pg_extension::PG_EXTENSION, 0, extension.comment);
     }
     for schema in objects::schemas(ctx) {
         if let Some(comment) = schema.comment {

@@ -50,7 +50,7 @@ pub(in crate::catalog) struct Function {
     all_arguments: Vec<u32>,
     modes: &'static str,
     /// The arguments as text, if types and names do not tell all.
-    shown: Option<&'static str>,
+    pub(in crate::catalog) shown: Option<&'static str>,
     language: u32,
     cost: f64,
     rows: f64,
@@ -253,7 +253,7 @@ impl Function {
 }
 
 /// The names of all functions that can be called, with their kind (`f`, `a`, `w`).
-fn callable() -> BTreeMap<String, &'static str> {
+pub(in crate::catalog) fn callable() -> BTreeMap<String, &'static str> {
     use datafusion::{functions as scalar, functions_aggregate, functions_nested, functions_window};
     let mut names = BTreeMap::new();
     for f in functions_window::all_default_window_functions() {

@@ -113,6 +113,8 @@ fn unit_name(unit: Unit) -> Option<&'static str> {
         Unit::None => None,
         Unit::Milliseconds => Some("ms"),
         Unit::Seconds => Some("s"),
+        Unit::Minutes => Some("min"),
+        Unit::Megabytes => Some("MB"),
         Unit::Bytes => Some("B"),
         Unit::Kilobytes => Some("kB"),
         Unit::Pages => Some("8kB"),

@@ -17,7 +17,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         let count = i64::try_from(count).unwrap_or(i64::MAX);
         rows.push([tenant.id.0.into(), (&tenant.name).into(), count.into()]);
     }
-    rows.finish()
+    // For what all databases share.
+    rows.push([0.into(), None::<String>.into(), 0.into()]);
+    rows.finish_counters()
 }
 
 pub(super) fn build_conflicts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

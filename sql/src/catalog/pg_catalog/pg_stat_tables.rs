@@ -1,5 +1,5 @@
 //! `pg_stat_*` and `pg_statio_*` of tables, indexes and sequences: how many rows there are, exactly. How often something is
-//! read is not counted for each table, so that those columns are NULL.
+//! read is not counted for each table, so that those columns are 0.
 
 use arrow::array::RecordBatch;
 use sightline_storage::error::Result;
@@ -32,18 +32,37 @@ fn schema(ctx: &QueryContext, object: &Object<'_>) -> Value {
 
 /// `pg_stat_all_tables` and its parts.
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    let mut rows = Rows::new(relation, ["relid", "schemaname", "relname", "n_live_tup", "n_dead_tup"]);
+    let mut rows = Rows::new(
+        relation,
+        [
+            "relid",
+            "schemaname",
+            "relname",
+            "n_live_tup",
+            "n_dead_tup",
+            "vacuum_count",
+            "last_vacuum",
+            "analyze_count",
+            "last_analyze",
+        ],
+    );
     for table in tables(ctx, relation.name) {
         let (live, dead) = counts(ctx, table.oid());
+        let own = matches!(table, Object::Table(_)).then(|| TableId(table.oid()));
+        let [vacuumed, analyzed] = ctx.database.tended.of(ctx.identity.tenant, own);
         rows.push([
             table.oid().into(),
             schema(ctx, &table),
             table.name().to_string().into(),
             i64::try_from(live).unwrap_or(i64::MAX).into(),
             i64::try_from(dead).unwrap_or(i64::MAX).into(),
+            vacuumed.count.into(),
+            vacuumed.last_us.into(),
+            analyzed.count.into(),
+            analyzed.last_us.into(),
         ]);
     }
-    rows.finish()
+    rows.finish_counters()
 }
 
 /// Rows that are there, and deleted ones that are still stored.
@@ -59,12 +78,17 @@ pub(super) fn build_names(ctx: &QueryContext, relation: &'static Relation) -> Re
     for table in tables(ctx, relation.name) {
         rows.push([table.oid().into(), schema(ctx, &table), table.name().to_string().into()]);
     }
-    rows.finish()
+    rows.finish_counters()
 }
 
 /// `pg_stat_all_indexes`, `pg_statio_all_indexes` and their parts.
 pub(super) fn build_indexes(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["relid", "indexrelid", "schemaname", "relname", "indexrelname"]);
+    for index in crate::catalog::system_index::all().iter().filter(|i| covers(relation.name, &Object::System(i.table)))
+    {
+        let table = index.table;
+        rows.push([table.oid.into(), index.oid.into(), table.schema.into(), table.name.into(), index.name.into()]);
+    }
     for (table, index) in objects::indexes(ctx) {
         let object = Object::Index(table, index);
         if covers(relation.name, &object) {
@@ -72,7 +96,7 @@ pub(super) fn build_indexes(ctx: &QueryContext, relation: &'static Relation) -> 
             rows.push([table.id.0.into(), index.id.0.into(), schema, (&table.name).into(), (&index.name).into()]);
         }
     }
-    rows.finish()
+    rows.finish_counters()
 }
 
 /// `pg_statio_all_sequences` and its parts.
@@ -84,5 +108,5 @@ pub(super) fn build_sequences(ctx: &QueryContext, relation: &'static Relation) -
             rows.push([sequence.id.0.into(), schema(ctx, &object), (&sequence.name).into()]);
         }
     }
-    rows.finish()
+    rows.finish_counters()
 }

@@ -11,7 +11,7 @@ use crate::plan::QueryContext;
 /// `pg_tablespace.oid` of `pg_default`.
 pub(super) const DEFAULT: u32 = 1663;
 /// That of `pg_global`.
-const GLOBAL: u32 = 1664;
+pub(super) const GLOBAL: u32 = 1664;
 
 pub(super) fn build(_ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["oid", "spcname", "spcowner"]);

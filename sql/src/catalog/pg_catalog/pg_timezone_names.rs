@@ -10,9 +10,11 @@ use crate::plan::QueryContext;
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["name", "abbrev", "utc_offset", "is_dst"]);
-    for zone in zone::all_at(ctx.now_us) {
+    for (folder, zone) in
+        ["", "posix/"].into_iter().flat_map(|folder| zone::all_at(ctx.now_us).map(move |zone| (folder, zone)))
+    {
         rows.push([
-            zone.name.into(),
+            format!("{folder}{}", zone.name).into(),
             zone.abbreviation.into_owned().into(),
             Value::Int(i64::from(zone.offset) * 1_000_000),
             zone.daylight.into(),

@@ -224,7 +224,7 @@ struct Entry {
     acl: Value,
 }
 
-const COLUMNS: [&str; 30] = [
+const COLUMNS: [&str; 31] = [
     "oid",
     "typname",
     "typnamespace",
@@ -253,6 +253,7 @@ const COLUMNS: [&str; 30] = [
     "typbasetype",
     "typtypmod",
     "typcollation",
+    "typdefaultbin",
     "typdefault",
     "typacl",
 ];
@@ -362,7 +363,7 @@ impl Entry {
                     base: d.base.oid(),
                     typmod: d.base.typmod(),
                     collation: base.map_or(0, |b| b.collation),
-                    default: d.default.clone(),
+                    default: d.default.as_deref().map(|text| crate::catalog::deparse::shown(ctx, text, &whole)),
                     array,
                     ..entry
                 }
@@ -401,6 +402,7 @@ impl Entry {
             self.base.into(),
             self.typmod.into(),
             self.collation.into(),
+            self.default.clone().into(),
             self.default.into(),
             self.acl,
         ]

@@ -5,9 +5,9 @@ use sightline_storage::catalog::ViewDef;
 use sightline_storage::error::Result;
 use sightline_storage::ids::SUPERUSER;
 
-use crate::catalog::objects;
 use crate::catalog::relation::{self, Relation};
 use crate::catalog::rows::{Rows, Value};
+use crate::catalog::{objects, qualified};
 use crate::plan::QueryContext;
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -29,8 +29,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
 
 /// The query as PostgreSQL prints it, or if that cannot be told as it was written: one blank before, a semicolon behind.
 pub(in crate::catalog) fn view_definition(ctx: &QueryContext, view: &ViewDef, pretty: bool) -> String {
-    let written = || format!(" {};", crate::parser::marks::shown(view.query.trim().trim_end_matches(';')));
-    crate::analysis::view(ctx, view, pretty).unwrap_or_else(written)
+    let written =
+        || format!(" {};", crate::parser::marks::shown(qualified::query(ctx, view).trim().trim_end_matches(';')));
+    crate::analysis::view(ctx, view, pretty).map_or_else(written, |text| qualified::types(ctx, &[], &text))
 }
 
 /// `pg_matviews`, with segments.

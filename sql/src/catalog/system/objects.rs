@@ -58,7 +58,7 @@ pub(super) fn last_run(job: &Job) -> Option<&Arc<Run>> {
 
 pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv\tobject_id:oid schema_name:name name:name kind:text owner:name enabled:bool \
      paused_reason:text consecutive_failures:int8 definition:text definition_version:int8 comment:text \
-     created_at:timestamptz";
+     created_at:timestamptz privileges:_text";
 
 pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, None, &|Object { def, .. }, job| {
@@ -72,6 +72,7 @@ pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result
             def.version.into(),
             def.comment.clone().into(),
             def.created_at.into(),
+            crate::catalog::access::of_object(ctx, def.id.0, def.owner),
         ])
     })
 }

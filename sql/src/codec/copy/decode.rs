@@ -214,6 +214,10 @@ impl CopyDecoder {
             CopyFormat::Binary | CopyFormat::Raw => self.take_binary(&buffer)?,
             CopyFormat::Text | CopyFormat::Csv => self.take_lines(&buffer)?,
         };
+        if self.ended {
+            // What follows the end mark need not even be text.
+            return Ok(());
+        }
         decoded.map_err(|e| self.at_next_line(from_function(&e)))?;
         buffer.drain(..taken);
         if buffer.len() > self.line_max {
@@ -280,7 +284,7 @@ impl CopyDecoder {
     /// As [`push`](CopyDecoder::push), for a last line without newline; 22P04 for a quote that is not closed.
     pub fn finish(&mut self) -> Result<Option<RecordBatch>> {
         let mut last = std::mem::take(&mut self.pending);
-        let decoded = self.decoding.push(&[], true, &mut last);
+        let decoded = if self.ended { Ok(()) } else { self.decoding.push(&[], true, &mut last) };
         decoded.map_err(|e| self.at_next_line(from_function(&e)))?;
         if self.options.format == CopyFormat::Binary {
             if self.header {

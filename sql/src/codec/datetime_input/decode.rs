@@ -634,7 +634,7 @@ impl Moment {
     /// The era and the century put in, and all parts of the date looked at.
     fn validate(&mut self) -> Parsed<()> {
         if self.read & YEAR != 0 && !self.julian {
-            if self.year < i64::from(!self.short_year || self.bc) {
+            if self.year < i64::from(!self.short_year || self.bc) || self.year > i64::from(i32::MAX) {
                 return Err(Fault::Range);
             }
             if self.bc {

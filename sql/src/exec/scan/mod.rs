@@ -140,7 +140,7 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
         return Ok(Arc::new(EmptyExec::new(schema)));
     }
     let contents = Contents { parts: parts.len(), parts_all: request.snapshot.parts.len(), hot_chunks: hot.len() };
-    let source = source(&request, contents, state);
+    let source = source(&request, contents, has_nan(&request, &wanted, &parts), state);
     let count = |name: &'static str, n: u64| {
         MetricBuilder::new(source.metrics()).global_counter(name).add(usize::try_from(n).unwrap_or(usize::MAX));
     };
@@ -172,11 +172,25 @@ pub(crate) fn rows_left(request: &Request<'_>) -> Result<u64> {
     Ok(request.snapshot.hot_rows() + parts.iter().map(rows).sum::<u64>())
 }
 
-fn source(request: &Request<'_>, contents: Contents, state: &dyn Session) -> Arc<dyn FileSource> {
-    let options = TableParquetOptions {
+/// Whether a column that is read has a NaN in one of these parts.
+fn has_nan(request: &Request<'_>, wanted: &[bool], parts: &[Arc<Part>]) -> bool {
+    let columns = request.snapshot.def.columns.iter().zip(request.schema.fields()).zip(wanted);
+    columns.filter(|((_, field), wanted)| **wanted && field.data_type().is_floating()).any(|((column, _), _)| {
+        let has = |part: &Arc<Part>| {
+            part.meta.columns.iter().any(|c| c.column == column.id && c.bounds.is_none() && c.nulls < part.meta.rows)
+        };
+        parts.iter().any(has)
+    })
+}
+
+fn source(request: &Request<'_>, contents: Contents, nan: bool, state: &dyn Session) -> Arc<dyn FileSource> {
+    let mut options = TableParquetOptions {
         global: state.config_options().execution.parquet.clone(),
         ..TableParquetOptions::default()
     };
+    // Parquet's bounds leave NaN out, which is greater than all.
+    options.global.pruning &= !nan;
+    options.global.enable_page_index &= !nan;
     let cache = state.runtime_env().cache_manager.get_file_metadata_cache();
     let reader = CachedParquetFileReaderFactory::new(request.objects.clone(), cache);
     let reader: Arc<dyn ParquetFileReaderFactory> = match request.memory {

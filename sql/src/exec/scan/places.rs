@@ -22,6 +22,29 @@ impl Place {
     pub(crate) const PART: &'static str = "\u{2}part";
     /// The position in the part, or `_row` of a hot row.
     pub(crate) const POSITION: &'static str = "\u{2}position";
+
+    /// What a command calls the row with this part and position.
+    pub(crate) fn named(snapshot: &Arc<TableSnapshot>, (part, position): (i64, i64)) -> Result<Deletes> {
+        let column = |value| -> ArrayRef { Arc::new(Int64Array::from_value(value, 1)) };
+        let mut places = Places::new(snapshot.clone(), std::iter::empty());
+        places.take(&column(part), &column(position))?;
+        places.finish()
+    }
+
+    /// Part and position of the one row that a command calls so.
+    pub(crate) fn of(snapshot: &TableSnapshot, row: &Deletes) -> Option<(i64, i64)> {
+        let Some((path, positions)) = row.parts.first_key_value() else {
+            let own = row.own.min().map(|n| Place::of_own(snapshot, n));
+            return own.or(row.hot.min().map(|n| (HOT, n.cast_signed())));
+        };
+        let part = snapshot.parts.iter().position(|p| p.meta.path == *path)?;
+        Some((i64::try_from(part).ok()?, positions.min()?.into()))
+    }
+
+    /// Those of the `n`th row that the transaction brings.
+    pub(crate) fn of_own(snapshot: &TableSnapshot, n: u64) -> (i64, i64) {
+        (HOT, (snapshot.first_own_row() + n).cast_signed())
+    }
 }
 
 /// The part of rows that are in none.

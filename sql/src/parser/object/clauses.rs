@@ -99,7 +99,7 @@ impl Row {
     pub(crate) fn shares(&self) -> impl Iterator<Item = f64> {
         let (said, others) =
             (self.said_width() as f64, self.charts.iter().filter(|(_, width)| width.is_none()).count() as f64);
-        let whole = if others > 0.0 { crate::chart::ROW_WIDTH as f64 } else { said.max(1.0) };
+        let whole = if others > 0.0 { super::ROW_WIDTH as f64 } else { said.max(1.0) };
         self.charts.iter().map(move |(_, width)| width.map_or((whole - said) / others, |width| width as f64) / whole)
     }
 }

@@ -224,7 +224,7 @@ pub(in crate::plan) struct Planner;
 impl QueryPlanner for Planner {
     async fn create_physical_plan(&self, plan: &LogicalPlan, session: &dyn Session) -> Result<Arc<dyn ExecutionPlan>> {
         DefaultPhysicalPlanner::with_extension_planners(vec![Arc::new(Planner)])
-            .create_physical_plan(plan, session)
+            .create_physical_plan(&crate::plan::rules::finished(plan.clone())?, session)
             .await
     }
 }

@@ -5,9 +5,11 @@ use std::cmp::Ordering;
 
 use arrow::array::{Array, ArrayRef, AsArray, DynComparator, Float64Array, Int64Array, make_comparator};
 use arrow::compute::SortOptions;
-use arrow::datatypes::{Float64Type, Int64Type, IntervalMonthDayNanoType};
+use arrow::compute::kernels::cmp::eq;
+use arrow::datatypes::{DataType, Float64Type, Int64Type, IntervalMonthDayNanoType};
 use datafusion::common::{Result, exec_err};
 use datafusion::scalar::ScalarValue;
+use sightline_numeric::{Numeric, bytes};
 use sightline_storage::error::{Error, SqlState};
 
 use super::{Bound, Frame, Keyed};
@@ -121,7 +123,7 @@ impl Keys {
                 }
                 let mut bounds = bounds.iter();
                 let mut compare = |given: Option<&ArrayRef>| match given.and_then(|_| bounds.next()) {
-                    Some(bound) => make_comparator(keys, bound, SortOptions::default()).map(Some),
+                    Some(bound) => comparator(keys, bound).map(Some),
                     None => Ok(None),
                 };
                 let start = compare(start)?;
@@ -207,4 +209,22 @@ fn integers(keys: &ArrayRef, start: i128, end: i128) -> Result<Values> {
         return Err(size());
     }
     Ok(Values::Integers { keys: keys.as_primitive::<Int64Type>().clone(), start, end })
+}
+
+/// How keys compare with the bounds of rows. An infinite offset from an infinite numeric towards the other end makes NaN, and
+/// bounds no number.
+fn comparator(keys: &ArrayRef, bounds: &ArrayRef) -> Result<DynComparator> {
+    let compare = make_comparator(keys, bounds, SortOptions::default())?;
+    if *keys.data_type() != DataType::Binary {
+        return Ok(compare);
+    }
+    let mut nan = Vec::new();
+    bytes::encode(&Numeric::NaN, &mut nan);
+    let nan = ScalarValue::Binary(Some(bytes::key(&nan).to_vec())).to_scalar()?;
+    let (no_key, no_bound) = (eq(keys, &nan)?, eq(bounds, &nan)?);
+    Ok(Box::new(move |at, row| match no_bound.value(row) && !no_key.value(row) {
+        true if no_key.value(at) => Ordering::Greater,
+        true => Ordering::Equal,
+        false => compare(at, row),
+    }))
 }

@@ -5,6 +5,7 @@ mod build;
 mod cast;
 mod equality;
 mod operators;
+pub(super) mod populate;
 mod subscripts;
 mod types;
 

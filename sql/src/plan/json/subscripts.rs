@@ -42,6 +42,9 @@ pub(super) fn resolved(call: ScalarFunction, schema: &DFSchema) -> Result<Expr> 
     let Some(subscripts) = implementation.downcast_ref::<Subscript>() else { return Ok(Expr::ScalarFunction(call)) };
     let mut arguments = call.args.into_iter();
     let Some(of) = arguments.next() else { return Ok(subscripts.inner.call(vec![])) };
+    if let (SqlType::Name, [at]) = (type_of(&of, schema), arguments.as_slice()) {
+        return Ok(crate::plan::system_types::byte_of_name(of, at.clone()));
+    }
     if type_of(&of, schema) != SqlType::Jsonb {
         return Ok(func.call(std::iter::once(of).chain(arguments).collect()));
     }
@@ -84,6 +87,7 @@ impl ScalarUDFImpl for Subscript {
         let given = args.arg_fields.first().map(|f| (f.data_type().clone(), SqlType::of_field(f)));
         match given {
             Some((_, SqlType::Jsonb)) => Ok(SqlType::Jsonb.field_ref(self.name())),
+            Some((_, SqlType::Name)) if args.arg_fields.len() == 2 => Ok(SqlType::InternalChar.field_ref(self.name())),
             Some((_, SqlType::Json)) => {
                 Err(mismatch("cannot subscript type json because it does not support subscripting"))
             }

@@ -35,15 +35,20 @@ const OF_CASTS: [&str; 12] = [
     "variance",
 ];
 
-/// Makes a cast in an aggregate part of the name that DataFusion gives it.
+/// Makes a cast or subquery in an aggregate, and a cast in a set, part of the name that DataFusion gives it.
 pub(super) fn name_cast(f: &mut Function) {
     let FunctionArguments::List(list) = &mut f.args else { return };
     let [FunctionArg::Unnamed(FunctionArgExpr::Expr(arg))] = list.args.as_mut_slice() else { return };
-    let Expr::Cast { data_type, .. } = arg else { return };
-    if !OF_CASTS.contains(&f.name.to_string().to_lowercase().as_str()) {
-        return;
-    }
-    let ty = Expr::value(Value::SingleQuotedString(data_type.to_string()));
+    let name = f.name.to_string().to_lowercase();
+    let told = match arg {
+        Expr::Cast { expr, data_type, .. } if name == "unnest" && !matches!(**expr, Expr::Value(_)) => {
+            data_type.to_string()
+        }
+        Expr::Cast { data_type, .. } if OF_CASTS.contains(&name.as_str()) => data_type.to_string(),
+        Expr::Subquery(query) if OF_CASTS.contains(&name.as_str()) => query.to_string(),
+        _ => return,
+    };
+    let ty = Expr::value(Value::SingleQuotedString(told));
     *arg = call("explicit", vec![arg.clone(), ty]);
 }
 

@@ -6,8 +6,9 @@ use datafusion::sql::sqlparser::ast::{
     FunctionArguments, Ident, ObjectName, ObjectNamePart, Subscript, Value,
 };
 use sightline_functions::array::any_all::over_array;
+use sightline_storage::error::{Error, Result, SqlState};
 
-use super::calls::call;
+use super::calls::{call, plain_name, texts};
 use super::composites;
 use super::literals::integer;
 
@@ -146,11 +147,38 @@ fn cast_elements(array: &mut Expr, to: &DataType) -> bool {
                     array: false,
                     format: None,
                 };
+                super::literals::reg_cast(other);
                 changed = true;
             }
         }
     }
     changed
+}
+
+/// `json_object('{{a,1},{b,2}}')`: a literal of two dimensions is one of pairs.
+///
+/// # Errors
+/// 2202E for more dimensions than the function takes.
+pub(super) fn pairs(expr: &mut Expr) -> Result<()> {
+    let Expr::Function(f) = expr else { return Ok(()) };
+    let name = plain_name(f);
+    let ("json_object" | "jsonb_object", FunctionArguments::List(list)) = (name.as_str(), &mut f.args) else {
+        return Ok(());
+    };
+    let alone = list.args.len() == 1;
+    for arg in &mut list.args {
+        if let FunctionArg::Unnamed(FunctionArgExpr::Expr(array)) = arg
+            && let Expr::Value(v) = array
+            && let Value::SingleQuotedString(text) = &v.value
+        {
+            match dimensions(text) {
+                0 | 1 => {}
+                2 if alone => *array = texts(array.clone()),
+                _ => return Err(Error::new(SqlState::new("2202E"), "wrong number of array subscripts")),
+            }
+        }
+    }
+    Ok(())
 }
 
 /// `unnest` of an array of several dimensions takes it apart to its elements.

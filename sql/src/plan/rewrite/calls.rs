@@ -28,6 +28,13 @@ pub(super) fn plain_name(f: &Function) -> String {
     }
 }
 
+/// The arguments, if all are values without a name.
+pub(super) fn unnamed(args: &[FunctionArg]) -> Option<Vec<&Expr>> {
+    args.iter()
+        .map(|arg| if let FunctionArg::Unnamed(FunctionArgExpr::Expr(e)) = arg { Some(e) } else { None })
+        .collect()
+}
+
 pub(super) fn function(f: &mut Function) {
     strip_schema(&mut f.name);
     strip_own_schema(&mut f.name);
@@ -90,7 +97,8 @@ pub(super) fn awaited(f: &mut Function) {
 /// `float8(x)` is `x::float8`, and `gen_random_uuid()` a text's cast (<https://www.postgresql.org/docs/15/sql-expressions.html#SQL-SYNTAX-TYPE-CASTS>).
 pub(super) fn cast_by_name(f: &Function) -> Option<Expr> {
     let FunctionArguments::List(list) = &f.args else { return None };
-    if list.args.is_empty() && f.name.to_string().eq_ignore_ascii_case("gen_random_uuid") {
+    let random = ["gen_random_uuid", "uuid_generate_v4", "public.uuid_generate_v4"];
+    if list.args.is_empty() && random.contains(&f.name.to_string().to_lowercase().as_str()) {
         // DataFusion's makes a text of it.
         let expr = Box::new(call("uuid", vec![]));
         return Some(Expr::Cast { kind: CastKind::Cast, expr, data_type: DataType::Uuid, array: false, format: None });
@@ -113,7 +121,7 @@ pub(super) fn cast_by_name(f: &Function) -> Option<Expr> {
         "timestamptz" => DataType::Timestamp(None, TimezoneInfo::Tz),
         "uuid" => DataType::Uuid,
         "bytea" => DataType::Bytea,
-        name @ ("name" | "oid" | "regclass" | "regtype") => {
+        name @ ("bpchar" | "name" | "oid" | "regclass" | "regtype") => {
             DataType::Custom(ObjectName(vec![ObjectNamePart::Identifier(Ident::new(name))]), vec![])
         }
         _ => return None,
@@ -137,7 +145,7 @@ pub(super) fn json_aggregate(f: &Function) -> Option<Expr> {
 }
 
 /// A call of a function whose name is no word.
-pub(super) fn quoted_call(name: &str, arguments: Vec<Expr>) -> Expr {
+pub(in crate::plan) fn quoted_call(name: &str, arguments: Vec<Expr>) -> Expr {
     let mut made = call(name, arguments);
     if let Expr::Function(f) = &mut made {
         f.name = ObjectName(vec![ObjectNamePart::Identifier(Ident::with_quote('"', name))]);
@@ -186,7 +194,7 @@ pub(super) fn variadic(f: &mut Function) -> Result<()> {
 }
 
 /// A literal that is an array of texts.
-fn texts(literal: Expr) -> Expr {
+pub(super) fn texts(literal: Expr) -> Expr {
     let text = ArrayElemTypeDef::SquareBracket(Box::new(DataType::Text), None);
     Expr::Cast {
         kind: CastKind::Cast,

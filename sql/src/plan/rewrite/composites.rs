@@ -1,21 +1,18 @@
-//! Values of composite types (<https://www.postgresql.org/docs/15/rowtypes.html>): `ROW(1, 'x')::t`, `(v).a`, and
-//! `json_populate_record` in FROM, in terms of calls that `plan/composites.rs` knows.
+//! Values of composite types (<https://www.postgresql.org/docs/15/rowtypes.html>): `ROW(1, 'x')::t` and `(v).a`,
+//! in terms of calls that `plan/composites.rs` knows.
 
-use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use datafusion::sql::sqlparser::ast::{
-    AccessExpr, CaseWhen, CastKind, DataType, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident,
-    Value,
+    AccessExpr, CastKind, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Value,
 };
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::{CompositeType, SqlType};
 
-use super::calls::{call, plain_name};
+use super::calls::call;
 use super::records;
 use crate::plan::composites::{FIELD_OF, ROW_OF};
-use crate::plan::domains::unchecked;
 use crate::plan::names::fold;
 use crate::plan::types::sql_type;
-use crate::plan::user_types::{cast_to, said};
+use crate::plan::user_types::cast_to;
 
 /// The values of `ROW(a, b)` or `(a, b)`.
 fn values(expr: &Expr) -> Option<Vec<Expr>> {
@@ -61,39 +58,12 @@ pub(super) fn plain(expr: &Expr) -> Result<Option<Expr>> {
             // A domain checks what was made, and the cast tells others the type.
             Ok(Some(cast_to(made, &ty)))
         }
-        Expr::CompoundFieldAccess { root, access_chain } => Ok(field_access(root, access_chain)),
-        Expr::Function(f) => Ok(populated(f)),
+        Expr::CompoundFieldAccess { root, access_chain } => {
+            Ok(field_access(root, access_chain).or_else(|| field_of_element(root, access_chain)))
+        }
+        Expr::Function(f) => records::record_call(f),
         _ => Ok(None),
     }
-}
-
-/// `json_populate_record(base, j)` as a value, if a cast tells the type of `base`: a row of the members of j.
-fn populated(f: &Function) -> Option<Expr> {
-    let function = plain_name(f);
-    if !matches!(function.as_str(), "json_populate_record" | "jsonb_populate_record") {
-        return None;
-    }
-    let FunctionArguments::List(list) = &f.args else { return None };
-    let [FunctionArg::Unnamed(FunctionArgExpr::Expr(base)), FunctionArg::Unnamed(FunctionArgExpr::Expr(object))] =
-        list.args.as_slice()
-    else {
-        return None;
-    };
-    let Expr::Cast { data_type, .. } = unchecked(base) else { return None };
-    let ty = sql_type(data_type).ok()?;
-    let of = composite(&ty)?;
-    let member = |(name, ty): &(String, SqlType)| {
-        let read = records::member(object, name, &said(ty), &function);
-        or_base(base, object, name, cast_to(read, ty))
-    };
-    let made = call(&format!("{ROW_OF}{}", of.id.oid), of.fields.iter().map(member).collect());
-    Some(Expr::Case {
-        case_token: AttachedToken::empty(),
-        end_token: AttachedToken::empty(),
-        operand: None,
-        conditions: vec![CaseWhen { condition: Expr::IsNull(Box::new(object.clone())), result: base.clone() }],
-        else_result: Some(Box::new(made)),
-    })
 }
 
 fn row_of(of: &CompositeType, given: Vec<Expr>) -> Result<Expr> {
@@ -119,34 +89,20 @@ pub(super) fn field_access(root: &Expr, chain: &[AccessExpr]) -> Option<Expr> {
     Some(fields.into_iter().fold(root.clone(), |of, name| field_of(of, &name)))
 }
 
-fn field_of(of: Expr, name: &str) -> Expr {
+/// `a[1].b`, and whatever follows it.
+fn field_of_element(root: &Expr, chain: &[AccessExpr]) -> Option<Expr> {
+    let at = chain.windows(2).rposition(|pair| matches!(pair, [AccessExpr::Subscript(_), AccessExpr::Dot(_)]))?;
+    let (before, behind) = chain.split_at(at + 1);
+    let access =
+        |root, chain: &[AccessExpr]| Expr::CompoundFieldAccess { root: Box::new(root), access_chain: chain.to_vec() };
+    let element = Expr::Nested(Box::new(access(root.clone(), before)));
+    field_access(&element, behind).or_else(|| Some(access(element, behind)))
+}
+
+pub(super) fn field_of(of: Expr, name: &str) -> Expr {
     call(FIELD_OF, vec![of, text(name)])
 }
 
 fn text(text: &str) -> Expr {
     Expr::value(Value::SingleQuotedString(text.to_string()))
-}
-
-/// The columns that `json_populate_record(base, …)` answers, if the type of `base` is told by a cast.
-pub(super) fn columns_of(base: &Expr) -> Option<Vec<(Ident, DataType)>> {
-    let Expr::Cast { data_type, .. } = unchecked(base) else { return None };
-    let ty = sql_type(data_type).ok()?;
-    let of = composite(&ty)?;
-    Some(of.fields.iter().map(|(name, ty)| (Ident::with_quote('"', name), said(ty))).collect())
-}
-
-/// A field's value out of an object, or where the object has no such member that of `base`.
-pub(super) fn or_base(base: &Expr, object: &Expr, name: &str, value: Expr) -> Expr {
-    let nothing = matches!(unchecked(base), Expr::Cast { expr, .. } if matches!(expr.as_ref(), Expr::Value(v) if v.value == Value::Null));
-    if nothing {
-        return value;
-    }
-    let member = call("jsonb_exists", vec![cast_to(object.clone(), &SqlType::Jsonb), text(name)]);
-    Expr::Case {
-        case_token: AttachedToken::empty(),
-        end_token: AttachedToken::empty(),
-        operand: None,
-        conditions: vec![CaseWhen { condition: member, result: value }],
-        else_result: Some(Box::new(field_of(base.clone(), name))),
-    }
 }

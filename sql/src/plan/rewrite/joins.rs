@@ -5,16 +5,19 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, Ident, Join, JoinConstraint, JoinOperator, ObjectName, ObjectNamePart, OrderByExpr, OrderByKind, Query,
-    Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned, TableFactor, TableWithJoins, Visitor,
-    VisitorMut,
+    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Join, JoinConstraint, JoinOperator,
+    ObjectName, ObjectNamePart, OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind,
+    SetExpr, Spanned, TableFactor, TableWithJoins, Visitor, VisitorMut,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
 
+use super::calls::plain_name;
 use crate::parser::JOIN_ALIAS;
+use crate::parser::with::is;
 use crate::plan::columns::unhide;
 use crate::plan::names::fold;
+use crate::plan::records::ROW;
 use crate::plan::relations::MERGED;
 use crate::walk;
 
@@ -313,6 +316,22 @@ struct Names {
 }
 
 impl Names {
+    /// `ROW(j.*)` has the merged columns as fields.
+    fn spread(&self, f: &mut Function) {
+        let FunctionArguments::List(list) = &mut f.args else { return };
+        let value = |e| FunctionArg::Unnamed(FunctionArgExpr::Expr(e));
+        for argument in std::mem::take(&mut list.args) {
+            let is_meant = |m: &&Merged| match (&argument, &m.alias) {
+                (FunctionArg::Unnamed(FunctionArgExpr::QualifiedWildcard(name)), Some(alias)) => is(name, alias),
+                _ => false,
+            };
+            match self.found.merged.iter().find(is_meant) {
+                Some(merged) => list.args.extend(merged.columns.iter().map(|c| value(merged.column(c)))),
+                None => list.args.push(argument),
+            }
+        }
+    }
+
     fn meant(&mut self, parts: &[Ident]) -> Option<Expr> {
         match parts {
             [column] if self.depth == 0 && !self.found.natural => {
@@ -349,6 +368,11 @@ impl VisitorMut for Names {
     }
 
     fn pre_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<()> {
+        if let Expr::Function(f) = expr
+            && plain_name(f) == ROW
+        {
+            self.spread(f);
+        }
         let meant = match expr {
             Expr::Identifier(ident) => self.meant(std::slice::from_ref(ident)),
             Expr::CompoundIdentifier(parts) => self.meant(parts),

@@ -12,6 +12,7 @@ use sightline_numeric::Numeric;
 use sightline_storage::types::SqlType;
 
 use super::calls::call;
+use crate::codec::array::{self, Element};
 use crate::plan::types::sql_type;
 use crate::plan::user_types::said;
 use crate::walk;
@@ -192,6 +193,14 @@ pub(super) fn reg_cast(expr: &mut Expr) {
     let Ok(ty) = sql_type(data_type) else { return };
     match ty {
         SqlType::Reg(kind) => *expr = call(&format!("{}_in", kind.name()), vec![(**inner).clone()]),
+        SqlType::Array(item) => {
+            if let (SqlType::Reg(_), Expr::Value(literal)) = (item.as_ref(), inner.as_ref())
+                && let Value::SingleQuotedString(text) = &literal.value
+                && let Some(names) = array::parse(text).ok().filter(|names| !names.is_empty())
+            {
+                **inner = looked_up(Element::Nested(names), &item);
+            }
+        }
         SqlType::Text | SqlType::Varchar(_) | SqlType::Name => {
             let Expr::Function(f) = inner.as_ref() else { return };
             let Some(name) = f.name.0.last().and_then(|p| p.as_ident()).map(|i| i.value.clone()) else { return };
@@ -205,6 +214,19 @@ pub(super) fn reg_cast(expr: &mut Expr) {
         }
         _ => {}
     }
+}
+
+/// A part of an array's text whose values are names, with each of them cast to the `reg*` type.
+fn looked_up(element: Element, ty: &SqlType) -> Expr {
+    let value = match element {
+        Element::Null => Value::Null,
+        Element::Value(name) => Value::SingleQuotedString(name),
+        Element::Nested(items) => {
+            let elem = items.into_iter().map(|item| looked_up(item, ty)).collect();
+            return Expr::Array(ast::Array { elem, named: true });
+        }
+    };
+    call(&format!("{ty}_in"), vec![Expr::value(value)])
 }
 
 /// `INTERVAL '1 day 02:03'` and `INTERVAL '3' DAY` read their text as PostgreSQL does, not as DataFusion.

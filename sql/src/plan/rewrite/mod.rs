@@ -7,6 +7,7 @@ mod aggregates;
 mod arrays;
 mod calls;
 mod composites;
+mod ctid;
 mod dependent_groups;
 mod fields;
 mod further;
@@ -14,6 +15,7 @@ mod grouping;
 mod joins;
 mod literals;
 mod operators;
+mod outer_aggregates;
 mod outer_columns;
 mod placement;
 mod queries;
@@ -24,6 +26,7 @@ mod rows;
 mod search;
 mod select_list;
 mod sets;
+mod signatures;
 mod strings;
 mod times;
 mod values;
@@ -55,9 +58,11 @@ use crate::analysis::Meanings;
 use crate::plan::chart;
 use crate::walk;
 
-pub(in crate::plan) use self::calls::named_call;
+pub(in crate::plan) use self::calls::{named_call, quoted_call};
 pub(crate) use self::composites::is_row;
+pub(super) use self::ctid::named as name_ctids;
 pub(crate) use self::literals::needs_type;
+pub(crate) use self::recursion::check as check_recursion;
 
 /// Functions that return sets: in a select list they become `unnest(…)` of DataFusion's list-returning ones.
 const SET_RETURNING: [&str; 7] = [
@@ -104,6 +109,7 @@ pub(super) fn needs_meanings(query: &Query, keys: impl Fn() -> bool) -> bool {
     whole_rows::may_have(query)
         || (dependent_groups::may_have(query) && keys())
         || outer_columns::may_have(query)
+        || outer_aggregates::may_have(query)
         || further::may_have(query)
         || literals::may_have(query)
         || joins::has_natural(query)
@@ -118,6 +124,7 @@ pub(super) fn rewrite(query: &mut Query, meanings: &Meanings) -> Learned {
     pass.learned.failed = search::rewritten(query, meanings).err();
     sets::by_columns(query);
     outer_columns::named(query, meanings);
+    outer_aggregates::computed_before(query, meanings);
     joins::natural_as_using(query, &meanings.natural);
     dependent_groups::named(query, meanings);
     fields::spread(query, &meanings.rows);
@@ -136,6 +143,7 @@ pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -
     pass.learned.failed = search::rewritten(query, meanings).err();
     sets::by_columns(query);
     outer_columns::named(query, meanings);
+    outer_aggregates::computed_before(query, meanings);
     joins::natural_as_using(query, &meanings.natural);
     dependent_groups::named(query, meanings);
     fields::spread(query, &meanings.rows);
@@ -185,6 +193,9 @@ impl VisitorMut for Pass {
     type Break = ();
 
     fn pre_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<()> {
+        if let Err(error) = signatures::call(expr).and_then(|()| arrays::pairs(expr)) {
+            self.learned.failed.get_or_insert(error);
+        }
         match rows::without_rows(expr) {
             Ok(Some(rewritten)) => *expr = rewritten,
             Ok(None) => {}
@@ -299,6 +310,7 @@ impl VisitorMut for Pass {
                 arrays::flattened(f);
                 let other = array_subquery(f)
                     .or_else(|| times::function(f))
+                    .or_else(|| windows::signed(f))
                     .or_else(|| cast_by_name(f))
                     .or_else(|| calls::json_aggregate(f));
                 if let Some(rewritten) = other {
@@ -386,8 +398,10 @@ impl VisitorMut for Pass {
         }
         if let Some(with) = &mut query.with {
             recursion::widen(with);
+            recursion::keep_clauses(with);
         }
         with::name_columns(query);
+        queries::without_columns(&mut query.body);
         self.scopes.enter(query);
         relations::name_single_sets(query);
         for done in [joins::named(query, &mut self.joins), windows::inline_windows(query)] {
@@ -443,6 +457,7 @@ impl VisitorMut for Pass {
         select.selection.iter_mut().chain(&mut select.having).for_each(literals::condition);
         select.selection.iter_mut().for_each(rows::certain);
         table_oids(select);
+        relations::qualify_stars(select);
         if let GroupByExpr::Expressions(exprs, _) = &mut select.group_by {
             exprs.iter_mut().for_each(bare);
             exprs.iter_mut().for_each(set_returning);
@@ -456,6 +471,13 @@ impl VisitorMut for Pass {
     }
 
     fn pre_visit_table_factor(&mut self, factor: &mut TableFactor) -> ControlFlow<()> {
+        match signatures::factor(factor).and_then(|()| records::record_factor(factor)) {
+            Ok(Some(rewritten)) => *factor = rewritten,
+            Ok(None) => {}
+            Err(error) => {
+                self.learned.failed.get_or_insert(error);
+            }
+        }
         if let Some(query) = chart::call::query_of(factor) {
             select_list::name_columns(query, false, &Default::default());
         }
@@ -471,13 +493,6 @@ impl VisitorMut for Pass {
                 *factor = files;
                 return ControlFlow::Continue(());
             }
-            Ok(None) => {}
-            Err(error) => {
-                self.learned.failed.get_or_insert(error);
-            }
-        }
-        match records::record_factor(factor) {
-            Ok(Some(rewritten)) => *factor = rewritten,
             Ok(None) => {}
             Err(error) => {
                 self.learned.failed.get_or_insert(error);

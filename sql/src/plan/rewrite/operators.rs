@@ -21,7 +21,7 @@ fn negative(inner: &Expr) -> Option<Expr> {
                     return Some(call("pg_uminus", vec![inner.clone()]));
                 };
                 let number = matches!(data_type, ast::DataType::Numeric(ast::ExactNumberInfo::None));
-                if format!("-{digits}").parse::<i64>().is_ok() && number {
+                if format!("-{digits}").parse() == Ok(i64::MIN) && number {
                     return Some(smallest(digits));
                 }
                 if !number || !digits.starts_with(|c: char| c.is_ascii_digit() || c == '.') {

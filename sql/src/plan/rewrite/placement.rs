@@ -30,7 +30,8 @@ const WINDOW: [&str; 11] = [
     "nth_value",
 ];
 
-static AGGREGATES: LazyLock<HashSet<String>> = LazyLock::new(|| {
+/// The names of all aggregates.
+pub(super) static AGGREGATES: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let theirs = datafusion::functions_aggregate::all_default_aggregate_functions();
     let all = theirs.into_iter().chain(sightline_functions::register_all_aggregates());
     let json = ["json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg", "grouping"].map(str::to_string);

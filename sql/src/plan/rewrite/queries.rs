@@ -11,6 +11,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 
 use super::calls::call;
 use super::relations::{is_number, table_alias};
+use super::sets::around_body;
 use crate::plan::multisets::WITH_TIES;
 use crate::plan::names::fold;
 use crate::walk;
@@ -22,8 +23,17 @@ use crate::walk;
 pub(super) fn fetch_as_limit(query: &mut Query) -> Result<()> {
     let Some(fetch) = query.fetch.take_if(|f| !f.percent) else { return Ok(()) };
     let one = || Expr::Value(Value::Number("1".to_string(), false).with_empty_span());
-    let mut rows = fetch.quantity.unwrap_or_else(one);
+    // The parser makes a LIMIT of a count that is an expression.
+    let computed = match &query.limit_clause {
+        Some(LimitClause::LimitOffset { limit, .. }) => limit.clone(),
+        _ => None,
+    };
+    let mut rows = fetch.quantity.or(computed).unwrap_or_else(one);
     if fetch.with_ties {
+        if matches!(&rows, Expr::Value(v) if v.value == Value::Null) {
+            let text = "row count cannot be null in FETCH FIRST ... WITH TIES clause";
+            return Err(Error::new(SqlState::new("2201W"), text));
+        }
         if query.order_by.is_none() {
             return Err(Error::new(SqlState::SYNTAX_ERROR, "WITH TIES cannot be specified without ORDER BY clause"));
         }
@@ -34,6 +44,28 @@ pub(super) fn fetch_as_limit(query: &mut Query) -> Result<()> {
         _ => query.limit_clause = Some(LimitClause::LimitOffset { limit: Some(rows), offset: None, limit_by: vec![] }),
     }
     Ok(())
+}
+
+/// Rows without columns are all equal: in a set operation they get a constant, which is not shown.
+pub(super) fn without_columns(body: &mut SetExpr) {
+    fn fill(body: &mut SetExpr) -> bool {
+        match body {
+            SetExpr::Select(select) if select.projection.is_empty() => {
+                select.projection.push(SelectItem::UnnamedExpr(Expr::value(Value::Boolean(true))));
+                true
+            }
+            SetExpr::Query(query) => fill(&mut query.body),
+            SetExpr::SetOperation { left, right, .. } => fill(left) && fill(right),
+            _ => false,
+        }
+    }
+    if matches!(body, SetExpr::SetOperation { .. })
+        && fill(body)
+        && let Some(SetExpr::Select(mut outer)) = around_body(body.clone())
+    {
+        outer.projection.clear();
+        *body = SetExpr::Select(outer);
+    }
 }
 
 /// `x = ANY (SELECT …)` is `x IN (SELECT …)`.

@@ -1,124 +1,122 @@
-//! `json_to_record(j) AS x(a integer, b text)`: a column list in FROM says what is read out of a JSON object
-//! (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-JSON-PROCESSING>).
+//! `json_to_record(j) AS x(a integer, b text)` and `json_populate_record(NULL::t, j)`: a column list or a base says what is read out
+//! of a JSON object (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-JSON-PROCESSING>). Both become calls of
+//! [`populate`].
 
+use std::sync::Arc;
+
+use arrow::datatypes::Fields;
 use datafusion::sql::sqlparser::ast::{
-    self, DataType, Expr, FunctionArg, FunctionArgExpr, Ident, SelectItem, SetExpr, TableFactor, Value,
+    Expr, Function, FunctionArg, FunctionArguments, Ident, SelectItem, SetExpr, TableAlias, TableFactor, Value,
 };
-use sightline_functions::json::{ARRAY_FIELD, CHECKED_SET, FIELD, JSON_FIELD};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
-use super::calls::{call, quoted_call};
-use super::composites;
-use super::relations::table_alias;
-use crate::plan::domains::check_cast;
+use super::calls::{plain_name, quoted_call, unnamed};
+use super::composites::{field_of, is_row};
+use super::relations::{series_query, table_alias};
+use crate::plan::json::populate;
 use crate::plan::names::fold;
+use crate::plan::records::FIELDS;
 use crate::plan::types::sql_type;
+use crate::plan::user_types::cast_to;
 
-/// The name that the object has inside.
-const OBJECT: &str = "object";
+/// The name that the row has inside.
+const ROW: &str = "\u{1}row";
+
+/// A call of one of these functions.
+struct Call {
+    function: String,
+    /// None also for `NULL::record`.
+    base: Option<Expr>,
+    /// What the base is cast to.
+    ty: Option<SqlType>,
+    json: Expr,
+}
+
+impl Call {
+    fn of(function: String, args: &[FunctionArg]) -> Option<Call> {
+        let (family, what) = function.split_once('_').filter(|(family, _)| matches!(*family, "json" | "jsonb"))?;
+        let (mut base, json) = match (what, unnamed(args)?.as_slice()) {
+            ("to_record" | "to_recordset", [json]) => (None, *json),
+            ("populate_record" | "populate_recordset", [base, json] | [base, json, _]) => (Some(*base), *json),
+            _ => return None,
+        };
+        let mut ty = None;
+        if let Some(Expr::Cast { expr, data_type, .. }) = base {
+            ty = sql_type(data_type).ok();
+            if ty.is_none() && data_type.to_string().eq_ignore_ascii_case("record") {
+                base = Some(expr.as_ref()).filter(|e| !matches!(e, Expr::Value(v) if v.value == Value::Null));
+            }
+        }
+        let json = cast_to(json.clone(), if family == "json" { &SqlType::Json } else { &SqlType::Jsonb });
+        Some(Call { function, base: base.cloned(), ty, json })
+    }
+
+    fn written(self) -> Expr {
+        let base = self.base.unwrap_or_else(|| Expr::value(Value::Null));
+        quoted_call(&populate::name(&self.function, self.ty.as_ref()), vec![base, self.json])
+    }
+}
+
+/// Such a function as a value; nothing for any other.
+///
+/// # Errors
+/// 0A000 if nothing tells the type of its rows.
+pub(super) fn record_call(f: &Function) -> Result<Option<Expr>> {
+    let FunctionArguments::List(list) = &f.args else { return Ok(None) };
+    let Some(call) = Call::of(plain_name(f), &list.args) else { return Ok(None) };
+    if call.base.is_none() {
+        let hint = "Provide a non-null record argument, or call the function in the FROM clause using a column \
+                    definition list.";
+        let message = format!("could not determine row type for result of {}", call.function);
+        return Err(Error::unsupported(message).hint(hint));
+    }
+    Ok(Some(call.written()))
+}
 
 /// A lateral subquery in place of the function; nothing for any other relation.
 ///
 /// # Errors
-/// 42601 without a column list.
+/// 42601 for a column list that is missing, or too much.
 pub(super) fn record_factor(factor: &TableFactor) -> Result<Option<TableFactor>> {
     let (name, args, alias) = match factor {
         TableFactor::Table { name, args: Some(args), alias, with_ordinality: false, .. } => (name, &args.args, alias),
         TableFactor::Function { name, args, alias, .. } => (name, args, alias),
         _ => return Ok(None),
     };
-    let Some(function) = name.0.last().and_then(|p| p.as_ident()).map(fold) else { return Ok(None) };
-    let set = match function.as_str() {
-        "json_to_record" | "jsonb_to_record" => false,
-        "json_to_recordset" | "jsonb_to_recordset" => true,
-        "json_populate_record" | "jsonb_populate_record" => false,
-        "json_populate_recordset" | "jsonb_populate_recordset" => true,
-        _ => return Ok(None),
-    };
-    // What a member is missing in is taken from the first argument, which tells the columns.
-    let (base, argument) = match args.as_slice() {
-        [FunctionArg::Unnamed(FunctionArgExpr::Expr(argument))] if function.contains("_to_") => (None, argument),
-        [FunctionArg::Unnamed(FunctionArgExpr::Expr(base)), FunctionArg::Unnamed(FunctionArgExpr::Expr(argument))]
-            if function.contains("_populate_") =>
-        {
-            (Some(base), argument)
-        }
-        _ => return Ok(None),
-    };
-    let missing = || {
-        let message = "a column definition list is required for functions returning \"record\"";
-        Error::new(SqlState::SYNTAX_ERROR, message)
-    };
-    let (mut alias, columns) = match base {
-        Some(base) => match composites::columns_of(base) {
-            Some(columns) => (alias.clone().unwrap_or_else(|| table_alias(&function)), columns),
-            None => return Ok(None),
-        },
-        None => {
-            let alias = alias.clone().ok_or_else(missing)?;
-            let columns = alias.columns.iter().map(|c| c.data_type.clone().map(|t| (c.name.clone(), t)));
-            let columns = columns.collect::<Option<Vec<_>>>().filter(|c| !c.is_empty()).ok_or_else(missing)?;
-            (alias, columns)
-        }
-    };
-    let Ok(mut query) = crate::parser::query("SELECT 1") else { return Ok(None) };
-    let Ok(mut inner) = crate::parser::query("SELECT 1") else { return Ok(None) };
-    let text = |text: &str| Expr::value(Value::SingleQuotedString(text.to_string()));
-    let object = if set {
-        let rows = quoted_call(CHECKED_SET, vec![argument.clone(), text(&function)]);
-        call("unnest", vec![call("json_array_elements", vec![rows])])
-    } else {
-        argument.clone()
-    };
-    if let SetExpr::Select(select) = inner.body.as_mut() {
-        select.projection = vec![SelectItem::ExprWithAlias { expr: object, alias: Ident::with_quote('"', OBJECT) }];
+    let function = name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
+    let Some(mut call) = Call::of(function, args) else { return Ok(None) };
+    let mut alias = alias.clone().unwrap_or_else(|| table_alias(&call.function));
+    let refuse = |why: &str| Err(Error::new(SqlState::SYNTAX_ERROR, format!("a column definition list is {why}")));
+    match defined(&mut alias)? {
+        Some(_) if call.ty.is_some() => return refuse("redundant for a function returning a named composite type"),
+        None if call.base.as_ref().is_none_or(is_row) => return refuse("required for functions returning \"record\""),
+        listed => call.ty = listed.or(call.ty),
     }
-    if let SetExpr::Select(select) = query.body.as_mut() {
-        select.projection = columns
-            .iter()
-            .map(|(name, ty)| {
-                let of = Expr::Identifier(Ident::with_quote('"', OBJECT));
-                let mut value = cast(member(&of, &fold(name), ty, &function), ty);
-                if let Some(base) = base {
-                    let object = Expr::Identifier(Ident::with_quote('"', OBJECT));
-                    value = composites::or_base(base, &object, &fold(name), value);
-                }
-                SelectItem::ExprWithAlias { expr: value, alias: Ident::with_quote('"', fold(name)) }
-            })
-            .collect();
-        let relation = TableFactor::Derived {
-            lateral: false,
-            subquery: Box::new(inner),
-            alias: Some(table_alias(OBJECT)),
-            sample: None,
-        };
-        select.from = vec![ast::TableWithJoins { relation, joins: vec![] }];
+    let named = |expr, name: &str| SelectItem::ExprWithAlias { expr, alias: Ident::with_quote('"', name) };
+    // Fields that the text does not tell, the planner spreads.
+    let (ty, row) = (call.ty.clone(), if call.ty.is_some() { ROW } else { FIELDS });
+    let mut subquery = Box::new(crate::parser::query("SELECT 1")?);
+    if let SetExpr::Select(select) = subquery.body.as_mut() {
+        select.projection = vec![named(call.written(), row)];
     }
-    for column in &mut alias.columns {
-        column.data_type = None;
+    let rows = TableFactor::Derived { lateral: false, subquery, alias: Some(table_alias(row)), sample: None };
+    let Some(mut query) = series_query(rows) else { return Ok(None) };
+    if let (SetExpr::Select(select), Some(SqlType::Composite(of))) =
+        (query.body.as_mut(), ty.as_ref().map(SqlType::base))
+    {
+        let row = Expr::Identifier(Ident::with_quote('"', ROW));
+        select.projection = of.fields.iter().map(|(name, _)| named(field_of(row.clone(), name), name)).collect();
     }
     Ok(Some(TableFactor::Derived { lateral: true, subquery: Box::new(query), alias: Some(alias), sample: None }))
 }
 
-/// The text of a member of an object, for a column of this type.
-pub(super) fn member(object: &Expr, name: &str, ty: &DataType, function: &str) -> Expr {
-    let text = |text: &str| Expr::value(Value::SingleQuotedString(text.to_string()));
-    quoted_call(reader(ty), vec![object.clone(), text(name), text(function)])
-}
-
-/// The function that reads a member for a column of this type.
-fn reader(ty: &DataType) -> &'static str {
-    match sql_type(ty) {
-        Ok(SqlType::Json | SqlType::Jsonb) => JSON_FIELD,
-        Ok(SqlType::Array(_)) => ARRAY_FIELD,
-        _ => FIELD,
+/// Takes a column list with types out of an alias, and answers the record that it makes.
+fn defined(alias: &mut TableAlias) -> Result<Option<SqlType>> {
+    let mut record = SqlType::record(&Fields::empty());
+    for column in &mut alias.columns {
+        let (Some(ty), SqlType::Composite(of)) = (column.data_type.take(), &mut record) else { return Ok(None) };
+        Arc::make_mut(of).fields.push((fold(&column.name), sql_type(&ty)?));
     }
-}
-
-fn cast(expr: Expr, ty: &DataType) -> Expr {
-    let kind = ast::CastKind::Cast;
-    let mut cast = Expr::Cast { kind, expr: Box::new(expr), data_type: ty.clone(), array: false, format: None };
-    check_cast(&mut cast);
-    cast
+    Ok((!std::mem::take(&mut alias.columns).is_empty()).then_some(record))
 }

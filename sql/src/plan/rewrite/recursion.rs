@@ -5,11 +5,12 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     self, Cte, Expr, Function, JoinOperator, LimitClause, Query, Select, SelectItem, SetExpr, SetOperator, TableFactor,
-    Visit, Visitor, With,
+    Visitor, With,
 };
 use sightline_storage::error::{Error, Result, SqlState};
 
 use super::calls::quoted_call;
+use crate::parser::with::{is, references};
 use crate::plan::column_name;
 use crate::plan::names::fold;
 use crate::plan::steps::PLAIN;
@@ -19,7 +20,7 @@ use crate::walk;
 ///
 /// # Errors
 /// 42P19 for what can't be computed step by step, 0A000 for what PostgreSQL has not got either.
-pub(super) fn check(with: &With) -> Result<()> {
+pub(crate) fn check(with: &With) -> Result<()> {
     if !with.recursive {
         return Ok(());
     }
@@ -46,6 +47,28 @@ pub(super) fn widen(with: &mut With) {
                     }
                     _ => {}
                 }
+            }
+        }
+    }
+}
+
+/// Of a UNION in WITH RECURSIVE the planner looks at the two terms only. So a WITH in front of them goes into both, and a query that
+/// does not name itself goes into brackets with its clauses.
+pub(super) fn keep_clauses(with: &mut With) {
+    for cte in with.cte_tables.iter_mut().filter(|_| with.recursive) {
+        let query = cte.query.as_mut();
+        let plain =
+            query.with.is_none() && query.order_by.is_none() && query.limit_clause.is_none() && query.fetch.is_none();
+        if plain || !matches!(*query.body, SetExpr::SetOperation { .. }) {
+            continue;
+        }
+        let whole = query.clone();
+        (query.with, query.order_by, query.limit_clause, query.fetch) = (None, None, None, None);
+        if references(&whole, &fold(&cte.alias.name)) == 0 {
+            *query.body = SetExpr::Query(Box::new(whole));
+        } else if let SetExpr::SetOperation { left, right, .. } = query.body.as_mut() {
+            for term in [left, right] {
+                **term = SetExpr::Query(Box::new(Query { body: term.clone(), ..whole.clone() }));
             }
         }
     }
@@ -92,6 +115,9 @@ fn check_one(cte: &Cte) -> Result<()> {
             format!("recursive query \"{name}\" does not have the form non-recursive-term UNION [ALL] recursive-term");
         return Err(invalid(text));
     };
+    if references(&query.with, &name) > 0 {
+        return Err(misplaced(&name, "within a subquery"));
+    }
     if references(left.as_ref(), &name) > 0 {
         return Err(misplaced(&name, "within its non-recursive term"));
     }
@@ -99,6 +125,7 @@ fn check_one(cte: &Cte) -> Result<()> {
         _ if query.order_by.is_some() => Some("ORDER BY"),
         Some(LimitClause::LimitOffset { offset: Some(_), .. }) => Some("OFFSET"),
         Some(_) => Some("LIMIT"),
+        None if query.fetch.is_some() => Some("LIMIT"),
         None if !query.locks.is_empty() => Some("FOR UPDATE/SHARE"),
         None => None,
     };
@@ -178,46 +205,6 @@ fn check_factor(factor: &TableFactor, name: &str) -> Result<usize> {
         TableFactor::Derived { subquery, .. } => Ok(references(subquery.as_ref(), name)),
         _ => Ok(0),
     }
-}
-
-fn is(table: &ast::ObjectName, name: &str) -> bool {
-    matches!(table.0.as_slice(), [part] if part.as_ident().is_some_and(|i| fold(i) == name))
-}
-
-/// How often something names the query; a WITH of its own may hide it.
-pub(super) fn references(thing: &impl Visit, name: &str) -> usize {
-    struct Count<'a> {
-        name: &'a str,
-        found: usize,
-        hidden: usize,
-    }
-    impl Visitor for Count<'_> {
-        type Break = ();
-
-        fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<()> {
-            self.hidden += usize::from(self.hides(query));
-            ControlFlow::Continue(())
-        }
-
-        fn post_visit_query(&mut self, query: &Query) -> ControlFlow<()> {
-            self.hidden -= usize::from(self.hides(query));
-            ControlFlow::Continue(())
-        }
-
-        fn pre_visit_relation(&mut self, relation: &ast::ObjectName) -> ControlFlow<()> {
-            self.found += usize::from(self.hidden == 0 && is(relation, self.name));
-            ControlFlow::Continue(())
-        }
-    }
-    impl Count<'_> {
-        fn hides(&self, query: &Query) -> bool {
-            let tables = query.with.iter().flat_map(|w| &w.cte_tables);
-            tables.into_iter().any(|cte| fold(&cte.alias.name) == self.name)
-        }
-    }
-    let mut count = Count { name, found: 0, hidden: 0 };
-    let _: ControlFlow<()> = walk::tree(thing, &mut count);
-    count.found
 }
 
 /// Whether a select list has an aggregate of its own, of the usual ones.

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, DataType, Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, ObjectNamePart, Query, Select, SelectItem,
-    SetExpr, TableFactor, Value, VisitorMut,
+    self, DataType, Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, Query, Select, SelectItem, SetExpr,
+    TableFactor, Value, VisitorMut,
 };
 
 use sightline_functions::json::{AS_JSON, AS_JSONB};
@@ -15,6 +15,7 @@ use super::SET_RETURNING;
 use super::calls::{call, quoted_call, strip_schema};
 use super::literals::integer;
 use crate::plan::composites::FIELD_OF_EACH;
+use crate::plan::json::populate;
 use crate::plan::names::fold;
 use crate::plan::user_types::cast_to;
 use crate::walk;
@@ -159,7 +160,11 @@ fn set_query(
     let plain = |n: usize| Ident::with_quote('"', format!("_{}", n + 1));
     let item = |n: usize, expr: Expr| SelectItem::ExprWithAlias { expr, alias: plain(n) };
     let set = |n: usize, expr: Expr| match unnests {
-        true => typed(call("unnest", vec![expr]), types.get(n).and_then(Option::as_ref)),
+        true => {
+            let mut set = call("unnest", vec![expr]);
+            super::sets::subqueries_apart(&mut set);
+            typed(set, types.get(n).and_then(Option::as_ref))
+        }
         false => expr,
     };
     let mut query = crate::parser::query("SELECT 1").ok()?;
@@ -307,11 +312,41 @@ fn empty_factor() -> TableFactor {
     }
 }
 
-/// `c.tableoid` of a relation of the system is its OID.
+/// The relations of a FROM, also those of joins in brackets.
+fn factors(from: &[ast::TableWithJoins]) -> Vec<&TableFactor> {
+    let all = from.iter().flat_map(|t| std::iter::once(&t.relation).chain(t.joins.iter().map(|j| &j.relation)));
+    all.flat_map(|factor| match factor {
+        TableFactor::NestedJoin { table_with_joins, alias: None } => {
+            factors(std::slice::from_ref(table_with_joins.as_ref()))
+        }
+        other => vec![other],
+    })
+    .collect()
+}
+
+/// `SELECT t.* FROM s.t`: the planner wants the name in front of the star as FROM has it.
+pub(super) fn qualify_stars(select: &mut Select) {
+    let last = |name: &ObjectName| name.0.last().and_then(|p| p.as_ident()).map(fold);
+    for item in &mut select.projection {
+        let SelectItem::QualifiedWildcard(ast::SelectItemQualifiedWildcardKind::ObjectName(of), _) = item else {
+            continue;
+        };
+        for factor in factors(&select.from) {
+            if let TableFactor::Table { name, alias: None, args: None, .. } = factor
+                && of.0.len() == 1
+                && last(name) == last(of)
+            {
+                of.clone_from(name);
+            }
+        }
+    }
+}
+
+/// `tableoid` of a relation of the system is its OID, and `xmin` tells that its rows are frozen; in a join only where it has a row.
 pub(super) fn table_oids(select: &mut Select) {
     let mut known = HashMap::new();
-    let factors =
-        select.from.iter().flat_map(|t| std::iter::once(&t.relation).chain(t.joins.iter().map(|j| &j.relation)));
+    let factors = factors(&select.from);
+    let alone = factors.len() == 1;
     for factor in factors {
         let TableFactor::Table { name, alias, args: None, .. } = factor else { continue };
         let parts = name.0.iter().filter_map(|p| p.as_ident()).map(fold).collect::<Vec<_>>();
@@ -320,36 +355,52 @@ pub(super) fn table_oids(select: &mut Select) {
             [schema, relation] => (schema.as_str(), relation),
             _ => continue,
         };
-        if let Some(oid) = crate::catalog::relation_oid(schema, relation) {
-            known.insert(alias.as_ref().map_or_else(|| relation.clone(), |a| fold(&a.name)), oid);
+        // The first column of a catalog is never NULL.
+        let first = crate::catalog::system_columns(schema, relation).next().map(|(name, _)| name);
+        if let Some(found) = crate::catalog::relation_oid(schema, relation).zip(first)
+            && !crate::catalog::is_system_view(schema, relation)
+        {
+            known.insert(alias.as_ref().map_or_else(|| relation.clone(), |a| fold(&a.name)), found);
         }
     }
     if known.is_empty() {
         return;
     }
+    let mut named = 0;
+    let _: ControlFlow<()> = walk::relations(&*select, |_| {
+        named += 1;
+        ControlFlow::Continue(())
+    });
+    let value = |expr: &Expr| {
+        let ((table, (oid, first)), column) = match expr {
+            // A relation of a subquery may have a column `xmin` of its own.
+            Expr::Identifier(column) if alone && (named == 1 || fold(column) != "xmin") => {
+                (known.iter().next()?, column)
+            }
+            Expr::CompoundIdentifier(parts) if parts.len() == 2 => (known.get_key_value(&fold(&parts[0]))?, &parts[1]),
+            _ => return None,
+        };
+        let value = match fold(column).as_str() {
+            "tableoid" => format!("{oid}::oid"),
+            "xmin" => "(SELECT datfrozenxid FROM pg_catalog.pg_database LIMIT 1)".to_string(),
+            _ => return None,
+        };
+        let text = match alone {
+            true => value,
+            false => format!("CASE WHEN {}.{first} IS NOT NULL THEN {value} END", Ident::with_quote('"', table)),
+        };
+        crate::parser::parse_expr(&text).ok()
+    };
     for item in &mut select.projection {
-        if let SelectItem::UnnamedExpr(Expr::CompoundIdentifier(parts)) = item
-            && parts.last().is_some_and(|column| fold(column) == "tableoid")
+        if let SelectItem::UnnamedExpr(column) = item
+            && let Some(expr) = value(column)
         {
-            *item = SelectItem::ExprWithAlias {
-                expr: Expr::CompoundIdentifier(parts.clone()),
-                alias: Ident::new("tableoid"),
-            };
+            *item = SelectItem::ExprWithAlias { expr, alias: Ident::new(crate::plan::column_name(column)) };
         }
     }
     let _: ControlFlow<()> = walk::expressions_mut(select, |expr| {
-        if let Expr::CompoundIdentifier(parts) = expr
-            && let [table, column] = parts.as_slice()
-            && fold(column) == "tableoid"
-            && let Some(oid) = known.get(&fold(table))
-        {
-            *expr = Expr::Cast {
-                kind: ast::CastKind::Cast,
-                expr: Box::new(Expr::value(Value::Number(oid.to_string(), false))),
-                data_type: DataType::Custom(ObjectName(vec![ObjectNamePart::Identifier(Ident::new("oid"))]), vec![]),
-                array: false,
-                format: None,
-            };
+        if let Some(oid) = value(expr) {
+            *expr = oid;
         }
         ControlFlow::Continue(())
     });
@@ -361,6 +412,9 @@ pub(super) fn name_table_function(name: &mut ObjectName, alias: &mut Option<ast:
     let Some(function) = name.0.last().and_then(|p| p.as_ident()).map(fold) else { return };
     if !SET_RETURNING.contains(&function.as_str()) {
         return;
+    }
+    if name.0.len() == 1 {
+        *name = ObjectName::from(vec![Ident::new(&function)]);
     }
     let alias = alias.get_or_insert_with(|| table_alias(&function));
     if alias.columns.is_empty() {
@@ -406,6 +460,7 @@ pub(super) fn series_query(factor: TableFactor) -> Option<Query> {
 /// Functions in a select list that return sets: `SELECT 1 + generate_series(1, 3)` is three rows.
 pub(super) fn set_returning(expr: &mut Expr) {
     let _: ControlFlow<()> = walk::tree_mut(expr, &mut Sets { depth: 0 });
+    super::sets::subqueries_apart(expr);
 }
 
 /// Finds them, but not those of subqueries.
@@ -432,7 +487,10 @@ impl VisitorMut for Sets {
             && f.over.is_none()
             && let Some(name) = f.name.0.last().and_then(|p| p.as_ident()).map(fold)
         {
-            if SET_RETURNING.contains(&name.as_str()) || crate::catalog::set_columns(&name).is_some() {
+            if SET_RETURNING.contains(&name.as_str())
+                || populate::is_set(&name)
+                || crate::catalog::set_columns(&name).is_some()
+            {
                 *expr = call("unnest", vec![expr.clone()]);
             } else if let Some(set) = sightline_functions::set_function(&name) {
                 *expr = match set.columns().as_slice() {

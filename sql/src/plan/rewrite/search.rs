@@ -15,10 +15,10 @@ use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::calls::{call, quoted_call};
-use super::recursion::references;
 use super::relations::{series_query, table_alias};
 use super::whole_rows::leave_out_columns;
 use crate::analysis::Meanings;
+use crate::parser::with::references;
 use crate::parser::{Clauses, clauses};
 use crate::plan::composites::FIELD_OF;
 use crate::plan::names::fold;

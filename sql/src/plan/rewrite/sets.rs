@@ -9,12 +9,13 @@
 //! a query of their own, which is sorted by them, and shows the others ([`in_row_order`]).
 
 use std::collections::HashSet;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     AccessExpr, Distinct, ExcludeSelectItem, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, Ident,
-    LimitClause, ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, TableFactor, Visit, Visitor,
-    VisitorMut, WildcardAdditionalOptions,
+    LimitClause, ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, TableAliasColumnDef,
+    TableFactor, Visit, Visitor, VisitorMut, WildcardAdditionalOptions,
 };
 use sightline_functions::set::SetFunction;
 use sightline_storage::types::SqlType;
@@ -257,7 +258,7 @@ fn around(select: Select, names: Vec<ObjectName>) -> Option<SetExpr> {
 }
 
 /// `SELECT * FROM` the body of a query.
-fn around_body(body: SetExpr) -> Option<SetExpr> {
+pub(super) fn around_body(body: SetExpr) -> Option<SetExpr> {
     let mut inner = crate::parser::query("SELECT 1").ok()?;
     *inner.body = body;
     let alias = Some(table_alias("sets"));
@@ -278,6 +279,35 @@ pub(super) fn named(query: &mut Query) {
     if sorted {
         names_apart(&mut query.body);
     }
+}
+
+/// `unnest((SELECT a FROM t)), unnest((SELECT a FROM u))`: the planner tells sets apart by their names, and calls a subquery as its
+/// column. So that gets a name which only the same query has.
+pub(super) fn subqueries_apart(within: &mut Expr) {
+    if lists_of(within).is_empty() {
+        return;
+    }
+    let _: ControlFlow<()> = walk::expressions_mut(within, |expr| {
+        let Expr::Subquery(query) = expr else { return ControlFlow::Continue(()) };
+        let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(query.to_string());
+        let name = format!("{NAMED}{hash}");
+        if query.order_by.is_none()
+            && let SetExpr::Select(select) = query.body.as_mut()
+            && let [SelectItem::UnnamedExpr(expr)] = select.projection.as_slice()
+        {
+            select.projection =
+                vec![SelectItem::ExprWithAlias { expr: expr.clone(), alias: Ident::with_quote('"', name) }];
+        } else {
+            let mut alias = table_alias("sets");
+            alias.columns.push(TableAliasColumnDef::from_name(name));
+            let relation =
+                TableFactor::Derived { lateral: false, subquery: query.clone(), alias: Some(alias), sample: None };
+            if let Some(named) = series_query(relation) {
+                **query = named;
+            }
+        }
+        ControlFlow::Continue(())
+    });
 }
 
 /// A WITH query with sets as a relation in FROM, of which [`repeated`](crate::plan::repeated) learns while the planner is at

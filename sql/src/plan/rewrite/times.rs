@@ -21,8 +21,7 @@ fn plain(arg: &FunctionArg) -> Option<&Expr> {
     }
 }
 
-/// `current_timestamp(2)` is rounded, `age(t)` counts from midnight today, and `make_interval(days => 3)` names what it
-/// gives.
+/// `current_timestamp(2)` is rounded, and `age(t)` counts from midnight today.
 pub(super) fn function(f: &mut Function) -> Option<Expr> {
     let name = f.name.to_string().to_lowercase();
     let digits = |p: u64| match name.as_str() {
@@ -32,10 +31,6 @@ pub(super) fn function(f: &mut Function) -> Option<Expr> {
         _ => None,
     };
     let args = arguments(f)?;
-    if name == "make_interval" {
-        by_position(args, &["years", "months", "weeks", "days", "hours", "mins", "secs"]);
-        return None;
-    }
     if let [date, time] = args.as_slice()
         && let Some(data_type @ DataType::Timestamp(..)) = named_type(&name)
     {
@@ -80,46 +75,6 @@ fn number(expr: &Expr) -> Option<u64> {
         },
         _ => None,
     }
-}
-
-/// An argument's name, if it has one, and its value: `a => 1`, or `a := 1`, which is an operator to the parser.
-fn given(arg: &FunctionArg) -> Option<(Option<&ast::Ident>, &Expr)> {
-    match arg {
-        FunctionArg::Named { name, arg: FunctionArgExpr::Expr(expr), .. }
-        | FunctionArg::ExprNamed { name: Expr::Identifier(name), arg: FunctionArgExpr::Expr(expr), .. } => {
-            Some((Some(name), expr))
-        }
-        FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::BinaryOp { left, op: BinaryOperator::Assignment, right })) => {
-            match left.as_ref() {
-                Expr::Identifier(name) => Some((Some(name), right)),
-                _ => None,
-            }
-        }
-        other => plain(other).map(|expr| (None, expr)),
-    }
-}
-
-/// Puts named arguments where they belong, with 0 for what lies between.
-fn by_position(args: &mut Vec<FunctionArg>, names: &[&str]) {
-    if !args.iter().any(|a| given(a).is_some_and(|(name, _)| name.is_some())) {
-        return;
-    }
-    let zero = || super::literals::integer(Expr::value(Value::Number("0".to_string(), false)));
-    let mut placed: Vec<Expr> = Vec::new();
-    for arg in args.iter() {
-        match given(arg) {
-            Some((None, expr)) => placed.push(expr.clone()),
-            Some((Some(name), expr)) => {
-                let Some(at) = names.iter().position(|n| *n == crate::plan::fold(name)) else { return };
-                while placed.len() <= at {
-                    placed.push(zero());
-                }
-                placed[at] = expr.clone();
-            }
-            None => return,
-        }
-    }
-    *args = placed.into_iter().map(|e| FunctionArg::Unnamed(FunctionArgExpr::Expr(e))).collect();
 }
 
 /// `(a, b) OVERLAPS (c, d)`.

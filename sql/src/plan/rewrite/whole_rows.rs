@@ -56,7 +56,7 @@ impl Visitor for Names {
 }
 
 /// What a relation of FROM is called, if its row can be asked for.
-fn name_of(factor: &TableFactor) -> Option<String> {
+pub(super) fn name_of(factor: &TableFactor) -> Option<String> {
     match factor {
         TableFactor::Table { alias: Some(alias), .. }
         | TableFactor::Function { alias: Some(alias), .. }
@@ -192,7 +192,8 @@ impl Rows<'_> {
     /// The name of the relation that a row's type is called after, its parts each with their length.
     fn relation(&self, factor: &TableFactor) -> Option<String> {
         let TableFactor::Table { name, args: None, .. } = factor else { return None };
-        let parts = name.0.iter().map(|p| p.as_ident().map(fold)).collect::<Option<Vec<_>>>()?;
+        let own = |part: &Ident| fold(part).split(crate::plan::ctid::COLUMN).next().map(str::to_string);
+        let parts = name.0.iter().map(|p| p.as_ident().and_then(own)).collect::<Option<Vec<_>>>()?;
         if let [only] = parts.as_slice()
             && self.ctes.contains(only)
         {

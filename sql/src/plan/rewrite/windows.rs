@@ -9,6 +9,7 @@ use datafusion::sql::sqlparser::ast::{
     WindowSpec, WindowType,
 };
 use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::types::SqlType;
 
 use super::calls::call;
 use crate::parser::EXCLUDE;
@@ -293,4 +294,14 @@ fn has_columns(expr: &Expr) -> bool {
         }
     }
     walk::tree(expr, &mut Find { depth: 0 }).is_break()
+}
+
+/// DataFusion counts rows without a sign, which beside an integer would make a numeric.
+pub(super) fn signed(f: &Function) -> Option<Expr> {
+    let ty = match f.over.as_ref().map(|_| super::calls::plain_name(f))?.as_str() {
+        "row_number" | "rank" | "dense_rank" => SqlType::BigInt,
+        "ntile" => SqlType::Integer,
+        _ => return None,
+    };
+    Some(crate::plan::cast_to(Expr::Function(f.clone()), &ty))
 }

@@ -3,10 +3,10 @@
 
 use std::ops::ControlFlow;
 
-use datafusion::sql::sqlparser::ast::{Cte, Expr, Ident, ObjectNamePart, Query, SetExpr, TableFactor, VisitorMut};
+use datafusion::sql::sqlparser::ast::{Expr, Ident, ObjectNamePart, Query, SetExpr, TableFactor, VisitorMut};
 
-use super::recursion::references;
 use super::relations::{series_query, table_alias};
+use crate::parser::with::{order, references};
 use crate::plan::columns::hide;
 use crate::plan::ctes::MARK;
 use crate::plan::names::fold;
@@ -107,7 +107,8 @@ pub(super) fn share(query: &mut Query) {
 }
 
 /// Functions that answer otherwise each time.
-const VOLATILE: [&str; 5] = ["random", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_sleep"];
+const VOLATILE: [&str; 6] =
+    ["random", "uuid_generate_v4", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_sleep"];
 
 fn is_volatile(query: &Query) -> bool {
     let found = walk::expressions(query, |e| match e {
@@ -119,23 +120,6 @@ fn is_volatile(query: &Query) -> bool {
         _ => ControlFlow::Continue(()),
     });
     found.is_break()
-}
-
-/// Puts each query behind those that it names, as far as that goes; else they stay where they are.
-fn order(tables: &mut Vec<Cte>) {
-    let names = tables.iter().map(|cte| fold(&cte.alias.name)).collect::<Vec<_>>();
-    let needs = |cte: &Cte, name: &String| references(cte.query.as_ref(), name) > 0;
-    let forward = |n: usize| names[n + 1..].iter().any(|later| needs(&tables[n], later));
-    if !(0..tables.len()).any(forward) {
-        return;
-    }
-    let mut rest = std::mem::take(tables);
-    while !rest.is_empty() {
-        let names = rest.iter().map(|cte| fold(&cte.alias.name)).collect::<Vec<_>>();
-        let free = |n: &usize| !names.iter().enumerate().any(|(m, name)| m != *n && needs(&rest[*n], name));
-        let next = (0..rest.len()).find(free).unwrap_or(0);
-        tables.push(rest.remove(next));
-    }
 }
 
 /// Gives a relation of this name another, and the old one as its alias.

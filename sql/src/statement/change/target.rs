@@ -14,6 +14,7 @@ use sightline_storage::types::SqlType;
 
 use crate::exec::scan::{Place, Places};
 use crate::parser::{self, change::Change};
+use crate::plan::parts::Part;
 use crate::plan::{QueryContext, Relation, cast_to, column_default, fold, is_row, resolve_relation, target_name};
 use crate::statement::insert::{is_default, is_null, is_text_literal, placeholder};
 
@@ -70,7 +71,7 @@ impl<'a> Target<'a> {
     /// other relations; for DELETE what it returns.
     ///
     /// # Errors
-    /// 42703, 42601; 0A000 for parts of columns.
+    /// 42703, 42601, 42804.
     pub(in crate::statement) fn query(&self, ctx: &QueryContext) -> Result<ast::Query> {
         let mut items = vec![item(self.column(Place::PART)), item(self.column(Place::POSITION))];
         match &self.change.assignments {
@@ -98,9 +99,21 @@ impl<'a> Target<'a> {
             *alias = Some(TableAlias { explicit: true, name: self.ident(), columns: Vec::new(), at: None });
         }
         select.from.extend(self.change.from.iter().cloned());
-        select.selection.clone_from(&self.change.selection);
+        // The row of a cursor is known only once the statement runs: see `at`.
+        select.selection = if self.change.cursor().is_some() { Some(never()) } else { self.change.selection.clone() };
         query.with.clone_from(&self.change.with);
         Ok(query)
+    }
+
+    /// The statement for the row with this part and position alone.
+    pub(in crate::statement) fn at(&self, place: Option<(i64, i64)>) -> Change {
+        let both = |left, op, right| Expr::BinaryOp { left: Box::new(left), op, right: Box::new(right) };
+        let is = |name, n: i64| {
+            both(self.column(name), ast::BinaryOperator::Eq, Expr::value(ast::Value::Number(n.to_string(), false)))
+        };
+        let there =
+            |(part, position)| both(is(Place::PART, part), ast::BinaryOperator::And, is(Place::POSITION, position));
+        Change { selection: Some(place.map_or_else(never, there)), ..self.change.clone() }
     }
 
     /// The name under which the planner finds the table with the places of its rows.
@@ -142,15 +155,23 @@ impl<'a> Target<'a> {
         assignments: &[ast::Assignment],
     ) -> Result<Vec<Expr>> {
         let mut values: Vec<Option<Expr>> = vec![None; self.table.columns.len()];
+        let mut whole = vec![false; values.len()];
         for assignment in assignments {
             for (name, value) in pairs(assignment)? {
                 let position = self.position(&name)?;
                 let column = &self.table.columns[position];
-                if values[position].is_some() {
+                whole[position] |= name.0.len() == 1;
+                if whole[position] && values[position].is_some() {
                     let text = format!("multiple assignments to same column \"{}\"", column.name);
                     return Err(Error::new(SqlState::SYNTAX_ERROR, text));
                 }
-                values[position] = Some(assigned(ctx, value, column)?);
+                values[position] = Some(if whole[position] {
+                    assigned(ctx, value, column)?
+                } else {
+                    fills_itself(column)?;
+                    let old = values[position].take().unwrap_or_else(|| self.column(&column.name));
+                    Part::of(column, &name)?.assigned(old, value)?
+                });
             }
         }
         let columns = self.table.columns.iter().zip(values);
@@ -158,15 +179,7 @@ impl<'a> Target<'a> {
     }
 
     fn position(&self, name: &ObjectName) -> Result<usize> {
-        let [ObjectNamePart::Identifier(ident)] = name.0.as_slice() else {
-            let qualified = name.0.first().and_then(|p| p.as_ident()).map(fold);
-            let known = |name: &String| self.table.column(name).is_some();
-            if let Some(first) = qualified.filter(|n| !known(n)) {
-                return Err(self.no_column(&first));
-            }
-            return Err(Error::unsupported("assignment to a part of a column is not supported"));
-        };
-        let wanted = fold(ident);
+        let wanted = name.0.first().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
         let found = self.table.columns.iter().position(|c| c.name == wanted);
         found.ok_or_else(|| self.no_column(&wanted))
     }
@@ -206,6 +219,10 @@ impl<'a> Target<'a> {
         }
         items
     }
+}
+
+fn never() -> Expr {
+    Expr::value(ast::Value::Boolean(false))
 }
 
 fn item(expr: Expr) -> SelectItem {
@@ -332,6 +349,7 @@ pub(in crate::statement) fn valued(value: Expr, column: &ColumnDef) -> Expr {
     if placeholder(&value).is_some() {
         let ty = match column.ty.base() {
             SqlType::Varchar(_) | SqlType::Char(_) => SqlType::Text,
+            _ if users => column.ty.clone(),
             SqlType::Numeric(_) => SqlType::Numeric(None),
             other => other.plain(),
         };

@@ -44,7 +44,12 @@ pub(super) async fn direct(
     if rows.iter().any(|row| row.content.len() != width) {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "VALUES lists must all be the same length"));
     }
-    if rows.iter().flat_map(|row| &row.content).any(is_row) {
+    // This is told before anything is worked out: what is drawn from a sequence is not given back.
+    let needs_query = |(item, position): (&ast::Expr, &usize)| match placeholder(item) {
+        Some(n) => !parameters.get(n).is_some_and(|value| fits(value, &table.columns[*position].ty)),
+        None => is_row(item) || !(is_default(item) || is_constant(item)),
+    };
+    if rows.iter().flat_map(|row| row.content.iter().zip(targets)).any(needs_query) {
         return Ok(None);
     }
     if rows.len() <= ROWS_MAX {

@@ -8,10 +8,9 @@ use std::sync::Arc;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::{self, Visitor, VisitorMut};
 use futures::TryStreamExt;
-use sightline_storage::error::{Error, Result};
+use sightline_storage::error::Result;
 
-use super::select;
-use crate::answer::Answer;
+use super::read;
 use crate::parser;
 use crate::parser::change::Change;
 use crate::plan::{Given, given_name};
@@ -46,17 +45,24 @@ pub(in crate::statement) async fn resolved(
         }
     });
     for query in &queries {
-        let answer = Box::pin(select(session, prepared, query, parameters.to_vec())).await?;
-        let Answer::Rows { columns, mut rows, tag: _ } = answer else {
-            return Err(Error::internal("a query without rows"));
-        };
-        let mut found = Returned::new(session.context()?.as_ref(), columns);
-        while let Some(batch) = rows.try_next().await? {
-            found.push(batch)?;
-        }
-        given.push(Arc::new(found.given("locked rows")?));
+        given.push(at_hand(session, prepared, query, parameters).await?);
     }
     Ok(Some(Resolved { change, given }))
+}
+
+/// The rows of a query that locks them, as a relation.
+pub(in crate::statement) async fn at_hand(
+    session: &mut Session,
+    prepared: &Prepared,
+    query: &ast::Query,
+    parameters: &[ScalarValue],
+) -> Result<Arc<Given>> {
+    let (columns, mut rows, _) = Box::pin(read(session, prepared, query, parameters.to_vec())).await?;
+    let mut found = Returned::new(session.context()?.as_ref(), columns);
+    while let Some(batch) = rows.try_next().await? {
+        found.push(batch)?;
+    }
+    Ok(Arc::new(found.given("locked rows")?))
 }
 
 /// A change whose inner queries lock nothing, for who wants to know what it answers.

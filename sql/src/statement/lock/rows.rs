@@ -15,25 +15,29 @@ use sightline_storage::keys::KeyHasher;
 
 use crate::advisory::{Key, Lasts, Request};
 use crate::authorize::{Action, authorize};
+use crate::parser::JOIN_ALIAS;
 use crate::plan::{QueryContext, Relation, fold, resolve_relation};
 
-/// A table whose rows have a primary key.
+/// A table whose rows are locked by their primary key. Without one that can be told by a hash, all its rows have one lock.
 pub(super) struct Keyed {
     pub(super) table: Arc<TableDef>,
     /// The names of the key's columns.
     pub(super) columns: Vec<String>,
-    hasher: KeyHasher,
+    hasher: Option<KeyHasher>,
 }
 
 impl Keyed {
-    /// None if there is no primary key, or none that can be told by a hash.
-    pub(super) fn of(ctx: &QueryContext, table: &Arc<TableDef>) -> Option<Keyed> {
+    pub(super) fn of(ctx: &QueryContext, table: &Arc<TableDef>) -> Keyed {
+        Keyed::by_key(ctx, table).unwrap_or_else(|| Keyed { table: table.clone(), columns: Vec::new(), hasher: None })
+    }
+
+    fn by_key(ctx: &QueryContext, table: &Arc<TableDef>) -> Option<Keyed> {
         let index = table.primary_key()?;
         let name = |id: &ColumnId| Some(table.column_by_id(*id)?.name.clone());
         Some(Keyed {
             table: table.clone(),
             columns: index.key_columns()?.iter().map(name).collect::<Option<_>>()?,
-            hasher: KeyHasher::new(ctx.identity.tenant, table, index)?,
+            hasher: Some(KeyHasher::new(ctx.identity.tenant, table, index)?),
         })
     }
 
@@ -41,10 +45,17 @@ impl Keyed {
     ///
     /// # Errors
     /// XX000 for columns of another key.
-    pub(super) fn requests(&self, ctx: &QueryContext, keys: &[ArrayRef], shared: bool) -> Result<Vec<Option<Request>>> {
+    pub(super) fn requests(
+        &self,
+        ctx: &QueryContext,
+        keys: &[ArrayRef],
+        rows: usize,
+        shared: bool,
+    ) -> Result<Vec<Option<Request>>> {
         let (pid, tenant, table) = (ctx.pid, ctx.identity.tenant, self.table.id.0);
         let request = |hash| Request { pid, tenant, key: Key::Row(table, hash), shared, lasts: Lasts::Transaction };
-        Ok(self.hasher.hashes(keys)?.into_iter().map(|hash| hash.map(request)).collect())
+        let Some(hasher) = &self.hasher else { return Ok(vec![Some(request(0)); rows]) };
+        Ok(hasher.hashes(keys)?.into_iter().map(|hash| hash.map(request)).collect())
     }
 }
 
@@ -55,7 +66,7 @@ pub(super) struct Locked {
     pub(super) shared: bool,
     pub(super) wait: Option<NonBlock>,
     /// What it goes by in the query.
-    name: Ident,
+    pub(super) name: Ident,
 }
 
 /// The query as one that locks nothing.
@@ -97,8 +108,7 @@ fn clause(lock: Option<&LockClause>) -> String {
 /// The tables whose rows a query locks.
 ///
 /// # Errors
-/// With PostgreSQL's texts, 0A000 for what cannot be locked, 42P01 and 42601 for names behind OF; 0A000 for a table without a
-/// primary key; 42501.
+/// With PostgreSQL's texts, 0A000 for what cannot be locked, 42P01 and 42601 for names behind OF; 42501.
 pub(super) fn locked(ctx: &QueryContext, query: &ast::Query) -> Result<Vec<Locked>> {
     let mut sources = Vec::new();
     for from in &plain_select(query)?.from {
@@ -106,6 +116,12 @@ pub(super) fn locked(ctx: &QueryContext, query: &ast::Query) -> Result<Vec<Locke
     }
     let mut all: Vec<Locked> = Vec::new();
     for lock in &query.locks {
+        if lock.nonblock == Some(NonBlock::SkipLocked) && query.fetch.as_ref().is_some_and(|fetch| fetch.with_ties) {
+            return Err(Error::new(
+                SqlState::SYNTAX_ERROR,
+                "SKIP LOCKED and WITH TIES options cannot be used together",
+            ));
+        }
         let named = named(lock)?;
         let is_meant = |source: &&Source| named.as_ref().is_none_or(|name| *name == fold(&source.name));
         let mut meant = sources.iter().filter(is_meant).peekable();
@@ -122,14 +138,7 @@ pub(super) fn locked(ctx: &QueryContext, query: &ast::Query) -> Result<Vec<Locke
                 continue;
             }
             authorize(&ctx.identity, Action::UpdateColumns(table, &[]))?;
-            let Some(keyed) = Keyed::of(ctx, table) else {
-                let text = format!(
-                    "{} of table \"{}\" without a primary key is not supported",
-                    clause(Some(lock)),
-                    table.name
-                );
-                return Err(Error::unsupported(text).hint("Add one, or lock the table by LOCK TABLE."));
-            };
+            let keyed = Keyed::of(ctx, table);
             all.push(Locked { keyed, shared, wait: lock.nonblock, name: source.name.clone() });
         }
     }
@@ -181,6 +190,10 @@ enum Kind {
     With,
     Function,
     Subquery,
+    /// A join with an alias, which hides its tables.
+    Join,
+    /// The alias of a USING.
+    Using,
 }
 
 impl Source {
@@ -192,7 +205,9 @@ impl Source {
             Kind::Table(table) => Ok(Some(table)),
             Kind::With if named => refused("cannot be applied to a WITH query"),
             Kind::Function if named => refused("cannot be applied to a function"),
-            Kind::System | Kind::With | Kind::Function => Ok(None),
+            Kind::Join | Kind::Using if named => refused("cannot be applied to a join"),
+            Kind::Join => refused("of a join with an alias is not supported"),
+            Kind::System | Kind::With | Kind::Function | Kind::Using => Ok(None),
             Kind::Subquery => refused("of a view or a subquery is not supported"),
         }
     }
@@ -215,6 +230,7 @@ fn add_sources(
         };
         factors.iter_mut().for_each(|(_, nullable)| *nullable |= left);
         factors.push((&join.relation, nullable || right));
+        sources.extend(using_alias(&join.join_operator).map(|name| Source { name, kind: Kind::Using, nullable }));
     }
     for (factor, nullable) in factors {
         if let TableFactor::NestedJoin { table_with_joins, alias: None } = factor {
@@ -225,6 +241,22 @@ fn add_sources(
         sources.push(Source { name, kind, nullable });
     }
     Ok(())
+}
+
+fn using_alias(join: &JoinOperator) -> Option<Ident> {
+    use JoinOperator as J;
+    let (J::Join(on)
+    | J::Inner(on)
+    | J::Left(on)
+    | J::LeftOuter(on)
+    | J::Right(on)
+    | J::RightOuter(on)
+    | J::FullOuter(on)) = join
+    else {
+        return None;
+    };
+    let ast::JoinConstraint::Using(names) = on else { return None };
+    Some(Ident::with_quote('"', names.last()?.0.last()?.as_ident()?.value.strip_prefix(JOIN_ALIAS)?))
 }
 
 /// What a relation goes by, and what it is.
@@ -259,6 +291,7 @@ fn source(ctx: &QueryContext, query: &ast::Query, factor: &TableFactor) -> Resul
         TableFactor::Derived { alias, .. } => {
             Ok((alias.as_ref().map_or_else(unnamed, |a| a.name.clone()), Kind::Subquery))
         }
+        TableFactor::NestedJoin { alias: Some(alias), .. } => Ok((alias.name.clone(), Kind::Join)),
         _ => Ok((unnamed(), Kind::Subquery)),
     }
 }
@@ -280,5 +313,9 @@ pub(super) fn with_keys(query: &ast::Query, locked: &[Locked]) -> ast::Query {
 /// How many rows of these tables others have locked.
 pub(super) fn of_others(ctx: &QueryContext, locked: &[Locked]) -> usize {
     let locks = &ctx.database.advisory;
-    locked.iter().map(|l| locks.rows_of_others(ctx.identity.tenant, l.keyed.table.id.0, ctx.pid)).sum()
+    let rows = |l: &Locked| match locks.rows_of_others(ctx.identity.tenant, l.keyed.table.id.0, ctx.pid) {
+        1.. if l.keyed.hasher.is_none() => usize::MAX,
+        rows => rows,
+    };
+    locked.iter().map(rows).fold(0, usize::saturating_add)
 }

@@ -1,6 +1,6 @@
 //! The query of a MERGE, and what becomes of its rows.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
@@ -80,14 +80,15 @@ fn as_change(merge: &Merge) -> Change {
 impl<'a> Steps<'a> {
     /// # Errors
     /// As for INSERT and UPDATE: 42703, 42701, 42601, 428C9.
-    pub(super) fn of(ctx: &QueryContext, merge: &'a Merge) -> Result<Steps<'a>> {
+    pub(super) fn of(ctx: &Arc<QueryContext>, merge: &'a Merge) -> Result<Steps<'a>> {
         let change = as_change(merge);
         let target = Target::find(ctx, &change)?;
         let table = target.table.clone();
-        let action = chosen(&target, &merge.clauses);
+        let clauses = sided(ctx, merge);
+        let action = chosen(&target, &clauses);
         let mut items = vec![target.column(Place::PART), target.column(Place::POSITION), action.clone()];
         let mut steps = Vec::with_capacity(merge.clauses.len());
-        for (number, clause) in (1..).zip(&merge.clauses) {
+        for (number, clause) in (1..).zip(&clauses) {
             let all = || (0..table.columns.len()).collect();
             let (kind, targets, values) = match &clause.action {
                 Action::Nothing => (Kind::Nothing, Vec::new(), Vec::new()),
@@ -146,6 +147,30 @@ impl<'a> Steps<'a> {
         }
         Returning::plan(ctx, &written, &self.table, target.name(), &others, parameters).map(Some)
     }
+}
+
+/// The clauses, with the relation in front of each column where only one side is seen: in the join both are.
+fn sided(ctx: &Arc<QueryContext>, merge: &Merge) -> Vec<When> {
+    let (mut clauses, sides) = (merge.clauses.clone(), crate::analysis::merge_meanings(ctx, merge).sided);
+    let qualify = |expr: &mut Expr| {
+        if let Expr::Identifier(column) = expr
+            && let Some(table) = sides.get(&column.span.start)
+        {
+            *expr = Expr::CompoundIdentifier(vec![Ident::with_quote('"', table), column.clone()]);
+        }
+        ControlFlow::Continue(())
+    };
+    for clause in &mut clauses {
+        let values: Vec<&mut Expr> = match &mut clause.action {
+            Action::Nothing | Action::Delete => Vec::new(),
+            Action::Update(set) => set.iter_mut().map(|assignment| &mut assignment.value).collect(),
+            Action::Insert(new) => new.values.iter_mut().flatten().collect(),
+        };
+        for value in values.into_iter().chain(&mut clause.condition) {
+            let _: ControlFlow<()> = crate::walk::expressions_mut(value, qualify);
+        }
+    }
+    clauses
 }
 
 /// The source joined with the target, so that rows of one side which have none on the other come as well if a clause wants them.
@@ -233,6 +258,9 @@ fn only_for(value: Expr, action: &Expr, clause: i32) -> Expr {
 /// The new row of an INSERT: its values, and the columns they go to. DEFAULT is left to the table.
 fn new_row(table: &TableDef, new: &New) -> Result<(Vec<usize>, Vec<Expr>)> {
     let Some(values) = &new.values else { return Ok((Vec::new(), Vec::new())) };
+    if new.columns.iter().any(|name| name.0.len() > 1) {
+        return Err(Error::unsupported("parts of columns are not supported in the INSERT of MERGE"));
+    }
     let targets = insert::columns(table, new.columns.iter().map(names::last))?;
     insert::check_width(values.len(), &targets, !new.columns.is_empty())?;
     let mut row = (Vec::new(), Vec::new());

@@ -3,7 +3,8 @@
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{TableId, ViewId};
 
-use crate::chart::{ROW_WIDTH, is_reserved};
+use crate::chart::is_reserved;
+use crate::parser::object::ROW_WIDTH;
 use crate::parser::object::Source;
 use crate::plan::QueryContext;
 use crate::watch::Object;

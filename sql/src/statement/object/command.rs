@@ -110,7 +110,7 @@ fn check_names(session: &mut Session, statement: &Arc<Statement>) -> Result<()> 
 }
 
 /// The error without its place, which is one in the command and not in the statement.
-pub(super) fn inside(e: Error, context: &str) -> Error {
+pub(crate) fn inside(e: Error, context: &str) -> Error {
     let mut error = Error::new(e.code(), e.message()).context(context);
     if let Some(detail) = e.get_detail() {
         error = error.detail(detail);

@@ -92,6 +92,7 @@ pub(in crate::statement) async fn alter(session: &mut Session, alter: &AlterTabl
             AlterAction::ValidateConstraint(name) => constraints::validate(&mut table, name)?,
             AlterAction::AlterConstraint(key) => constraints::alter(&mut table, key)?,
             AlterAction::ClusterOn(index) => constraints::cluster_on(&mut table, index.as_deref())?,
+            AlterAction::Tune(name, how) => crate::statement::tuning::column(&table, name, how)?,
             AlterAction::Unsupported(text) => return Err(Error::unsupported(*text)),
             AlterAction::SetOptions(options) => layout::set_options(&mut table, options, Some(now_us))?,
             AlterAction::ResetOptions(names) => layout::reset_options(&mut table, names, now_us)?,
@@ -530,6 +531,9 @@ fn rename_table(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<TableD
         table.version += 1;
     }
     let mut ops = sequence::follow(ctx, &table);
+    if matches!(to, RenameTo::Name(_) | RenameTo::Schema(_)) {
+        ops.extend(super::followers(ctx, table.id.0, table.schema, &table.name)?);
+    }
     ops.insert(0, Op::PutTable(table));
     session.apply(allowed, ops)?;
     let changed = session.context()?;

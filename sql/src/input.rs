@@ -1,4 +1,6 @@
 //! Single values from text and binary: parameters of statements and typed literals.
+//!
+//! They are DataFusion's scalars, so this lies beside [`crate::codec`], which `fuzz/` compiles without DataFusion.
 
 use std::sync::Arc;
 
@@ -7,11 +9,8 @@ pub use datafusion::scalar::ScalarValue;
 use sightline_storage::error::Result;
 use sightline_storage::types::SqlType;
 
-use super::build::ColumnBuilder;
-use super::{Format, Style, float, scalar};
-
-/// What is said of bytes that are more than the value has.
-pub const INCORRECT_BINARY: &str = "incorrect binary data format";
+use crate::codec::build::ColumnBuilder;
+use crate::codec::{Format, Style, float, scalar};
 
 /// A value of `ty` from its text.
 ///

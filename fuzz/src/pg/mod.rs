@@ -1,0 +1,14 @@
+//! The targets that read what comes over the wire, beside the files of `server/src/pg`, which show nothing to outsiders.
+
+mod choices;
+pub(crate) mod copy;
+pub(crate) mod protocol;
+
+#[path = "../../../server/src/pg/hello.rs"]
+mod hello;
+#[path = "../../../server/src/pg/message.rs"]
+mod message;
+#[path = "../../../server/src/pg/sasl.rs"]
+mod sasl;
+#[path = "../../../server/src/pg/wire.rs"]
+mod wire;

@@ -1,0 +1,20 @@
+//! `pg_init_privs`: the access lists that `pg_catalog` has from the start, so that a dump does not take them for grants.
+
+use arrow::array::RecordBatch;
+use sightline_storage::catalog::access::Grantable;
+use sightline_storage::error::Result;
+use sightline_storage::ids::PG_CATALOG;
+
+use super::pg_description::{PG_CLASS, PG_NAMESPACE};
+use crate::catalog::access::{of_system, shown};
+use crate::catalog::relation::{self, Relation};
+use crate::plan::QueryContext;
+
+pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let inside = relation::all().iter().filter(|r| r.schema_oid() == PG_CATALOG.0);
+    let all =
+        inside.map(|r| (r.oid, PG_CLASS, Grantable::Table)).chain([(PG_CATALOG.0, PG_NAMESPACE, Grantable::Schema)]);
+    relation.of(all.map(|(oid, class, kind)| {
+        Ok(vec![oid.into(), class.into(), 0.into(), "i".into(), shown(ctx, &of_system(kind)).into()])
+    }))
+}

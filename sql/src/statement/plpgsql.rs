@@ -1,0 +1,250 @@
+//! DO (<https://www.postgresql.org/docs/15/sql-do.html>). Each expression is a SELECT and each variable in it a parameter; all of
+//! them are statements of the session, in its transaction and with its rights.
+
+mod sql;
+
+use std::collections::HashMap;
+
+use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::types::SqlType;
+
+use self::sql::{Bound, Datum, Row};
+use super::object::command::inside;
+use crate::answer::{Answer, Notice};
+use crate::parser::plpgsql::{self, Block, Leave, Sql, Step};
+use crate::parser::utility::Transaction;
+use crate::session::Session;
+
+/// The savepoint of a block with handlers. No user can write its name, nor make one while the block runs.
+const SAVEPOINT: &str = "";
+
+struct Variable<'a> {
+    name: String,
+    /// As it was written; none for a record.
+    ty: Option<&'a str>,
+    /// The only column of what is no record has no name.
+    row: Row,
+}
+
+struct Run<'a> {
+    session: &'a mut Session,
+    /// FOUND first, the innermost last.
+    variables: Vec<Variable<'a>>,
+    /// By their texts and the variables in them: a loop parses them once.
+    statements: HashMap<(String, Vec<usize>), Bound>,
+    /// What the handlers around have caught.
+    caught: Vec<Error>,
+}
+
+pub(super) async fn run(session: &mut Session, language: Option<&str>, code: &str) -> Result<Answer> {
+    if let Some(other) = language.filter(|language| *language != "plpgsql") {
+        return Err(Error::unsupported(format!("language \"{other}\" does not support inline code execution")));
+    }
+    let block = plpgsql::parse(code)?;
+    session.nested = true;
+    let mut run = Run { session, variables: Vec::new(), statements: HashMap::new(), caught: Vec::new() };
+    run.declare("found", "boolean", Datum::of(SqlType::Boolean, "f"));
+    run.block(&block).await.map_err(|e| inside(e, "PL/pgSQL function inline_code_block"))?;
+    Ok(super::done("DO"))
+}
+
+impl<'a> Run<'a> {
+    fn declare(&mut self, name: &str, ty: &'a str, value: Datum) {
+        self.variables.push(Variable { name: name.to_string(), ty: Some(ty), row: vec![(String::new(), value)] });
+    }
+
+    fn found(&mut self, found: bool) {
+        self.variables[0].row[0].1.text = Some(found.to_string());
+    }
+
+    async fn block(&mut self, block: &'a Block<'a>) -> Result<Option<Leave>> {
+        let around = self.variables.len();
+        for (name, ty, value) in &block.variables {
+            if ty.eq_ignore_ascii_case("record") {
+                self.variables.push(Variable { name: name.clone(), ty: None, row: Vec::new() });
+            } else {
+                let value = self.value(&format!("({})::{ty}", value.unwrap_or("NULL"))).await?;
+                self.declare(name, ty, value);
+            }
+        }
+        let left = if block.handlers.is_empty() { self.steps(&block.steps).await } else { self.guarded(block).await };
+        self.variables.truncate(around);
+        left
+    }
+
+    async fn guarded(&mut self, block: &'a Block<'a>) -> Result<Option<Leave>> {
+        let declared = self.variables.len();
+        self.control(Transaction::Savepoint).await?;
+        let done = self.steps(&block.steps).await;
+        if done.is_err() {
+            self.control(Transaction::RollbackTo).await?;
+        }
+        self.control(Transaction::Release).await?;
+        let Err(e) = done else { return done };
+        let catches = |codes: &[&str]| codes.iter().any(|code| e.code().as_str().starts_with(code));
+        let Some((_, steps)) = block.handlers.iter().find(|(codes, _)| catches(codes)) else { return Err(e) };
+        self.variables.truncate(declared);
+        self.declare("sqlstate", "text", Datum::of(SqlType::Text, e.code().as_str()));
+        self.declare("sqlerrm", "text", Datum::of(SqlType::Text, e.message()));
+        self.caught.push(e);
+        let left = self.steps(steps).await;
+        self.caught.pop();
+        left
+    }
+
+    async fn control(&mut self, what: fn(String) -> Transaction) -> Result<()> {
+        Box::pin(self.session.control(&what(SAVEPOINT.to_string()))).await.map(drop)
+    }
+
+    async fn steps(&mut self, steps: &'a [Step<'a>]) -> Result<Option<Leave>> {
+        // Others get their turn in a loop that never waits; and no handler goes on after a cancel.
+        tokio::task::yield_now().await;
+        for step in steps {
+            if let Some(left) = Box::pin(self.step(step)).await? {
+                return Ok(Some(left));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn step(&mut self, step: &'a Step<'a>) -> Result<Option<Leave>> {
+        match step {
+            Step::Block(block) => return self.block(block).await,
+            Step::Assign(name, value) => {
+                let row = vec![(String::new(), self.value(value).await?)];
+                self.assign(std::slice::from_ref(name), row).await?;
+            }
+            Step::If(branches) => {
+                for (condition, steps) in branches {
+                    if self.holds(condition).await? {
+                        return self.steps(steps).await;
+                    }
+                }
+            }
+            Step::While(condition, steps) => {
+                while self.holds(condition).await? {
+                    match self.steps(steps).await? {
+                        None | Some(Leave::Continue) => {}
+                        left => return Ok(left.filter(|left| *left == Leave::Return)),
+                    }
+                }
+            }
+            Step::For { into, rows, counts, steps } => return self.each(into, rows, *counts, steps).await,
+            Step::Leave(leave, when) => return Ok(self.holds(when.unwrap_or("true")).await?.then_some(*leave)),
+            Step::Raise { level, values, options } => self.raise(level, values, options).await?,
+            Step::Sql { sql, into, strict } => self.statement(sql, into, *strict).await?,
+        }
+        Ok(None)
+    }
+
+    async fn holds(&mut self, condition: &str) -> Result<bool> {
+        Ok(condition == "true" || self.value(&format!("({condition})::boolean")).await?.text.as_deref() == Some("t"))
+    }
+
+    async fn each(
+        &mut self,
+        into: &[String],
+        rows: &Sql<'_>,
+        counts: bool,
+        steps: &'a [Step<'a>],
+    ) -> Result<Option<Leave>> {
+        let (mut rows, around, mut left) = (self.sql(rows).await?, self.variables.len(), None);
+        if counts {
+            self.declare(&into[0], "integer", Datum::of(SqlType::Integer, "0"));
+        }
+        while matches!(left, None | Some(Leave::Continue))
+            && let Some(row) = rows.next().await?
+        {
+            self.assign(into, row).await?;
+            left = self.steps(steps).await?;
+        }
+        self.variables.truncate(around);
+        self.found(rows.count > Some(0));
+        Ok(left.filter(|left| *left == Leave::Return))
+    }
+
+    async fn statement(&mut self, sql: &Sql<'_>, into: &[String], strict: bool) -> Result<()> {
+        let mut rows = self.sql(sql).await?;
+        if into.is_empty() && matches!(sql, Sql::Written(_)) && !rows.nulls().is_empty() {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, "query has no destination for result data")
+                .hint("If you want to discard the results of a SELECT, use PERFORM instead."));
+        }
+        let first = rows.next().await?;
+        while rows.next().await?.is_some() && into.is_empty() {}
+        match rows.count {
+            Some(0) if strict => return Err(Error::new(SqlState::new("P0002"), "query returned no rows")),
+            Some(2..) if strict => return Err(Error::new(SqlState::new("P0003"), "query returned more than one row")),
+            Some(count) if !matches!(sql, Sql::Executed(..)) => self.found(count > 0),
+            _ => {}
+        }
+        self.assign(into, first.unwrap_or_else(|| rows.nulls())).await
+    }
+
+    async fn assign(&mut self, into: &[String], row: Row) -> Result<()> {
+        let mut columns = row.into_iter();
+        for name in into {
+            let unknown = || Error::new(SqlState::SYNTAX_ERROR, format!("\"{name}\" is not a known variable"));
+            let at = self.variables.iter().rposition(|variable| variable.name == *name).ok_or_else(unknown)?;
+            let Some(ty) = self.variables[at].ty else {
+                self.variables[at].row = columns.by_ref().collect();
+                continue;
+            };
+            self.variables[at].row[0].1.text = match columns.next() {
+                Some((_, value)) if value.ty != self.variables[at].row[0].1.ty => self.cast(value, ty).await?.text,
+                same => same.and_then(|(_, value)| value.text),
+            };
+        }
+        Ok(())
+    }
+
+    async fn raise(&mut self, level: &'static str, values: &[&str], options: &[(String, &str)]) -> Result<()> {
+        if values.is_empty() && options.is_empty() {
+            let alone = "RAISE without parameters cannot be used outside an exception handler";
+            return Err(self.caught.last().map_or_else(|| Error::new(SqlState::new("0Z002"), alone), Error::again));
+        }
+        let mut texts = Vec::new();
+        for value in values.iter().chain(options.iter().map(|(_, value)| value)) {
+            texts.push(self.value(value).await?.text.unwrap_or_else(|| "<NULL>".to_string()));
+        }
+        let code = SqlState::new(match level {
+            "EXCEPTION" => "P0001",
+            "WARNING" => "01000",
+            _ => "00000",
+        });
+        let mut told = Notice { severity: level, ..Notice::new(code, formatted(&texts[..values.len()])?) };
+        for ((name, _), text) in options.iter().zip(texts.split_off(values.len())) {
+            match name.as_str() {
+                "errcode" => told.code = SqlState::new(plpgsql::condition(&text)?),
+                "message" => told.message = text,
+                "detail" => told.detail = Some(text),
+                "hint" => told.hint = Some(text),
+                _ => {
+                    return Err(Error::new(
+                        SqlState::SYNTAX_ERROR,
+                        format!("unrecognized RAISE statement option \"{name}\""),
+                    ));
+                }
+            }
+        }
+        if level == "EXCEPTION" {
+            let error = told.detail.into_iter().fold(Error::new(told.code, told.message), Error::detail);
+            return Err(told.hint.into_iter().fold(error, Error::hint));
+        }
+        self.session.notice(told);
+        Ok(())
+    }
+}
+
+/// The first text, with the others for its `%`.
+fn formatted(texts: &[String]) -> Result<String> {
+    let wrong = |how| Error::new(SqlState::SYNTAX_ERROR, format!("too {how} parameters specified for RAISE"));
+    let (mut texts, mut message) = (texts.iter(), String::new());
+    let mut format = texts.next().map_or("", String::as_str).chars().peekable();
+    while let Some(c) = format.next() {
+        match c == '%' && format.next_if_eq(&'%').is_none() {
+            true => message.push_str(texts.next().ok_or_else(|| wrong("few"))?),
+            false => message.push(c),
+        }
+    }
+    texts.next().map_or(Ok(message), |_| Err(wrong("many")))
+}
