@@ -109,6 +109,11 @@ fn first_line(text: &str) -> String {
 }
 
 fn arrow(e: &ArrowError) -> Error {
+    if let ArrowError::ComputeError(text) = e
+        && let Some(found) = IN_ROW_FILTER.captures(text)
+    {
+        return Error::new(SqlState::new(&found[1]), found[2].replace("\\\"", "\""));
+    }
     match e {
         ArrowError::IoError(_, e) => io(e),
         ArrowError::DivideByZero => Error::new(SqlState::DIVISION_BY_ZERO, "division by zero"),
@@ -136,6 +141,11 @@ fn overflow(text: &str) -> Error {
 fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("a constant pattern")
 }
+
+/// Of an error of ours in a filter that Parquet's reader runs, only its `Debug` is left.
+static IN_ROW_FILTER: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r#"^Error evaluating filter predicate: [^"]*Inner \{ code: ([0-9A-Z]{5}), message: "((?:[^"\\]|\\.)*)""#)
+});
 
 static CAST_STRING: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"(?:Cannot cast string|Cannot parse) '(.*)' (?:to value of|as) (\S+)"));

@@ -213,7 +213,7 @@ impl Body {
         match self {
             Body::Role(statement) => statement.redacted(),
             Body::Object(statement) => statement.redacted(),
-            Body::Do { code, .. } if object::mentions_secret(code) || code.to_lowercase().contains("password") => {
+            Body::Do { code, .. } if ["password", "secret"].iter().any(|word| code.to_lowercase().contains(word)) => {
                 Some("DO '…'".to_string())
             }
             _ => None,

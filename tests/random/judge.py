@@ -11,7 +11,8 @@ from tree import group
 DATABASE = "random_queries"
 AGREE, WRONG, PANIC, INTERNAL = "agree", "wrong result", "panic, crash or hang", "internal error"
 REFUSED, DATA, UNJUDGED = "refused by us only", "data error on one side", "refused by PostgreSQL"
-CLASSES = [AGREE, WRONG, PANIC, INTERNAL, REFUSED, DATA, UNJUDGED]
+TYPES = "types agree, rows are open"
+CLASSES = [AGREE, TYPES, WRONG, PANIC, INTERNAL, REFUSED, DATA, UNJUDGED]
 FAILURES = [WRONG, PANIC, INTERNAL]
 LOST, TIMED_OUT = "08006", "57014"
 NUMBERS = {20, 21, 23, 700, 701, 1700}
@@ -127,7 +128,7 @@ class Judge:
         if differs := determined and difference(sql, theirs, ours, ordered):
             return verdict(WRONG, differs)
         other = [f"type {b} for {a}" for a, b in zip(types(theirs), types(ours)) if a != b]
-        return verdict(WRONG, "".join(other[:1])) if types(theirs) != types(ours) else verdict(AGREE)
+        return verdict(WRONG, "".join(other[:1])) if types(theirs) != types(ours) else verdict(AGREE if determined else TYPES)
 
     def query(self, query):
         sql = str(query)

@@ -24,11 +24,13 @@ import queries
 import shrink
 import smith
 import tables
-from judge import AGREE, CLASSES, DATA, FAILURES, REFUSED, Judge
+from judge import AGREE, CLASSES, DATA, FAILURES, REFUSED, TYPES, Judge
 from run import Postgres, Sightline
 
 # So many queries read the same rows.
 EDITION = 100
+# The share that may fail on one side only: a server that refuses everything has no wrong result either.
+UNANSWERED = {"generator": 0.03, "sqlsmith": 0.2}
 
 
 class Tally:
@@ -36,6 +38,7 @@ class Tally:
 
     def __init__(self, source, arguments):
         self.title, self.show = f"{source}, seed {arguments.seed}", arguments.show
+        self.source = source
         self.wanted = FAILURES + [REFUSED, DATA] * arguments.all
         self.numbers = {name: collections.defaultdict(list) for name in CLASSES}
 
@@ -50,11 +53,12 @@ class Tally:
         print(self.title)
         for name, signs in self.numbers.items():
             print(f"{sum(map(len, signs.values())):7} {name}")
-            for sign, numbers in sorted(signs.items(), key=lambda item: -len(item[1])) if name != AGREE else []:
+            for sign, numbers in sorted(signs.items(), key=lambda item: -len(item[1])) if name not in (AGREE, TYPES) else []:
                 print(f"{len(numbers):14} {sign} (query {', '.join(map(str, numbers[:5]))})")
 
     def failed(self):
-        return any(self.numbers[name] for name in FAILURES)
+        counts = {name: sum(map(len, signs.values())) for name, signs in self.numbers.items()}
+        return any(counts[name] for name in FAILURES) or counts[REFUSED] + counts[DATA] > UNANSWERED[self.source] * sum(counts.values())
 
 
 def put_generated(judge, tally, arguments):

@@ -3,6 +3,7 @@
 mod array_agg;
 pub mod collected;
 mod every;
+mod extreme;
 mod hypothetical;
 mod interval;
 mod ordered_set;
@@ -18,6 +19,7 @@ use arrow::datatypes::DataType;
 use datafusion_expr::AggregateUDF;
 
 pub use array_agg::array_agg_of_arrays;
+pub use extreme::extreme_of_floats;
 pub use interval::interval_aggregate;
 pub use single_value::single_value;
 pub use sum_in_order::sum_in_order;

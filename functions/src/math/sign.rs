@@ -20,7 +20,7 @@ pub(super) const FUNCTION: Function = Function::new(
                 } else if v < 0.0 {
                     -1.0
                 } else {
-                    v + 0.0
+                    0.0
                 }
             };
             Ok(Arc::new(values.unary::<_, Float64Type>(sign)))

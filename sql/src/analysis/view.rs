@@ -291,7 +291,7 @@ impl Writer<'_> {
     }
 
     fn factor(&self, factor: &TableFactor, sources: &mut Vec<Source>) -> Option<String> {
-        let TableFactor::Table { name, alias, args: None, version: None, .. } = factor else {
+        let TableFactor::Table { name, alias, args: None, version: None, sample: None, .. } = factor else {
             return self.series(factor, sources);
         };
         let bare = fold(name.0.last()?.as_ident()?);

@@ -59,9 +59,11 @@ impl Key {
     fn of(ctx: &QueryContext, relation: &Relation) -> Option<Key> {
         let (snapshot, session) = match relation.name {
             "pg_class" => (Some(Arc::downgrade(&ctx.snapshot)), None),
-            "pg_attrdef" => (None, Some((ctx.pid, ctx.identity.role, ctx.settings.planning().clone()))),
-            "pg_attribute" | "pg_collation" | "pg_constraint" | "pg_depend" | "pg_description" | "pg_index"
-            | "pg_type" => (None, None),
+            "pg_type" if ctx.snapshot.catalog.types.is_empty() => (None, None),
+            "pg_attrdef" | "pg_type" => (None, Some((ctx.pid, ctx.identity.role, ctx.settings.planning().clone()))),
+            "pg_attribute" | "pg_collation" | "pg_constraint" | "pg_depend" | "pg_description" | "pg_index" => {
+                (None, None)
+            }
             _ => return None,
         };
         let (catalog, meta) = (Arc::downgrade(&ctx.snapshot.catalog), Arc::downgrade(&ctx.meta));

@@ -78,7 +78,7 @@ fn parse_short(text: &[u8], precision: u8, scale: i8) -> Option<i128> {
     for b in digits {
         match b {
             b'0'..=b'9' => {
-                v = v * 10 + i64::from(b - b'0');
+                v = v.checked_mul(10)?.checked_add(i64::from(b - b'0'))?;
                 n += 1;
                 after_point = after_point.map(|a| a + 1);
             }

@@ -30,7 +30,8 @@ use crate::exec::scan::Place;
 pub(super) const COLUMN: &str = "\u{2}ctid of ";
 
 const FIRST_BLOCK: u64 = 1_000_000_000;
-const FIRST_OWN_BLOCK: u64 = 4_000_000_000;
+/// Each transaction counts from another of the blocks from here to twice as far, so that what it was told names no row of the next.
+const FIRST_OWN_BLOCK: u64 = 2_000_000_000;
 const FIRST_OFFSET: u64 = 10_000;
 const BLOCK_ROWS: u64 = 50_000;
 
@@ -52,13 +53,20 @@ pub(super) fn added(ctx: &QueryContext, source: &Arc<dyn TableSource>, column: &
     let mut fields = table.schema().fields().to_vec();
     fields.push(SqlType::Text.field_ref(column));
     let schema = Arc::new(Schema::new(fields));
-    Ok(provider_as_source(Arc::new(Identified { table: table.with_places(), schema, memory: ctx.memory.pool() })))
+    let own_block = FIRST_OWN_BLOCK + ctx.now_us.cast_unsigned() % FIRST_OWN_BLOCK;
+    Ok(provider_as_source(Arc::new(Identified {
+        table: table.with_places(),
+        schema,
+        own_block,
+        memory: ctx.memory.pool(),
+    })))
 }
 
 #[derive(Debug)]
 struct Identified {
     table: Arc<Table>,
     schema: SchemaRef,
+    own_block: u64,
     memory: Arc<dyn MemoryPool>,
 }
 
@@ -74,6 +82,7 @@ impl Identified {
                 *numbers = row_numbers(&store, &part.meta).await.map_err(to_datafusion)?;
             }
         }
+        let own_block = self.own_block;
         let body = move |places: &[ArrayRef]| -> Result<ArrayRef> {
             let _held = &reservation;
             let of = |(part, position): (Option<i64>, Option<i64>)| {
@@ -85,7 +94,7 @@ impl Identified {
                         None => *stored[part].get(position as usize)?,
                     },
                 };
-                Some(text(row, snapshot.first_own_row()))
+                Some(text(row, snapshot.first_own_row(), own_block))
             };
             let places = places[0].as_primitive::<Int64Type>().iter().zip(places[1].as_primitive::<Int64Type>());
             Ok(Arc::new(places.map(of).collect::<StringViewArray>()))
@@ -95,8 +104,8 @@ impl Identified {
     }
 }
 
-fn text(row: u64, first_own: u64) -> String {
-    let (block, n) = row.checked_sub(first_own).map_or((FIRST_BLOCK, row), |own| (FIRST_OWN_BLOCK, own));
+fn text(row: u64, first_own: u64, own_block: u64) -> String {
+    let (block, n) = row.checked_sub(first_own).map_or((FIRST_BLOCK, row), |own| (own_block, own));
     format!("({},{})", block + n / BLOCK_ROWS, FIRST_OFFSET + n % BLOCK_ROWS)
 }
 

@@ -192,7 +192,9 @@ fn becomes_join(condition: &Expr, schema: &DFSchema, denied: bool) -> Result<boo
     Ok(match condition {
         Expr::InSubquery(found) => {
             let plan = &found.subquery.subquery;
-            !found.expr.column_refs().is_empty()
+            // An expression may turn out a constant, and then nothing is left to know NULLs by.
+            (denied == found.negated || matches!(*found.expr, Expr::Column(_)))
+                && !found.expr.column_refs().is_empty()
                 && !runs_aside_within(plan)
                 && (free(plan)?.is_empty() || (denied == found.negated && filters_only(plan, schema)?))
         }

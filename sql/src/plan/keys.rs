@@ -145,7 +145,7 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             let mut changed = all_by_key(&mut [&mut left, &mut right], schema);
             // What may become a join: its filters take -0 for less than 0.
             let columns = matches!((left.as_ref(), right.as_ref()), (Expr::Column(_), Expr::Column(_)));
-            if columns && is_float(&left, schema) && is_float(&right, schema) {
+            if columns && (is_float(&left, schema) || is_float(&right, schema)) {
                 for e in [&mut left, &mut right] {
                     changed |= by_key(e, schema, |f| f.data_type().is_floating(), one_zero);
                 }

@@ -2,12 +2,17 @@
 //! by how their items are written.
 
 use datafusion::common::Result;
-use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
 use datafusion::logical_expr::expr::InList;
 use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
 use sightline_storage::types::SqlType;
 
 use super::kernel::Kernel;
+use crate::error::to_datafusion;
+use crate::parser::too_deep;
+
+/// Each comparison has a copy of what is looked for, which may be such a list again: so many nodes may be copied.
+const COPIED_MAX: usize = 8192;
 
 /// Items that are no constants become comparisons of their own, which `meant` gives their meaning.
 pub(super) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr>) -> Result<Transformed<Expr>> {
@@ -15,6 +20,11 @@ pub(super) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr
     if others.is_empty() {
         return Ok(Transformed::no(Expr::InList(list)));
     }
+    let mut copied = 0;
+    list.expr.apply(|_| {
+        copied += others.len();
+        if copied > COPIED_MAX { Err(to_datafusion(too_deep())) } else { Ok(TreeNodeRecursion::Continue) }
+    })?;
     let compared = others.into_iter().map(|item| meant(list.expr.as_ref().clone().eq(item)));
     let (mut all, negated) = (compared.collect::<Result<Vec<_>>>()?, std::mem::take(&mut list.negated));
     all.extend((!list.list.is_empty()).then_some(Expr::InList(list)));
@@ -22,25 +32,30 @@ pub(super) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr
     Ok(Transformed::yes(if negated { !any } else { any }))
 }
 
-/// Of two lists that have nothing in common would be made `false`, also for a NULL.
+/// Of two lists that have nothing in common would be made a constant, also for a NULL. Their union does no harm.
 pub(super) fn apart(mut both: BinaryExpr) -> Transformed<Expr> {
-    let same = sought(&both.left).is_some() && sought(&both.left) == sought(&both.right);
-    let equalities = both.op == Operator::Or
-        && [&both.left, &both.right].iter().all(|side| matches!(side.as_ref(), Expr::BinaryExpr(_)));
-    if same && !equalities {
-        *both.right = hidden(std::mem::take(&mut *both.right));
+    let and = both.op == Operator::And;
+    let cut = matches!((sought(&both.left), sought(&both.right)), (Some(a), Some(b)) if a.0 == b.0 && (a.1, b.1) != (and, and));
+    if cut {
+        *both.right = Kernel::same(SqlType::Boolean.field_ref(""), std::mem::take(&mut *both.right));
     }
-    Transformed::new_transformed(Expr::BinaryExpr(both), same && !equalities)
+    Transformed::new_transformed(Expr::BinaryExpr(both), cut)
 }
 
-/// What is looked for in a list, or in what becomes one.
-fn sought(condition: &Expr) -> Option<&Expr> {
+/// What is looked for in a list, or in what becomes one; and whether that is denied.
+fn sought(condition: &Expr) -> Option<(&Expr, bool)> {
     match condition {
-        Expr::InList(list) => Some(&list.expr),
-        Expr::Not(inner) => sought(inner),
-        Expr::BinaryExpr(BinaryExpr { op: Operator::Or, right, .. }) => match right.as_ref() {
-            Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, .. }) => Some(left),
-            other => sought(other),
+        Expr::InList(list) => Some((&list.expr, list.negated)),
+        Expr::Not(inner) => sought(inner).map(|(value, denied)| (value, !denied)),
+        Expr::ScalarFunction(call) if call.name().starts_with("any_") || call.name().starts_with("all_") => {
+            Some((call.args.first()?, call.name().starts_with("all_")))
+        }
+        Expr::BinaryExpr(BinaryExpr { op, right: last, .. }) if op.is_logic_operator() => match (op, last.as_ref()) {
+            (Operator::Or, Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }))
+            | (Operator::And, Expr::BinaryExpr(BinaryExpr { left, op: Operator::NotEq, right })) => {
+                Some((if is_constant(left) { right } else { left }, *op == Operator::And))
+            }
+            (_, other) => sought(other),
         },
         _ => None,
     }
@@ -49,10 +64,6 @@ fn sought(condition: &Expr) -> Option<&Expr> {
 fn is_constant(item: &Expr) -> bool {
     let varies = |e: &Expr| Ok(matches!(e, Expr::Column(_) | Expr::OuterReferenceColumn(..) | Expr::ScalarSubquery(_)));
     item.exists(varies).is_ok_and(|found| !found)
-}
-
-fn hidden(condition: Expr) -> Expr {
-    Kernel::same(SqlType::Boolean.field_ref(""), condition)
 }
 
 /// As a bush, since a chain would be as deep as the list is long.

@@ -54,9 +54,7 @@ impl Meaning {
                 Err(binary) if binary.op == Operator::BitwiseXor => exclusive_or(binary, schema),
                 Err(binary) => arithmetic(binary, schema),
             },
-            Expr::ScalarSubquery(scalar) => Ok(Transformed::yes(Expr::ScalarSubquery(
-                scalar.with_plan(super::subqueries::nullable(&scalar.subquery)?),
-            ))),
+            Expr::ScalarSubquery(scalar) => Ok(Transformed::yes(super::subqueries::nullable(scalar))),
             Expr::InList(list) => lists::of_constants(list, |equal| Ok(self.rewrite(equal, schema)?.data)),
             Expr::Between(between) => Ok(keys::between(between, schema)),
             Expr::ScalarFunction(call) if keys::chooses(&call, schema) => {

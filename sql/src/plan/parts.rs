@@ -43,6 +43,16 @@ pub(crate) struct Part<'a> {
     is_field: bool,
 }
 
+/// So many parts of a column can be set at once.
+const PARTS_MAX: usize = 32;
+
+fn first_argument(call: &Expr) -> Option<&Expr> {
+    use sqlparser::ast::{Function, FunctionArg, FunctionArgExpr, FunctionArguments};
+    let Expr::Function(Function { args: FunctionArguments::List(list), .. }) = call else { return None };
+    let FunctionArg::Unnamed(FunctionArgExpr::Expr(first)) = list.args.first()? else { return None };
+    Some(first)
+}
+
 fn mismatch(message: impl Into<String>) -> Error {
     Error::new(SqlState::DATATYPE_MISMATCH, message.into())
 }
@@ -114,6 +124,10 @@ impl<'a> Part<'a> {
     /// # Errors
     /// 0A000 for DEFAULT.
     pub(crate) fn assigned(&self, old: Expr, value: Expr) -> Result<Expr> {
+        // Each assignment to a column stands around those before it, and the parser has not seen how deep.
+        if std::iter::successors(Some(&old), |call| first_argument(call)).count() > PARTS_MAX {
+            return Err(crate::parser::too_deep());
+        }
         if is_default(&value) {
             let what = if self.is_field { "a subfield" } else { "an array element" };
             return Err(Error::unsupported(format!("cannot set {what} to DEFAULT")));

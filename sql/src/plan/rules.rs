@@ -5,14 +5,19 @@ use std::sync::Arc;
 
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
-use datafusion::common::{NullEquality, Result};
-use datafusion::logical_expr::{Expr, LogicalPlan};
+use datafusion::common::{DFSchema, NullEquality, Result};
+use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
 use datafusion::optimizer::extract_equijoin_predicate::ExtractEquijoinPredicate;
 use datafusion::optimizer::{ApplyOrder, Optimizer, OptimizerConfig, OptimizerContext, OptimizerRule};
+use datafusion::physical_expr::AcrossPartitions;
 use datafusion::physical_optimizer::PhysicalOptimizerRule;
 use datafusion::physical_optimizer::optimizer::PhysicalOptimizer;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::aggregates::AggregateExec;
+use datafusion::physical_plan::limit::LocalLimitExec;
+use datafusion::physical_plan::sorts::sort::SortExec;
+use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
+use sightline_functions::aggregate::extreme_of_floats;
 
 use super::namesakes;
 
@@ -40,7 +45,8 @@ pub(super) fn logical() -> Vec<Logical> {
 pub(super) fn physical() -> Vec<Physical> {
     let mended = |rule: Physical| -> Physical {
         let by: Optimize = match rule.name() {
-            "FilterPushdown" | "FilterPushdown(Post)" => namesakes::gated,
+            "FilterPushdown" => namesakes::gated,
+            "FilterPushdown(Post)" => |rule, plan, config| namesakes::gated(rule, each_its_own_top(plan)?, config),
             "aggregate_statistics" => not_past_filters,
             _ => return rule,
         };
@@ -55,10 +61,49 @@ pub(super) fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
         LogicalPlan::Join(ref join) if join.on.is_empty() && join.filter.is_some() => ExtractEquijoinPredicate::new()
             .rewrite(node, &OptimizerContext::new())?
             .transform_data(super::waited::calls),
+        LogicalPlan::Aggregate(ref groups) if !groups.group_expr.is_empty() => {
+            let schema = groups.input.schema().clone();
+            node.map_expressions(|e| e.transform_up(|e| extreme(e, &schema)))?.transform_data(super::waited::calls)
+        }
         LogicalPlan::Join(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_) | LogicalPlan::Aggregate(_) => {
             super::waited::calls(node)
         }
+        LogicalPlan::Projection(_) | LogicalPlan::Filter(_) => super::waited::nested_calls(node),
         other => Ok(Transformed::no(other)),
+    });
+    done.data()
+}
+
+fn extreme(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let Expr::AggregateFunction(mut call) = expr else { return Ok(Transformed::no(expr)) };
+    let of_floats = match (call.func.name(), &call.params.args[..]) {
+        ("min" | "max", [arg]) => arg.get_type(schema)?.is_floating(),
+        _ => false,
+    };
+    if of_floats {
+        call.func = extreme_of_floats(call.func);
+    }
+    Ok(Transformed::new_transformed(Expr::AggregateFunction(call), of_floats))
+}
+
+/// A key that is constant in each branch of a union is left to the merge; yet the partitions of a sort with a limit share the
+/// worst row that is still wanted, as though they knew all keys.
+fn each_its_own_top(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let mut merged_by = 0;
+    let done = plan.transform_down(|node| {
+        if let Some(merge) = node.downcast_ref::<SortPreservingMergeExec>() {
+            merged_by = merged_by.max(merge.expr().len());
+        } else if let Some(sort) = node.downcast_ref::<SortExec>()
+            && let Some(rows) = sort.fetch()
+            && sort.preserve_partitioning()
+            && sort.expr().len() < merged_by
+            && let constants = sort.input().properties().equivalence_properties().constants()
+            && constants.iter().any(|c| c.across_partitions == AcrossPartitions::Heterogeneous)
+        {
+            let whole = SortExec::new(sort.expr().clone(), sort.input().clone()).with_preserve_partitioning(true);
+            return Ok(Transformed::yes(Arc::new(LocalLimitExec::new(Arc::new(whole), rows)) as _));
+        }
+        Ok(Transformed::no(node))
     });
     done.data()
 }

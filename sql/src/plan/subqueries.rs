@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
-use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, lit};
+use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, Subquery, lit};
 
 use super::columns::hide;
 use super::dependent::{aggregates, has_subquery};
@@ -59,15 +59,12 @@ fn unnamed(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
 }
 
 /// A scalar subquery whose types have been coerced: without a row it is NULL, whatever its column says.
-pub(super) fn nullable(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
-    let (relation, field) = plan.schema().qualified_field(0);
-    if field.is_nullable() || aggregates(plan) || plan.schema().fields().len() > 1 {
-        return Ok(plan.clone());
+pub(super) fn nullable(scalar: Subquery) -> Expr {
+    let field = scalar.subquery.schema().field(0).as_ref().clone();
+    match field.is_nullable() || aggregates(&scalar.subquery) {
+        true => Expr::ScalarSubquery(scalar),
+        false => Kernel::same(Arc::new(field.with_nullable(true)), Expr::ScalarSubquery(scalar)),
     }
-    projected(
-        Kernel::same(Arc::new(field.as_ref().clone().with_nullable(true)), Expr::Column((relation, field).into())),
-        plan,
-    )
 }
 
 fn projected(expr: Expr, input: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {

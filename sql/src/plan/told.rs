@@ -66,6 +66,7 @@ fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
         LogicalPlan::Filter(node) => column_type(&node.input, n),
         LogicalPlan::Sort(node) => column_type(&node.input, n),
         LogicalPlan::Limit(node) => column_type(&node.input, n),
+        LogicalPlan::Window(node) if n < node.input.schema().fields().len() => column_type(&node.input, n),
         LogicalPlan::Distinct(Distinct::All(input)) => column_type(input, n),
         LogicalPlan::Distinct(Distinct::On(node)) => expr_type(node.select_expr.get(n)?, &node.input),
         LogicalPlan::Unnest(node) if node.struct_type_columns.is_empty() => {

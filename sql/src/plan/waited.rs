@@ -9,18 +9,37 @@ use datafusion::common::{Result, not_impl_err};
 use datafusion::logical_expr::{
     ColumnarValue, Expr, LogicalPlan, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
 };
+use sightline_storage::error::{Error, SqlState};
 use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::sync::Semaphore;
+
+use crate::error::to_datafusion;
+
+/// Half of the threads that the runtime has for who blocks: those that wait here need the others to read files.
+static THREADS: Semaphore = Semaphore::const_new(256);
 
 /// Makes the subqueries in a node's expressions functions that wait.
 pub(super) fn calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let waited = |expr| match expr {
+    node.map_expressions(waited)
+}
+
+/// The same for those among the arguments of what is awaited.
+pub(super) fn nested_calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
+    let within = |expr: Expr| match &expr {
+        Expr::ScalarFunction(call) if call.func.as_async().is_some() => expr.map_children(waited),
+        _ => Ok(Transformed::no(expr)),
+    };
+    node.map_expressions(|expr| expr.transform_down(within))
+}
+
+fn waited(expr: Expr) -> Result<Transformed<Expr>> {
+    expr.transform_up(|expr| match expr {
         // Only these give way to a cancel by themselves.
         Expr::ScalarFunction(call) if call.func.as_async().is_some() && call.name().ends_with("subquery") => {
             Ok(Transformed::yes(ScalarUDF::new_from_impl(Waited(call.func)).call(call.args)))
         }
         other => Ok(Transformed::no(other)),
-    };
-    node.map_expressions(|expr| expr.transform_up(waited))
+    })
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -44,6 +63,8 @@ impl ScalarUDFImpl for Waited {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
+        let busy = |_| Error::new(SqlState::new("53000"), "too many subqueries run in conditions of joins");
+        let _thread = THREADS.try_acquire().map_err(busy).map_err(to_datafusion)?;
         match (self.0.as_async(), Handle::try_current()) {
             (Some(function), Ok(runtime)) if runtime.runtime_flavor() == RuntimeFlavor::MultiThread => {
                 tokio::task::block_in_place(|| runtime.block_on(function.invoke_async_with_args(args)))

@@ -94,7 +94,10 @@ impl<'a> Reads<'a> {
     }
 
     fn column(&mut self, name: &str) {
-        self.columns.extend(self.table.column(name).map(|c| c.id));
+        match self.table.column(name) {
+            None if name == "ctid" => self.all(),
+            found => self.columns.extend(found.map(|c| c.id)),
+        }
     }
 
     fn is_own(&self, name: &ObjectName) -> bool {

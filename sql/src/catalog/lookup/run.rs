@@ -15,8 +15,9 @@ use crate::catalog::rows::Value;
 use crate::error::from_datafusion;
 use crate::plan::QueryContext;
 
-/// A lookup can neither be cancelled nor spill, so it may take only so many steps: some ten milliseconds, and ten megabytes.
+/// A lookup neither gives way nor spills, so it may take only so many steps: some ten milliseconds, and ten megabytes.
 const STEPS_MAX: usize = 400_000;
+const CALL_STEPS: usize = 8;
 /// A text that is kept is a step for so many bytes.
 const STEP_BYTES: usize = 16;
 
@@ -180,6 +181,8 @@ impl<'a> Run<'a> {
             }
             Expr::Call(function, arguments) => {
                 let arguments = arguments.iter().map(|e| self.value(e).map(Value::from)).collect::<Result<Vec<_>>>()?;
+                self.ctx.limits.check()?;
+                self.step(CALL_STEPS)?;
                 function.of(self.ctx, &arguments)?.into()
             }
             Expr::Matches(pattern) => self.matches(*pattern)?,

@@ -7,6 +7,7 @@ use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
+use sqlparser::ast::SetExpr;
 
 use super::Run;
 use crate::answer::{Answer, Column, RowStream};
@@ -43,6 +44,11 @@ pub(super) struct Rows {
 }
 
 impl Datum {
+    /// Its type as a parameter: what has left as a name comes back as one.
+    fn held(&self) -> SqlType {
+        if matches!(self.ty, SqlType::Reg(_) | SqlType::Unknown) { SqlType::Text } else { self.ty.clone() }
+    }
+
     pub(super) fn of(ty: SqlType, text: &str) -> Datum {
         Datum { ty, text: Some(text.to_string()) }
     }
@@ -50,10 +56,7 @@ impl Datum {
 
 impl Rows {
     pub(super) fn nulls(&self) -> Row {
-        // What leaves as a name goes on as one.
-        let held =
-            |ty: &SqlType| if matches!(ty, SqlType::Reg(_) | SqlType::Unknown) { SqlType::Text } else { ty.clone() };
-        self.columns.iter().map(|c| (c.name.clone(), Datum { ty: held(&c.ty), text: None })).collect()
+        self.columns.iter().map(|c| (c.name.clone(), Datum { ty: c.ty.clone(), text: None })).collect()
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Row>> {
@@ -141,8 +144,10 @@ impl Run<'_> {
     async fn bind(&mut self, text: &str, named: &[(Range<usize>, Datum)]) -> Result<Bound> {
         let with = |parameters: &[&(Range<usize>, Datum)]| {
             let mut text = text.to_string();
-            for (n, (at, _)) in parameters.iter().enumerate().rev() {
-                text.replace_range(at.clone(), &format!("${}", n + 1));
+            for (n, (at, value)) in parameters.iter().enumerate().rev() {
+                let cast =
+                    if let SqlType::Reg(kind) = &value.ty { format!("::{}", kind.name()) } else { String::new() };
+                text.replace_range(at.clone(), &format!("${}{cast}", n + 1));
             }
             parse(&text)
         };
@@ -155,10 +160,10 @@ impl Run<'_> {
         for n in 0..parameters.len() {
             tokio::task::yield_now().await;
             let others = [&parameters[..n], &parameters[n + 1..]].concat();
-            let types = others.iter().map(|(_, value)| Some(value.ty.clone())).collect::<Vec<_>>();
+            let types = others.iter().map(|(_, value)| Some(value.held())).collect::<Vec<_>>();
             if let Ok([statement]) = with(&others).as_deref()
-                // An INSERT may be looked at only when it runs.
-                && !matches!(statement.body, Body::Insert(_))
+                // An INSERT of VALUES may be looked at only when it runs.
+                && !matches!(&statement.body, Body::Insert(i) if i.source.as_ref().is_none_or(|s| matches!(*s.body, SetExpr::Values(_))))
                 && self.session.prepare_nested(statement, &types).await.is_ok()
             {
                 let message = format!("column reference \"{}\" is ambiguous", &text[parameters[n].0.clone()]);
@@ -171,8 +176,7 @@ impl Run<'_> {
 
     /// What the last of them answers.
     async fn run(&mut self, statements: &[Arc<Statement>], values: &[Datum]) -> Result<Rows> {
-        let (mut rows, types) =
-            (Rows::default(), values.iter().map(|value| Some(value.ty.clone())).collect::<Vec<_>>());
+        let (mut rows, types) = (Rows::default(), values.iter().map(|value| Some(value.held())).collect::<Vec<_>>());
         for statement in statements {
             while rows.next().await?.is_some() {}
             let (prepared, style) =
@@ -203,8 +207,8 @@ impl Run<'_> {
 
 fn scalar(value: &Datum, style: &Style) -> Result<ScalarValue> {
     match &value.text {
-        Some(text) => parse_text_styled(&value.ty, text, style),
-        None => ScalarValue::try_new_null(&value.ty.arrow()).map_err(crate::error::from_datafusion),
+        Some(text) => parse_text_styled(&value.held(), text, style),
+        None => ScalarValue::try_new_null(&value.held().arrow()).map_err(crate::error::from_datafusion),
     }
 }
 
