@@ -226,7 +226,9 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
             cells = [("(varies)" if v and masked(n) else server.named(v)) for n, v in zip(names, row)]
             # Of several, the items belong together by their places.
             cells = [str(sorted(ITEM.findall(cell))) if cell and gathered == [n] else cell for n, cell in zip(names, cells)]
-            if not any(cell in OWN or cell and OF_OWN.match(cell) for cell in cells):
+            # The OIDs of the catalog's own TOAST tables are too short to be told from numbers elsewhere.
+            owners = [server.names.get(int(v)) for n, v in zip(names, row) if n == "attrelid" and v and v.isdigit()]
+            if not any(cell in OWN or cell and OF_OWN.match(cell) for cell in cells + owners):
                 yield tuple(cells)
     theirs, ours = list(rows(a, postgres)), list(rows(b, sightline))
     if theirs == ours:
@@ -377,13 +379,14 @@ def report(rows):
 
 
 def document(rows):
-    """Writes the table of docs/compatibility.md anew."""
-    lines = ["| client | what it does | statements | agree | what differs |", "|---|---|---|---|---|"]
+    """Writes the lines of these clients in the table of docs/compatibility.md anew."""
+    text = DOCUMENT.read_text()
+    start, end = (text.index(mark) for mark in MARKS)
+    _, *lines = text[start:end].splitlines()
     for row in rows:
         name, _, does = row.about.removeprefix("-- ").partition(": ")
         causes = collections.Counter(short(cause) for cause, _ in row.differ)
         differs = "; ".join(cause.replace("|", "\\|").replace("\n", " ") for cause, _ in causes.most_common(5))
         lines.append(f"| {name} | {does} | {row.statements} | {row.share:.1f} % | {differs} |")
-    text = DOCUMENT.read_text()
-    start, end = (text.index(mark) for mark in MARKS)
+    lines = {line.strip("| ").split()[0]: line for line in lines}.values()
     DOCUMENT.write_text(text[: start + len(MARKS[0])] + "\n" + "\n".join(lines) + "\n" + text[end:])

@@ -273,8 +273,7 @@ def put_corpus(arguments):
     if arguments.differences:
         arguments.differences.write_text(corpus.report(rows))
     if arguments.record:
-        if not arguments.drivers:
-            corpus.document(rows)
+        corpus.document(rows)
         return False
     for row in rows:
         for sql in row.healed:

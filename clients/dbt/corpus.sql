@@ -1713,7 +1713,7 @@ BEGIN
 COMMIT
 --- simple {"startup": {"application_name": "dbt"}}
 BEGIN
---- simple in a block
+--- simple in a block {"differs": "rows of pg_namespace"}
 /* {"app": "dbt", "dbt_version": "1.11.16", "profile_name": "shop", "target_name": "test", "connection_name": "list_corpus"} */
 
     select distinct nspname from pg_namespace
@@ -2173,7 +2173,7 @@ BEGIN
 COMMIT
 --- simple {"startup": {"application_name": "dbt"}}
 BEGIN
---- simple in a block
+--- simple in a block {"differs": "rows of pg_namespace"}
 /* {"app": "dbt", "dbt_version": "1.11.16", "profile_name": "shop", "target_name": "test", "connection_name": "list_corpus"} */
 
     select distinct nspname from pg_namespace
@@ -2556,7 +2556,7 @@ SELECT * FROM marts.history
 COMMIT
 --- simple {"startup": {"application_name": "dbt"}}
 BEGIN
---- simple in a block
+--- simple in a block {"differs": "rows of pg_namespace"}
 /* {"app": "dbt", "dbt_version": "1.11.16", "profile_name": "shop", "target_name": "test", "connection_name": "list_corpus"} */
 
     select distinct nspname from pg_namespace
@@ -3029,7 +3029,7 @@ select distinct
 ROLLBACK
 --- simple {"startup": {"application_name": "dbt"}}
 BEGIN
---- simple in a block
+--- simple in a block {"differs": "value of column column_type"}
 /* {"app": "dbt", "dbt_version": "1.11.16", "profile_name": "shop", "target_name": "test", "connection_name": "corpus.information_schema"} */
 
     

@@ -36,11 +36,11 @@ select n.nspname as enum_schema,
   join pg_catalog.pg_namespace n ON n.oid = t.typnamespace
    WHERE n.nspname = 'public' or n.nspname = 'shop'
   order by enum_schema, enum_name, sort_order;
---- simple {"differs": "rows of pg_roles"}
+--- simple
 SELECT rolname, rolinherit, rolcreatedb, rolcreaterole FROM pg_roles;
 --- simple
 SELECT schemaname, tablename, policyname as name, permissive as "as", roles as to, cmd as for, qual as using, with_check as "withCheck" FROM pg_policies WHERE schemaname = 'public' or schemaname = 'shop';
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -106,7 +106,7 @@ WHERE
     AND cls.relname = 'people'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -172,7 +172,7 @@ WHERE
     AND cls.relname = 'orders'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -238,7 +238,7 @@ WHERE
     AND cls.relname = 'products'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -580,7 +580,7 @@ SELECT
             nsp.nspname = 'public'
             AND rel.relname = 'Mixed Case'
             AND con.contype IN ('f');
---- simple {"differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -610,7 +610,7 @@ SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.rel
       WHERE
       c.nspname = 'public' AND
       t.relname = 'people';
---- simple {"differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -646,7 +646,7 @@ SELECT conname AS primary_key
             WHERE  contype = 'p' 
             AND    connamespace = $1::regnamespace  
             AND    pg_class.relname = $2;
---- simple {"differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -712,7 +712,7 @@ SELECT
           pg_constraint con ON con.conindid = idx.indexrelid
         WHERE idx.relname = 'Mixed Case' and schemaname = 'public'
         group by index_name, table_name,schemaname, generated_by_constraint;
---- simple {"differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple {"differs": "value of column opcname"}
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -754,7 +754,7 @@ SELECT
           pg_constraint con ON con.conindid = idx.indexrelid
         WHERE idx.relname = 'products' and schemaname = 'shop'
         group by index_name, table_name,schemaname, generated_by_constraint;
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -820,7 +820,7 @@ WHERE
     AND cls.relname = 'Happy'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -981,7 +981,7 @@ CREATE TABLE "library"."books" (
 ALTER TABLE "library"."books" ADD CONSTRAINT "books_author_authors_id_fk" FOREIGN KEY ("author") REFERENCES "library"."authors"("id") ON DELETE cascade ON UPDATE no action;
 --- simple
 CREATE INDEX "by_title" ON "library"."books" USING btree ("title");
---- extended {"values": ["Ann", "{\"a\":1}", "Bob"], "differs": "42601 Inconsistent metadata across values list at row 1 column 3. Was FieldMetadata { inner: {\"pg.type\": \"jsonb\"} } but found FieldMetadata { inner: {} }", "startup": {"client_encoding": "UTF8"}}
+--- extended {"values": ["Ann", "{\"a\":1}", "Bob"], "startup": {"client_encoding": "UTF8"}}
 insert into "library"."authors" ("id", "name", "level", "extra") values (default, $1, default, $2), (default, $3, default, default) returning "id", "name", "level", "extra"
 --- simple
 begin
@@ -993,15 +993,15 @@ insert into "library"."books" ("id", "author", "title", "price") values (default
 release savepoint sp1
 --- simple in a block
 commit
---- extended {"values": ["Ann", "known"], "differs": "value of column id"}
+--- extended {"values": ["Ann", "known"]}
 insert into "library"."authors" ("id", "name", "level", "extra") values (default, $1, default, default) on conflict ("name") do update set "level" = $2 returning "id", "name", "level", "extra"
---- simple {"differs": "rows of \"library\".\"authors\" \"library\".\"books\""}
+--- simple
 select "library"."authors"."name", sum("library"."books"."price") from "library"."authors" left join "library"."books" on "library"."books"."author" = "library"."authors"."id" group by "library"."authors"."id" order by "library"."authors"."id"
---- extended {"values": ["3"], "differs": "rows of \"library\".\"authors\" \"library\".\"books\" lateral"}
+--- extended {"values": ["3"]}
 select "authors"."id", "authors"."name", "authors"."level", "authors"."extra", "authors_books"."data" as "books" from "library"."authors" "authors" left join lateral (select coalesce(json_agg(json_build_array("authors_books"."id", "authors_books"."author", "authors_books"."title", "authors_books"."price") order by "authors_books"."id"), '[]'::json) as "data" from (select * from "library"."books" "authors_books" where "authors_books"."author" = "authors"."id" order by "authors_books"."id" limit $1) "authors_books") "authors_books" on true order by "authors"."id"
---- extended {"values": ["1", "1"], "differs": "value of column by"}
+--- extended {"values": ["1", "1"]}
 select "books"."id", "books"."author", "books"."title", "books"."price", "books_by"."data" as "by" from "library"."books" "books" left join lateral (select json_build_array("books_by"."id", "books_by"."name", "books_by"."level", "books_by"."extra") as "data" from (select * from "library"."authors" "books_by" where "books_by"."id" = "books"."author" limit $1) "books_by") "books_by" on true limit $2
---- extended {"values": ["2"], "differs": "value of column name"}
+--- extended {"values": ["2"]}
 select "id", "name", "level", "extra" from "library"."authors" where "library"."authors"."id" = $1
 --- simple {"session": 1, "startup": {"client_encoding": "UTF8"}}
 SELECT 
@@ -1040,11 +1040,11 @@ select n.nspname as enum_schema,
   join pg_catalog.pg_namespace n ON n.oid = t.typnamespace
    WHERE n.nspname = 'library'
   order by enum_schema, enum_name, sort_order;
---- simple {"session": 1, "differs": "rows of pg_roles"}
+--- simple {"session": 1}
 SELECT rolname, rolinherit, rolcreatedb, rolcreaterole FROM pg_roles;
 --- simple {"session": 1}
 SELECT schemaname, tablename, policyname as name, permissive as "as", roles as to, cmd as for, qual as using, with_check as "withCheck" FROM pg_policies WHERE schemaname = 'library';
---- simple {"session": 1, "differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple {"session": 1}
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -1110,7 +1110,7 @@ WHERE
     AND cls.relname = 'authors'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"session": 1, "differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple {"session": 1}
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -1314,7 +1314,7 @@ SELECT
             nsp.nspname = 'library'
             AND rel.relname = 'books'
             AND con.contype IN ('f');
---- simple {"session": 1, "differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple {"session": 1}
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -1344,7 +1344,7 @@ SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.rel
       WHERE
       c.nspname = 'library' AND
       t.relname = 'authors';
---- simple {"session": 1, "differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple {"session": 1}
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -1439,11 +1439,11 @@ select n.nspname as enum_schema,
   join pg_catalog.pg_namespace n ON n.oid = t.typnamespace
    WHERE n.nspname = 'library'
   order by enum_schema, enum_name, sort_order;
---- simple {"session": 1, "differs": "rows of pg_roles"}
+--- simple {"session": 1}
 SELECT rolname, rolinherit, rolcreatedb, rolcreaterole FROM pg_roles;
 --- simple {"session": 1}
 SELECT schemaname, tablename, policyname as name, permissive as "as", roles as to, cmd as for, qual as using, with_check as "withCheck" FROM pg_policies WHERE schemaname = 'library';
---- simple {"session": 1, "differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple {"session": 1}
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -1509,7 +1509,7 @@ WHERE
     AND cls.relname = 'authors'  -- Filter by table name
 ORDER BY 
     a.attnum;  -- Order by column number
---- simple {"session": 1, "differs": "22P02 invalid input syntax for type oid: \"int\""}
+--- simple {"session": 1}
 SELECT 
     a.attrelid::regclass::text AS table_name,  -- Table, view, or materialized view name
     a.attname AS column_name,   -- Column name
@@ -1713,7 +1713,7 @@ SELECT
             nsp.nspname = 'library'
             AND rel.relname = 'books'
             AND con.contype IN ('f');
---- simple {"session": 1, "differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple {"session": 1}
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -1743,7 +1743,7 @@ SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.rel
       WHERE
       c.nspname = 'library' AND
       t.relname = 'authors';
---- simple {"session": 1, "differs": "42809 column notation .indoption applied to type integer, which is not a composite type"}
+--- simple {"session": 1}
 SELECT  DISTINCT ON (t.relname, ic.relname, k.i) t.relname as table_name, ic.relname AS indexname,
         k.i AS index_order,
         i.indisunique as is_unique,
@@ -1797,7 +1797,7 @@ SELECT
           pg_constraint con ON con.conindid = idx.indexrelid
         WHERE idx.relname = 'books' and schemaname = 'library'
         group by index_name, table_name,schemaname, generated_by_constraint;
---- extended {"values": ["1"], "differs": "tag DELETE 0, not DELETE 1"}
+--- extended {"values": ["1"]}
 delete from "library"."authors" where "library"."authors"."id" = $1
 --- simple {"differs": "value of column count"}
 select count(*) as count from "library"."books";

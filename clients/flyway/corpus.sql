@@ -34,7 +34,7 @@ ALTER TABLE "app"."flyway_schema_history" ADD CONSTRAINT flyway_schema_history_p
 CREATE INDEX flyway_schema_history_s_idx ON "app"."flyway_schema_history" (success)
 --- extended {"session": 1}
 SET ROLE 'sightline'
---- extended {"session": 1, "types": [1043], "values": ["app,\"$user\", public"], "differs": "value of column set_config"}
+--- extended {"session": 1, "types": [1043], "values": ["app,\"$user\", public"]}
 SELECT set_config('search_path', $1, false)
 --- extended
 BEGIN

@@ -27,15 +27,15 @@ SELECT set_config(name, 'view, foreign-table', false) FROM pg_settings WHERE nam
 BEGIN
 --- simple in a block
 SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY
---- simple in a block {"differs": "rows of pg_roles"}
+--- simple in a block
 SELECT oid, rolname FROM pg_catalog.pg_roles ORDER BY 1
 --- simple in a block
 SELECT x.tableoid, x.oid, x.extname, n.nspname, x.extrelocatable, x.extversion, x.extconfig, x.extcondition FROM pg_extension x JOIN pg_namespace n ON n.oid = x.extnamespace
 --- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refobjid FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND deptype = 'e' ORDER BY 3
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT n.tableoid, n.oid, n.nspname, n.nspowner, n.nspacl, acldefault('n', n.nspowner) AS acldefault FROM pg_namespace n
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_am pg_class pg_depend pg_foreign_table pg_tablespace"}
 SELECT c.tableoid, c.oid, c.relname, c.relnamespace, c.relkind, c.reltype, c.relowner, c.relchecks, c.relhasindex, c.relhasrules, c.relpages, c.relhastriggers, c.relpersistence, c.reloftype, c.relacl, acldefault(CASE WHEN c.relkind = 'S' THEN 's'::"char" ELSE 'r'::"char" END, c.relowner) AS acldefault, CASE WHEN c.relkind = 'f' THEN (SELECT ftserver FROM pg_catalog.pg_foreign_table WHERE ftrelid = c.oid) ELSE 0 END AS foreignserver, c.relfrozenxid, tc.relfrozenxid AS tfrozenxid, tc.oid AS toid, tc.relpages AS toastpages, tc.reloptions AS toast_reloptions, d.refobjid AS owning_tab, d.refobjsubid AS owning_col, tsp.spcname AS reltablespace, false AS relhasoids, c.relispopulated, c.relreplident, c.relrowsecurity, c.relforcerowsecurity, c.relminmxid, tc.relminmxid AS tminmxid, array_remove(array_remove(c.reloptions,'check_option=local'),'check_option=cascaded') AS reloptions, CASE WHEN 'check_option=local' = ANY (c.reloptions) THEN 'LOCAL'::text WHEN 'check_option=cascaded' = ANY (c.reloptions) THEN 'CASCADED'::text ELSE NULL END AS checkoption, am.amname, (d.deptype = 'i') IS TRUE AS is_identity_sequence, c.relispartition AS ispartition 
 FROM pg_class c
 LEFT JOIN pg_depend d ON (c.relkind = 'S' AND d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.objsubid = 0 AND d.refclassid = 'pg_class'::regclass AND d.deptype IN ('a', 'i'))
@@ -54,7 +54,7 @@ LOCK TABLE shop.orders IN ACCESS SHARE MODE
 LOCK TABLE "数据 仓库"."销售 ""额""" IN ACCESS SHARE MODE
 --- simple in a block
 LOCK TABLE public."Mixed Case" IN ACCESS SHARE MODE
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_cast pg_depend pg_init_privs pg_namespace pg_proc pg_transform pip.initprivs"}
 SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.prorettype, p.proacl, acldefault('f', p.proowner) AS acldefault, p.pronamespace, p.proowner FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind <> 'a'
   AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'i')
   AND (
@@ -67,48 +67,48 @@ SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.pro
   (p.oid = pg_transform.trffromsql
   OR p.oid = pg_transform.trftosql))
   OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, typname, typnamespace, typacl, acldefault('T', typowner) AS acldefault, typowner, typelem, typrelid, CASE WHEN typrelid = 0 THEN ' '::"char" ELSE (SELECT relkind FROM pg_class WHERE oid = typrelid) END AS typrelkind, typtype, typisdefined, typname[0] = '_' AND typelem != 0 AND (SELECT typarray FROM pg_type te WHERE oid = pg_type.typelem) = oid AS isarray FROM pg_type
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 PREPARE getDomainConstraints(pg_catalog.oid) AS
 SELECT tableoid, oid, conname, pg_catalog.pg_get_constraintdef(oid) AS consrc, convalidated FROM pg_catalog.pg_constraint WHERE contypid = $1 ORDER BY conname
---- simple in a block {"differs": "26000 prepared statement \"getdomainconstraints\" does not exist"}
+--- simple in a block
 EXECUTE getDomainConstraints('⟦type shop.price⟧')
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, lanname, lanpltrusted, lanplcallfoid, laninline, lanvalidator, lanacl, acldefault('l', lanowner) AS acldefault, lanowner FROM pg_language WHERE lanispl ORDER BY oid
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT p.tableoid, p.oid, p.proname AS aggname, p.pronamespace AS aggnamespace, p.pronargs, p.proargtypes, p.proowner, p.proacl AS aggacl, acldefault('f', p.proowner) AS acldefault FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind = 'a' AND (p.pronamespace != (SELECT oid FROM pg_namespace WHERE nspname = 'pg_catalog') OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, oprname, oprnamespace, oprowner, oprkind, oprleft, oprright, oprcode::oid AS oprcode FROM pg_operator
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, amname, amtype, amhandler::pg_catalog.regproc AS amhandler FROM pg_am
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opcmethod, opcname, opcnamespace, opcowner FROM pg_opclass
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opfmethod, opfname, opfnamespace, opfowner FROM pg_opfamily
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prsname, prsnamespace, prsstart::oid, prstoken::oid, prsend::oid, prsheadline::oid, prslextype::oid FROM pg_ts_parser
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, tmplname, tmplnamespace, tmplinit::oid, tmpllexize::oid FROM pg_ts_template
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, dictname, dictnamespace, dictowner, dicttemplate, dictinitoption FROM pg_ts_dict
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, cfgname, cfgnamespace, cfgowner, cfgparser FROM pg_ts_config
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, fdwname, fdwowner, fdwhandler::pg_catalog.regproc, fdwvalidator::pg_catalog.regproc, fdwacl, acldefault('F', fdwowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(fdwoptions) ORDER BY option_name), E',
     ') AS fdwoptions FROM pg_foreign_data_wrapper
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, acldefault('S', srvowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(srvoptions) ORDER BY option_name), E',
     ') AS srvoptions FROM pg_foreign_server
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, castsource, casttarget, castfunc, castcontext, castmethod FROM pg_cast c WHERE NOT EXISTS ( SELECT 1 FROM pg_range r WHERE c.castsource = r.rngtypid AND c.casttarget = r.rngmultitypid ) ORDER BY 3,4
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, trftype, trflang, trffromsql::oid, trftosql::oid FROM pg_transform ORDER BY 3,4
 --- simple in a block
 SELECT inhrelid, inhparent FROM pg_inherits
@@ -116,7 +116,7 @@ SELECT inhrelid, inhparent FROM pg_inherits
 SELECT e.tableoid, e.oid, evtname, evtenabled, evtevent, evtowner, array_to_string(array(select quote_literal(x)  from unnest(evttags) as t(x)), ', ') as evttags, e.evtfoid::regproc as evtfname FROM pg_event_trigger e ORDER BY e.oid
 --- simple in a block
 SELECT conrelid, confrelid FROM pg_constraint JOIN pg_depend ON (objid = confrelid) WHERE contype = 'f' AND refclassid = 'pg_extension'::regclass AND classid = 'pg_class'::regclass;
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 SELECT
 a.attrelid,
 a.attnum,
@@ -144,7 +144,7 @@ FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.
 JOIN pg_catalog.pg_attribute a ON (src.tbloid = a.attrelid) LEFT JOIN pg_catalog.pg_type t ON (a.atttypid = t.oid)
 WHERE a.attnum > 0::pg_catalog.int2
 ORDER BY a.attrelid, a.attnum
---- simple in a block {"differs": "value of column adsrc"}
+--- simple in a block
 SELECT a.tableoid, a.oid, adrelid, adnum, pg_catalog.pg_get_expr(adbin, adrelid) AS adsrc
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_attrdef a ON (src.tbloid = a.adrelid)
@@ -153,10 +153,10 @@ ORDER BY a.adrelid, a.adnum
 SELECT c.tableoid, c.oid, conrelid, conname, pg_catalog.pg_get_constraintdef(c.oid) AS consrc, conislocal, convalidated FROM unnest('{⟦class public.people⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_constraint c ON (src.tbloid = c.conrelid)
 WHERE contype = 'c' ORDER BY c.conrelid, c.conname
---- simple in a block {"differs": "value of column contableoid"}
+--- simple in a block
 SELECT t.tableoid, t.oid, i.indrelid, t.relname AS indexname, pg_catalog.pg_get_indexdef(i.indexrelid) AS indexdef, i.indkey, i.indisclustered, c.contype, c.conname, c.condeferrable, c.condeferred, c.tableoid AS contableoid, c.oid AS conoid, pg_catalog.pg_get_constraintdef(c.oid, false) AS condef, (SELECT spcname FROM pg_catalog.pg_tablespace s WHERE s.oid = t.reltablespace) AS tablespace, t.reloptions AS indreloptions, i.indisreplident, inh.inhparent AS parentidx, i.indnkeyatts AS indnkeyatts, i.indnatts AS indnatts, (SELECT pg_catalog.array_agg(attnum ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatcols, (SELECT pg_catalog.array_agg(attstattarget ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatvals, i.indnullsnotdistinct FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_index i ON (src.tbloid = i.indrelid) JOIN pg_catalog.pg_class t ON (t.oid = i.indexrelid) JOIN pg_catalog.pg_class t2 ON (t2.oid = i.indrelid) LEFT JOIN pg_catalog.pg_constraint c ON (i.indrelid = c.conrelid AND i.indexrelid = c.conindid AND c.contype IN ('p','u','x')) LEFT JOIN pg_catalog.pg_inherits inh ON (inh.inhrelid = indexrelid) WHERE (i.indisvalid OR t2.relkind = 'p') AND i.indisready ORDER BY i.indrelid, indexname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, stxname, stxnamespace, stxowner, stxrelid, stxstattarget FROM pg_catalog.pg_statistic_ext
 --- simple in a block
 SELECT c.tableoid, c.oid, conrelid, conname, confrelid, conindid, pg_catalog.pg_get_constraintdef(c.oid) AS condef
@@ -167,14 +167,14 @@ WHERE contype = 'f' AND conparentid = 0 ORDER BY conrelid, conname
 SELECT t.tgrelid, t.tgname, t.tgfoid::pg_catalog.regproc AS tgfname, pg_catalog.pg_get_triggerdef(t.oid, false) AS tgdef, t.tgenabled, t.tableoid, t.oid, t.tgparentid <> 0 AS tgispartition
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_trigger t ON (src.tbloid = t.tgrelid) LEFT JOIN pg_catalog.pg_trigger u ON (u.oid = t.tgparentid) WHERE ((NOT t.tgisinternal AND t.tgparentid = 0) OR t.tgenabled != u.tgenabled) ORDER BY t.tgrelid, t.tgname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block {"differs": "rows of pg_rewrite"}
 SELECT tableoid, oid, rulename, ev_class AS ruletable, ev_type, is_instead, ev_enabled FROM pg_rewrite ORDER BY oid
 --- simple in a block
 SELECT pol.oid, pol.tableoid, pol.polrelid, pol.polname, pol.polcmd, pol.polpermissive, CASE WHEN pol.polroles = '{0}' THEN NULL ELSE    pg_catalog.array_to_string(ARRAY(SELECT pg_catalog.quote_ident(rolname) from pg_catalog.pg_roles WHERE oid = ANY(pol.polroles)), ', ') END AS polroles, pg_catalog.pg_get_expr(pol.polqual, pol.polrelid) AS polqual, pg_catalog.pg_get_expr(pol.polwithcheck, pol.polrelid) AS polwithcheck FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧,⟦class public.Mixed Case⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_policy pol ON (src.tbloid = pol.polrelid)
 --- simple in a block
 SELECT p.tableoid, p.oid, p.pubname, p.pubowner, p.puballtables, p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate, p.pubviaroot FROM pg_publication p
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) AS prrelqual, (CASE
   WHEN pr.prattrs IS NOT NULL THEN
     (SELECT array_agg(attname)
@@ -183,7 +183,7 @@ SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) 
          pg_catalog.pg_attribute
       WHERE attrelid = pr.prrelid AND attnum = prattrs[s])
   ELSE NULL END) prattrs FROM pg_catalog.pg_publication_rel pr
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, pnpubid, pnnspid FROM pg_catalog.pg_publication_namespace
 --- simple in a block
 SELECT s.tableoid, s.oid, s.subname,
@@ -197,7 +197,7 @@ SELECT s.tableoid, s.oid, s.subname,
 FROM pg_subscription s
 WHERE s.subdbid = (SELECT oid FROM pg_database
                    WHERE datname = current_database())
---- simple in a block {"differs": "type of column classid"}
+--- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refclassid, refobjid, deptype FROM pg_depend WHERE deptype != 'p' AND deptype != 'e'
 UNION ALL
 SELECT 'pg_opfamily'::regclass AS classid, amopfamily AS objid, refclassid, refobjid, deptype FROM pg_depend d, pg_amop o WHERE deptype NOT IN ('p', 'e', 'i') AND classid = 'pg_amop'::regclass AND objid = o.oid AND NOT (refclassid = 'pg_opfamily'::regclass AND amopfamily = refobjid)
@@ -222,19 +222,19 @@ EXECUTE dumpEnumType('⟦type public.mood⟧')
 --- simple in a block
 PREPARE dumpCompositeType(pg_catalog.oid) AS
 SELECT a.attname, a.attnum, pg_catalog.format_type(a.atttypid, a.atttypmod) AS atttypdefn, a.attlen, a.attalign, a.attisdropped, CASE WHEN a.attcollation <> at.typcollation THEN a.attcollation ELSE 0 END AS attcollation FROM pg_catalog.pg_type ct JOIN pg_catalog.pg_attribute a ON a.attrelid = ct.typrelid LEFT JOIN pg_catalog.pg_type at ON at.oid = a.atttypid WHERE ct.oid = $1 ORDER BY a.attnum
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 EXECUTE dumpCompositeType('⟦type shop.address⟧')
 --- simple in a block
 PREPARE dumpDomain(pg_catalog.oid) AS
 SELECT t.typnotnull, pg_catalog.format_type(t.typbasetype, t.typtypmod) AS typdefn, pg_catalog.pg_get_expr(t.typdefaultbin, 'pg_catalog.pg_type'::pg_catalog.regclass) AS typdefaultbin, t.typdefault, CASE WHEN t.typcollation <> u.typcollation THEN t.typcollation ELSE 0 END AS typcollation FROM pg_catalog.pg_type t LEFT JOIN pg_catalog.pg_type u ON (t.typbasetype = u.oid) WHERE t.oid = $1
---- simple in a block {"differs": "type of column typcollation"}
+--- simple in a block
 EXECUTE dumpDomain('⟦type shop.price⟧')
 --- simple in a block
 PREPARE getColumnACLs(pg_catalog.oid) AS
 SELECT at.attname, at.attacl, '{}' AS acldefault, pip.privtype, pip.initprivs FROM pg_catalog.pg_attribute at LEFT JOIN pg_catalog.pg_init_privs pip ON (at.attrelid = pip.objoid AND pip.classoid = 'pg_catalog.pg_class'::pg_catalog.regclass AND at.attnum = pip.objsubid) WHERE at.attrelid = $1 AND NOT at.attisdropped AND (at.attacl IS NOT NULL OR pip.initprivs IS NOT NULL) ORDER BY at.attnum
 --- simple in a block {"differs": "rows of : 0, not 13: without ('oid', '{=r/sightline}', '{}', 'i', '{=r/sightline}')"}
 EXECUTE getColumnACLs('6100')
---- simple in a block {"differs": "value of column viewdef"}
+--- simple in a block
 SELECT pg_catalog.pg_get_viewdef('⟦class public.Happy⟧'::pg_catalog.oid) AS viewdef
 --- simple in a block
 SELECT format_type(seqtypid, NULL), seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle FROM pg_catalog.pg_sequence WHERE seqrelid = '⟦class public.people_id_seq⟧'::oid
@@ -280,10 +280,10 @@ LOCK TABLE shop.orders IN ACCESS SHARE MODE
 LOCK TABLE "数据 仓库"."销售 ""额""" IN ACCESS SHARE MODE
 --- simple in a block
 LOCK TABLE public."Mixed Case" IN ACCESS SHARE MODE
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 PREPARE getDomainConstraints(pg_catalog.oid) AS
 SELECT tableoid, oid, conname, pg_catalog.pg_get_constraintdef(oid) AS consrc, convalidated FROM pg_catalog.pg_constraint WHERE contypid = $1 ORDER BY conname
---- simple in a block {"differs": "26000 prepared statement \"getdomainconstraints\" does not exist"}
+--- simple in a block
 EXECUTE getDomainConstraints('⟦type shop.price⟧')
 --- simple in a block
 SELECT partrelid FROM pg_partitioned_table WHERE
@@ -291,7 +291,7 @@ SELECT partrelid FROM pg_partitioned_table WHERE
 WHERE opcname = 'enum_ops' AND opcnamespace = 'pg_catalog'::regnamespace AND amname = 'hash') = ANY(partclass)
 --- simple in a block
 WITH RECURSIVE w AS ( SELECT d1.objid, d2.refobjid, c2.relkind AS refrelkind FROM pg_depend d1 JOIN pg_class c1 ON c1.oid = d1.objid AND c1.relkind = 'm' JOIN pg_rewrite r1 ON r1.ev_class = d1.objid JOIN pg_depend d2 ON d2.classid = 'pg_rewrite'::regclass AND d2.objid = r1.oid AND d2.refobjid <> d1.objid JOIN pg_class c2 ON c2.oid = d2.refobjid AND c2.relkind IN ('m','v') WHERE d1.classid = 'pg_class'::regclass UNION SELECT w.objid, d3.refobjid, c3.relkind FROM w JOIN pg_rewrite r3 ON r3.ev_class = w.refobjid JOIN pg_depend d3 ON d3.classid = 'pg_rewrite'::regclass AND d3.objid = r3.oid AND d3.refobjid <> w.refobjid JOIN pg_class c3 ON c3.oid = d3.refobjid AND c3.relkind IN ('m','v') ) SELECT 'pg_class'::regclass::oid AS classid, objid, refobjid FROM w WHERE refrelkind = 'm'
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT oid, lomowner, lomacl, acldefault('L', lomowner) AS acldefault FROM pg_largeobject_metadata
 --- simple in a block
 SELECT last_value, is_called FROM public.people_id_seq
@@ -337,7 +337,7 @@ BEGIN
 SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY
 --- simple in a block
 RESET search_path
---- simple in a block {"differs": "42601 syntax error at or near \"OPERATOR\""}
+--- simple in a block
 SELECT c.oid
 FROM pg_catalog.pg_class c
      LEFT JOIN pg_catalog.pg_namespace n
@@ -351,7 +351,7 @@ WHERE c.relkind OPERATOR(pg_catalog.=) ANY
 SELECT pg_catalog.set_config('search_path', '', false);
 --- simple in a block
 LOCK TABLE public.people IN ACCESS SHARE MODE
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 SELECT
 a.attrelid,
 a.attnum,
@@ -379,12 +379,12 @@ FROM unnest('{⟦class public.people⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_attribute a ON (src.tbloid = a.attrelid) LEFT JOIN pg_catalog.pg_type t ON (a.atttypid = t.oid)
 WHERE a.attnum > 0::pg_catalog.int2
 ORDER BY a.attrelid, a.attnum
---- simple in a block {"differs": "value of column adsrc"}
+--- simple in a block
 SELECT a.tableoid, a.oid, adrelid, adnum, pg_catalog.pg_get_expr(adbin, adrelid) AS adsrc
 FROM unnest('{⟦class public.people⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_attrdef a ON (src.tbloid = a.adrelid)
 ORDER BY a.adrelid, a.adnum
---- simple in a block {"differs": "value of column contableoid"}
+--- simple in a block
 SELECT t.tableoid, t.oid, i.indrelid, t.relname AS indexname, pg_catalog.pg_get_indexdef(i.indexrelid) AS indexdef, i.indkey, i.indisclustered, c.contype, c.conname, c.condeferrable, c.condeferred, c.tableoid AS contableoid, c.oid AS conoid, pg_catalog.pg_get_constraintdef(c.oid, false) AS condef, (SELECT spcname FROM pg_catalog.pg_tablespace s WHERE s.oid = t.reltablespace) AS tablespace, t.reloptions AS indreloptions, i.indisreplident, inh.inhparent AS parentidx, i.indnkeyatts AS indnkeyatts, i.indnatts AS indnatts, (SELECT pg_catalog.array_agg(attnum ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatcols, (SELECT pg_catalog.array_agg(attstattarget ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatvals, i.indnullsnotdistinct FROM unnest('{⟦class public.people⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_index i ON (src.tbloid = i.indrelid) JOIN pg_catalog.pg_class t ON (t.oid = i.indexrelid) JOIN pg_catalog.pg_class t2 ON (t2.oid = i.indrelid) LEFT JOIN pg_catalog.pg_constraint c ON (i.indrelid = c.conrelid AND i.indexrelid = c.conindid AND c.contype IN ('p','u','x')) LEFT JOIN pg_catalog.pg_inherits inh ON (inh.inhrelid = indexrelid) WHERE (i.indisvalid OR t2.relkind = 'p') AND i.indisready ORDER BY i.indrelid, indexname
 --- simple in a block
@@ -437,15 +437,15 @@ SELECT set_config(name, 'view, foreign-table', false) FROM pg_settings WHERE nam
 BEGIN
 --- simple in a block
 SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY
---- simple in a block {"differs": "rows of pg_roles"}
+--- simple in a block
 SELECT oid, rolname FROM pg_catalog.pg_roles ORDER BY 1
 --- simple in a block
 SELECT x.tableoid, x.oid, x.extname, n.nspname, x.extrelocatable, x.extversion, x.extconfig, x.extcondition FROM pg_extension x JOIN pg_namespace n ON n.oid = x.extnamespace
 --- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refobjid FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND deptype = 'e' ORDER BY 3
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT n.tableoid, n.oid, n.nspname, n.nspowner, n.nspacl, acldefault('n', n.nspowner) AS acldefault FROM pg_namespace n
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_am pg_class pg_depend pg_foreign_table pg_tablespace"}
 SELECT c.tableoid, c.oid, c.relname, c.relnamespace, c.relkind, c.reltype, c.relowner, c.relchecks, c.relhasindex, c.relhasrules, c.relpages, c.relhastriggers, c.relpersistence, c.reloftype, c.relacl, acldefault(CASE WHEN c.relkind = 'S' THEN 's'::"char" ELSE 'r'::"char" END, c.relowner) AS acldefault, CASE WHEN c.relkind = 'f' THEN (SELECT ftserver FROM pg_catalog.pg_foreign_table WHERE ftrelid = c.oid) ELSE 0 END AS foreignserver, c.relfrozenxid, tc.relfrozenxid AS tfrozenxid, tc.oid AS toid, tc.relpages AS toastpages, tc.reloptions AS toast_reloptions, d.refobjid AS owning_tab, d.refobjsubid AS owning_col, tsp.spcname AS reltablespace, false AS relhasoids, c.relispopulated, c.relreplident, c.relrowsecurity, c.relforcerowsecurity, c.relminmxid, tc.relminmxid AS tminmxid, array_remove(array_remove(c.reloptions,'check_option=local'),'check_option=cascaded') AS reloptions, CASE WHEN 'check_option=local' = ANY (c.reloptions) THEN 'LOCAL'::text WHEN 'check_option=cascaded' = ANY (c.reloptions) THEN 'CASCADED'::text ELSE NULL END AS checkoption, am.amname, (d.deptype = 'i') IS TRUE AS is_identity_sequence, c.relispartition AS ispartition 
 FROM pg_class c
 LEFT JOIN pg_depend d ON (c.relkind = 'S' AND d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.objsubid = 0 AND d.refclassid = 'pg_class'::regclass AND d.deptype IN ('a', 'i'))
@@ -464,7 +464,7 @@ LOCK TABLE shop.orders IN ACCESS SHARE MODE
 LOCK TABLE "数据 仓库"."销售 ""额""" IN ACCESS SHARE MODE
 --- simple in a block
 LOCK TABLE public."Mixed Case" IN ACCESS SHARE MODE
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_cast pg_depend pg_init_privs pg_namespace pg_proc pg_transform pip.initprivs"}
 SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.prorettype, p.proacl, acldefault('f', p.proowner) AS acldefault, p.pronamespace, p.proowner FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind <> 'a'
   AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'i')
   AND (
@@ -477,48 +477,48 @@ SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.pro
   (p.oid = pg_transform.trffromsql
   OR p.oid = pg_transform.trftosql))
   OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, typname, typnamespace, typacl, acldefault('T', typowner) AS acldefault, typowner, typelem, typrelid, CASE WHEN typrelid = 0 THEN ' '::"char" ELSE (SELECT relkind FROM pg_class WHERE oid = typrelid) END AS typrelkind, typtype, typisdefined, typname[0] = '_' AND typelem != 0 AND (SELECT typarray FROM pg_type te WHERE oid = pg_type.typelem) = oid AS isarray FROM pg_type
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 PREPARE getDomainConstraints(pg_catalog.oid) AS
 SELECT tableoid, oid, conname, pg_catalog.pg_get_constraintdef(oid) AS consrc, convalidated FROM pg_catalog.pg_constraint WHERE contypid = $1 ORDER BY conname
---- simple in a block {"differs": "26000 prepared statement \"getdomainconstraints\" does not exist"}
+--- simple in a block
 EXECUTE getDomainConstraints('⟦type shop.price⟧')
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, lanname, lanpltrusted, lanplcallfoid, laninline, lanvalidator, lanacl, acldefault('l', lanowner) AS acldefault, lanowner FROM pg_language WHERE lanispl ORDER BY oid
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT p.tableoid, p.oid, p.proname AS aggname, p.pronamespace AS aggnamespace, p.pronargs, p.proargtypes, p.proowner, p.proacl AS aggacl, acldefault('f', p.proowner) AS acldefault FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind = 'a' AND (p.pronamespace != (SELECT oid FROM pg_namespace WHERE nspname = 'pg_catalog') OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, oprname, oprnamespace, oprowner, oprkind, oprleft, oprright, oprcode::oid AS oprcode FROM pg_operator
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, amname, amtype, amhandler::pg_catalog.regproc AS amhandler FROM pg_am
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opcmethod, opcname, opcnamespace, opcowner FROM pg_opclass
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opfmethod, opfname, opfnamespace, opfowner FROM pg_opfamily
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prsname, prsnamespace, prsstart::oid, prstoken::oid, prsend::oid, prsheadline::oid, prslextype::oid FROM pg_ts_parser
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, tmplname, tmplnamespace, tmplinit::oid, tmpllexize::oid FROM pg_ts_template
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, dictname, dictnamespace, dictowner, dicttemplate, dictinitoption FROM pg_ts_dict
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, cfgname, cfgnamespace, cfgowner, cfgparser FROM pg_ts_config
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, fdwname, fdwowner, fdwhandler::pg_catalog.regproc, fdwvalidator::pg_catalog.regproc, fdwacl, acldefault('F', fdwowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(fdwoptions) ORDER BY option_name), E',
     ') AS fdwoptions FROM pg_foreign_data_wrapper
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, acldefault('S', srvowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(srvoptions) ORDER BY option_name), E',
     ') AS srvoptions FROM pg_foreign_server
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, castsource, casttarget, castfunc, castcontext, castmethod FROM pg_cast c WHERE NOT EXISTS ( SELECT 1 FROM pg_range r WHERE c.castsource = r.rngtypid AND c.casttarget = r.rngmultitypid ) ORDER BY 3,4
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, trftype, trflang, trffromsql::oid, trftosql::oid FROM pg_transform ORDER BY 3,4
 --- simple in a block
 SELECT inhrelid, inhparent FROM pg_inherits
@@ -526,7 +526,7 @@ SELECT inhrelid, inhparent FROM pg_inherits
 SELECT e.tableoid, e.oid, evtname, evtenabled, evtevent, evtowner, array_to_string(array(select quote_literal(x)  from unnest(evttags) as t(x)), ', ') as evttags, e.evtfoid::regproc as evtfname FROM pg_event_trigger e ORDER BY e.oid
 --- simple in a block
 SELECT conrelid, confrelid FROM pg_constraint JOIN pg_depend ON (objid = confrelid) WHERE contype = 'f' AND refclassid = 'pg_extension'::regclass AND classid = 'pg_class'::regclass;
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 SELECT
 a.attrelid,
 a.attnum,
@@ -554,7 +554,7 @@ FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.
 JOIN pg_catalog.pg_attribute a ON (src.tbloid = a.attrelid) LEFT JOIN pg_catalog.pg_type t ON (a.atttypid = t.oid)
 WHERE a.attnum > 0::pg_catalog.int2
 ORDER BY a.attrelid, a.attnum
---- simple in a block {"differs": "value of column adsrc"}
+--- simple in a block
 SELECT a.tableoid, a.oid, adrelid, adnum, pg_catalog.pg_get_expr(adbin, adrelid) AS adsrc
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_attrdef a ON (src.tbloid = a.adrelid)
@@ -567,10 +567,10 @@ WHERE contype = 'c' ORDER BY c.conrelid, c.conname
 SELECT partrelid FROM pg_partitioned_table WHERE
 (SELECT c.oid FROM pg_opclass c JOIN pg_am a ON c.opcmethod = a.oid
 WHERE opcname = 'enum_ops' AND opcnamespace = 'pg_catalog'::regnamespace AND amname = 'hash') = ANY(partclass)
---- simple in a block {"differs": "value of column contableoid"}
+--- simple in a block
 SELECT t.tableoid, t.oid, i.indrelid, t.relname AS indexname, pg_catalog.pg_get_indexdef(i.indexrelid) AS indexdef, i.indkey, i.indisclustered, c.contype, c.conname, c.condeferrable, c.condeferred, c.tableoid AS contableoid, c.oid AS conoid, pg_catalog.pg_get_constraintdef(c.oid, false) AS condef, (SELECT spcname FROM pg_catalog.pg_tablespace s WHERE s.oid = t.reltablespace) AS tablespace, t.reloptions AS indreloptions, i.indisreplident, inh.inhparent AS parentidx, i.indnkeyatts AS indnkeyatts, i.indnatts AS indnatts, (SELECT pg_catalog.array_agg(attnum ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatcols, (SELECT pg_catalog.array_agg(attstattarget ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatvals, i.indnullsnotdistinct FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_index i ON (src.tbloid = i.indrelid) JOIN pg_catalog.pg_class t ON (t.oid = i.indexrelid) JOIN pg_catalog.pg_class t2 ON (t2.oid = i.indrelid) LEFT JOIN pg_catalog.pg_constraint c ON (i.indrelid = c.conrelid AND i.indexrelid = c.conindid AND c.contype IN ('p','u','x')) LEFT JOIN pg_catalog.pg_inherits inh ON (inh.inhrelid = indexrelid) WHERE (i.indisvalid OR t2.relkind = 'p') AND i.indisready ORDER BY i.indrelid, indexname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, stxname, stxnamespace, stxowner, stxrelid, stxstattarget FROM pg_catalog.pg_statistic_ext
 --- simple in a block
 SELECT c.tableoid, c.oid, conrelid, conname, confrelid, conindid, pg_catalog.pg_get_constraintdef(c.oid) AS condef
@@ -581,14 +581,14 @@ WHERE contype = 'f' AND conparentid = 0 ORDER BY conrelid, conname
 SELECT t.tgrelid, t.tgname, t.tgfoid::pg_catalog.regproc AS tgfname, pg_catalog.pg_get_triggerdef(t.oid, false) AS tgdef, t.tgenabled, t.tableoid, t.oid, t.tgparentid <> 0 AS tgispartition
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_trigger t ON (src.tbloid = t.tgrelid) LEFT JOIN pg_catalog.pg_trigger u ON (u.oid = t.tgparentid) WHERE ((NOT t.tgisinternal AND t.tgparentid = 0) OR t.tgenabled != u.tgenabled) ORDER BY t.tgrelid, t.tgname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block {"differs": "rows of pg_rewrite"}
 SELECT tableoid, oid, rulename, ev_class AS ruletable, ev_type, is_instead, ev_enabled FROM pg_rewrite ORDER BY oid
 --- simple in a block
 SELECT pol.oid, pol.tableoid, pol.polrelid, pol.polname, pol.polcmd, pol.polpermissive, CASE WHEN pol.polroles = '{0}' THEN NULL ELSE    pg_catalog.array_to_string(ARRAY(SELECT pg_catalog.quote_ident(rolname) from pg_catalog.pg_roles WHERE oid = ANY(pol.polroles)), ', ') END AS polroles, pg_catalog.pg_get_expr(pol.polqual, pol.polrelid) AS polqual, pg_catalog.pg_get_expr(pol.polwithcheck, pol.polrelid) AS polwithcheck FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧,⟦class public.Mixed Case⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_policy pol ON (src.tbloid = pol.polrelid)
 --- simple in a block
 SELECT p.tableoid, p.oid, p.pubname, p.pubowner, p.puballtables, p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate, p.pubviaroot FROM pg_publication p
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) AS prrelqual, (CASE
   WHEN pr.prattrs IS NOT NULL THEN
     (SELECT array_agg(attname)
@@ -597,7 +597,7 @@ SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) 
          pg_catalog.pg_attribute
       WHERE attrelid = pr.prrelid AND attnum = prattrs[s])
   ELSE NULL END) prattrs FROM pg_catalog.pg_publication_rel pr
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, pnpubid, pnnspid FROM pg_catalog.pg_publication_namespace
 --- simple in a block
 SELECT s.tableoid, s.oid, s.subname,
@@ -613,9 +613,9 @@ WHERE s.subdbid = (SELECT oid FROM pg_database
                    WHERE datname = current_database())
 --- simple in a block
 WITH RECURSIVE w AS ( SELECT d1.objid, d2.refobjid, c2.relkind AS refrelkind FROM pg_depend d1 JOIN pg_class c1 ON c1.oid = d1.objid AND c1.relkind = 'm' JOIN pg_rewrite r1 ON r1.ev_class = d1.objid JOIN pg_depend d2 ON d2.classid = 'pg_rewrite'::regclass AND d2.objid = r1.oid AND d2.refobjid <> d1.objid JOIN pg_class c2 ON c2.oid = d2.refobjid AND c2.relkind IN ('m','v') WHERE d1.classid = 'pg_class'::regclass UNION SELECT w.objid, d3.refobjid, c3.relkind FROM w JOIN pg_rewrite r3 ON r3.ev_class = w.refobjid JOIN pg_depend d3 ON d3.classid = 'pg_rewrite'::regclass AND d3.objid = r3.oid AND d3.refobjid <> w.refobjid JOIN pg_class c3 ON c3.oid = d3.refobjid AND c3.relkind IN ('m','v') ) SELECT 'pg_class'::regclass::oid AS classid, objid, refobjid FROM w WHERE refrelkind = 'm'
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT oid, lomowner, lomacl, acldefault('L', lomowner) AS acldefault FROM pg_largeobject_metadata
---- simple in a block {"differs": "type of column classid"}
+--- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refclassid, refobjid, deptype FROM pg_depend WHERE deptype != 'p' AND deptype != 'e'
 UNION ALL
 SELECT 'pg_opfamily'::regclass AS classid, amopfamily AS objid, refclassid, refobjid, deptype FROM pg_depend d, pg_amop o WHERE deptype NOT IN ('p', 'e', 'i') AND classid = 'pg_amop'::regclass AND objid = o.oid AND NOT (refclassid = 'pg_opfamily'::regclass AND amopfamily = refobjid)
@@ -640,19 +640,19 @@ EXECUTE dumpEnumType('⟦type public.mood⟧')
 --- simple in a block
 PREPARE dumpCompositeType(pg_catalog.oid) AS
 SELECT a.attname, a.attnum, pg_catalog.format_type(a.atttypid, a.atttypmod) AS atttypdefn, a.attlen, a.attalign, a.attisdropped, CASE WHEN a.attcollation <> at.typcollation THEN a.attcollation ELSE 0 END AS attcollation FROM pg_catalog.pg_type ct JOIN pg_catalog.pg_attribute a ON a.attrelid = ct.typrelid LEFT JOIN pg_catalog.pg_type at ON at.oid = a.atttypid WHERE ct.oid = $1 ORDER BY a.attnum
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 EXECUTE dumpCompositeType('⟦type shop.address⟧')
 --- simple in a block
 PREPARE dumpDomain(pg_catalog.oid) AS
 SELECT t.typnotnull, pg_catalog.format_type(t.typbasetype, t.typtypmod) AS typdefn, pg_catalog.pg_get_expr(t.typdefaultbin, 'pg_catalog.pg_type'::pg_catalog.regclass) AS typdefaultbin, t.typdefault, CASE WHEN t.typcollation <> u.typcollation THEN t.typcollation ELSE 0 END AS typcollation FROM pg_catalog.pg_type t LEFT JOIN pg_catalog.pg_type u ON (t.typbasetype = u.oid) WHERE t.oid = $1
---- simple in a block {"differs": "type of column typcollation"}
+--- simple in a block
 EXECUTE dumpDomain('⟦type shop.price⟧')
 --- simple in a block
 PREPARE getColumnACLs(pg_catalog.oid) AS
 SELECT at.attname, at.attacl, '{}' AS acldefault, pip.privtype, pip.initprivs FROM pg_catalog.pg_attribute at LEFT JOIN pg_catalog.pg_init_privs pip ON (at.attrelid = pip.objoid AND pip.classoid = 'pg_catalog.pg_class'::pg_catalog.regclass AND at.attnum = pip.objsubid) WHERE at.attrelid = $1 AND NOT at.attisdropped AND (at.attacl IS NOT NULL OR pip.initprivs IS NOT NULL) ORDER BY at.attnum
 --- simple in a block {"differs": "rows of : 0, not 13: without ('oid', '{=r/sightline}', '{}', 'i', '{=r/sightline}')"}
 EXECUTE getColumnACLs('6100')
---- simple in a block {"differs": "value of column viewdef"}
+--- simple in a block
 SELECT pg_catalog.pg_get_viewdef('⟦class public.Happy⟧'::pg_catalog.oid) AS viewdef
 --- simple in a block
 SELECT format_type(seqtypid, NULL), seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle FROM pg_catalog.pg_sequence WHERE seqrelid = '⟦class public.people_id_seq⟧'::oid
@@ -932,15 +932,15 @@ SELECT set_config(name, 'view, foreign-table', false) FROM pg_settings WHERE nam
 BEGIN
 --- simple in a block
 SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY
---- simple in a block {"differs": "rows of pg_roles"}
+--- simple in a block
 SELECT oid, rolname FROM pg_catalog.pg_roles ORDER BY 1
 --- simple in a block
 SELECT x.tableoid, x.oid, x.extname, n.nspname, x.extrelocatable, x.extversion, x.extconfig, x.extcondition FROM pg_extension x JOIN pg_namespace n ON n.oid = x.extnamespace
 --- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refobjid FROM pg_depend WHERE refclassid = 'pg_extension'::regclass AND deptype = 'e' ORDER BY 3
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT n.tableoid, n.oid, n.nspname, n.nspowner, n.nspacl, acldefault('n', n.nspowner) AS acldefault FROM pg_namespace n
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_am pg_class pg_depend pg_foreign_table pg_tablespace"}
 SELECT c.tableoid, c.oid, c.relname, c.relnamespace, c.relkind, c.reltype, c.relowner, c.relchecks, c.relhasindex, c.relhasrules, c.relpages, c.relhastriggers, c.relpersistence, c.reloftype, c.relacl, acldefault(CASE WHEN c.relkind = 'S' THEN 's'::"char" ELSE 'r'::"char" END, c.relowner) AS acldefault, CASE WHEN c.relkind = 'f' THEN (SELECT ftserver FROM pg_catalog.pg_foreign_table WHERE ftrelid = c.oid) ELSE 0 END AS foreignserver, c.relfrozenxid, tc.relfrozenxid AS tfrozenxid, tc.oid AS toid, tc.relpages AS toastpages, tc.reloptions AS toast_reloptions, d.refobjid AS owning_tab, d.refobjsubid AS owning_col, tsp.spcname AS reltablespace, false AS relhasoids, c.relispopulated, c.relreplident, c.relrowsecurity, c.relforcerowsecurity, c.relminmxid, tc.relminmxid AS tminmxid, array_remove(array_remove(c.reloptions,'check_option=local'),'check_option=cascaded') AS reloptions, CASE WHEN 'check_option=local' = ANY (c.reloptions) THEN 'LOCAL'::text WHEN 'check_option=cascaded' = ANY (c.reloptions) THEN 'CASCADED'::text ELSE NULL END AS checkoption, am.amname, (d.deptype = 'i') IS TRUE AS is_identity_sequence, c.relispartition AS ispartition 
 FROM pg_class c
 LEFT JOIN pg_depend d ON (c.relkind = 'S' AND d.classid = 'pg_class'::regclass AND d.objid = c.oid AND d.objsubid = 0 AND d.refclassid = 'pg_class'::regclass AND d.deptype IN ('a', 'i'))
@@ -959,7 +959,7 @@ LOCK TABLE shop.orders IN ACCESS SHARE MODE
 LOCK TABLE "数据 仓库"."销售 ""额""" IN ACCESS SHARE MODE
 --- simple in a block
 LOCK TABLE public."Mixed Case" IN ACCESS SHARE MODE
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block {"differs": "rows of pg_cast pg_depend pg_init_privs pg_namespace pg_proc pg_transform pip.initprivs"}
 SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.prorettype, p.proacl, acldefault('f', p.proowner) AS acldefault, p.pronamespace, p.proowner FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind <> 'a'
   AND NOT EXISTS (SELECT 1 FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = p.oid AND deptype = 'i')
   AND (
@@ -972,48 +972,48 @@ SELECT p.tableoid, p.oid, p.proname, p.prolang, p.pronargs, p.proargtypes, p.pro
   (p.oid = pg_transform.trffromsql
   OR p.oid = pg_transform.trftosql))
   OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, typname, typnamespace, typacl, acldefault('T', typowner) AS acldefault, typowner, typelem, typrelid, CASE WHEN typrelid = 0 THEN ' '::"char" ELSE (SELECT relkind FROM pg_class WHERE oid = typrelid) END AS typrelkind, typtype, typisdefined, typname[0] = '_' AND typelem != 0 AND (SELECT typarray FROM pg_type te WHERE oid = pg_type.typelem) = oid AS isarray FROM pg_type
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 PREPARE getDomainConstraints(pg_catalog.oid) AS
 SELECT tableoid, oid, conname, pg_catalog.pg_get_constraintdef(oid) AS consrc, convalidated FROM pg_catalog.pg_constraint WHERE contypid = $1 ORDER BY conname
---- simple in a block {"differs": "26000 prepared statement \"getdomainconstraints\" does not exist"}
+--- simple in a block
 EXECUTE getDomainConstraints('⟦type shop.price⟧')
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, lanname, lanpltrusted, lanplcallfoid, laninline, lanvalidator, lanacl, acldefault('l', lanowner) AS acldefault, lanowner FROM pg_language WHERE lanispl ORDER BY oid
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT p.tableoid, p.oid, p.proname AS aggname, p.pronamespace AS aggnamespace, p.pronargs, p.proargtypes, p.proowner, p.proacl AS aggacl, acldefault('f', p.proowner) AS acldefault FROM pg_proc p LEFT JOIN pg_init_privs pip ON (p.oid = pip.objoid AND pip.classoid = 'pg_proc'::regclass AND pip.objsubid = 0) WHERE p.prokind = 'a' AND (p.pronamespace != (SELECT oid FROM pg_namespace WHERE nspname = 'pg_catalog') OR p.proacl IS DISTINCT FROM pip.initprivs)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, oprname, oprnamespace, oprowner, oprkind, oprleft, oprright, oprcode::oid AS oprcode FROM pg_operator
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, amname, amtype, amhandler::pg_catalog.regproc AS amhandler FROM pg_am
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opcmethod, opcname, opcnamespace, opcowner FROM pg_opclass
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, opfmethod, opfname, opfnamespace, opfowner FROM pg_opfamily
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prsname, prsnamespace, prsstart::oid, prstoken::oid, prsend::oid, prsheadline::oid, prslextype::oid FROM pg_ts_parser
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, tmplname, tmplnamespace, tmplinit::oid, tmpllexize::oid FROM pg_ts_template
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, dictname, dictnamespace, dictowner, dicttemplate, dictinitoption FROM pg_ts_dict
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, cfgname, cfgnamespace, cfgowner, cfgparser FROM pg_ts_config
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, fdwname, fdwowner, fdwhandler::pg_catalog.regproc, fdwvalidator::pg_catalog.regproc, fdwacl, acldefault('F', fdwowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(fdwoptions) ORDER BY option_name), E',
     ') AS fdwoptions FROM pg_foreign_data_wrapper
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, srvname, srvowner, srvfdw, srvtype, srvversion, srvacl, acldefault('S', srvowner) AS acldefault, array_to_string(ARRAY(SELECT quote_ident(option_name) || ' ' || quote_literal(option_value) FROM pg_options_to_table(srvoptions) ORDER BY option_name), E',
     ') AS srvoptions FROM pg_foreign_server
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT oid, tableoid, defaclrole, defaclnamespace, defaclobjtype, defaclacl, CASE WHEN defaclnamespace = 0 THEN acldefault(CASE WHEN defaclobjtype = 'S' THEN 's'::"char" ELSE defaclobjtype END, defaclrole) ELSE '{}' END AS acldefault FROM pg_default_acl
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, collname, collnamespace, collowner, collencoding FROM pg_collation
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, conname, connamespace, conowner FROM pg_conversion
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, castsource, casttarget, castfunc, castcontext, castmethod FROM pg_cast c WHERE NOT EXISTS ( SELECT 1 FROM pg_range r WHERE c.castsource = r.rngtypid AND c.casttarget = r.rngmultitypid ) ORDER BY 3,4
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, trftype, trflang, trffromsql::oid, trftosql::oid FROM pg_transform ORDER BY 3,4
 --- simple in a block
 SELECT inhrelid, inhparent FROM pg_inherits
@@ -1021,7 +1021,7 @@ SELECT inhrelid, inhparent FROM pg_inherits
 SELECT e.tableoid, e.oid, evtname, evtenabled, evtevent, evtowner, array_to_string(array(select quote_literal(x)  from unnest(evttags) as t(x)), ', ') as evttags, e.evtfoid::regproc as evtfname FROM pg_event_trigger e ORDER BY e.oid
 --- simple in a block
 SELECT conrelid, confrelid FROM pg_constraint JOIN pg_depend ON (objid = confrelid) WHERE contype = 'f' AND refclassid = 'pg_extension'::regclass AND classid = 'pg_class'::regclass;
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 SELECT
 a.attrelid,
 a.attnum,
@@ -1049,7 +1049,7 @@ FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.
 JOIN pg_catalog.pg_attribute a ON (src.tbloid = a.attrelid) LEFT JOIN pg_catalog.pg_type t ON (a.atttypid = t.oid)
 WHERE a.attnum > 0::pg_catalog.int2
 ORDER BY a.attrelid, a.attnum
---- simple in a block {"differs": "value of column adsrc"}
+--- simple in a block
 SELECT a.tableoid, a.oid, adrelid, adnum, pg_catalog.pg_get_expr(adbin, adrelid) AS adsrc
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_attrdef a ON (src.tbloid = a.adrelid)
@@ -1062,10 +1062,10 @@ WHERE contype = 'c' ORDER BY c.conrelid, c.conname
 SELECT partrelid FROM pg_partitioned_table WHERE
 (SELECT c.oid FROM pg_opclass c JOIN pg_am a ON c.opcmethod = a.oid
 WHERE opcname = 'enum_ops' AND opcnamespace = 'pg_catalog'::regnamespace AND amname = 'hash') = ANY(partclass)
---- simple in a block {"differs": "value of column contableoid"}
+--- simple in a block
 SELECT t.tableoid, t.oid, i.indrelid, t.relname AS indexname, pg_catalog.pg_get_indexdef(i.indexrelid) AS indexdef, i.indkey, i.indisclustered, c.contype, c.conname, c.condeferrable, c.condeferred, c.tableoid AS contableoid, c.oid AS conoid, pg_catalog.pg_get_constraintdef(c.oid, false) AS condef, (SELECT spcname FROM pg_catalog.pg_tablespace s WHERE s.oid = t.reltablespace) AS tablespace, t.reloptions AS indreloptions, i.indisreplident, inh.inhparent AS parentidx, i.indnkeyatts AS indnkeyatts, i.indnatts AS indnatts, (SELECT pg_catalog.array_agg(attnum ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatcols, (SELECT pg_catalog.array_agg(attstattarget ORDER BY attnum)   FROM pg_catalog.pg_attribute   WHERE attrelid = i.indexrelid AND     attstattarget >= 0) AS indstatvals, i.indnullsnotdistinct FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_index i ON (src.tbloid = i.indrelid) JOIN pg_catalog.pg_class t ON (t.oid = i.indexrelid) JOIN pg_catalog.pg_class t2 ON (t2.oid = i.indrelid) LEFT JOIN pg_catalog.pg_constraint c ON (i.indrelid = c.conrelid AND i.indexrelid = c.conindid AND c.contype IN ('p','u','x')) LEFT JOIN pg_catalog.pg_inherits inh ON (inh.inhrelid = indexrelid) WHERE (i.indisvalid OR t2.relkind = 'p') AND i.indisready ORDER BY i.indrelid, indexname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, stxname, stxnamespace, stxowner, stxrelid, stxstattarget FROM pg_catalog.pg_statistic_ext
 --- simple in a block
 SELECT c.tableoid, c.oid, conrelid, conname, confrelid, conindid, pg_catalog.pg_get_constraintdef(c.oid) AS condef
@@ -1076,14 +1076,14 @@ WHERE contype = 'f' AND conparentid = 0 ORDER BY conrelid, conname
 SELECT t.tgrelid, t.tgname, t.tgfoid::pg_catalog.regproc AS tgfname, pg_catalog.pg_get_triggerdef(t.oid, false) AS tgdef, t.tgenabled, t.tableoid, t.oid, t.tgparentid <> 0 AS tgispartition
 FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_trigger t ON (src.tbloid = t.tgrelid) LEFT JOIN pg_catalog.pg_trigger u ON (u.oid = t.tgparentid) WHERE ((NOT t.tgisinternal AND t.tgparentid = 0) OR t.tgenabled != u.tgenabled) ORDER BY t.tgrelid, t.tgname
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block {"differs": "rows of pg_rewrite"}
 SELECT tableoid, oid, rulename, ev_class AS ruletable, ev_type, is_instead, ev_enabled FROM pg_rewrite ORDER BY oid
 --- simple in a block
 SELECT pol.oid, pol.tableoid, pol.polrelid, pol.polname, pol.polcmd, pol.polpermissive, CASE WHEN pol.polroles = '{0}' THEN NULL ELSE    pg_catalog.array_to_string(ARRAY(SELECT pg_catalog.quote_ident(rolname) from pg_catalog.pg_roles WHERE oid = ANY(pol.polroles)), ', ') END AS polroles, pg_catalog.pg_get_expr(pol.polqual, pol.polrelid) AS polqual, pg_catalog.pg_get_expr(pol.polwithcheck, pol.polrelid) AS polwithcheck FROM unnest('{⟦class public.people⟧,⟦class shop.products⟧,⟦class shop.orders⟧,⟦class 数据 仓库.销售 "额"⟧,⟦class public.Mixed Case⟧}'::pg_catalog.oid[]) AS src(tbloid)
 JOIN pg_catalog.pg_policy pol ON (src.tbloid = pol.polrelid)
 --- simple in a block
 SELECT p.tableoid, p.oid, p.pubname, p.pubowner, p.puballtables, p.pubinsert, p.pubupdate, p.pubdelete, p.pubtruncate, p.pubviaroot FROM pg_publication p
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) AS prrelqual, (CASE
   WHEN pr.prattrs IS NOT NULL THEN
     (SELECT array_agg(attname)
@@ -1092,7 +1092,7 @@ SELECT tableoid, oid, prpubid, prrelid, pg_catalog.pg_get_expr(prqual, prrelid) 
          pg_catalog.pg_attribute
       WHERE attrelid = pr.prrelid AND attnum = prattrs[s])
   ELSE NULL END) prattrs FROM pg_catalog.pg_publication_rel pr
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block
 SELECT tableoid, oid, pnpubid, pnnspid FROM pg_catalog.pg_publication_namespace
 --- simple in a block
 SELECT s.tableoid, s.oid, s.subname,
@@ -1108,9 +1108,9 @@ WHERE s.subdbid = (SELECT oid FROM pg_database
                    WHERE datname = current_database())
 --- simple in a block
 WITH RECURSIVE w AS ( SELECT d1.objid, d2.refobjid, c2.relkind AS refrelkind FROM pg_depend d1 JOIN pg_class c1 ON c1.oid = d1.objid AND c1.relkind = 'm' JOIN pg_rewrite r1 ON r1.ev_class = d1.objid JOIN pg_depend d2 ON d2.classid = 'pg_rewrite'::regclass AND d2.objid = r1.oid AND d2.refobjid <> d1.objid JOIN pg_class c2 ON c2.oid = d2.refobjid AND c2.relkind IN ('m','v') WHERE d1.classid = 'pg_class'::regclass UNION SELECT w.objid, d3.refobjid, c3.relkind FROM w JOIN pg_rewrite r3 ON r3.ev_class = w.refobjid JOIN pg_depend d3 ON d3.classid = 'pg_rewrite'::regclass AND d3.objid = r3.oid AND d3.refobjid <> w.refobjid JOIN pg_class c3 ON c3.oid = d3.refobjid AND c3.relkind IN ('m','v') ) SELECT 'pg_class'::regclass::oid AS classid, objid, refobjid FROM w WHERE refrelkind = 'm'
---- simple in a block {"differs": "type of column acldefault"}
+--- simple in a block
 SELECT oid, lomowner, lomacl, acldefault('L', lomowner) AS acldefault FROM pg_largeobject_metadata
---- simple in a block {"differs": "type of column classid"}
+--- simple in a block {"differs": "rows of pg_depend"}
 SELECT classid, objid, refclassid, refobjid, deptype FROM pg_depend WHERE deptype != 'p' AND deptype != 'e'
 UNION ALL
 SELECT 'pg_opfamily'::regclass AS classid, amopfamily AS objid, refclassid, refobjid, deptype FROM pg_depend d, pg_amop o WHERE deptype NOT IN ('p', 'e', 'i') AND classid = 'pg_amop'::regclass AND objid = o.oid AND NOT (refclassid = 'pg_opfamily'::regclass AND amopfamily = refobjid)
@@ -1127,7 +1127,7 @@ SELECT description, classoid, objoid, objsubid FROM pg_catalog.pg_description OR
 SELECT label, provider, classoid, objoid, objsubid FROM pg_catalog.pg_seclabels ORDER BY classoid, objoid, objsubid
 --- simple in a block
 SELECT pg_catalog.current_schemas(false)
---- simple in a block {"differs": "42703 column \"tableoid\" does not exist"}
+--- simple in a block {"differs": "value of column datfrozenxid"}
 SELECT tableoid, oid, datname, datdba, pg_encoding_to_char(encoding) AS encoding, datcollate, datctype, datfrozenxid, datacl, acldefault('d', datdba) AS acldefault, datistemplate, datconnlimit, datminmxid, datlocprovider, daticulocale, datcollversion, (SELECT spcname FROM pg_tablespace t WHERE t.oid = dattablespace) AS tablespace, shobj_description(oid, 'pg_database') AS description FROM pg_database WHERE datname = current_database()
 --- simple in a block
 SELECT provider, label FROM pg_catalog.pg_shseclabel WHERE classoid = 'pg_catalog.pg_database'::pg_catalog.regclass AND objoid = '⟦database corpus⟧'
@@ -1143,19 +1143,19 @@ EXECUTE dumpEnumType('⟦type public.mood⟧')
 --- simple in a block
 PREPARE dumpCompositeType(pg_catalog.oid) AS
 SELECT a.attname, a.attnum, pg_catalog.format_type(a.atttypid, a.atttypmod) AS atttypdefn, a.attlen, a.attalign, a.attisdropped, CASE WHEN a.attcollation <> at.typcollation THEN a.attcollation ELSE 0 END AS attcollation FROM pg_catalog.pg_type ct JOIN pg_catalog.pg_attribute a ON a.attrelid = ct.typrelid LEFT JOIN pg_catalog.pg_type at ON at.oid = a.atttypid WHERE ct.oid = $1 ORDER BY a.attnum
---- simple in a block {"differs": "type of column attcollation"}
+--- simple in a block
 EXECUTE dumpCompositeType('⟦type shop.address⟧')
 --- simple in a block
 PREPARE dumpDomain(pg_catalog.oid) AS
 SELECT t.typnotnull, pg_catalog.format_type(t.typbasetype, t.typtypmod) AS typdefn, pg_catalog.pg_get_expr(t.typdefaultbin, 'pg_catalog.pg_type'::pg_catalog.regclass) AS typdefaultbin, t.typdefault, CASE WHEN t.typcollation <> u.typcollation THEN t.typcollation ELSE 0 END AS typcollation FROM pg_catalog.pg_type t LEFT JOIN pg_catalog.pg_type u ON (t.typbasetype = u.oid) WHERE t.oid = $1
---- simple in a block {"differs": "type of column typcollation"}
+--- simple in a block
 EXECUTE dumpDomain('⟦type shop.price⟧')
 --- simple in a block
 PREPARE getColumnACLs(pg_catalog.oid) AS
 SELECT at.attname, at.attacl, '{}' AS acldefault, pip.privtype, pip.initprivs FROM pg_catalog.pg_attribute at LEFT JOIN pg_catalog.pg_init_privs pip ON (at.attrelid = pip.objoid AND pip.classoid = 'pg_catalog.pg_class'::pg_catalog.regclass AND at.attnum = pip.objsubid) WHERE at.attrelid = $1 AND NOT at.attisdropped AND (at.attacl IS NOT NULL OR pip.initprivs IS NOT NULL) ORDER BY at.attnum
 --- simple in a block {"differs": "rows of : 0, not 13: without ('oid', '{=r/sightline}', '{}', 'i', '{=r/sightline}')"}
 EXECUTE getColumnACLs('6100')
---- simple in a block {"differs": "value of column viewdef"}
+--- simple in a block
 SELECT pg_catalog.pg_get_viewdef('⟦class public.Happy⟧'::pg_catalog.oid) AS viewdef
 --- simple in a block
 SELECT format_type(seqtypid, NULL), seqstart, seqincrement, seqmax, seqmin, seqcache, seqcycle FROM pg_catalog.pg_sequence WHERE seqrelid = '⟦class public.people_id_seq⟧'::oid

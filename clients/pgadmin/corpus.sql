@@ -60,7 +60,7 @@ SELECT CASE
     THEN 'log'
     ELSE NULL
 END as type;
---- simple
+--- simple {"differs": "rows of pg_roles pg_stat_activity pg_stat_replication"}
 SELECT
     pid AS "PID",
     usename AS "User",
@@ -885,7 +885,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=13207::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple
+--- simple {"differs": "rows of pg_attrdef pg_attribute pg_class pg_collation pg_constraint pg_depend pg_event_trigger pg_extension pg_foreign_data_wrapper pg_foreign_server pg_inherits pg_language pg_namespace pg_policy pg_"}
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -2702,7 +2702,7 @@ classid IN ( SELECT oid FROM pg_catalog.pg_class WHERE relname IN
    'pg_trigger', 'pg_type', 'pg_attrdef', 'pg_event_trigger', 'pg_foreign_server', 'pg_foreign_data_wrapper',
    'pg_collation', 'pg_ts_config', 'pg_ts_dict', 'pg_ts_parser', 'pg_ts_template', 'pg_extension', 'pg_policy'))
 ORDER BY classid, cl.relkind
---- simple
+--- simple {"differs": "rows of pg_description pg_language pg_proc pg_type"}
 SELECT
     pr.oid, pr.proname || '(' || COALESCE(pg_catalog.pg_get_function_identity_arguments(pr.oid), '') || ')' as name,
     lanname, pg_catalog.pg_get_userbyid(proowner) as funcowner, description
@@ -2752,7 +2752,7 @@ FROM
     pg_catalog.pg_stat_user_functions
 WHERE
     funcid = 599::OID
---- simple
+--- simple {"differs": "rows of pg_depend pg_description pg_extension pg_language pg_namespace pg_proc pg_seclabel pg_type"}
 SELECT
     pr.oid, pr.xmin,
     CASE WHEN pr.prokind = 'w' THEN true ELSE false END AS proiswindow,
@@ -2844,7 +2844,7 @@ FROM
     pg_catalog.pg_namespace
 WHERE
     oid = 11::oid;
---- simple
+--- simple {"differs": "rows of pg_namespace pg_proc"}
 SELECT
     pg_catalog.pg_get_functiondef(599::oid) AS func_def,
     COALESCE(pg_catalog.pg_get_function_identity_arguments(pr.oid), '') as
@@ -3119,7 +3119,7 @@ WHERE
             AND typname NOT IN ('trigger', 'event_trigger')
     )
 ORDER BY funcname;
---- simple
+--- simple {"differs": "order of rows"}
 SELECT op.oid, pg_catalog.pg_get_userbyid(op.oprowner) as owner,
     CASE WHEN lt.typname IS NOT NULL AND rt.typname IS NOT NULL THEN
 		op.oprname || ' (' || pg_catalog.format_type(lt.oid, NULL) || ', ' || pg_catalog.format_type(rt.oid, NULL) || ')'
@@ -3218,7 +3218,7 @@ FROM pg_catalog.pg_class rel
     WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = 11::oid
     AND NOT rel.relispartition
         ORDER BY rel.relname;
---- simple
+--- simple {"differs": "value of column reltuples"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -3294,7 +3294,7 @@ SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS r
 WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = 11::oid
 AND NOT rel.relispartition
 ORDER BY rel.relname;
---- simple
+--- simple {"differs": "value of column Last autovacuum"}
 SELECT
     st.relname AS "Table name",
     pg_catalog.pg_relation_size(st.relid)
@@ -3339,7 +3339,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = 11::oid
     AND rel.oid = 2600::oid;
---- simple
+--- simple {"differs": "value of column Toast blocks read"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -3379,7 +3379,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = 2600::oid
---- simple
+--- simple {"differs": "value of column reltuples"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -3457,7 +3457,7 @@ AND NOT rel.relispartition
   AND rel.oid = 2600::oid ORDER BY rel.relname;
 --- simple
 SELECT COUNT(*)::text FROM pg_catalog.pg_aggregate;
---- simple
+--- simple {"differs": "value of column privileges"}
 SELECT 'relacl' as deftype, COALESCE(gt.rolname, 'PUBLIC') grantee, g.rolname grantor,
     pg_catalog.array_agg(privilege_type) as privileges, pg_catalog.array_agg(is_grantable) as grantable
 FROM
@@ -5148,7 +5148,7 @@ WHERE att.attrelid = 2600::oid
     AND att.attnum > 0
     AND att.attisdropped IS FALSE
     ORDER BY att.attnum;
---- simple
+--- simple {"differs": "rows of pg_stats"}
 SELECT
     null_frac AS "Null fraction",
     avg_width AS "Average width",
@@ -6002,7 +6002,7 @@ WHERE
 ORDER BY
     c.relname
 
---- simple
+--- simple {"differs": "value of column definition"}
 SELECT
     c.oid,
     c.xmin,
@@ -6048,7 +6048,7 @@ ORDER BY
     c.relname
 
 
---- simple
+--- simple {"differs": "value of column definition"}
 SELECT
     c.oid,
     c.xmin,
@@ -6133,7 +6133,7 @@ GROUP BY
     gt.rolname
 ORDER BY grantee
 
---- simple
+--- simple {"differs": "value of column definition"}
 SELECT
     rw.oid AS oid,
     rw.rulename AS name,
@@ -6940,7 +6940,7 @@ WHERE
     rw.ev_class = 12085
 ORDER BY
     rw.rulename
---- simple
+--- simple {"differs": "value of column definition"}
 SELECT
     rw.oid AS oid,
     rw.rulename AS name,
@@ -8620,7 +8620,7 @@ FROM pg_catalog.pg_class rel
     WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = 2200::oid
     AND NOT rel.relispartition
         ORDER BY rel.relname;
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -8741,7 +8741,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = 2200::oid
     AND rel.oid = ⟦class public.Mixed Case⟧::oid;
---- simple
+--- simple {"differs": "value of column Index scans"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -8781,7 +8781,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = ⟦class public.Mixed Case⟧::oid
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -9840,7 +9840,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = 2200::oid
     AND rel.oid = ⟦class public.people⟧::oid;
---- simple
+--- simple {"differs": "value of column Toast blocks read"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -9880,7 +9880,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = ⟦class public.people⟧::oid
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -10895,7 +10895,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class public.people⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple
+--- simple {"differs": "order of rows"}
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -14097,7 +14097,7 @@ FROM pg_catalog.pg_class rel
     WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = ⟦schema shop⟧::oid
     AND NOT rel.relispartition
         ORDER BY rel.relname;
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -14218,7 +14218,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = ⟦schema shop⟧::oid
     AND rel.oid = ⟦class shop.orders⟧::oid;
---- simple
+--- simple {"differs": "value of column Toast blocks read"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -14258,7 +14258,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = ⟦class shop.orders⟧::oid
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -15463,7 +15463,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class shop.orders⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple
+--- simple {"differs": "order of rows"}
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -15875,7 +15875,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦constraint shop.orders_person_fkey⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple
+--- simple {"differs": "rows of pg_attrdef pg_attribute pg_class pg_collation pg_constraint pg_depend pg_event_trigger pg_extension pg_foreign_data_wrapper pg_foreign_server pg_inherits pg_language pg_namespace pg_policy pg_"}
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -16356,7 +16356,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = ⟦schema shop⟧::oid
     AND rel.oid = ⟦class shop.products⟧::oid;
---- simple
+--- simple {"differs": "value of column Toast blocks read"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -16396,7 +16396,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = ⟦class shop.products⟧::oid
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -17223,7 +17223,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class shop.products⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple
+--- simple {"differs": "order of rows"}
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -18456,7 +18456,7 @@ FROM pg_catalog.pg_class rel
     WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = ⟦schema 数据 仓库⟧::oid
     AND NOT rel.relispartition
         ORDER BY rel.relname;
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -18579,7 +18579,7 @@ WHERE
     rel.relkind IN ('r','s','t','p')
     AND rel.relnamespace = ⟦schema 数据 仓库⟧::oid
     AND rel.oid = ⟦class 数据 仓库.销售 "额"⟧::oid;
---- simple
+--- simple {"differs": "value of column Toast blocks read"}
 SELECT
     seq_scan AS "Sequential scans",
     seq_tup_read AS "Sequential tuples read",
@@ -18619,7 +18619,7 @@ JOIN
     pg_catalog.pg_class cl ON cl.oid=stat.relid
 WHERE
     stat.relid = ⟦class 数据 仓库.销售 "额"⟧::oid
---- simple
+--- simple {"differs": "value of column hastoasttable"}
 SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS relacl_str,
   (CASE WHEN length(spc.spcname::text) > 0 OR rel.relkind = 'p' THEN spc.spcname ELSE
     (SELECT sp.spcname FROM pg_catalog.pg_database dtb
@@ -20303,7 +20303,7 @@ FROM (SELECT
    (SELECT sum(blks_hit) FROM pg_catalog.pg_stat_database) AS "Hits"
 ) t
 
---- simple
+--- simple {"differs": "rows of now pg_stat_activity"}
 /*pga4dash*/
 SELECT
     pid,
@@ -20324,7 +20324,7 @@ SELECT
 FROM
     pg_catalog.pg_stat_activity
 ORDER BY pid
---- simple
+--- simple {"differs": "rows of pg_database pg_locks"}
 /*pga4dash*/
 SELECT
     pid,
@@ -20394,7 +20394,7 @@ FROM (SELECT
    (SELECT sum(blks_hit) FROM pg_catalog.pg_stat_database WHERE datname = (SELECT datname FROM pg_catalog.pg_database WHERE oid = ⟦database corpus⟧)) AS "Hits"
 ) t
 
---- simple
+--- simple {"differs": "value of column query"}
 /*pga4dash*/
 SELECT
     pid,
@@ -20416,7 +20416,7 @@ FROM
     pg_catalog.pg_stat_activity
 WHERE
     datname = (SELECT datname FROM pg_catalog.pg_database WHERE oid = ⟦database corpus⟧)ORDER BY pid
---- simple
+--- simple {"differs": "rows of pg_database pg_locks"}
 /*pga4dash*/
 SELECT
     pid,
@@ -20453,7 +20453,7 @@ FROM
 WHERE
     database = (SELECT datname FROM pg_catalog.pg_database WHERE oid = ⟦database corpus⟧)ORDER BY
     gid, database, owner
---- simple
+--- simple {"differs": "rows of pg_show_all_settings"}
 /*pga4dash*/
 SELECT
     name,
@@ -20800,7 +20800,7 @@ SELECT * FROM public."Happy"
 
 --- extended {"session": 5, "types": [1005], "values": ["{23,1043}"]}
 SELECT oid, pg_catalog.format_type(oid, NULL) AS typname FROM pg_catalog.pg_type WHERE oid = ANY($1) ORDER BY oid;
---- simple
+--- simple {"differs": "value of column count"}
 SELECT COUNT(1) FROM information_schema.table_privileges  WHERE table_name = 'pg_subscription' AND privilege_type = 'SELECT'
 --- simple
 SELECT obj_type, obj_name,

@@ -3,7 +3,7 @@
 SELECT 1
 --- simple
 show time zone
---- simple {"differs": "type of column unnest"}
+--- simple
 
         SELECT * FROM unnest(current_schemas(true))
 --- simple
@@ -40,7 +40,7 @@ show time zone
                         AND NOT att.attisdropped
                         AND att.attnum  > 0
                 ORDER BY 1, 2, att.attnum
---- simple {"differs": "type of column parentcolumn"}
+--- simple
 
                 SELECT s_p.nspname AS parentschema,
                        t_p.relname AS parenttable,

@@ -31,7 +31,7 @@ SET extra_float_digits = 3
 START TRANSACTION ISOLATION LEVEL REPEATABLE READ
 --- simple in a block
 SELECT 1 FROM pg_catalog.pg_namespace WHERE nspname = 'public'
---- simple in a block {"differs": "value of column pg_get_expr"}
+--- simple in a block
 SELECT relname,   attname,   format_type(atttypid, atttypmod),   attnotnull,   pg_get_expr(adbin, adrelid),   attgenerated,   collname,   collnsp.nspname FROM pg_class c   JOIN pg_namespace n ON     relnamespace = n.oid   LEFT JOIN pg_attribute a ON     attrelid = c.oid AND attnum > 0       AND NOT attisdropped   LEFT JOIN pg_attrdef ad ON     adrelid = c.oid AND adnum = attnum   LEFT JOIN pg_collation coll ON     coll.oid = attcollation   LEFT JOIN pg_namespace collnsp ON     collnsp.oid = collnamespace WHERE c.relkind IN ('r','v','f','m','p')   AND n.nspname = 'public' AND c.relname IN ('people', 'Mixed Case') ORDER BY c.relname, a.attnum
 --- simple in a block
 COMMIT TRANSACTION
@@ -212,12 +212,12 @@ SET intervalstyle = postgres
 SET extra_float_digits = 3
 --- simple
 START TRANSACTION ISOLATION LEVEL REPEATABLE READ
---- extended in a block {"differs": "0A000 FOR UPDATE and FOR SHARE inside of another statement are not supported"}
+--- extended in a block
 DECLARE c1 CURSOR FOR
 SELECT id, name, email, feels, born, height, tags, extra, made FROM public.people WHERE ((id = 1)) FOR UPDATE
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block
 FETCH 2 FROM c1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block
 CLOSE c1
 --- simple in a block
 COMMIT TRANSACTION
@@ -233,19 +233,19 @@ SET intervalstyle = postgres
 SET extra_float_digits = 3
 --- simple
 START TRANSACTION ISOLATION LEVEL REPEATABLE READ
---- simple in a block {"differs": "rows of public.people"}
+--- simple in a block
 EXPLAIN SELECT id, name FROM public.people
---- simple in a block {"differs": "rows of shop.orders"}
+--- simple in a block
 EXPLAIN SELECT person, total FROM shop.orders
---- simple in a block {"differs": "rows of public.people"}
+--- simple in a block
 EXPLAIN SELECT id, name FROM public.people ORDER BY id ASC NULLS LAST
---- simple in a block {"differs": "rows of shop.orders"}
+--- simple in a block
 EXPLAIN SELECT person, total FROM shop.orders ORDER BY person ASC NULLS LAST
---- simple in a block {"differs": "rows of shop.orders"}
+--- simple in a block
 EXPLAIN SELECT person, total FROM shop.orders WHERE ((person = ((SELECT null::integer)::integer)))
---- simple in a block {"differs": "rows of shop.orders"}
+--- simple in a block
 EXPLAIN SELECT r1.name, r2.total FROM (public.people r1 LEFT JOIN shop.orders r2 ON (((r2.person = r1.id))))
---- simple in a block {"differs": "rows of shop.orders"}
+--- simple in a block
 EXPLAIN SELECT r1.name, r2.total FROM (public.people r1 LEFT JOIN shop.orders r2 ON (((r2.person = r1.id)))) ORDER BY r1.name ASC NULLS LAST, r2.total ASC NULLS LAST
 --- extended in a block
 DECLARE c1 CURSOR FOR
@@ -258,11 +258,11 @@ FETCH 2 FROM c1
 FETCH 2 FROM c1
 --- simple in a block
 CLOSE c1
---- simple in a block {"differs": "rows of public.people"}
+--- simple in a block
 EXPLAIN SELECT id, name FROM public.people
---- simple in a block {"differs": "rows of public.people"}
+--- simple in a block
 EXPLAIN SELECT id, name FROM public.people ORDER BY id ASC NULLS LAST
---- simple in a block {"differs": "rows of public.people"}
+--- simple in a block
 EXPLAIN SELECT id, name FROM public.people WHERE ((((SELECT null::integer)::integer) = id))
 --- extended in a block
 DECLARE c2 CURSOR FOR
@@ -508,20 +508,20 @@ SET intervalstyle = postgres
 SET extra_float_digits = 3
 --- simple
 START TRANSACTION ISOLATION LEVEL REPEATABLE READ
---- extended in a block {"differs": "0A000 FOR UPDATE and FOR SHARE inside of another statement are not supported"}
+--- extended in a block
 DECLARE c1 CURSOR FOR
 SELECT id, name, email, feels, born, height, tags, extra, made, ctid FROM public.people FOR UPDATE
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- extended in a block {"values": ["(0,1)", "1"], "differs": "42703 column \"ctid\" does not exist"}
+--- extended in a block {"values": ["(0,1)", "1"], "differs": "tag UPDATE 0, not UPDATE 1"}
 UPDATE public.people SET height = $2 WHERE ctid = $1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block
 CLOSE c1
 --- simple in a block
 COMMIT TRANSACTION
@@ -537,16 +537,16 @@ SET intervalstyle = postgres
 SET extra_float_digits = 3
 --- simple
 START TRANSACTION ISOLATION LEVEL REPEATABLE READ
---- extended in a block {"differs": "0A000 FOR UPDATE and FOR SHARE inside of another statement are not supported"}
+--- extended in a block
 DECLARE c1 CURSOR FOR
 SELECT id, ctid FROM shop.orders FOR UPDATE
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block {"differs": "type of column ctid"}
 FETCH 2 FROM c1
---- extended in a block {"values": ["(0,4)"], "differs": "42703 column \"ctid\" does not exist"}
+--- extended in a block {"values": ["(0,4)"], "differs": "tag DELETE 0, not DELETE 1"}
 DELETE FROM shop.orders WHERE ctid = $1
---- simple in a block {"differs": "34000 cursor \"c1\" does not exist"}
+--- simple in a block
 CLOSE c1
 --- simple in a block
 COMMIT TRANSACTION

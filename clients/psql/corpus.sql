@@ -2273,7 +2273,7 @@ ORDER BY 1;
 SELECT e.extname, e.oid
 FROM pg_catalog.pg_extension e
 ORDER BY 1;
---- simple {"differs": "rows of pg_depend"}
+--- simple
 SELECT pg_catalog.pg_describe_object(classid, objid, 0) AS "Object description"
 FROM pg_catalog.pg_depend
 WHERE refclassid = 'pg_catalog.pg_extension'::pg_catalog.regclass AND refobjid = '13559' AND deptype = 'e'
@@ -2464,7 +2464,7 @@ LIMIT 1000
 --- simple
 SELECT nspname FROM pg_catalog.pg_namespace  WHERE nspname LIKE '%'
 LIMIT 1000
---- simple {"differs": "rows of pg_roles"}
+--- simple
  SELECT rolname    FROM pg_catalog.pg_roles   WHERE rolname LIKE '%'
 LIMIT 1000
 --- simple
@@ -2513,13 +2513,13 @@ SELECT c.relname, NULL::pg_catalog.text FROM pg_catalog.pg_class c WHERE c.relki
 UNION ALL
 SELECT NULL::pg_catalog.text, n.nspname FROM pg_catalog.pg_namespace n WHERE n.nspname LIKE '%' AND n.nspname NOT LIKE E'pg\\_%'
 LIMIT 1000
---- simple {"differs": "rows of pg_settings"}
+--- simple
 SELECT pg_catalog.lower(name) FROM pg_catalog.pg_settings  WHERE context IN ('user', 'superuser')    AND pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
 SELECT nspname FROM pg_catalog.pg_namespace  WHERE nspname LIKE '%' AND nspname NOT LIKE E'pg\\_toast%' AND nspname NOT LIKE E'pg\\_temp%'
 LIMIT 1000
---- simple {"differs": "rows of pg_timezone_names"}
+--- simple
 SELECT pg_catalog.quote_literal(name) AS name   FROM pg_catalog.pg_timezone_names()  WHERE pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
@@ -2527,7 +2527,7 @@ SELECT vartype FROM pg_catalog.pg_settings WHERE pg_catalog.lower(name) = pg_cat
 --- simple
  SELECT val FROM (    SELECT name, pg_catalog.unnest(enumvals) AS val      FROM pg_catalog.pg_settings     ) ss   WHERE val LIKE '%'        and pg_catalog.lower(name)=pg_catalog.lower('IntervalStyle')
 LIMIT 1000
---- simple {"differs": "rows of pg_settings"}
+--- simple
 SELECT pg_catalog.lower(name) FROM pg_catalog.pg_settings  WHERE pg_catalog.lower(name) LIKE pg_catalog.lower('%')
 LIMIT 1000
 --- simple
@@ -2559,7 +2559,7 @@ SELECT p.proname, NULL::pg_catalog.text FROM pg_catalog.pg_proc p WHERE (p.prona
 UNION ALL
 SELECT NULL::pg_catalog.text, n.nspname FROM pg_catalog.pg_namespace n WHERE n.nspname LIKE '%' AND n.nspname NOT LIKE E'pg\\_%'
 LIMIT 1000
---- simple {"differs": "rows of pg_conversion"}
+--- simple
  SELECT DISTINCT pg_catalog.pg_encoding_to_char(conforencoding)    FROM pg_catalog.pg_conversion   WHERE pg_catalog.pg_encoding_to_char(conforencoding) LIKE pg_catalog.upper('%')
 LIMIT 1000
 --- simple

@@ -28,7 +28,7 @@ BEGIN
 INSERT INTO people (id, name) VALUES (1, 'Twin')
 --- simple in a block
 ROLLBACK
---- simple
+--- simple {"differs": "no error 23503: insert or update on table \"orders\" violates foreign key constraint \"orders_person_fkey\""}
 INSERT INTO shop.orders (person) VALUES (99)
 --- simple {"copied": "1\ta\\\tb\n"}
 COPY "Mixed Case" FROM STDIN

@@ -29,7 +29,7 @@ CREATE TABLE IF NOT EXISTS "books" ("id"   SERIAL , "title" TEXT, "price" DECIMA
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'books' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 CREATE INDEX "books_title" ON "books" ("title")
---- extended {"values": ["Ann", "{\"a\"}", "{\"a\":{\"b\":1}}"], "differs": "value of column id"}
+--- extended {"values": ["Ann", "{\"a\"}", "{\"a\":{\"b\":1}}"]}
 INSERT INTO "authors" ("id","name","tags","extra") VALUES (DEFAULT,$1,$2,$3) RETURNING "id","name","tags","extra";
 --- extended {"values": ["One", "2.5", "1"]}
 INSERT INTO "books" ("id","title","price","authorId") VALUES (DEFAULT,$1,$2,$3) RETURNING "id","title","price","out","authorId";
@@ -37,11 +37,11 @@ INSERT INTO "books" ("id","title","price","authorId") VALUES (DEFAULT,$1,$2,$3) 
 INSERT INTO "books" ("id","title","out","authorId","price") VALUES (DEFAULT,'Two','1970-01-01 00:00:00.000 +00:00',1,NULL),(DEFAULT,'Three',NULL,NULL,4) RETURNING "id","title","price","out","authorId";
 --- simple
 SELECT count(DISTINCT("author"."id")) AS "count" FROM "authors" AS "author" LEFT OUTER JOIN "books" AS "books" ON "author"."id" = "books"."authorId";
---- simple {"differs": "rows of \"authors\" \"books\""}
+--- simple
 SELECT "author".*, "books"."id" AS "books.id", "books"."title" AS "books.title", "books"."price" AS "books.price", "books"."out" AS "books.out", "books"."authorId" AS "books.authorId" FROM (SELECT "author"."id", "author"."name", "author"."tags", "author"."extra" FROM "authors" AS "author" ORDER BY "author"."id" LIMIT 5) AS "author" LEFT OUTER JOIN "books" AS "books" ON "author"."id" = "books"."authorId" ORDER BY "author"."id", "books"."id";
 --- simple
 SELECT count(*) AS "count" FROM "authors" AS "author" WHERE "author"."tags" @> ARRAY['a']::TEXT[] AND CAST(("author"."extra"#>>'{a,b}') AS DOUBLE PRECISION) = 1 AND "author"."name" ILIKE 'a%';
---- extended {"values": ["Ann", "{}"], "differs": "value of column id"}
+--- extended {"values": ["Ann", "{}"]}
 INSERT INTO "authors" ("name","tags") VALUES ($1,$2) ON CONFLICT ("name") DO UPDATE SET "name"=EXCLUDED."name","tags"=EXCLUDED."tags" RETURNING "id","name","tags","extra";
 --- simple
 UPDATE "books" SET "price"="price"+ 1 WHERE "id" = 1 RETURNING *
@@ -51,7 +51,7 @@ INSERT INTO "authors" ("id","name") VALUES (DEFAULT,$1) RETURNING "id","name","t
 START TRANSACTION;
 --- simple in a block
 SAVEPOINT "945893c4-0c72-4d53-b475-91401bc1cf88-sp-1";
---- simple in a block {"differs": "rows of \"authors\""}
+--- simple in a block
 SELECT "id", "name", "tags", "extra" FROM "authors" AS "author" WHERE "author"."id" = 1 FOR UPDATE;
 --- simple in a block
 COMMIT;
@@ -99,15 +99,15 @@ SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, 
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'reviews'
 --- simple
 SELECT t.typname enum_name, array_agg(e.enumlabel ORDER BY enumsortorder) enum_value FROM pg_type t JOIN pg_enum e ON t.oid = e.enumtypid JOIN pg_catalog.pg_namespace n ON n.oid = t.typnamespace WHERE n.nspname = 'public' AND t.typname='enum_reviews_verdict' GROUP BY 1
---- simple {"differs": "0A000 DO is not supported"}
+--- simple
 DO 'BEGIN CREATE TYPE "public"."enum_reviews_verdict" AS ENUM(''good'', ''bad''); EXCEPTION WHEN duplicate_object THEN null; END';
---- simple {"differs": "rows of pg_range pg_type ranges"}
+--- simple
 WITH ranges AS (  SELECT pg_range.rngtypid, pg_type.typname AS rngtypname,         pg_type.typarray AS rngtyparray, pg_range.rngsubtype    FROM pg_range LEFT OUTER JOIN pg_type ON pg_type.oid = pg_range.rngtypid)SELECT pg_type.typname, pg_type.typtype, pg_type.oid, pg_type.typarray,       ranges.rngtypname, ranges.rngtypid, ranges.rngtyparray  FROM pg_type LEFT OUTER JOIN ranges ON pg_type.oid = ranges.rngsubtype WHERE (pg_type.typtype IN('b', 'e'));
---- simple {"differs": "42704 type \"public.enum_reviews_verdict\" does not exist"}
+--- simple
 CREATE TABLE IF NOT EXISTS "reviews" ("id"   SERIAL , "verdict" "public"."enum_reviews_verdict", PRIMARY KEY ("id"));
---- simple {"differs": "rows of pg_class"}
+--- simple {"differs": "value of column column_indexes"}
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'reviews' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
---- simple {"differs": "tag DELETE 0, not DELETE 1"}
+--- simple
 DELETE FROM "authors" WHERE "id" = 1
 --- simple {"differs": "value of column count"}
 SELECT count(*) AS "count" FROM "books" AS "book";

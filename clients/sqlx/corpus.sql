@@ -12,19 +12,19 @@ ORDER BY enumsortorder
 SELECT NOT attnotnull FROM ( ( SELECT $1::int4 AS idx, $2::int4 AS table_id, $3::int2 AS col_idx ) UNION ALL ( SELECT $4::int4, $5::int4, $6::int2 ) UNION ALL ( SELECT $7::int4, $8::int4, $9::int2 ) UNION ALL ( SELECT $10::int4, $11::int4, $12::int2 ) UNION ALL ( SELECT $13::int4, $14::int4, $15::int2 ) UNION ALL ( SELECT $16::int4, $17::int4, $18::int2 ) UNION ALL ( SELECT $19::int4, $20::int4, $21::int2 ) UNION ALL ( SELECT $22::int4, $23::int4, $24::int2 ) UNION ALL ( SELECT $25::int4, $26::int4, $27::int2 ) ) AS col LEFT JOIN pg_catalog.pg_attribute ON table_id IS NOT NULL AND attrelid = table_id AND attnum = col_idx ORDER BY idx
 --- simple
 PREPARE sqlx_s_1 AS SELECT * FROM people WHERE id = $1 AND feels = $2
---- extended {"differs": "0A000 EXPLAIN format \"json\" is not supported"}
+--- extended
 EXPLAIN (VERBOSE, FORMAT JSON) EXECUTE sqlx_s_1(NULL, NULL)
 --- extended {"types": [23, 26, 21, 23, 26, 21, 23, 26, 21, 23, 26, 21, 23, 26, 21, 23, 26, 21, 23, 26, 21, 23, 26, 21], "values": ["0", "⟦class shop.products⟧", "1", "1", "⟦class shop.products⟧", "2", "2", "⟦class shop.products⟧", "3", "3", "⟦class shop.products⟧", "4", "4", "⟦class shop.products⟧", "5", "5", "⟦class shop.products⟧", "6", "6", "⟦class shop.products⟧", "7", "7", "⟦class shop.products⟧", "8"]}
 SELECT NOT attnotnull FROM ( ( SELECT $1::int4 AS idx, $2::int4 AS table_id, $3::int2 AS col_idx ) UNION ALL ( SELECT $4::int4, $5::int4, $6::int2 ) UNION ALL ( SELECT $7::int4, $8::int4, $9::int2 ) UNION ALL ( SELECT $10::int4, $11::int4, $12::int2 ) UNION ALL ( SELECT $13::int4, $14::int4, $15::int2 ) UNION ALL ( SELECT $16::int4, $17::int4, $18::int2 ) UNION ALL ( SELECT $19::int4, $20::int4, $21::int2 ) UNION ALL ( SELECT $22::int4, $23::int4, $24::int2 ) ) AS col LEFT JOIN pg_catalog.pg_attribute ON table_id IS NOT NULL AND attrelid = table_id AND attnum = col_idx ORDER BY idx
 --- simple
 PREPARE sqlx_s_6 AS SELECT * FROM shop.products WHERE cost > $1 LIMIT $2
---- extended {"differs": "0A000 EXPLAIN format \"json\" is not supported"}
+--- extended
 EXPLAIN (VERBOSE, FORMAT JSON) EXECUTE sqlx_s_6(NULL, NULL)
 --- extended {"types": [23, 26, 21, 23, 26, 21], "values": ["0", "⟦class public.people⟧", "2", "1", "⟦class shop.orders⟧", "1"]}
 SELECT NOT attnotnull FROM ( ( SELECT $1::int4 AS idx, $2::int4 AS table_id, $3::int2 AS col_idx ) UNION ALL ( SELECT $4::int4, $5::int4, $6::int2 ) ) AS col LEFT JOIN pg_catalog.pg_attribute ON table_id IS NOT NULL AND attrelid = table_id AND attnum = col_idx ORDER BY idx
 --- simple
 PREPARE sqlx_s_9 AS SELECT p.name, o.id FROM people p LEFT JOIN shop.orders o ON o.person = p.id
---- extended {"differs": "0A000 EXPLAIN format \"json\" is not supported"}
+--- extended
 EXPLAIN (VERBOSE, FORMAT JSON) EXECUTE sqlx_s_9
 --- extended {"types": [26], "values": ["⟦type shop.address⟧"]}
 SELECT oid::regtype::text, typtype, typcategory, typrelid, typelem, typbasetype FROM pg_catalog.pg_type WHERE oid = $1
@@ -43,13 +43,13 @@ SELECT oid::regtype::text, typtype, typcategory, typrelid, typelem, typbasetype 
 SELECT NOT attnotnull FROM ( ( SELECT $1::int4 AS idx, $2::int4 AS table_id, $3::int2 AS col_idx ) UNION ALL ( SELECT $4::int4, $5::int4, $6::int2 ) UNION ALL ( SELECT $7::int4, $8::int4, $9::int2 ) ) AS col LEFT JOIN pg_catalog.pg_attribute ON table_id IS NOT NULL AND attrelid = table_id AND attnum = col_idx ORDER BY idx
 --- simple
 PREPARE sqlx_s_12 AS SELECT count(*), NULL::shop.address AS address, NULL::mood[] AS moods FROM shop.sales
---- extended {"differs": "0A000 EXPLAIN format \"json\" is not supported"}
+--- extended
 EXPLAIN (VERBOSE, FORMAT JSON) EXECUTE sqlx_s_12
 --- extended {"types": [23, 26, 21, 23, 26, 21], "values": ["0", "⟦class public.people⟧", "1", "1", "⟦class public.people⟧", "3"]}
 SELECT NOT attnotnull FROM ( ( SELECT $1::int4 AS idx, $2::int4 AS table_id, $3::int2 AS col_idx ) UNION ALL ( SELECT $4::int4, $5::int4, $6::int2 ) ) AS col LEFT JOIN pg_catalog.pg_attribute ON table_id IS NOT NULL AND attrelid = table_id AND attnum = col_idx ORDER BY idx
 --- simple
 PREPARE sqlx_s_16 AS INSERT INTO people (name, tags) VALUES ($1, $2) RETURNING id, email
---- extended {"differs": "0A000 EXPLAIN format \"json\" is not supported"}
+--- extended
 EXPLAIN (VERBOSE, FORMAT JSON) EXECUTE sqlx_s_16(NULL, NULL)
 --- extended {"types": [26], "values": ["⟦type shop.price⟧"]}
 SELECT oid::regtype::text, typtype, typcategory, typrelid, typelem, typbasetype FROM pg_catalog.pg_type WHERE oid = $1
@@ -178,5 +178,5 @@ SELECT p.name, o.id FROM people p LEFT JOIN shop.orders o ON o.person = p.id
 SELECT count(*), NULL::shop.address AS address, NULL::mood[] AS moods FROM shop.sales
 --- described
 INSERT INTO people (name, tags) VALUES ($1, $2) RETURNING id, email
---- described {"differs": "value of column copied"}
+--- described
 UPDATE shop.products SET cost = $1 WHERE sku = $2

@@ -852,7 +852,7 @@ BEGIN
 ROLLBACK
 --- simple {"startup": {}}
 BEGIN
---- simple in a block
+--- simple in a block {"differs": "value of column indexprs"}
 
               SELECT
                   i.relname as relname,

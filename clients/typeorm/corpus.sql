@@ -7,9 +7,9 @@ SELECT * FROM current_database()
 SELECT * FROM current_schema()
 --- simple
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'people')
---- simple {"differs": "columns are called ['bool'], not ['?column?']"}
+--- simple
 SELECT TRUE FROM information_schema.columns WHERE table_name = 'pg_class' and column_name = 'relispartition'
---- simple {"differs": "42601 Invalid qualifier columns"}
+--- simple
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'public' AND "table_name" = 'people')
 --- simple
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'public' AND "t"."relname" = 'people'))
@@ -27,7 +27,7 @@ SELECT "e"."enumlabel" AS "value" FROM "pg_enum" "e" INNER JOIN "pg_type" "t" ON
 SELECT "e"."enumlabel" AS "value" FROM "pg_enum" "e" INNER JOIN "pg_type" "t" ON "t"."oid" = "e"."enumtypid" INNER JOIN "pg_namespace" "n" ON "n"."oid" = "t"."typnamespace" WHERE "n"."nspname" = 'public' AND "t"."typname" = 'text' ORDER BY "e"."enumsortorder"
 --- simple
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'shop' AND "table_name" = 'orders')
---- simple {"differs": "42601 Invalid qualifier columns"}
+--- simple
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'shop' AND "table_name" = 'orders')
 --- simple
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'shop' AND "t"."relname" = 'orders'))
@@ -61,9 +61,9 @@ SELECT * FROM current_schema()
 SELECT * FROM current_database()
 --- simple
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'author') OR ("table_schema" = 'public' AND "table_name" = 'book')
---- simple {"differs": "columns are called ['bool'], not ['?column?']"}
+--- simple
 SELECT TRUE FROM information_schema.columns WHERE table_name = 'pg_class' and column_name = 'relispartition'
---- simple {"differs": "42601 Invalid qualifier columns"}
+--- simple
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'public' AND "table_name" = 'author') OR ("table_schema" = 'public' AND "table_name" = 'book')
 --- simple
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'public' AND "t"."relname" = 'author') OR ("ns"."nspname" = 'public' AND "t"."relname" = 'book'))
@@ -79,15 +79,15 @@ SELECT "e"."enumlabel" AS "value" FROM "pg_enum" "e" INNER JOIN "pg_type" "t" ON
 SELECT * FROM "information_schema"."tables" WHERE "table_schema" = $1 AND "table_name" = $2
 --- simple
 START TRANSACTION
---- extended in a block {"values": ["Ann", "{\"a\":1}"], "differs": "42804 column \"level\" is of type author_level_enum but expression is of type text"}
+--- extended in a block {"values": ["Ann", "{\"a\":1}"]}
 INSERT INTO "author"("name", "level", "extra", "made") VALUES ($1, DEFAULT, $2, DEFAULT) RETURNING "id", "level", "made"
 --- extended in a block {"values": ["One", "1", "Two", "1"]}
 INSERT INTO "book"("title", "price", "authorId") VALUES ($1, DEFAULT, $2), ($3, DEFAULT, $4) RETURNING "id", "price"
 --- simple in a block
 COMMIT
---- extended {"values": ["a%"], "differs": "rows of \"author\" \"book\""}
+--- extended {"values": ["a%"]}
 SELECT DISTINCT "distinctAlias"."author_id" AS "ids_author_id", "distinctAlias"."author__author_books_id" FROM (SELECT "author"."id" AS "author_id", "author"."name" AS "author_name", "author"."level" AS "author_level", "author"."extra" AS "author_extra", "author__author_books"."id" AS "author__author_books_id", "author__author_books"."title" AS "author__author_books_title", "author__author_books"."price" AS "author__author_books_price", "author__author_books"."authorId" AS "author__author_books_authorId" FROM "author" "author" LEFT JOIN "book" "author__author_books" ON "author__author_books"."authorId"="author"."id" WHERE (("author"."name" ILIKE $1))) "distinctAlias" ORDER BY "distinctAlias"."author__author_books_id" ASC, "author_id" ASC LIMIT 5
---- extended {"values": ["a%"], "differs": "rows of \"author\" \"book\""}
+--- extended {"values": ["a%"]}
 SELECT "author"."id" AS "author_id", "author"."name" AS "author_name", "author"."level" AS "author_level", "author"."extra" AS "author_extra", "author__author_books"."id" AS "author__author_books_id", "author__author_books"."title" AS "author__author_books_title", "author__author_books"."price" AS "author__author_books_price", "author__author_books"."authorId" AS "author__author_books_authorId" FROM "author" "author" LEFT JOIN "book" "author__author_books" ON "author__author_books"."authorId"="author"."id" WHERE ( (("author"."name" ILIKE $1)) ) AND ( "author"."id" IN (1, 1) ) ORDER BY "author__author_books"."id" ASC
 --- extended {"values": ["Ann", "known"]}
 INSERT INTO "author"("name", "level", "extra", "made") VALUES ($1, $2, DEFAULT, DEFAULT) ON CONFLICT ( "name" ) DO UPDATE SET "name" = EXCLUDED."name", "level" = EXCLUDED."level" RETURNING "id", "level", "made"
@@ -97,7 +97,7 @@ INSERT INTO "author"("name", "level", "extra", "made") VALUES ($1, DEFAULT, DEFA
 START TRANSACTION
 --- simple in a block
 SET TRANSACTION ISOLATION LEVEL SERIALIZABLE
---- simple in a block {"differs": "value of column author_extra"}
+--- simple in a block
 SELECT "author"."id" AS "author_id", "author"."name" AS "author_name", "author"."level" AS "author_level", "author"."extra" AS "author_extra" FROM "author" "author" FOR UPDATE
 --- simple in a block
 COMMIT
@@ -115,9 +115,9 @@ SELECT * FROM current_schema()
 SELECT * FROM current_database()
 --- simple in a block
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'book')
---- simple in a block {"differs": "columns are called ['bool'], not ['?column?']"}
+--- simple in a block
 SELECT TRUE FROM information_schema.columns WHERE table_name = 'pg_class' and column_name = 'relispartition'
---- simple in a block {"differs": "42601 Invalid qualifier columns"}
+--- simple in a block
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'public' AND "table_name" = 'book')
 --- simple in a block
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'public' AND "t"."relname" = 'book'))
@@ -153,9 +153,9 @@ SELECT * FROM current_schema()
 SELECT * FROM current_database()
 --- simple in a block
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'volume')
---- simple in a block {"differs": "columns are called ['bool'], not ['?column?']"}
+--- simple in a block
 SELECT TRUE FROM information_schema.columns WHERE table_name = 'pg_class' and column_name = 'relispartition'
---- simple in a block {"differs": "42601 Invalid qualifier columns"}
+--- simple in a block
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'public' AND "table_name" = 'volume')
 --- simple in a block
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'public' AND "t"."relname" = 'volume'))
@@ -179,9 +179,9 @@ SELECT * FROM current_schema()
 SELECT * FROM current_database()
 --- simple in a block
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'book')
---- simple in a block {"differs": "columns are called ['bool'], not ['?column?']"}
+--- simple in a block
 SELECT TRUE FROM information_schema.columns WHERE table_name = 'pg_class' and column_name = 'relispartition'
---- simple in a block {"differs": "42601 Invalid qualifier columns"}
+--- simple in a block
 SELECT columns.*, pg_catalog.col_description((quote_ident(table_catalog) || '.' || quote_ident(table_schema) || '.' || quote_ident(table_name))::regclass::oid, ordinal_position) AS description, ('"' || "udt_schema" || '"."' || "udt_name" || '"')::"regtype"::text AS "regtype", pg_catalog.format_type("col_attr"."atttypid", "col_attr"."atttypmod") AS "format_type" FROM "information_schema"."columns" LEFT JOIN "pg_catalog"."pg_attribute" AS "col_attr" ON "col_attr"."attname" = "columns"."column_name" AND "col_attr"."attrelid" = ( SELECT "cls"."oid" FROM "pg_catalog"."pg_class" AS "cls" LEFT JOIN "pg_catalog"."pg_namespace" AS "ns" ON "ns"."oid" = "cls"."relnamespace" WHERE "cls"."relname" = "columns"."table_name" AND "ns"."nspname" = "columns"."table_schema" ) WHERE ("table_schema" = 'public' AND "table_name" = 'book')
 --- simple in a block
 SELECT "ns"."nspname" AS "table_schema", "t"."relname" AS "table_name", "cnst"."conname" AS "constraint_name", pg_get_constraintdef("cnst"."oid") AS "expression", CASE "cnst"."contype" WHEN 'p' THEN 'PRIMARY' WHEN 'u' THEN 'UNIQUE' WHEN 'c' THEN 'CHECK' WHEN 'x' THEN 'EXCLUDE' END AS "constraint_type", "a"."attname" AS "column_name" FROM "pg_constraint" "cnst" INNER JOIN "pg_class" "t" ON "t"."oid" = "cnst"."conrelid" INNER JOIN "pg_namespace" "ns" ON "ns"."oid" = "cnst"."connamespace" LEFT JOIN "pg_attribute" "a" ON "a"."attrelid" = "cnst"."conrelid" AND "a"."attnum" = ANY ("cnst"."conkey") WHERE "t"."relkind" IN ('r', 'p') AND (("ns"."nspname" = 'public' AND "t"."relname" = 'book'))
@@ -205,7 +205,7 @@ SELECT version()
 SELECT * FROM current_database()
 --- simple {"session": 1}
 SELECT * FROM current_schema()
---- simple {"session": 1, "differs": "0A000 extension \"uuid-ossp\" is not available"}
+--- simple {"session": 1}
 CREATE EXTENSION IF NOT EXISTS "uuid-ossp"
 --- simple {"session": 1}
 START TRANSACTION
@@ -217,7 +217,7 @@ SELECT * FROM current_database()
 SELECT "table_schema", "table_name", obj_description((quote_ident("table_schema") || '.' || quote_ident("table_name"))::regclass, 'pg_class') AS table_comment FROM "information_schema"."tables" WHERE ("table_schema" = 'public' AND "table_name" = 'token')
 --- extended in a block {"session": 1, "values": ["public", "typeorm_metadata"]}
 SELECT * FROM "information_schema"."tables" WHERE "table_schema" = $1 AND "table_name" = $2
---- simple in a block {"session": 1, "differs": "42883 function uuid_generate_v4() does not exist"}
+--- simple in a block {"session": 1}
 CREATE TABLE "token" ("id" uuid NOT NULL DEFAULT uuid_generate_v4(), CONSTRAINT "PK_82fae97f905930df5d62a702fc9" PRIMARY KEY ("id"))
 --- simple in a block {"session": 1}
 COMMIT
@@ -231,7 +231,7 @@ SELECT quote_ident(schemaname) || '.' || quote_ident(viewname) as "name" FROM "p
 DROP VIEW IF EXISTS public."Happy" CASCADE
 --- extended in a block {"values": ["{\"public\"}"]}
 SELECT quote_ident(schemaname) || '.' || quote_ident(matviewname) as "name" FROM "pg_matviews" WHERE "schemaname" = ANY($1)
---- extended in a block {"values": ["{\"public\"}"], "differs": "rows of \"pg_tables\""}
+--- extended in a block {"values": ["{\"public\"}"]}
 SELECT quote_ident(schemaname) || '.' || quote_ident(tablename) as "name" FROM "pg_tables" WHERE "schemaname" = ANY($1) AND "tablename" NOT IN ('spatial_ref_sys')
 --- simple in a block
 DROP TABLE IF EXISTS public.people, public."Mixed Case", public.author, public.migrations, public.book, public.token CASCADE

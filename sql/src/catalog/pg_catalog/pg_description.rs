@@ -67,7 +67,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             push(def.id.0, PG_TYPE, 0, comment);
         }
     }
-    for extension in pg_extension::EXTENSIONS {
+    // PostgreSQL's own is among the fixed rows.
+    for extension in pg_extension::EXTENSIONS.iter().filter(|e| e.oid != pg_extension::PLPGSQL) {
         push(extension.oid, pg_extension::PG_EXTENSION, 0, extension.comment);
     }
     for schema in objects::schemas(ctx) {
