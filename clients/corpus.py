@@ -251,7 +251,7 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
 
 def sorted_by(text, names):
     """The columns of the result that an ORDER BY names: rows that are alike in them come in any order. None if it names others."""
-    words = [re.sub(r"\s+(asc|desc|nulls\s+\w+)\b|[\s;\"]", "", key, flags=re.I) for key in text.split(",")]
+    words = [re.sub(r"\s+(asc|desc|nulls\s+\w+)\b|\w+\.|[\s;\"]", "", key, flags=re.I) for key in text.split(",")]
     places = [int(word) - 1 if word.isdigit() else names.index(word) if word in names else None for word in words]
     return None if None in places else places
 

@@ -25,7 +25,7 @@ SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, 
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'books'
 --- simple
 CREATE TABLE IF NOT EXISTS "books" ("id"   SERIAL , "title" TEXT, "price" DECIMAL(8,2), "out" TIMESTAMP WITH TIME ZONE, "authorId" INTEGER REFERENCES "authors" ("id") ON DELETE CASCADE ON UPDATE CASCADE, PRIMARY KEY ("id"));
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'books' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 CREATE INDEX "books_title" ON "books" ("title")
@@ -93,7 +93,7 @@ ALTER TABLE "books" ALTER COLUMN "out" DROP NOT NULL;ALTER TABLE "books" ALTER C
 ALTER TABLE "books" DROP CONSTRAINT "books_authorId_fkey"
 --- simple
 ALTER TABLE "books"  ADD FOREIGN KEY ("authorId") REFERENCES "authors" ("id") ON DELETE CASCADE ON UPDATE CASCADE;
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'books' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'reviews'
@@ -105,7 +105,7 @@ DO 'BEGIN CREATE TYPE "public"."enum_reviews_verdict" AS ENUM(''good'', ''bad'')
 WITH ranges AS (  SELECT pg_range.rngtypid, pg_type.typname AS rngtypname,         pg_type.typarray AS rngtyparray, pg_range.rngsubtype    FROM pg_range LEFT OUTER JOIN pg_type ON pg_type.oid = pg_range.rngtypid)SELECT pg_type.typname, pg_type.typtype, pg_type.oid, pg_type.typarray,       ranges.rngtypname, ranges.rngtypid, ranges.rngtyparray  FROM pg_type LEFT OUTER JOIN ranges ON pg_type.oid = ranges.rngsubtype WHERE (pg_type.typtype IN('b', 'e'));
 --- simple
 CREATE TABLE IF NOT EXISTS "reviews" ("id"   SERIAL , "verdict" "public"."enum_reviews_verdict", PRIMARY KEY ("id"));
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'reviews' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 DELETE FROM "authors" WHERE "id" = 1

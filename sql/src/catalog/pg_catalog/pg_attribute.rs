@@ -82,6 +82,8 @@ fn is_view(ctx: &QueryContext, oid: u32) -> bool {
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, COLUMNS);
+    // By their numbers, as PostgreSQL's index gives them.
+    system_columns(ctx).for_each(|row| rows.push(row));
     for table in objects::tables(ctx) {
         for column in &table.columns {
             rows.push(values(
@@ -143,7 +145,6 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             ));
         }
     }
-    system_columns(ctx).for_each(|row| rows.push(row));
     rows.finish()
 }
 
@@ -153,7 +154,7 @@ fn system_columns(ctx: &QueryContext) -> impl Iterator<Item = [Value; COLUMNS.le
         [("ctid", 27), ("xmin", 28), ("cmin", 29), ("xmax", 28), ("cmax", 29), ("tableoid", 26)];
     let own = objects::tables(ctx).map(|t| t.id.0).chain(objects::sequences(ctx).map(|s| s.id.0));
     own.chain(relation::all().iter().filter(|r| r.kind == "r").map(|r| r.oid)).flat_map(move |oid| {
-        (1..).zip(TYPES).map(move |(number, (name, ty))| {
+        (1..=6).zip(TYPES).rev().map(move |(number, (name, ty))| {
             let column = Attribute::new(oid, name, &SqlType::Oid, number);
             values(ctx, &Attribute { type_oid: Some(ty), not_null: true, system: true, ..column })
         })
