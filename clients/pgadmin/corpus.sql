@@ -3294,7 +3294,7 @@ SELECT rel.oid, rel.relname AS name, rel.reltablespace AS spcoid,rel.relacl AS r
 WHERE rel.relkind IN ('r','s','t','p') AND rel.relnamespace = 11::oid
 AND NOT rel.relispartition
 ORDER BY rel.relname;
---- simple {"differs": "value of column Last autovacuum"}
+--- simple {"differs": "value of column Last analyze"}
 SELECT
     st.relname AS "Table name",
     pg_catalog.pg_relation_size(st.relid)
@@ -10895,7 +10895,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class public.people⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple {"differs": "order of rows"}
+--- simple
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -15463,7 +15463,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class shop.orders⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple {"differs": "order of rows"}
+--- simple
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
@@ -17223,7 +17223,7 @@ LEFT JOIN pg_catalog.pg_roles r ON refclassid=1260 AND refobjid=r.oid
 WHERE dep.objid=⟦class shop.products⟧::oid
  AND dep.dbid = (SELECT oid FROM pg_catalog.pg_database WHERE datname = 'corpus')
 ORDER BY 1
---- simple {"differs": "order of rows"}
+--- simple
 SELECT DISTINCT dep.deptype, dep.classid, cl.relkind, ad.adbin, pg_get_expr(ad.adbin, ad.adrelid) as adsrc,
     CASE WHEN cl.relkind IS NOT NULL THEN CASE WHEN cl.relkind = 'r' THEN cl.relkind::text || COALESCE(dep.objsubid::text, '') ELSE cl.relkind::text END
         WHEN tg.oid IS NOT NULL THEN 'Tr'::text
