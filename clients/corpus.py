@@ -33,7 +33,7 @@ OF_OWN = re.compile(r"class (sys|cron|pg_toast)\.")
 # Without it, or with fewer rows than there are, the order is the server's own; so it is by OIDs, which tell what was made first.
 ORDERED = re.compile(r"\border\s+by\b(?!.*\))(?!.*\b\w*(oid|relid)\b)", re.I | re.S)
 LIMIT = re.compile(r"\blimit\s+(\d+)\s*;?\s*$", re.I)
-# So is the order within such a column, if nothing in the statement asks for any.
+# So is the order within such a column, unless a subquery asks for one.
 GATHERED = re.compile(r"\barray_agg\([\w.]+\)\s+as\s+(\w+)", re.I)
 ITEM = re.compile(r'"(?:\\.|[^"\\])*"|[^,{}]+')
 # A plan is the planner's own: of it success, columns and types are compared.
@@ -51,7 +51,7 @@ OBJECTS = {
     "label": "SELECT e.oid, t.typname || '.' || e.enumlabel FROM pg_enum e JOIN pg_type t ON t.oid = e.enumtypid",
     "function": "SELECT oid, proname FROM pg_proc",
 }
-INT2, INT4, INT8 = 21, 23, 20
+INT2, INT4, INT8, TID = 21, 23, 20, 27
 INT2_ARRAY, INT4_ARRAY = 1005, 1007
 # What now() gave while the corpus runs; both servers tell the time in UTC.
 TODAY = re.compile(rf"{datetime.datetime.now(datetime.UTC):%Y-%m-%d} \d\d:\d\d:\d\d\.\d+")
@@ -87,6 +87,8 @@ class Server:
         self.port, self.session = port, 0
         # By session: its connection, and the statements of its open block.
         self.connections, self.blocks = {}, {}
+        # What this server calls the rows that PostgreSQL, and so the corpus, has at these places.
+        self.ctids = {}
         self.connect({})
         self.enter()
 
@@ -161,7 +163,7 @@ class Server:
             if entry.how == "simple":
                 return self.connection.simple(sql, copied)
             types = [int(numbered(t)) if isinstance(t, str) else t for t in entry.types]
-            values = [bytes.fromhex(v["binary"]) if isinstance(v, dict) else v and numbered(v) for v in entry.values]
+            values = [bytes.fromhex(v["binary"]) if isinstance(v, dict) else v and numbered(self.ctids.get(v, v)) for v in entry.values]
             if any(capture.PLACE.search(v) for v in entry.values if isinstance(v, str)):
                 types, values = fitting(types, values)
             return self.connection.extended(sql, types, values, entry.how != "described", copied)
@@ -207,11 +209,20 @@ def compare(sql, theirs, ours, postgres, sightline, masked):
         for (name, x), (_, y) in zip(a.columns, b.columns):
             if type_of(postgres, x) != type_of(sightline, y):
                 return f"type of column {name}: {type_of(sightline, y)}, not {type_of(postgres, x)}"
+        pair_ctids(a, b, sightline)
         if not EXPLAIN.match(sql) and (cause := compare_rows(sql, a, b, postgres, sightline, masked)):
             return cause
         if a.tag != b.tag and not a.columns:
             return f"tag {b.tag}, not {a.tag}"
     return f"{len(ours)} results, not {len(theirs)}" if len(ours) != len(theirs) else None
+
+
+def pair_ctids(theirs, ours, sightline):
+    """A ctid is its server's own, as an OID is: that of a row which is alike otherwise stands for PostgreSQL's."""
+    for at in (n for n, (_, kind) in enumerate(theirs.columns) if kind == TID):
+        for n, (a, b) in enumerate(zip(theirs.rows, ours.rows)):
+            if list(a) == [*b[:at], a[at], *b[at + 1 :]]:
+                sightline.ctids[a[at]], ours.rows[n] = b[at], a
 
 
 def compare_rows(sql, a, b, postgres, sightline, masked):
@@ -220,12 +231,13 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
     if limit and not ordered and len(a.rows) == len(b.rows) == int(limit[1]):
         return None
     names = [n for n, _ in a.columns] or ["copied"] * 100
-    gathered = [] if re.search(r"\border\s+by\b", sql, re.I) else GATHERED.findall(sql)
+    gathered = [] if re.search(r"\border\s+by\b.*\)", sql, re.I | re.S) else GATHERED.findall(sql)
     def rows(result, server):
         for row in result.rows:
             cells = [("(varies)" if v and masked(n) else server.named(v)) for n, v in zip(names, row)]
             # Of several, the items belong together by their places.
-            cells = [str(sorted(ITEM.findall(cell))) if cell and gathered == [n] else cell for n, cell in zip(names, cells)]
+            items = sorted(itertools.zip_longest(*(ITEM.findall(cell) for n, cell in zip(names, cells) if cell and n in gathered)), key=str)
+            cells = [str(items) if cell and n in gathered else cell for n, cell in zip(names, cells)]
             # The OIDs of the catalog's own TOAST tables are too short to be told from numbers elsewhere.
             owners = [server.names.get(int(v)) for n, v in zip(names, row) if n == "attrelid" and v and v.isdigit()]
             if not any(cell in OWN or cell and OF_OWN.match(cell) for cell in cells + owners):

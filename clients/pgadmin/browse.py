@@ -10,7 +10,7 @@ import time
 import web
 from capture import OID
 from corpus import OWN
-from scenarios import say, shown
+from scenarios import psql, say, shown
 
 DATABASE = os.environ["PGDATABASE"]
 # Kinds of nodes that have a tab of statistics, and those whose collections have one too.
@@ -26,6 +26,18 @@ QUERIES = {
 EXPLAIN = {"format": "json", "analyze": False, "verbose": False, "costs": False, "timing": False, "buffers": False, "summary": False}
 # What is opened for the screenshot, each below the one before. An only child, as the server is, opens by itself.
 OPENED = ["Servers", "Databases", DATABASE, "Schemas", "shop", "Domains", "Sequences", "Tables", "orders", "Columns", "Constraints", "Indexes", "Types", "Views"]
+# What PostgreSQL has not, and as what pgAdmin is to list it.
+WATCH = """
+CREATE SCHEMA watch;
+CREATE ENTITY watch.person ON people KEY (id);
+CREATE SEGMENT watch.贵宾 ON watch.person WHERE height > 1;
+CREATE ALERT watch.large MANUAL KEYED BY (id) AS SELECT id, total FROM shop.orders WHERE total > 100;
+CREATE SCHEDULE watch.nightly MANUAL DO $$ SELECT 1 $$;
+CREATE CHART watch.totals AS SELECT sku, sum(total) FROM shop.orders GROUP BY 1;
+COMMENT ON ALERT watch.large IS 'orders to look at';
+GRANT ALL ON watch.贵宾, watch.large, watch.nightly, watch.totals TO PUBLIC;
+"""
+LISTED = [("mview", "贵宾"), ("view", "large"), ("view", "nightly"), ("view", "totals")]
 
 
 def text(value):
@@ -34,11 +46,11 @@ def text(value):
 
 def own(name):
     """Whether a path of the tree leads through something that only one of the servers has."""
-    return bool(OWN.intersection(name.split("/")))
+    return bool({*OWN, "watch"}.intersection(name.split("/")))
 
 
 def built_in(name):
-    return "/Catalogs/" in name or own(name)
+    return "/Catalogs/" in name or bool(OWN.intersection(name.split("/")))
 
 
 class PgAdmin:
@@ -148,14 +160,22 @@ class PgAdmin:
         self.ask(name, f"/sqleditor/view_data/start/{window}")
         say(name, text(self.result(name, window)))
 
+    def watch(self):
+        """Walks the objects that only Sightline has; says nothing but red marks."""
+        psql(WATCH)
+        schemas = self.ask("schemas", f"/browser/schema/nodes/1/{self.database}/")
+        self.node(next(node for node in schemas if node["label"] == "watch"), "", f"1/{self.database}")
+        for kind, label in set(LISTED) - self.ids.keys():
+            self.mark(label, f"it is not listed as a {kind}")
+
     def search(self):
         self.tell("search", f"/search_objects/search/{self.database}", lambda rows: sorted((r["type"], r["name"]) for r in rows), text="orders", type="all")
 
 
-def picture(api):
-    with web.screenshot(api, "/browser/", "pgadmin", 1900) as page:
+def picture(api, opened):
+    with web.screenshot(api, "/browser/", "pgadmin", 2600) as page:
         entry = page.locator("head")
-        for label in OPENED:
+        for label in opened:
             entry = entry.locator(f"xpath=following::div[contains(@class, 'file-entry')][.//span[@class='file-name'][text()='{label}']][1]")
             page.wait_for_timeout(1000)
             entry.locator(".directory-toggle").click()
@@ -173,9 +193,11 @@ def use(api):
     for kind, label in (("table", "orders"), ("table", "products"), ("view", "Happy")):
         pgadmin.view_data(kind, label)
     pgadmin.search()
+    if ours := "Sightline" in str(psql("SELECT version()")):
+        pgadmin.watch()
     say("red marks", pgadmin.red)
     if web.SCREENSHOTS:
-        picture(api)
+        picture(api, OPENED + ours * ["watch", "Materialized Views", "Views"])
 
 
 if __name__ == "__main__":

@@ -144,7 +144,7 @@ fn pattern(text: &str) -> Regex {
 
 /// Of an error of ours in a filter that Parquet's reader runs, only its `Debug` is left.
 static IN_ROW_FILTER: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(r#"^Error evaluating filter predicate: [^"]*Inner \{ code: ([0-9A-Z]{5}), message: "((?:[^"\\]|\\.)*)""#)
+    pattern(r#"^Error evaluating filter predicate: [^"]*\{ code: "?([0-9A-Z]{5})"?, message: "((?:[^"\\]|\\.)*)""#)
 });
 
 static CAST_STRING: LazyLock<Regex> =

@@ -21,6 +21,7 @@ mod dialect;
 pub mod extension;
 mod fields;
 pub(crate) mod frames;
+pub mod function;
 mod grammar;
 pub mod grant;
 pub(crate) mod grouping;
@@ -79,6 +80,7 @@ use self::copy::Copy;
 use self::cursor::{Declare, Fetch};
 use self::definition::{AlterTable, CommentOn, CreateTable, CreateView, Drop, Rename, SchemaStatement, Truncate};
 use self::extension::CreateExtension;
+use self::function::FunctionStatement;
 use self::grant::AccessStatement;
 use self::index::IndexStatement;
 use self::insert::Insert;
@@ -193,6 +195,7 @@ pub enum Body {
         language: Option<String>,
         code: String,
     },
+    Function(FunctionStatement),
     Explain(Explain),
     /// DECLARE … CURSOR.
     Declare(Box<Declare>),
@@ -213,8 +216,11 @@ impl Body {
         match self {
             Body::Role(statement) => statement.redacted(),
             Body::Object(statement) => statement.redacted(),
-            Body::Do { code, .. } if ["password", "secret"].iter().any(|word| code.to_lowercase().contains(word)) => {
-                Some("DO '…'".to_string())
+            Body::Do { code, .. }
+            | Body::Function(FunctionStatement::Create { function: function::Function { code, .. }, .. })
+                if ["password", "secret"].iter().any(|word| code.to_lowercase().contains(word)) =>
+            {
+                Some(format!("{} '…'", self.command()))
             }
             _ => None,
         }
@@ -278,6 +284,7 @@ impl Body {
             Body::Execute { .. } => "EXECUTE",
             Body::Deallocate(_) => "DEALLOCATE",
             Body::Do { .. } => "DO",
+            Body::Function(statement) => statement.command(),
             Body::Explain(_) => "EXPLAIN",
             Body::Declare(_) => "DECLARE CURSOR",
             Body::Fetch(fetch) if fetch.moves => "MOVE",
@@ -493,6 +500,9 @@ fn body(p: &mut Parser, text: &str, offset: usize) -> Result<Body, ParserError> 
     if let Some(statement) = object::statement(p, text)? {
         return Ok(statement);
     }
+    if let Some(statement) = function::statement(p)? {
+        return Ok(statement);
+    }
     match (first.as_str(), second.as_str()) {
         ("WITH", _) if text.to_ascii_uppercase().contains("MERGE") && merge::follows(p) => merge::merge(p),
         ("SELECT" | "VALUES" | "WITH" | "TABLE" | "", _) => query_or_write(p),
@@ -528,7 +538,10 @@ fn query_or_write(p: &mut Parser) -> Result<Body, ParserError> {
     }
     let mut query = tokens::query(p)?;
     if !chain::writes(query.with.as_ref()) {
-        return of_query(query, p);
+        return Ok(match of_query(query, p)? {
+            Body::Query(query) => function::of_query(query),
+            other => other,
+        });
     }
     let mut links = Vec::new();
     if let Some(with) = query.with.take() {

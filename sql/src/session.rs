@@ -756,6 +756,7 @@ fn returns(body: &Body) -> bool {
         Body::Change(change) => change.returning.is_some(),
         Body::Merge(merge) => merge.returning.is_some(),
         Body::Chain(chain) => returns(&chain.last) || matches!(chain.last, Body::Query(_)),
+        Body::Function(statement) => matches!(statement, crate::parser::function::FunctionStatement::Call { .. }),
         _ => false,
     }
 }

@@ -13,6 +13,8 @@ from tree import Node, group, listed, optional
 
 KINDS = {declared: kind for kind, all_declared in forms.TYPES.items() for declared in all_declared}
 PLAIN = {"int": ["1", "0"], "bool": ["true", "false"], "num": ["1.5"], "big": ["1::int8"], "text": ["'a'::text"]}
+# A key that may turn out a constant, or is a subquery.
+FOLDED = re.compile(r"(WHEN |coalesce\()(?!r\d)|NULL::|SELECT")
 
 
 def generate(seed, number):
@@ -167,8 +169,9 @@ class Generator:
             keys = [key for key in keys if re.search(r"r\d+\.", str(key))]
             if keys:
                 before, after = self.pick(8 * [("", "")] + [("ROLLUP (", ")"), ("CUBE (", ")")])
-                # PostgreSQL 15 itself errs here: it folds `NOT key` into a key that is computed, and then misses the set's NULL.
-                if any(key.kind == "bool" and "(" in str(key) for key in keys):
+                # PostgreSQL before 18 errs here: it finds a key again only after it has folded constants and `NOT key`, and never a
+                # subquery, and so misses the set's NULL.
+                if any(key.kind == "bool" and re.search("[ (]", str(key)) or FOLDED.search(str(key)) for key in keys):
                     before = after = ""
                 clauses.append(optional(" GROUP BY ", before, listed(keys), after))
             aggregates = [self.aggregate(kind, scope) for kind in [*kinds, "big"]]

@@ -25,6 +25,7 @@ fn part<'a>(text: &'a str, delimiter: &str, n: i32) -> &'a str {
     if delimiter.is_empty() {
         return if skip == 0 { text } else { "" };
     }
-    let found = if n > 0 { text.split(delimiter).nth(skip) } else { text.rsplit(delimiter).nth(skip) };
-    found.unwrap_or("")
+    // Delimiters that overlap are found from the left, from whichever end the fields are counted.
+    let skip = if n > 0 { Some(skip) } else { text.matches(delimiter).count().checked_sub(skip) };
+    skip.and_then(|skip| text.split(delimiter).nth(skip)).unwrap_or("")
 }

@@ -5,10 +5,10 @@ use datafusion::sql::sqlparser::ast::{self, BinaryOperator, Expr};
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Result, SqlState};
 
-use super::Analysis;
 use super::expression::{Value, bare};
 use super::overload::{Found, choose_operator};
 use super::types::{BOOL, Context, OPEN, RECORD, Ty, UNKNOWN, array_of, can_cast, common_type, element, shown};
+use super::{Analysis, Clause};
 use crate::walk;
 
 /// The items of `(a, b)` and `ROW(a, b)`.
@@ -32,6 +32,13 @@ pub(super) fn row_items(expr: &Expr) -> Option<Vec<&Expr>> {
 }
 
 impl<'a> Analysis<'a> {
+    /// ANY, ALL and the IN of a row are planned with their left side inside of the subquery, and that may be a value of groups.
+    fn lend_to_subquery(&mut self) {
+        if let Some(scope) = self.scopes.last_mut() {
+            scope.lends |= matches!(scope.clause, Clause::Select | Clause::Having | Clause::OrderBy | Clause::Window);
+        }
+    }
+
     /// An operator between two expressions, or item by item between two rows.
     pub(super) fn compared(
         &mut self,
@@ -133,6 +140,9 @@ impl<'a> Analysis<'a> {
             Some(items) => items.into_iter().map(|e| self.expression(e)).collect::<Result<Vec<_>>>()?,
             None => vec![self.expression(expr)?],
         };
+        if values.len() > 1 {
+            self.lend_to_subquery();
+        }
         let Some(columns) = self.query(subquery)? else { return Ok(BOOL) };
         if values.len() == 1 && matches!(values[0].ty, RECORD | OPEN) && columns.len() != 1 {
             return Ok(BOOL);
@@ -163,6 +173,7 @@ impl<'a> Analysis<'a> {
         }
         if let Expr::Subquery(query) = right {
             let place = |a: &Analysis<'a>| a.places.operator(a.places.subquery(query));
+            self.lend_to_subquery();
             return self.in_subquery(left, &name, query, &place);
         }
         let (value, array) = (self.expression(left)?, self.expression(right)?);

@@ -61,7 +61,7 @@ pub(super) struct Scope {
     /// What is being looked at is LATERAL.
     pub(super) lateral: bool,
     pub(super) aggregates: bool,
-    /// One of its aggregates stands in a subquery.
+    /// One of its aggregates stands in a subquery, or may come to.
     pub(super) lends: bool,
     /// Its first table is that of an UPDATE or DELETE.
     pub(super) changes: bool,

@@ -542,10 +542,18 @@ impl<'a> Analysis<'a> {
     fn may_group(&self, item: &'a Expr) -> Result<()> {
         use std::ops::ControlFlow;
         let level = self.scopes.len() - 1;
+        // Windows of subqueries are their own.
+        let mut inner = Vec::new();
         let found = walk::expressions(item, |e| {
+            if let Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. } = e {
+                walk::expressions(subquery, |e| {
+                    inner.extend(matches!(e, Expr::Function(f) if f.over.is_some()).then_some(std::ptr::from_ref(e)));
+                    ControlFlow::Continue(())
+                })?;
+            }
             let Expr::Function(f) = e else { return ControlFlow::Continue(()) };
             let aggregate = self.aggregates.get(&(std::ptr::from_ref(e) as usize)) == Some(&level);
-            match (aggregate, f.over.is_some()) {
+            match (aggregate, f.over.is_some() && !inner.contains(&std::ptr::from_ref(e))) {
                 (true, _) => ControlFlow::Break((SqlState::GROUPING_ERROR, "aggregate", f.name.span().start)),
                 (_, true) => ControlFlow::Break((SqlState::WINDOWING_ERROR, "window", f.name.span().start)),
                 _ => ControlFlow::Continue(()),

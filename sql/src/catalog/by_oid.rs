@@ -24,7 +24,7 @@ pub(crate) struct ByOid {
 #[derive(Debug, Default)]
 pub(super) struct Objects {
     relations: OnceLock<Relations>,
-    charts: OnceLock<Vec<Arc<ViewDef>>>,
+    object_views: OnceLock<Vec<Arc<ViewDef>>>,
     constraints: OnceLock<HashMap<u32, Place>>,
 }
 
@@ -93,10 +93,12 @@ pub(super) fn constraint(ctx: &QueryContext, oid: u32) -> Option<Constraint<'_>>
     })
 }
 
-/// The charts of the tenant as views.
-pub(super) fn charts(ctx: &QueryContext) -> &[Arc<ViewDef>] {
+/// The charts, alerts and schedules of the tenant as views.
+pub(super) fn object_views(ctx: &QueryContext) -> &[Arc<ViewDef>] {
     let all = ctx.snapshot.catalog.objects.values();
-    shared(ctx).charts.get_or_init(|| all.filter_map(|def| crate::plan::chart::named::as_view(ctx, def)).collect())
+    shared(ctx)
+        .object_views
+        .get_or_init(|| all.filter_map(|def| super::object_view::of(&ctx.snapshot.catalog, def)).collect())
 }
 
 fn shared(ctx: &QueryContext) -> &Objects {

@@ -19,6 +19,7 @@ mod information_schema;
 mod kept_rows;
 mod lookup;
 mod names;
+pub(crate) mod object_view;
 mod objects;
 mod pg_catalog;
 mod provider;
@@ -126,7 +127,9 @@ pub(crate) fn is_vector(relation: u32, number: i16) -> bool {
 /// `pg_type.oid`, `typlen` and the type modifier that PostgreSQL tells of a column of a relation of the system; ours may be held
 /// as a simpler type, such as an access list as texts.
 pub(crate) fn told_type(relation: u32, number: i16) -> Option<(u32, i16, i32)> {
-    let ty = pg_catalog::pg_type::by_oid(system_column(relation, number)?.type_oid)?;
+    let oid =
+        if number == crate::plan::CTID { type_by_name("tid")? } else { system_column(relation, number)?.type_oid };
+    let ty = pg_catalog::pg_type::by_oid(oid)?;
     let (ty, typmod) = match ty.domain() {
         Some((base, typmod)) => (pg_catalog::pg_type::by_oid(base)?, typmod),
         None => (ty, -1),

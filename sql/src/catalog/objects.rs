@@ -140,9 +140,9 @@ pub(super) fn tables(ctx: &QueryContext) -> impl Iterator<Item = &Arc<TableDef>>
     ctx.snapshot.catalog.tables.values().filter(|table| table.schema != HIDDEN_SCHEMA)
 }
 
-/// The views of the tenant, and its charts.
+/// The views of the tenant, and the objects that are shown as such.
 pub(super) fn views(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ViewDef>> {
-    ctx.snapshot.catalog.views.values().chain(by_oid::charts(ctx))
+    ctx.snapshot.catalog.views.values().chain(by_oid::object_views(ctx))
 }
 
 /// The indexes of the tenant, with their tables.

@@ -10,6 +10,7 @@ use arrow::datatypes::DataType;
 use sightline_storage::error::{Error, Result, SqlState};
 
 const INT2VECTOR: u32 = 22;
+const TID: u32 = 27;
 const OIDVECTOR: u32 = 30;
 const NODE_TREE: u32 = 194;
 const INET: u32 = 869;
@@ -29,6 +30,7 @@ fn bytes_of(text: &str, type_oid: u32) -> Result<Vec<u8>> {
     let known = match type_oid {
         INT2VECTOR => vector(text, 21, |n: i16| n.to_be_bytes().to_vec()),
         OIDVECTOR => vector(text, 26, |n: u32| n.to_be_bytes().to_vec()),
+        TID => row_place(text),
         NODE_TREE => Some(text.as_bytes().to_vec()),
         INET => address(text),
         LSN => position(text),
@@ -52,6 +54,12 @@ fn vector<T: std::str::FromStr>(text: &str, item: u32, bytes: impl Fn(T) -> Vec<
         out.extend_from_slice(&value);
     }
     Some(out)
+}
+
+/// `(7,2)`: a block, and a row in it.
+fn row_place(text: &str) -> Option<Vec<u8>> {
+    let (block, row) = text.strip_prefix('(')?.strip_suffix(')')?.split_once(',')?;
+    Some([&block.parse::<u32>().ok()?.to_be_bytes()[..], &row.parse::<u16>().ok()?.to_be_bytes()].concat())
 }
 
 /// Family, bits of the network, whether it is a `cidr`, and the address with its length in front.
@@ -84,6 +92,7 @@ mod tests {
         for (oid, text, hex) in [
             (INT2VECTOR, "1 2", "000000010000000000000015000000020000000000000002000100000002 0002"),
             (OIDVECTOR, "25", "00000001000000000000001a00000001000000000000000400000019"),
+            (TID, "(7,2)", "000000070002"),
             (INET, "127.0.0.1", "022000047f000001"),
             (INET, "::1/64", "0340001000000000000000000000000000000001"),
             (LSN, "16/B374D848", "00000016b374d848"),

@@ -108,6 +108,10 @@ fn aliased(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             continue;
         }
         let Some(close) = places.iter().position(|p| tokens[*p].token == Token::RParen) else { continue };
+        // The USING of MERGE and DELETE has a relation, not a list of names.
+        if close % 2 == 0 || (3..close).step_by(2).any(|n| tokens[places[n]].token != Token::Comma) {
+            continue;
+        }
         let (Some(word), Some(name)) = (places.get(close + 1), places.get(close + 2)) else { continue };
         let Token::Word(alias) = &tokens[*name].token else { continue };
         if keyword(&tokens[*word]) != Keyword::AS {

@@ -210,11 +210,15 @@ pub(crate) fn stored(kind: ObjectKind, text: &str) -> Result<Clauses> {
     super::with_parser(text, 0, |p| clauses::clauses(p, kind, text))
 }
 
-/// Whether a text that could not be read may hold the value of a secret, which no error is to repeat.
+/// Whether a text that could not be read may hold a password or the value of a secret, which no error is to repeat.
 pub(super) fn mentions_secret(text: &str) -> bool {
     let words = || text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty());
     let defines = |verb: &str| ["create", "replace", "alter"].iter().any(|v| verb.eq_ignore_ascii_case(v));
-    words().zip(words().skip(1)).any(|(verb, noun)| defines(verb) && noun.eq_ignore_ascii_case("secret"))
+    let of =
+        |kind: &str| words().zip(words().skip(1)).any(|(verb, noun)| defines(verb) && noun.eq_ignore_ascii_case(kind));
+    // Also what is misspelt, or said as to another database.
+    let has_password = || text.contains(['\'', '$']) || words().any(|word| word.eq_ignore_ascii_case("password"));
+    of("secret") || ["role", "user", "group"].into_iter().any(of) && has_password()
 }
 
 /// The kind whose words stand `n` tokens from here, and how many they are.

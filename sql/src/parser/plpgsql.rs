@@ -46,6 +46,11 @@ pub enum Step<'a> {
         values: Vec<&'a str>,
         options: Vec<(String, &'a str)>,
     },
+    /// GET DIAGNOSTICS: variables, and the items that they get.
+    Diagnostics {
+        stacked: bool,
+        items: Vec<(String, String)>,
+    },
     Sql {
         sql: Sql<'a>,
         into: Vec<String>,
@@ -206,7 +211,10 @@ impl<'a> Reader<'a> {
             if !self.take("declare") {
                 let name = self.name()?;
                 self.take("constant");
-                let ty = self.until(&[":=", "=", "default"])?;
+                let ty = self.until(&[":=", "=", "default", "%"])?;
+                if self.take("%") {
+                    self.expect("rowtype")?;
+                }
                 let value = (self.take(":=") || self.take("=") || self.take("default")).then(|| self.until(&[]));
                 variables.push((name, ty, value.transpose()?));
                 self.expect(";")?;
@@ -271,12 +279,13 @@ impl<'a> Reader<'a> {
             }
             "RETURN" => Step::Leave(Leave::Return, None),
             "RAISE" => self.raise()?,
+            "GET" => self.diagnostics()?,
             "PERFORM" => Step::Sql {
                 sql: Sql::Performed(format!("SELECT {}", self.until(&[])?)),
                 into: Vec::new(),
                 strict: false,
             },
-            "ASSERT" | "CASE" | "FOREACH" | "GET" | "OPEN" | "FETCH" | "MOVE" | "CLOSE" => {
+            "ASSERT" | "CASE" | "FOREACH" | "OPEN" | "FETCH" | "MOVE" | "CLOSE" => {
                 return Err(Error::unsupported(format!("{first} of PL/pgSQL is not supported")));
             }
             _ => self.sql(&[]).map(|(sql, into, strict)| Step::Sql { sql, into, strict })?,
@@ -316,6 +325,17 @@ impl<'a> Reader<'a> {
             self.sql(&["loop"])?.0
         };
         Ok(Step::For { into, rows, counts, steps: self.repeated()? })
+    }
+
+    fn diagnostics(&mut self) -> Result<Step<'a>> {
+        self.expect("get")?;
+        let stacked = !self.take("current") && self.take("stacked");
+        self.expect("diagnostics")?;
+        let item = |r: &mut Self| {
+            let variable = r.name()?;
+            if r.take(":=") || r.take("=") { Ok((variable, r.name()?)) } else { Err(r.wrong()) }
+        };
+        Ok(Step::Diagnostics { stacked, items: self.list(",", item)? })
     }
 
     fn raise(&mut self) -> Result<Step<'a>> {

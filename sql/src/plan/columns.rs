@@ -7,7 +7,7 @@ use datafusion::sql::sqlparser::ast::{self, Expr, SelectItem, SetExpr};
 use sightline_storage::types::SqlType;
 
 use super::names::fold;
-use super::{QueryContext, Relation};
+use super::{QueryContext, Relation, ctid};
 
 /// Divides a column's name from a mark that makes it unique inside DataFusion, which refuses duplicates at places where
 /// PostgreSQL does not. It never reaches a client.
@@ -255,8 +255,9 @@ fn origin_of(
 
 fn origin(ctx: &QueryContext, column: &Column, tables: &[(TableReference, TableReference)]) -> Option<(u32, i16)> {
     let (_, table) = tables.iter().find(|(name, _)| column.relation.as_ref() == Some(name))?;
-    let parts = table.to_vec();
+    let parts = ctid::asked(table).map_or_else(|| table.to_vec(), |(table, _)| table.to_vec());
     match super::names::find_relation(ctx, &ctx.relation_path(), &parts).ok()? {
+        Relation::Table(def) if column.name.starts_with(ctid::COLUMN) => Some((def.id.0, ctid::NUMBER)),
         Relation::Table(def) => {
             let found = def.column(&column.name)?;
             Some((def.id.0, i16::try_from(found.id.0).ok()?))

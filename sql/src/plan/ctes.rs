@@ -53,7 +53,7 @@ pub(super) fn opaque(plan: LogicalPlan) -> Result<LogicalPlan> {
         return Ok(plan);
     }
     let plan = LogicalPlanBuilder::from(plan).alias(MARK)?.build()?;
-    let schema = nullable(&plan);
+    let schema = nullable(&plan, &plan);
     LogicalPlanBuilder::scan(MARK, Arc::new(Opaque { plan, schema }), None)?.build()
 }
 
@@ -89,9 +89,15 @@ fn is_worth(plan: &LogicalPlan) -> Result<bool> {
     Ok(worth && !working)
 }
 
-fn nullable(plan: &LogicalPlan) -> SchemaRef {
+/// `fresh` is the plan as the planner made it.
+fn nullable(plan: &LogicalPlan, fresh: &LogicalPlan) -> SchemaRef {
     let schema = plan.schema();
-    let fields = schema.fields().iter().map(|f| f.as_ref().clone().with_nullable(true)).collect::<Vec<_>>();
+    let fields = schema
+        .fields()
+        .iter()
+        .enumerate()
+        .map(|(n, f)| super::told::field(fresh, n, f).with_nullable(true))
+        .collect::<Vec<_>>();
     Arc::new(Schema::new_with_metadata(fields, schema.metadata().clone()))
 }
 
@@ -158,8 +164,8 @@ impl Resolve<'_> {
         self.limits.check().map_err(to_datafusion)?;
         let Some(opaque) = source.downcast_ref::<Opaque>() else { return Ok(source.clone()) };
         let inner = self.within(opaque.plan.clone())?;
-        let plan = (self.finish)(inner).map_err(to_datafusion)?;
-        let schema = nullable(&plan);
+        let plan = (self.finish)(inner.clone()).map_err(to_datafusion)?;
+        let schema = nullable(&plan, &inner);
         let shared: Arc<dyn TableProvider> =
             Arc::new(Shared { number: self.known.len() + 1, plan, schema, rows: OnceCell::new() });
         let made: Source = Arc::new(DefaultTableSource::new(shared));

@@ -29,6 +29,9 @@ use crate::exec::scan::Place;
 /// What the column's name begins with in a plan. A table is asked for with it by that name behind its own.
 pub(super) const COLUMN: &str = "\u{2}ctid of ";
 
+/// Its `attnum`, by which a client is told that it is a `tid`.
+pub(crate) const NUMBER: i16 = -1;
+
 const FIRST_BLOCK: u64 = 1_000_000_000;
 /// Each transaction counts from another of the blocks from here to twice as far, so that what it was told names no row of the next.
 const FIRST_OWN_BLOCK: u64 = 2_000_000_000;

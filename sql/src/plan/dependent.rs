@@ -156,8 +156,8 @@ fn below(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, calls: &mut Vec
     Ok(Transformed::yes(Expr::Column(Column::from_name(name))))
 }
 
-/// The aggregate over its input with these columns added.
-fn with_calls(node: LogicalPlan, calls: Vec<Expr>) -> Result<LogicalPlan> {
+/// The aggregate, sort or window over its input with these columns added.
+pub(super) fn with_calls(node: LogicalPlan, calls: Vec<Expr>) -> Result<LogicalPlan> {
     match node {
         LogicalPlan::Aggregate(aggregate) if !calls.is_empty() => {
             let mut columns = aggregate.input.schema().columns().into_iter().map(Expr::Column).collect::<Vec<_>>();
@@ -195,6 +195,7 @@ fn becomes_join(condition: &Expr, schema: &DFSchema, denied: bool) -> Result<boo
             // An expression may turn out a constant, and then nothing is left to know NULLs by.
             (denied == found.negated || matches!(*found.expr, Expr::Column(_)))
                 && !found.expr.column_refs().is_empty()
+                && !has_subquery(&found.expr)?
                 && !runs_aside_within(plan)
                 && (free(plan)?.is_empty() || (denied == found.negated && filters_only(plan, schema)?))
         }
@@ -328,8 +329,12 @@ fn filters_only(plan: &LogicalPlan, schema: &DFSchema) -> Result<bool> {
         }
         let outer = node.expressions().iter().any(Expr::contains_outer);
         plain &= !outer || matches!(node, LogicalPlan::Filter(_));
-        // A join's condition is no place for what runs asynchronously.
+        // A join's condition is no place for what runs asynchronously, or is to become a join itself.
         plain &= !node.expressions().iter().any(|e| e.contains_outer() && runs_aside(e));
+        for condition in node.expressions().iter().flat_map(split_conjunction).filter(|e| e.contains_outer()) {
+            plain &=
+                !condition.exists(|e| Ok(matches!(e, Expr::ScalarSubquery(s) if !s.outer_ref_columns.is_empty())))?;
+        }
         plain &= matches!(
             node,
             LogicalPlan::Projection(_)
@@ -350,7 +355,38 @@ fn filters_only(plan: &LogicalPlan, schema: &DFSchema) -> Result<bool> {
         }
         Ok(TreeNodeRecursion::Continue)
     })?;
-    Ok(taken.is_empty() || (near && plain))
+    Ok(taken.is_empty() || (near && plain && !has_namesakes(plan)))
+}
+
+/// Whether a column that the plan compares with the query around is called as another such, or as another that it answers. For a join
+/// DataFusion puts all of them under one alias, where `a.id` and `b.id` are the same.
+fn has_namesakes(plan: &LogicalPlan) -> bool {
+    let mut compared = Vec::new();
+    let walked = plan.apply(|node| {
+        if let LogicalPlan::Filter(filter) = node {
+            let correlated = split_conjunction(&filter.predicate).into_iter().filter(|e| e.contains_outer());
+            compared.extend(correlated.flat_map(Expr::column_refs));
+        }
+        Ok(TreeNodeRecursion::Continue)
+    });
+    let mut below = plan;
+    while let LogicalPlan::SubqueryAlias(alias) = below {
+        below = &alias.input;
+    }
+    let mut answered = below.schema().columns();
+    if let LogicalPlan::Projection(list) = below {
+        for (column, expr) in answered.iter_mut().zip(&list.expr) {
+            // `a.id AS id` is no other.
+            if let Expr::Column(own) = expr.clone().unalias()
+                && own.name == column.name
+            {
+                *column = own;
+            }
+        }
+    }
+    let has_one =
+        |a: &&Column| compared.iter().copied().chain(&answered).any(|b| a.name == b.name && a.relation != b.relation);
+    walked.is_err() || compared.iter().any(has_one)
 }
 
 /// Whether it is one aggregate over all rows, and so has one row.
@@ -375,7 +411,7 @@ pub(super) fn equalities(plan: &LogicalPlan) -> bool {
         }
         Ok(TreeNodeRecursion::Continue)
     });
-    walked.is_ok() && only
+    walked.is_ok() && only && !has_namesakes(plan)
 }
 
 /// Whether the expression calls a subquery that [`Dependent`] or [`Membership`] runs.
@@ -430,13 +466,13 @@ pub(super) struct Dependent {
 
 impl Dependent {
     fn value_of(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema) -> Result<Expr> {
-        let field = super::told::only_column(&subquery.subquery);
+        let field = super::told::column(&subquery.subquery, 0);
         Self::call(ctx, subquery.subquery, around, Answer::Value, field, None)
     }
 
     /// The value where the condition holds, else NULL.
     fn value_where(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema, guard: Expr) -> Result<Expr> {
-        let field = super::told::only_column(&subquery.subquery);
+        let field = super::told::column(&subquery.subquery, 0);
         Self::call(ctx, subquery.subquery, around, Answer::Value, field, Some(guard))
     }
 

@@ -1,13 +1,15 @@
 //! Expressions that DataFusion's planner would keep from us: it plans the items of `ARRAY[…]` without the queries around, and asks
-//! nobody about IS DISTINCT FROM. They pass it as dictionaries, which it hands on, and which PostgreSQL's syntax has not.
+//! nobody about IS DISTINCT FROM or the type of a CASE or `coalesce`. They pass it as dictionaries, which it hands on, and which PostgreSQL's syntax has not.
 
 use std::ops::ControlFlow;
 
 use datafusion::common::{DFSchema, Result};
 use datafusion::functions_nested::make_array::make_array;
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawDictionaryExpr};
-use datafusion::logical_expr::{Expr, ExprSchemable, Operator, binary_expr};
+use datafusion::logical_expr::{Case, Expr, ExprSchemable, Operator, binary_expr, cast};
+use datafusion::scalar::ScalarValue;
 use sightline_functions::numeric::NUMERIC;
+use sightline_storage::types::SqlType;
 use sqlparser::ast;
 
 use super::arrays::Arrays;
@@ -16,6 +18,7 @@ use crate::walk;
 
 /// The keys, which say what a dictionary stands for.
 const ARRAY: &str = "array";
+const CHOICE: &str = "choice";
 const DISTINCT: &str = "distinct";
 const NOT_DISTINCT: &str = "not distinct";
 
@@ -27,6 +30,14 @@ pub(super) fn marked(mut query: ast::Query) -> ast::Query {
             ast::Expr::Array(array) if array.elem.iter().any(has_names) => {
                 (ARRAY, array.elem.iter_mut().map(taken).collect())
             }
+            ast::Expr::Case { .. } => (CHOICE, vec![taken(expr)]),
+            ast::Expr::Function(call) if is_one_of(call, &["coalesce", "greatest", "least", "nullif"]) => {
+                (CHOICE, vec![taken(expr)])
+            }
+            ast::Expr::Function(call) => {
+                unmark_summed(call);
+                return ControlFlow::Continue(());
+            }
             ast::Expr::IsDistinctFrom(left, right) => (DISTINCT, vec![taken(left), taken(right)]),
             ast::Expr::IsNotDistinctFrom(left, right) => (NOT_DISTINCT, vec![taken(left), taken(right)]),
             _ => return ControlFlow::Continue(()),
@@ -37,6 +48,48 @@ pub(super) fn marked(mut query: ast::Query) -> ast::Query {
         ControlFlow::Continue(())
     });
     query
+}
+
+fn is_one_of(call: &ast::Function, names: &[&str]) -> bool {
+    let own = call.name.0.last().and_then(|part| part.as_ident());
+    own.is_some_and(|own| names.iter().any(|name| own.value.eq_ignore_ascii_case(name)))
+}
+
+/// What is only added up gets its type later, and a faster one ([`numeric::lenient`]).
+fn unmark_summed(call: &mut ast::Function) {
+    let summed = call.over.is_none() && is_one_of(call, &["sum", "avg"]);
+    if let ast::FunctionArguments::List(list) = &mut call.args
+        && let [ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(arg))] = &mut list.args[..]
+        && let ast::Expr::Dictionary(fields) = arg
+        && summed
+        && let Some(case) = fields.pop_if(|field| field.key.value == CHOICE)
+    {
+        *arg = *case.value;
+    }
+}
+
+/// A CASE of numbers, or of dates and times, with one type for all branches: until types are coerced it would have that of the first.
+fn united(mut case: Case, schema: &DFSchema) -> Result<Expr> {
+    use SqlType::{BigInt, Date, Double, Integer, Numeric, Real, SmallInt, Timestamp, TimestampTz};
+    let branches = case.when_then_expr.iter_mut().map(|(_, then)| then).chain(&mut case.else_expr);
+    let branches = branches.filter(|e| !matches!(***e, Expr::Literal(ScalarValue::Null, _))).collect::<Vec<_>>();
+    let types = branches.iter().map(|e| e.to_field(schema).map(|(_, field)| SqlType::of_field(&field)));
+    let Ok(types) = types.collect::<Result<Vec<_>>>() else { return Ok(Expr::Case(case)) };
+    let numbers = [SmallInt, Integer, BigInt, Real, Double];
+    for family in [&numbers[..], &[Date, Timestamp, TimestampTz]] {
+        if let Some(widest) =
+            family.iter().rfind(|ty| types.contains(ty)).filter(|_| types.iter().all(|ty| family.contains(ty)))
+        {
+            for (branch, _) in branches.into_iter().zip(&types).filter(|(_, ty)| *ty != widest) {
+                **branch = cast(std::mem::take(branch.as_mut()), widest.arrow());
+            }
+            return Ok(Expr::Case(case));
+        }
+    }
+    match types.iter().all(|ty| matches!(ty, Numeric(_)) || numbers.contains(ty)) {
+        true => numeric::case(case, schema),
+        false => Ok(Expr::Case(case)),
+    }
 }
 
 fn has_names(expr: &ast::Expr) -> bool {
@@ -63,6 +116,13 @@ impl ExprPlanner for Detour {
                     PlannerResult::Planned(array) => array,
                     PlannerResult::Original(items) => make_array(items),
                 }));
+            }
+            Some(CHOICE) => {
+                let choice = match expr.values.remove(0) {
+                    Expr::Case(case) => united(case, schema)?,
+                    other => super::numbers::null_if(other, schema),
+                };
+                return Ok(PlannerResult::Planned(super::json::chosen(choice, schema)));
             }
             Some(DISTINCT) => Operator::IsDistinctFrom,
             Some(NOT_DISTINCT) => Operator::IsNotDistinctFrom,

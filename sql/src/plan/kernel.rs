@@ -1,5 +1,6 @@
 //! A function of ours inside a plan, made for one place: a name, a result type, and arrays in, an array out.
 
+use std::cell::Cell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -27,6 +28,24 @@ const STRICT: [&str; 10] = [
     "numeric_mul",
     "numeric_sub",
 ];
+
+thread_local! {
+    static ON_TRIAL: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs a rule of the optimiser that tries conditions with a NULL of no type in the place of a key, and takes an error for "unknown".
+/// What `nullif` or CASE make of that NULL has any type but the one that a kernel was made for, so none runs meanwhile.
+pub(super) fn on_trial<T>(rule: impl FnOnce() -> T) -> T {
+    /// Also ends the trial after a panic.
+    struct Trial(bool);
+    impl Drop for Trial {
+        fn drop(&mut self) {
+            ON_TRIAL.set(self.0);
+        }
+    }
+    let _trial = Trial(ON_TRIAL.replace(true));
+    rule()
+}
 
 /// Arrays of equal length in, one of that length out.
 pub(super) type Body = Arc<dyn Fn(&[ArrayRef]) -> Result<ArrayRef> + Send + Sync>;
@@ -102,13 +121,13 @@ impl ScalarUDFImpl for Kernel {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
-        // The optimiser tries conditions with a column `?` of no type in the place of a key, and takes an error for "unknown".
-        if args.arg_fields.iter().any(|field| field.data_type().is_null() && (field.name() == "?" || self.is_strict()))
-        {
-            return match self.is_strict() {
-                true => Ok(ColumnarValue::Scalar(self.field.data_type().try_into()?)),
-                false => datafusion::common::exec_err!("{} of a column without a type", self.name),
-            };
+        let mut untyped = args.arg_fields.iter().filter(|field| field.data_type().is_null());
+        if self.is_strict() && untyped.next().is_some() {
+            return Ok(ColumnarValue::Scalar(self.field.data_type().try_into()?));
+        }
+        // `?` is what the optimiser calls that NULL, also in its other rules.
+        if ON_TRIAL.get() || untyped.any(|field| field.name() == "?") {
+            return datafusion::common::exec_err!("{} of a column without a type", self.name);
         }
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let arrays = ColumnarValue::values_to_arrays(&args.args)?;

@@ -29,7 +29,11 @@ pub(super) fn keyed(plan: LogicalPlan) -> Result<LogicalPlan> {
         node.transform_data(|node| match node {
             LogicalPlan::Sort(mut sort) => {
                 let schema = sort.input.schema().clone();
-                let changed = order(&mut sort.expr, &schema, bytes);
+                let mut changed = order(&mut sort.expr, &schema, bytes);
+                // Between -0 and 0 the next key decides.
+                for key in sort.expr.iter_mut().rev().skip(1) {
+                    changed |= by_key(&mut key.expr, &schema, |f| f.data_type().is_floating(), one_zero);
+                }
                 Ok(Transformed::new_transformed(LogicalPlan::Sort(sort), changed))
             }
             LogicalPlan::Distinct(Distinct::On(mut on)) => {
@@ -60,7 +64,7 @@ pub(super) fn needed(field: &Field) -> bool {
 }
 
 /// Whether it is an array or a row: nothing below us orders structs within lists, or has windows by either.
-fn is_nested(field: &Field) -> bool {
+pub(super) fn is_nested(field: &Field) -> bool {
     matches!(field.data_type(), DataType::List(_) | DataType::Struct(_))
 }
 

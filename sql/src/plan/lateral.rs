@@ -319,14 +319,14 @@ fn rows(
     options: UnnestOptions,
 ) -> Result<LogicalPlan> {
     let schema = right.schema().clone();
-    let list = Dependent::rows(ctx, right, left.schema())?;
+    let list = Dependent::rows(ctx, right.clone(), left.schema())?;
     let kept = || columns.iter().cloned().map(Expr::Column);
     let listed = Projection::try_new(kept().chain([list.alias(ROWS)]).collect(), left.clone())?;
     let unnested = LogicalPlanBuilder::from(LogicalPlan::Projection(listed))
         .unnest_columns_with_options(vec![Column::from_name(ROWS)], options)?
         .build()?;
     let own = schema.iter().enumerate().map(|(n, (qualifier, field))| {
-        let column = Arc::new(field.as_ref().clone().with_nullable(true));
+        let column = Arc::new(super::told::column(&right, n).with_nullable(true));
         Kernel::call(&format!("field_{n}"), column, vec![ident(ROWS)], field_of(n))
             .alias_qualified(qualifier.cloned(), field.name())
     });

@@ -56,6 +56,7 @@ mod numeric;
 mod operators;
 mod order;
 mod outer;
+mod padded;
 pub(crate) mod parts;
 mod pass;
 mod past;
@@ -85,6 +86,7 @@ mod told;
 mod types;
 mod user_types;
 mod waited;
+mod windows;
 mod yielding;
 
 use std::collections::HashMap;
@@ -128,6 +130,7 @@ pub use cast::{assignment_cast, compile, evaluate, unassignable};
 pub(crate) use columns::column_name;
 pub use columns::type_name;
 pub(crate) use ctes::shared_plans;
+pub(crate) use ctid::NUMBER as CTID;
 pub(crate) use domains::{DomainChecks, VALUE, column_default};
 pub(crate) use functions::void_field;
 pub(crate) use given::{Given, given_name};
@@ -135,10 +138,12 @@ pub(crate) use jobs::names as job_functions;
 pub use kept::KeptPlans;
 pub(crate) use kept::has_time;
 pub(crate) use members::{Loaded, Members};
-pub(crate) use names::{TEMPORARY, plain_name, resolve_read, segment_name, target_name, written_name};
+pub(crate) use names::{
+    TEMPORARY, plain_name, resolve_object_view, resolve_read, segment_name, target_name, written_name,
+};
 pub use names::{find_index, find_index_by_parts, fold, resolve_creation, resolve_relation, resolve_temporary};
 pub use position::positioned;
-pub(crate) use rewrite::{check_recursion, is_row, needs_type};
+pub(crate) use rewrite::{check_recursion, is_row, needs_type, table_alias};
 pub(crate) use run::conform;
 pub use run::{explain, run};
 pub(crate) use sequences::{COLUMNS as SEQUENCE_COLUMNS, NAMES as SEQUENCE_FUNCTIONS, may_draw};

@@ -6,13 +6,14 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
-use sightline_storage::catalog::{ObjectKind, TableDef};
+use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{IndexId, ObjectId, SchemaId, TableId};
 
 use super::given::hidden_column;
 use super::{QueryContext, Relation};
 use crate::authorize::{Action, authorize};
+use crate::catalog::object_view;
 use crate::exec::scan::Place;
 use crate::session::temporary::is_temporary;
 use crate::watch::refresh::segment::CHANGES;
@@ -274,19 +275,31 @@ const EXTENSIONS: [&str; 2] = ["pg_stat_statements", "pg_stat_statements_info"];
 /// # Errors
 /// As [`find_relation`].
 pub fn resolve_relation(ctx: &QueryContext, name: &ast::ObjectName) -> Result<Relation> {
-    find_relation(ctx, &ctx.relation_path(), &parts(name)?)
+    find_relation(ctx, &ctx.relation_path(), &parts(name)?).map_err(|e| match resolve_object_view(ctx, name) {
+        Some(def) => {
+            let (noun, word) = (def.kind.noun(), def.kind.noun().to_uppercase());
+            e.hint(format!("The {noun} of that name is only read as a view. Use ALTER {word} or DROP {word}."))
+        }
+        None => e,
+    })
 }
 
-/// As [`resolve_relation`], for who only reads: he finds charts, too.
+/// As [`resolve_relation`], for who only reads: he finds charts, alerts and schedules, too.
 pub(crate) fn resolve_read(ctx: &QueryContext, name: &ast::ObjectName) -> Result<Relation> {
     let (path, name) = (ctx.relation_path(), parts(name)?);
-    find_relation(ctx, &path, &name).or_else(|e| or_chart(ctx, &path, &name, e))
+    find_relation(ctx, &path, &name).or_else(|e| or_object(ctx, &path, &name, e))
 }
 
-/// The chart of a name that no relation has.
-pub(super) fn or_chart(ctx: &QueryContext, path: &[String], name: &[String], missing: Error) -> Result<Relation> {
-    let found = crate::watch::find_in(ctx, path, ObjectKind::Chart, name).ok();
-    let view = found.and_then(|all| super::chart::named::as_view(ctx, all.first()?));
+/// The object that is read as a view by this name.
+pub(crate) fn resolve_object_view(ctx: &QueryContext, name: &ast::ObjectName) -> Option<Arc<ObjectDef>> {
+    let Relation::View(view) = resolve_read(ctx, name).ok()? else { return None };
+    ctx.snapshot.catalog.object(ObjectId(view.id.0)).cloned()
+}
+
+/// The view of an object, for a name that no relation has.
+pub(super) fn or_object(ctx: &QueryContext, path: &[String], name: &[String], missing: Error) -> Result<Relation> {
+    let found = object_view::KINDS.into_iter().find_map(|kind| crate::watch::find_in(ctx, path, kind, name).ok());
+    let view = found.and_then(|all| object_view::of(&ctx.snapshot.catalog, all.first()?));
     view.filter(|_| missing.code() == SqlState::UNDEFINED_TABLE).map(Relation::View).ok_or(missing)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! DataFusion 55 finds the column of a filter in a child's schema by its name (`FilterRemapper`). Below a join `a.id` and `b.id` are
 //! both `id`, so what a join or a top-k sort above says of the latter would take rows away by the former. While the rule runs, a
-//! [`Gate`] stands wherever a name may mislead, and stops the filters that have it.
+//! [`Gate`] stands wherever a name may mislead, and stops the filters that have it. No projection passes one.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -14,8 +14,10 @@ use datafusion::common::{JoinType, Result};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::filter_pushdown::{ChildFilterDescription, FilterDescription, FilterPushdownPhase};
 use datafusion::physical_plan::joins::HashJoinExec;
+use datafusion::physical_plan::projection::{ProjectionExec, update_expr};
 use datafusion::physical_plan::{DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties};
 
 use super::rules::Physical;
@@ -34,7 +36,32 @@ pub(super) fn gated(
             Transformed::yes(Arc::new(Gate { input: node, names }) as _)
         })
     });
-    let ungated = rule.optimize(gated?.data, config)?.transform_up(|node| {
+    ungated(rule.optimize(gated?.data, config)?)
+}
+
+/// Applies the rule that pushes projections down. It would compute `x, 10 / x` before `WHERE x <> 0`; and it takes a column above a filter
+/// that picks columns for the one of that name and place below.
+pub(super) fn not_past_filters(
+    rule: &Physical,
+    plan: Arc<dyn ExecutionPlan>,
+    config: &ConfigOptions,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let gated = plan.transform_up(|node| {
+        let above = node.downcast_ref::<ProjectionExec>().map(ProjectionExec::expr);
+        node.clone().map_children(|input| {
+            let Some(filter) = input.downcast_ref::<FilterExec>() else { return Ok(Transformed::no(input)) };
+            // One that lacks a column of the condition cannot pass; it only tells the filter which columns are wanted.
+            Ok(match above.filter(|_| filter.projection().is_none()) {
+                Some(exprs) if update_expr(filter.predicate(), exprs, false)?.is_none() => Transformed::no(input),
+                _ => Transformed::yes(Arc::new(Gate { input, names: Vec::new() }) as _),
+            })
+        })
+    });
+    ungated(rule.optimize(gated?.data, config)?)
+}
+
+fn ungated(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let ungated = plan.transform_up(|node| {
         Ok(match node.downcast_ref::<Gate>() {
             Some(gate) => Transformed::yes(gate.input.clone()),
             None => Transformed::no(node),

@@ -49,13 +49,7 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
     match &mut expr {
         Expr::BinaryExpr(binary) => double_arithmetic(binary, schema),
-        // Integers of all widths are compared as they are.
-        Expr::ScalarFunction(call) if call.name() == "nullif" => {
-            let types = call.args.iter().filter_map(|arg| arg.get_type(schema).ok()).collect::<Vec<_>>();
-            if matches!(&types[..], [a, b] if a != b && a.is_signed_integer() && b.is_signed_integer()) {
-                return cast(expr, types[0].clone());
-            }
-        }
+        Expr::ScalarFunction(_) => return null_if(expr, schema),
         Expr::AggregateFunction(call) => {
             let arrays = |args: &[Expr]| matches!(args, [arg] if matches!(arg.get_type(schema), Ok(DataType::List(_))));
             if call.func.name() == "array_agg" && !call.params.distinct && arrays(&call.params.args) {
@@ -71,6 +65,20 @@ fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
             }
         }
         _ => {}
+    }
+    expr
+}
+
+/// `nullif` of integers has the width of the first: those of all widths are compared as they are.
+pub(super) fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
+    if let Expr::ScalarFunction(call) = &expr
+        && let ("nullif", [a, b]) = (call.name(), &call.args[..])
+        && let (Ok(a), Ok(b)) = (a.get_type(schema), b.get_type(schema))
+        && a != b
+        && a.is_signed_integer()
+        && b.is_signed_integer()
+    {
+        return cast(expr, a);
     }
     expr
 }

@@ -61,7 +61,7 @@ impl Provider<'_> {
             0 => names::find_relation(self.ctx, &self.search_path, &parts),
             _ => names::find_known(self.ctx, &self.search_path, &parts),
         };
-        let relation = relation.or_else(|e| names::or_chart(self.ctx, &self.search_path, &parts, e))?;
+        let relation = relation.or_else(|e| names::or_object(self.ctx, &self.search_path, &parts, e))?;
         if !names::is_ours(name.table()) {
             authorize(&self.reader, Action::Read(&relation))?;
         }

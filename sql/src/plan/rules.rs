@@ -6,7 +6,7 @@ use std::sync::Arc;
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
 use datafusion::common::{DFSchema, NullEquality, Result};
-use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
+use datafusion::logical_expr::{Case, Expr, ExprSchemable, Limit, LogicalPlan};
 use datafusion::optimizer::extract_equijoin_predicate::ExtractEquijoinPredicate;
 use datafusion::optimizer::{ApplyOrder, Optimizer, OptimizerConfig, OptimizerContext, OptimizerRule};
 use datafusion::physical_expr::AcrossPartitions;
@@ -18,6 +18,7 @@ use datafusion::physical_plan::limit::LocalLimitExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
 use sightline_functions::aggregate::extreme_of_floats;
+use sightline_functions::numeric::NUMERIC;
 
 use super::namesakes;
 
@@ -47,7 +48,10 @@ pub(super) fn physical() -> Vec<Physical> {
         let by: Optimize = match rule.name() {
             "FilterPushdown" => namesakes::gated,
             "FilterPushdown(Post)" => |rule, plan, config| namesakes::gated(rule, each_its_own_top(plan)?, config),
-            "aggregate_statistics" => not_past_filters,
+            "EnsureRequirements" => |rule, plan, config| rule.optimize(super::padded::marked(plan)?, config),
+            "ProjectionPushdown" => namesakes::not_past_filters,
+            "SanityCheckPlan" => |rule, plan, config| rule.optimize(all_groups(plan)?, config),
+            "aggregate_statistics" => not_of_filters_or_sums,
             _ => return rule,
         };
         Arc::new(Mended(rule, by))
@@ -57,21 +61,77 @@ pub(super) fn physical() -> Vec<Physical> {
 
 /// What is done to a plan when no rule moves anything in it any more.
 pub(super) fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let plan = plan.transform_up_with_subqueries(unmarked).data()?;
     let done = plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Join(ref join) if join.on.is_empty() && join.filter.is_some() => ExtractEquijoinPredicate::new()
             .rewrite(node, &OptimizerContext::new())?
+            .transform_data(with_plain_keys)?
             .transform_data(super::waited::calls),
+        LogicalPlan::Join(_) => with_plain_keys(node)?.transform_data(super::waited::calls),
         LogicalPlan::Aggregate(ref groups) if !groups.group_expr.is_empty() => {
-            let schema = groups.input.schema().clone();
-            node.map_expressions(|e| e.transform_up(|e| extreme(e, &schema)))?.transform_data(super::waited::calls)
+            let mended = |expr: Expr, schema: &DFSchema| {
+                expr.transform_up(|e| extreme(e, schema)?.transform_data(|e| behind_filter(e, schema)))
+            };
+            super::pass::over_expressions(node, mended)?.transform_data(super::waited::calls)
         }
-        LogicalPlan::Join(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_) | LogicalPlan::Aggregate(_) => {
-            super::waited::calls(node)
-        }
+        LogicalPlan::Window(_) => super::windows::finished(super::waited::calls(node)?.data).map(Transformed::yes),
+        LogicalPlan::Sort(_) | LogicalPlan::Aggregate(_) => super::waited::calls(node),
         LogicalPlan::Projection(_) | LogicalPlan::Filter(_) => super::waited::nested_calls(node),
+        LogicalPlan::Limit(ref limit) if limit.fetch.is_none() => {
+            Ok(next_to_sort(limit, &limit.input)?.map_or(Transformed::no(node), Transformed::yes))
+        }
         other => Ok(Transformed::no(other)),
     });
     done.data()
+}
+
+/// LATERAL stays in a plan where nothing is left that names the other side, and has no operator.
+fn unmarked(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
+    node.map_children(|input| match input {
+        LogicalPlan::Subquery(lateral) if super::outer::free(&lateral.subquery)?.is_empty() => {
+            Ok(Transformed::yes(Arc::unwrap_or_clone(lateral.subquery)))
+        }
+        other => Ok(Transformed::no(other)),
+    })
+}
+
+/// To the filter that a join makes of its keys -0 is less than 0, and arrays have another order than to its bounds.
+fn with_plain_keys(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
+    let LogicalPlan::Join(mut join) = node else { return Ok(Transformed::no(node)) };
+    for (key, side) in join.on.iter_mut().flat_map(|(left, right)| [(left, &join.left), (right, &join.right)]) {
+        let (_, field) = key.to_field(side.schema())?;
+        if field.data_type().is_floating() {
+            *key = super::keys::one_zero(std::mem::take(key), &field);
+        } else if super::keys::is_nested(&field) {
+            *key = super::keys::bytes(std::mem::take(key), &field);
+        }
+    }
+    Ok(Transformed::yes(LogicalPlan::Join(join)))
+}
+
+/// An OFFSET moved below what stands between it and its sort: a sort without a limit is dropped where its keys are.
+fn next_to_sort(offset: &Limit, input: &Arc<LogicalPlan>) -> Result<Option<LogicalPlan>> {
+    let below = match input.as_ref() {
+        LogicalPlan::Sort(_) => return Ok(Some(LogicalPlan::Limit(Limit { input: input.clone(), ..offset.clone() }))),
+        LogicalPlan::Projection(node) if !node.expr.iter().any(Expr::is_volatile) => &node.input,
+        LogicalPlan::SubqueryAlias(node) => &node.input,
+        _ => return Ok(None),
+    };
+    next_to_sort(offset, below)?.map(|moved| input.with_new_exprs(input.expressions(), vec![moved])).transpose()
+}
+
+/// By groups, `sum(a / b) FILTER (WHERE b <> 0)` would divide in all rows.
+fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    if let Expr::AggregateFunction(call) = &mut expr
+        && let (Some(filter), [arg], []) = (&call.params.filter, &mut call.params.args[..], &call.params.order_by[..])
+        && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
+        && arg.get_type(schema).is_ok_and(|ty| ty.is_numeric() || ty == NUMERIC)
+        && !filter.is_volatile()
+    {
+        *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
+        return Ok(Transformed::yes(expr));
+    }
+    Ok(Transformed::no(expr))
 }
 
 fn extreme(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
@@ -108,6 +168,21 @@ fn each_its_own_top(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
     done.data()
 }
 
+/// A DISTINCT that was told of a LIMIT, and whose rows have come to be sorted since, would be run as a top-k without an order. And
+/// the top-k of groups does not find a NaN again.
+fn all_groups(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let fails = |groups: &AggregateExec| match groups.limit_options().map(|limit| limit.descending) {
+        None => false,
+        Some(None) => !groups.is_unordered_unfiltered_group_by_distinct(),
+        Some(Some(_)) => groups.schema().fields().iter().any(|field| field.data_type().is_floating()),
+    };
+    let done = plan.transform_up(|node| match node.downcast_ref::<AggregateExec>() {
+        Some(groups) if fails(groups) => Ok(Transformed::yes(Arc::new(groups.with_new_limit_options(None)) as _)),
+        _ => Ok(Transformed::no(node)),
+    });
+    done.data()
+}
+
 /// An aggregate over all rows has a row though it gets none, so `HAVING false` is not `WHERE false`.
 fn not_below_totals(
     rule: &Logical,
@@ -122,7 +197,7 @@ fn not_below_totals(
         LogicalPlan::Aggregate(all) if matches!(all.group_expr[..], [] | [Expr::GroupingSet(_)]) => {
             Ok(Transformed::no(plan))
         }
-        _ => rule.rewrite(plan, config),
+        _ => super::kernel::on_trial(|| rule.rewrite(plan, config)),
     }
 }
 
@@ -137,14 +212,18 @@ fn not_of_nulls(rule: &Logical, plan: LogicalPlan, config: &dyn OptimizerConfig)
     Ok(if of_nulls { Transformed::no(plan) } else { done })
 }
 
-/// Looking for the first half of an aggregate, the rule passes one with FILTER, and answers with the next that it meets.
-fn not_past_filters(
+/// Looking for the first half of an aggregate, the rule passes one with FILTER, and answers with the next that it meets. And its
+/// sum of a constant over no rows is 0.
+fn not_of_filters_or_sums(
     rule: &Physical,
     plan: Arc<dyn ExecutionPlan>,
     config: &ConfigOptions,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let filters = |aggregate: &AggregateExec| aggregate.filter_expr().iter().any(Option::is_some);
-    match plan.exists(|node| Ok(node.downcast_ref::<AggregateExec>().is_some_and(filters)))? {
+    let misleads = |aggregate: &AggregateExec| {
+        aggregate.filter_expr().iter().any(Option::is_some)
+            || aggregate.aggr_expr().iter().any(|call| call.fun().name() == "sum")
+    };
+    match plan.exists(|node| Ok(node.downcast_ref::<AggregateExec>().is_some_and(misleads)))? {
         true => Ok(plan),
         false => rule.optimize(plan, config),
     }

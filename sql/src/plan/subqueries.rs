@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
-use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, Subquery, lit};
+use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, Subquery, ident, lit};
 
 use super::columns::hide;
 use super::dependent::{aggregates, has_subquery};
@@ -52,7 +52,13 @@ fn any_row(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
 fn unnamed(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
     match plan.as_ref() {
         LogicalPlan::Projection(Projection { expr, input, .. }) if matches!(expr[..], [Expr::Alias(_)]) => {
-            projected(expr[0].clone().unalias(), input)
+            // Passes before have put keys on top of the select list.
+            let below = unnamed(input)?;
+            let renamed = expr[0].clone().unalias().transform_up(|e| match e {
+                Expr::Column(_) if !Arc::ptr_eq(&below, input) => Ok(Transformed::yes(ident(hide("value", 0)))),
+                other => Ok(Transformed::no(other)),
+            });
+            projected(renamed.data()?, &below)
         }
         _ => Ok(plan.clone()),
     }
@@ -61,9 +67,20 @@ fn unnamed(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
 /// A scalar subquery whose types have been coerced: without a row it is NULL, whatever its column says.
 pub(super) fn nullable(scalar: Subquery) -> Expr {
     let field = scalar.subquery.schema().field(0).as_ref().clone();
-    match field.is_nullable() || aggregates(&scalar.subquery) {
+    match field.is_nullable() && picks(&scalar.subquery) || aggregates(&scalar.subquery) {
         true => Expr::ScalarSubquery(scalar),
         false => Kernel::same(Arc::new(field.with_nullable(true)), Expr::ScalarSubquery(scalar)),
+    }
+}
+
+/// Whether it only picks rows and columns of a table: of anything else the optimiser may find out that it is never NULL.
+fn picks(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::Projection(node) => node.expr.iter().all(|e| e.try_as_col().is_some()) && picks(&node.input),
+        LogicalPlan::Filter(_) | LogicalPlan::Sort(_) | LogicalPlan::Limit(_) | LogicalPlan::SubqueryAlias(_) => {
+            plan.inputs().into_iter().all(picks)
+        }
+        other => matches!(other, LogicalPlan::TableScan(_)),
     }
 }
 

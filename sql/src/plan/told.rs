@@ -3,6 +3,7 @@
 //! (<https://www.postgresql.org/docs/15/typeconv-union-case.html>).
 
 use arrow::datatypes::Field;
+use datafusion::logical_expr::utils::grouping_set_to_exprlist;
 use datafusion::logical_expr::{Distinct, Expr, ExprSchemable, JoinType, LogicalPlan};
 use datafusion::scalar::ScalarValue;
 use sightline_storage::types::{PG_TYPE, RegKind, SqlType};
@@ -24,11 +25,15 @@ pub(super) fn told(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
     }
 }
 
-/// The column of a subquery that leaves the plan, with what would have been told of it.
-pub(super) fn only_column(plan: &LogicalPlan) -> Field {
-    let field = plan.schema().field(0).as_ref().clone();
-    let own = SqlType::of_field(&field);
-    match told(plan, 0, own.clone()) {
+/// The n-th column of a subquery that leaves the plan, with what would have been told of it.
+pub(super) fn column(plan: &LogicalPlan, n: usize) -> Field {
+    field(plan, n, plan.schema().field(n))
+}
+
+/// As [`told`], of a field.
+pub(super) fn field(plan: &LogicalPlan, n: usize, field: &Field) -> Field {
+    let (own, field) = (SqlType::of_field(field), field.clone());
+    match told(plan, n, own.clone()) {
         ty if ty == own => field,
         ty => field.with_metadata([(PG_TYPE.to_string(), ty.encode())].into()),
     }
@@ -93,6 +98,11 @@ fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
             let expr = node.group_expr.iter().chain(&node.aggr_expr).nth(n)?;
             expr_type(expr, &node.input)
         }
+        LogicalPlan::Aggregate(node) => match grouping_set_to_exprlist(&node.group_expr).ok()?.get(n) {
+            Some(key) => expr_type(key, &node.input),
+            None => own_type(plan, n),
+        },
+        LogicalPlan::Subquery(lateral) => column_type(&lateral.subquery, n),
         other => own_type(other, n),
     }
 }
@@ -121,7 +131,7 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
             "nullif" => expr_type(call.args.first()?, input)
                 .map(|ty| if let SqlType::Varchar(_) = ty { SqlType::Text } else { ty }),
             // What ARRAY(SELECT …) is made of.
-            "array_sorted" | "array_or_empty" => expr_type(call.args.first()?, input),
+            "array_sorted" | "array_or_empty" | "explicit" => expr_type(call.args.first()?, input),
             "make_array" => array_of(call.args.iter().find_map(|e| expr_type(e, input))?),
             _ => known(expr, input),
         },

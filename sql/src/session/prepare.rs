@@ -15,6 +15,7 @@ use crate::catalog::Lookup;
 use crate::exec::point::{Known, Point};
 use crate::parser::chain;
 use crate::parser::copy::CopySource;
+use crate::parser::function::FunctionStatement;
 use crate::parser::index::IndexStatement;
 use crate::parser::{Body, Statement};
 use crate::plan::{Relation, plan_query, resolve_relation};
@@ -171,6 +172,9 @@ impl Session {
         if matches!(statement.body, Body::Transaction(_) | Body::Do { .. }) {
             return Err(Error::unsupported("DO and transaction commands are not supported inside of DO"));
         }
+        if matches!(statement.body, Body::Function(FunctionStatement::Call { .. })) {
+            return Err(Error::unsupported("a function of pg_temp cannot be called inside of PL/pgSQL"));
+        }
         self.take_arrived()?;
         self.take_requested();
         self.notices.truncate(NOTICES_MAX);
@@ -282,6 +286,9 @@ impl Session {
             Body::Chain(chain) => {
                 let ctx = self.context()?;
                 statement::chain::describe(&ctx, statement, chain, declared)
+            }
+            Body::Function(FunctionStatement::Call { name, query }) => {
+                statement::function::describe(self, statement, (name, query), declared)
             }
             Body::Explain(explain) => {
                 let (parameters, _) = self.types(statement, &explain.statement.body, declared)?;

@@ -4,6 +4,7 @@
 //! They are durable like any other relation, so that nothing but the log changes state; what a crash leaves behind is
 //! dropped at the next start ([`Database::drop_leftovers`]), or when a later session takes the same number.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use sightline_storage::catalog::{SchemaDef, TenantCatalog};
@@ -16,6 +17,7 @@ use super::Session;
 use crate::authorize::{Action, authorize};
 use crate::database::Database;
 use crate::parser::definition::OnCommit;
+use crate::parser::function::Function;
 use crate::plan::TEMPORARY;
 
 /// How often the dropping of a session's relations is tried against others who change the same catalog.
@@ -28,6 +30,7 @@ pub(super) struct Temporary {
     used: bool,
     /// Tables that COMMIT empties or drops, by name.
     on_commit: Vec<(String, OnCommit)>,
+    functions: HashMap<String, Arc<Function>>,
 }
 
 impl Session {
@@ -55,6 +58,11 @@ impl Session {
         let made = self.context()?;
         let schema = made.snapshot.catalog.schemas.get(&name);
         schema.map(|s| s.id).ok_or_else(|| Error::internal("the schema for temporary tables is missing"))
+    }
+
+    /// The functions of `pg_temp`, by name. They are stored nowhere, and no rollback touches them.
+    pub(crate) fn functions(&mut self) -> &mut HashMap<String, Arc<Function>> {
+        &mut self.temporary.functions
     }
 
     /// Notes what COMMIT does with a temporary table that was just made.
@@ -89,6 +97,7 @@ impl Session {
 
     /// DISCARD TEMP.
     pub(crate) fn discard_temporary(&mut self) -> Result<()> {
+        self.temporary.functions.clear();
         if !self.temporary.used {
             return Ok(());
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast;
+use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 
@@ -10,7 +11,7 @@ use super::{done, names, role, sequence, tenant, user_type};
 use crate::answer::Answer;
 use crate::authorize::{Action, authorize};
 use crate::parser::definition::{CommentOn, Kind};
-use crate::plan::{QueryContext, Relation, resolve_relation};
+use crate::plan::{QueryContext, Relation, resolve_object_view, resolve_relation};
 use crate::session::Session;
 
 pub(super) async fn run(session: &mut Session, on: &CommentOn) -> Result<Answer> {
@@ -23,6 +24,10 @@ pub(super) async fn run(session: &mut Session, on: &CommentOn) -> Result<Answer>
             let mut table = (*old).clone();
             table.comment = text;
             session.apply(allowed, vec![Op::PutTable(table)])?;
+        }
+        Kind::View if let Some(old) = resolve_object_view(&ctx, &on.name) => {
+            let allowed = authorize(&ctx.identity, Action::ChangeObject(&old))?;
+            session.apply(allowed, vec![Op::PutObject(ObjectDef { comment: text, ..ObjectDef::clone(&old) })])?;
         }
         Kind::View => {
             let old = names::view(&ctx, &on.name)?;

@@ -16,7 +16,7 @@ use crate::authorize::privileges::Object;
 use crate::authorize::{Action, Allowed, authorize};
 use crate::catalog::is_function;
 use crate::parser::grant::{AccessStatement, GrantStatement, On, Privilege};
-use crate::plan::{QueryContext, Relation, find_index, resolve_relation, sql_type_in, user_type};
+use crate::plan::{QueryContext, Relation, find_index, resolve_object_view, resolve_relation, sql_type_in, user_type};
 use crate::session::Session;
 
 pub(super) async fn run(session: &mut Session, statement: &AccessStatement) -> Result<Answer> {
@@ -146,6 +146,11 @@ fn change(session: &mut Session, grant: &GrantStatement) -> Result<()> {
     match &grant.on {
         On::Tables(tables) => {
             for name in tables {
+                if let Some(def) = resolve_object_view(&ctx, name) {
+                    let wanted = plain(privileges, def.kind.grantable(), def.kind.noun())?;
+                    of_object(session, &ctx, &given, wanted, &Object::of(&def))?;
+                    continue;
+                }
                 let relation = relation(&ctx, name)?;
                 of_relation(session, &ctx, &given, privileges, &relation, false)?;
             }

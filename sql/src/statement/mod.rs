@@ -8,6 +8,7 @@ pub mod copy;
 pub mod cursor;
 pub mod explain;
 mod extension;
+pub(crate) mod function;
 mod grant;
 pub mod index;
 pub mod insert;
@@ -101,6 +102,7 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::Execute { name, arguments } => Box::pin(prepare::execute(session, name, arguments)).await,
         Body::Deallocate(name) => prepare::deallocate(session, name.as_deref()),
         Body::Do { language, code } => Box::pin(plpgsql::run(session, language.as_deref(), code)).await,
+        Body::Function(statement) => Box::pin(function::run(session, prepared, statement, parameters)).await,
         Body::Explain(explain) => Box::pin(explain::run(session, explain, &prepared.parameters, parameters)).await,
         Body::Declare(declare) => Box::pin(cursor::declare(session, prepared, declare, parameters)).await,
         Body::Fetch(fetch) => Box::pin(cursor::fetch(session, fetch)).await,

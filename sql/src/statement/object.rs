@@ -229,14 +229,12 @@ async fn alter(
     if def == **old {
         return Ok(());
     }
-    // Queries keep the name of a chart as they were written.
+    // Queries keep the name of what they read as it was written.
     let catalog = &ctx.snapshot.catalog;
     let views = catalog.views.values().filter(|view| view.depends_on.contains(&def.id.0)).map(|view| &view.name);
     let objects = catalog.objects.values().filter(|other| other.reads.contains(&def.id.0)).map(|other| &other.name);
-    if let Some(reader) =
-        views.chain(objects).next().filter(|_| def.kind == ObjectKind::Chart && def.owner == old.owner)
-    {
-        let text = format!("cannot rename chart {} because {reader} depends on it", old.name);
+    if let Some(reader) = views.chain(objects).next().filter(|_| def.owner == old.owner) {
+        let text = format!("cannot rename {} {} because {reader} depends on it", def.kind.noun(), old.name);
         return Err(Error::unsupported(text).hint("Drop that first, and create it again afterwards."));
     }
     define::store(session, allowed, def).map(drop)

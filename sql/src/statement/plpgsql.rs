@@ -11,6 +11,7 @@ use sightline_storage::types::SqlType;
 use self::sql::{Bound, Datum, Row};
 use super::object::command::inside;
 use crate::answer::{Answer, Notice};
+use crate::parser::function::Function;
 use crate::parser::plpgsql::{self, Block, Leave, Sql, Step};
 use crate::parser::utility::Transaction;
 use crate::session::Session;
@@ -22,7 +23,7 @@ struct Variable<'a> {
     name: String,
     /// As it was written; none for a record.
     ty: Option<&'a str>,
-    /// The only column of what is no record has no name.
+    /// The first column of what is no record has no name; the fields of a composite value follow.
     row: Row,
 }
 
@@ -34,6 +35,8 @@ struct Run<'a> {
     statements: HashMap<(String, Vec<usize>), Bound>,
     /// What the handlers around have caught.
     caught: Vec<Error>,
+    /// Of the last statement of SQL.
+    row_count: u64,
 }
 
 pub(super) async fn run(session: &mut Session, language: Option<&str>, code: &str) -> Result<Answer> {
@@ -41,14 +44,39 @@ pub(super) async fn run(session: &mut Session, language: Option<&str>, code: &st
         return Err(Error::unsupported(format!("language \"{other}\" does not support inline code execution")));
     }
     let block = plpgsql::parse(code)?;
-    session.nested = true;
-    let mut run = Run { session, variables: Vec::new(), statements: HashMap::new(), caught: Vec::new() };
-    run.declare("found", "boolean", Datum::of(SqlType::Boolean, "f"));
-    run.block(&block).await.map_err(|e| inside(e, "PL/pgSQL function inline_code_block"))?;
+    Run::new(session).block(&block).await.map_err(|e| inside(e, "PL/pgSQL function inline_code_block"))?;
     Ok(super::done("DO"))
 }
 
+/// Runs a function, and answers the texts of its OUT parameters.
+pub(super) async fn call(session: &mut Session, function: &Function) -> Result<Vec<Option<String>>> {
+    let block = plpgsql::parse(&function.code)?;
+    let columns = function.columns.iter().map(|(name, ty)| (name, ty.to_string())).collect::<Vec<_>>();
+    let mut run = Run::new(session);
+    for (name, ty) in &columns {
+        run.define(name, ty, "NULL").await?;
+    }
+    run.block(&block).await.map_err(|e| inside(e, &format!("PL/pgSQL function {}()", function.name)))?;
+    Ok(run.variables.into_iter().skip(1).map(|mut variable| variable.row.swap_remove(0).1.text).collect())
+}
+
 impl<'a> Run<'a> {
+    fn new(session: &'a mut Session) -> Run<'a> {
+        session.nested = true;
+        let mut run =
+            Run { session, variables: Vec::new(), statements: HashMap::new(), caught: Vec::new(), row_count: 0 };
+        run.declare("found", "boolean", Datum::of(SqlType::Boolean, "f"));
+        run
+    }
+
+    /// Declares a variable with the value of an expression.
+    async fn define(&mut self, name: &str, ty: &'a str, expression: &str) -> Result<()> {
+        let value = self.value(expression).await?;
+        let row = self.cast(value, ty).await?;
+        self.variables.push(Variable { name: name.to_string(), ty: Some(ty), row });
+        Ok(())
+    }
+
     fn declare(&mut self, name: &str, ty: &'a str, value: Datum) {
         self.variables.push(Variable { name: name.to_string(), ty: Some(ty), row: vec![(String::new(), value)] });
     }
@@ -63,8 +91,7 @@ impl<'a> Run<'a> {
             if ty.eq_ignore_ascii_case("record") {
                 self.variables.push(Variable { name: name.clone(), ty: None, row: Vec::new() });
             } else {
-                let value = self.value(&format!("({})::{ty}", value.unwrap_or("NULL"))).await?;
-                self.declare(name, ty, value);
+                self.define(name, ty, value.unwrap_or("NULL")).await?;
             }
         }
         let left = if block.handlers.is_empty() { self.steps(&block.steps).await } else { self.guarded(block).await };
@@ -132,9 +159,40 @@ impl<'a> Run<'a> {
             Step::For { into, rows, counts, steps } => return self.each(into, rows, *counts, steps).await,
             Step::Leave(leave, when) => return Ok(self.holds(when.unwrap_or("true")).await?.then_some(*leave)),
             Step::Raise { level, values, options } => self.raise(level, values, options).await?,
+            Step::Diagnostics { stacked, items } => {
+                for (name, item) in items {
+                    let row = vec![(String::new(), Datum::of(SqlType::Text, &self.diagnostic(*stacked, item)?))];
+                    self.assign(std::slice::from_ref(name), row).await?;
+                }
+            }
             Step::Sql { sql, into, strict } => self.statement(sql, into, *strict).await?,
         }
         Ok(None)
+    }
+
+    /// An item of GET DIAGNOSTICS; if `stacked`, of the error that was caught.
+    fn diagnostic(&self, stacked: bool, item: &str) -> Result<String> {
+        let unknown = || Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized GET DIAGNOSTICS item \"{item}\""));
+        if !stacked {
+            return (item == "row_count").then(|| self.row_count.to_string()).ok_or_else(unknown);
+        }
+        let outside = "GET STACKED DIAGNOSTICS cannot be used outside an exception handler";
+        let e = self.caught.last().ok_or_else(|| Error::new(SqlState::new("0Z002"), outside))?;
+        let (code, object) = (e.code(), e.get_object());
+        let text = match item {
+            "returned_sqlstate" => Some(code.as_str()),
+            "message_text" => Some(e.message()),
+            "pg_exception_detail" => e.get_detail(),
+            "pg_exception_hint" => e.get_hint(),
+            "pg_exception_context" => e.get_context(),
+            "schema_name" => object.and_then(|o| o.schema.as_deref()),
+            "table_name" => object.and_then(|o| o.table.as_deref()),
+            "column_name" => object.and_then(|o| o.column.as_deref()),
+            "constraint_name" => object.and_then(|o| o.constraint.as_deref()),
+            "pg_datatype_name" => object.and_then(|o| o.data_type.as_deref()),
+            _ => return Err(unknown()),
+        };
+        Ok(text.unwrap_or_default().to_string())
     }
 
     async fn holds(&mut self, condition: &str) -> Result<bool> {
@@ -177,6 +235,7 @@ impl<'a> Run<'a> {
             Some(count) if !matches!(sql, Sql::Executed(..)) => self.found(count > 0),
             _ => {}
         }
+        self.row_count = rows.count.unwrap_or(0).min(if into.is_empty() { u64::MAX } else { 1 });
         self.assign(into, first.unwrap_or_else(|| rows.nulls())).await
     }
 
@@ -189,9 +248,17 @@ impl<'a> Run<'a> {
                 self.variables[at].row = columns.by_ref().collect();
                 continue;
             };
-            self.variables[at].row[0].1.text = match columns.next() {
-                Some((_, value)) if value.ty != self.variables[at].row[0].1.ty => self.cast(value, ty).await?.text,
-                same => same.and_then(|(_, value)| value.text),
+            let held = self.variables[at].row[0].1.ty.clone();
+            let value = match &held {
+                // Columns of a query, which have names, are its fields.
+                SqlType::Composite(row) if columns.as_slice().first().is_some_and(|(name, _)| !name.is_empty()) => {
+                    Datum::of_fields((0..row.fields.len()).map(|_| columns.next()?.1.text))
+                }
+                _ => columns.next().map_or_else(|| Datum { ty: held.clone(), text: None }, |(_, value)| value),
+            };
+            self.variables[at].row = match value.ty == held && !matches!(held, SqlType::Composite(_)) {
+                true => vec![(String::new(), value)],
+                false => self.cast(value, ty).await?,
             };
         }
         Ok(())

@@ -152,7 +152,8 @@ impl Grantable {
             Grantable::Picture => Privileges::SELECT,
             Grantable::Type | Grantable::Resource => Privileges::USAGE,
             Grantable::Database => Privileges::CREATE.and(Privileges::TEMPORARY).and(Privileges::CONNECT),
-            Grantable::Function | Grantable::Job => Privileges::EXECUTE,
+            Grantable::Function => Privileges::EXECUTE,
+            Grantable::Job => Privileges::SELECT.and(Privileges::EXECUTE),
             Grantable::Refreshed => Grantable::Table.all().and(Privileges::MAINTAIN),
         }
     }

@@ -37,8 +37,8 @@ struct Dependencies(Rows<7>);
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["classid", "objid", "objsubid", "refclassid", "refobjid", "refobjsubid", "deptype"];
     let mut all = Dependencies(Rows::new(relation, names));
-    // No dump is to make a view of a chart.
-    for (class, oid) in sys_members().chain(by_oid::charts(ctx).iter().map(|chart| (PG_CLASS, chart.id.0))) {
+    // No dump is to make a view of a chart, an alert or a schedule.
+    for (class, oid) in sys_members().chain(by_oid::object_views(ctx).iter().map(|view| (PG_CLASS, view.id.0))) {
         all.add((class, oid, 0), "e", [(PG_EXTENSION, SYS, 0)]);
     }
     for (class, oid) in PLPGSQL_MEMBERS {

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use datafusion::common::DFSchema;
 use sightline_functions::chart::options::is_of_chart;
-use sightline_functions::text::quote::quote_ident;
 use sightline_storage::catalog::{ObjectDef, ObjectKind, ViewDef};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::ViewId;
@@ -109,27 +108,6 @@ pub(in crate::plan) fn view(
         column_comments: Vec::new(),
     };
     Ok((view, Object::load(&def)?.bound(arguments, lines)?))
-}
-
-/// A chart as the view of one row that its name stands for, unless a relation of its schema is called so.
-pub(crate) fn as_view(ctx: &QueryContext, def: &ObjectDef) -> Option<Arc<ViewDef>> {
-    let catalog = &ctx.snapshot.catalog;
-    if def.kind != ObjectKind::Chart || catalog.has_relation(def.schema, &def.name) {
-        return None;
-    }
-    let name = format!("{}.{}", quote_ident(&catalog.schema(def.schema)?.name), quote_ident(&def.name));
-    Some(Arc::new(ViewDef {
-        id: ViewId(def.id.0),
-        schema: def.schema,
-        name: def.name.clone(),
-        owner: def.owner,
-        query: format!("SELECT * FROM chart('{}')", name.replace('\'', "''")),
-        search_path: def.search_path.clone(),
-        columns: super::columns(false).into_iter().map(|(name, ty)| (name.to_string(), ty)).collect(),
-        depends_on: def.reads.clone(),
-        comment: def.comment.clone(),
-        column_comments: Vec::new(),
-    }))
 }
 
 fn find(ctx: &QueryContext, path: &[String], kind: ObjectKind, name: &str) -> Result<Arc<ObjectDef>> {

@@ -43,6 +43,14 @@ fn type_of(expr: &Expr, schema: &DFSchema) -> SqlType {
     }
 }
 
+/// A CASE, `coalesce` or one of their kin, saying that it is JSON if it is.
+pub(super) fn chosen(expr: Expr, schema: &DFSchema) -> Expr {
+    match type_of(&expr, schema) {
+        ty if is_json(&ty) => super::elements::said(expr, &ty),
+        _ => expr,
+    }
+}
+
 fn is_json(ty: &SqlType) -> bool {
     matches!(ty, SqlType::Json | SqlType::Jsonb)
 }

@@ -457,7 +457,8 @@ fn count(call: &Call, arg: Expr, ty: &DataType, schema: &DFSchema) -> Result<Exp
     let arg = match call.distinct() {
         true if is_numeric(ty) => key(arg, ty),
         true => arg,
-        false if arg.nullable(schema)? => arg,
+        // A subquery without a row is NULL, which its column does not tell yet.
+        false if arg.nullable(schema)? || crate::plan::dependent::has_subquery(&arg)? => arg,
         false => Expr::Literal(COUNT_STAR_EXPANSION, None),
     };
     Ok(call.with(count_udaf(), vec![arg]))

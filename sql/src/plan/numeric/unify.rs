@@ -34,6 +34,12 @@ pub(super) fn common(types: &[DataType]) -> Option<DataType> {
     Some(wide.unwrap_or(NUMERIC))
 }
 
+/// The type that integers and floats of several widths have together; none for all else.
+pub(super) fn widest(types: &[DataType]) -> Option<DataType> {
+    let widths = [DataType::Int16, DataType::Int32, DataType::Int64, DataType::Float32, DataType::Float64];
+    widths.iter().rfind(|ty| types.contains(ty)).filter(|_| types.iter().all(|ty| widths.contains(ty))).cloned()
+}
+
 /// As [`common`], but decimals of several scales get the greatest: for values that are only added up.
 pub(super) fn summable(types: &[DataType]) -> Option<DataType> {
     let shapes = types.iter().filter(|t| !t.is_null()).map(shape).collect::<Option<Vec<_>>>()?;
@@ -71,7 +77,7 @@ fn types(exprs: &[&Expr], schema: &DFSchema) -> Result<Vec<DataType>> {
 }
 
 /// A CASE whose branches are numbers, with one type for all.
-pub(super) fn case(case: Case, schema: &DFSchema) -> Result<Expr> {
+pub(in crate::plan) fn case(case: Case, schema: &DFSchema) -> Result<Expr> {
     with_branches(compared(case, schema)?, schema, common)
 }
 

@@ -6,6 +6,7 @@
 mod aggregates;
 mod arrays;
 mod calls;
+mod casts;
 mod composites;
 mod ctid;
 mod dependent_groups;
@@ -63,6 +64,7 @@ pub(crate) use self::composites::is_row;
 pub(super) use self::ctid::named as name_ctids;
 pub(crate) use self::literals::needs_type;
 pub(crate) use self::recursion::check as check_recursion;
+pub(crate) use self::relations::table_alias;
 
 /// Functions that return sets: in a select list they become `unnest(…)` of DataFusion's list-returning ones.
 const SET_RETURNING: [&str; 7] = [
@@ -435,6 +437,7 @@ impl VisitorMut for Pass {
         bare_positions(query);
         sets::in_row_order(query);
         sets::named(query);
+        casts::named(&mut query.body, &mut query.order_by);
         if let SetExpr::Values(rows) = query.body.as_mut() {
             values::typed(rows);
         }

@@ -16,7 +16,7 @@ use crate::analysis::Meanings;
 use crate::plan::column_name;
 use crate::walk;
 
-/// Whether a subquery in a select list, HAVING or ORDER BY calls an aggregate.
+/// Whether a subquery in a select list, HAVING or ORDER BY calls an aggregate, or gets what it is compared with.
 pub(super) fn may_have(query: &Query) -> bool {
     struct Find;
     impl Visitor for Find {
@@ -38,6 +38,16 @@ fn in_subqueries(part: &impl Visit) -> ControlFlow<()> {
     struct Find;
     impl Visitor for Find {
         type Break = ();
+
+        fn pre_visit_expr(&mut self, expr: &Expr) -> ControlFlow<()> {
+            match expr {
+                Expr::AnyOp { right, .. } | Expr::AllOp { right, .. } if matches!(**right, Expr::Subquery(_)) => {
+                    ControlFlow::Break(())
+                }
+                Expr::InSubquery { expr, .. } if super::is_row(expr) => ControlFlow::Break(()),
+                _ => ControlFlow::Continue(()),
+            }
+        }
 
         fn pre_visit_query(&mut self, query: &Query) -> ControlFlow<()> {
             walk::expressions(query, |e| match e {

@@ -20,7 +20,7 @@ use crate::plan::names::fold;
 use crate::plan::user_types::cast_to;
 use crate::walk;
 
-pub(super) fn table_alias(name: &str) -> ast::TableAlias {
+pub(crate) fn table_alias(name: &str) -> ast::TableAlias {
     ast::TableAlias { explicit: true, name: Ident::with_quote('"', name), columns: vec![], at: None }
 }
 

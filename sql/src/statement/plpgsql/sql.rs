@@ -49,6 +49,13 @@ impl Datum {
         if matches!(self.ty, SqlType::Reg(_) | SqlType::Unknown) { SqlType::Text } else { self.ty.clone() }
     }
 
+    /// The text of a composite value.
+    pub(super) fn of_fields(fields: impl Iterator<Item = Option<String>>) -> Datum {
+        let quoted = |text: String| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\"\""));
+        let fields = fields.map(|field| field.map(quoted).unwrap_or_default()).collect::<Vec<_>>();
+        Datum::of(SqlType::Text, &format!("({})", fields.join(",")))
+    }
+
     pub(super) fn of(ty: SqlType, text: &str) -> Datum {
         Datum { ty, text: Some(text.to_string()) }
     }
@@ -93,8 +100,21 @@ impl Run<'_> {
         self.written(&format!("SELECT {expression}")).await?.only().await
     }
 
-    pub(super) async fn cast(&mut self, value: Datum, ty: &str) -> Result<Datum> {
-        self.run(&parse(&format!("SELECT $1::{ty}"))?, &[value]).await?.only().await
+    /// A value as a variable of this type holds it.
+    pub(super) async fn cast(&mut self, value: Datum, ty: &str) -> Result<Row> {
+        let (text, value) = (value.text.clone(), [value]);
+        let cast = self.run(&parse(&format!("SELECT $1::{ty}"))?, &value).await?.only().await?;
+        let fields = match (&cast.ty, text) {
+            (SqlType::Composite(_), _) => {
+                self.run(&parse(&format!("SELECT ($1::{ty}).*"))?, &value).await?.next().await?
+            }
+            // A cast cuts what is too long; an assignment refuses it.
+            (SqlType::Varchar(_) | SqlType::Char(_), Some(text)) => {
+                parse_text_styled(&cast.ty, &text, self.session.settings.style()).map(|_| None)?
+            }
+            _ => None,
+        };
+        Ok([(String::new(), cast)].into_iter().chain(fields.into_iter().flatten()).collect())
     }
 
     pub(super) async fn sql(&mut self, sql: &Sql<'_>) -> Result<Rows> {
