@@ -181,8 +181,9 @@ def picture(api, opened):
             entry.locator(".directory-toggle").click()
             entry.locator(".directory-toggle.open").wait_for()
         page.locator(".file-name").get_by_text("orders", exact=True).click()
+        page.wait_for_timeout(2000)
         page.get_by_role("tab", name="SQL").first.click()
-        page.wait_for_timeout(5000)
+        page.get_by_text("-- Table: shop.orders").wait_for()
 
 
 def use(api):

@@ -6,10 +6,8 @@ use std::ops::ControlFlow;
 use datafusion::common::{DFSchema, Result};
 use datafusion::functions_nested::make_array::make_array;
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawDictionaryExpr};
-use datafusion::logical_expr::{Case, Expr, ExprSchemable, Operator, binary_expr, cast};
-use datafusion::scalar::ScalarValue;
+use datafusion::logical_expr::{Expr, ExprSchemable, Operator, binary_expr};
 use sightline_functions::numeric::NUMERIC;
-use sightline_storage::types::SqlType;
 use sqlparser::ast;
 
 use super::arrays::Arrays;
@@ -68,30 +66,6 @@ fn unmark_summed(call: &mut ast::Function) {
     }
 }
 
-/// A CASE of numbers, or of dates and times, with one type for all branches: until types are coerced it would have that of the first.
-fn united(mut case: Case, schema: &DFSchema) -> Result<Expr> {
-    use SqlType::{BigInt, Date, Double, Integer, Numeric, Real, SmallInt, Timestamp, TimestampTz};
-    let branches = case.when_then_expr.iter_mut().map(|(_, then)| then).chain(&mut case.else_expr);
-    let branches = branches.filter(|e| !matches!(***e, Expr::Literal(ScalarValue::Null, _))).collect::<Vec<_>>();
-    let types = branches.iter().map(|e| e.to_field(schema).map(|(_, field)| SqlType::of_field(&field)));
-    let Ok(types) = types.collect::<Result<Vec<_>>>() else { return Ok(Expr::Case(case)) };
-    let numbers = [SmallInt, Integer, BigInt, Real, Double];
-    for family in [&numbers[..], &[Date, Timestamp, TimestampTz]] {
-        if let Some(widest) =
-            family.iter().rfind(|ty| types.contains(ty)).filter(|_| types.iter().all(|ty| family.contains(ty)))
-        {
-            for (branch, _) in branches.into_iter().zip(&types).filter(|(_, ty)| *ty != widest) {
-                **branch = cast(std::mem::take(branch.as_mut()), widest.arrow());
-            }
-            return Ok(Expr::Case(case));
-        }
-    }
-    match types.iter().all(|ty| matches!(ty, Numeric(_)) || numbers.contains(ty)) {
-        true => numeric::case(case, schema),
-        false => Ok(Expr::Case(case)),
-    }
-}
-
 fn has_names(expr: &ast::Expr) -> bool {
     let found = walk::expressions(expr, |e| match e {
         ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_) | ast::Expr::Subquery(_) => ControlFlow::Break(()),
@@ -118,10 +92,7 @@ impl ExprPlanner for Detour {
                 }));
             }
             Some(CHOICE) => {
-                let choice = match expr.values.remove(0) {
-                    Expr::Case(case) => united(case, schema)?,
-                    other => super::numbers::null_if(other, schema),
-                };
+                let choice = super::numbers::foreseen(expr.values.remove(0), schema)?;
                 return Ok(PlannerResult::Planned(super::json::chosen(choice, schema)));
             }
             Some(DISTINCT) => Operator::IsDistinctFrom,

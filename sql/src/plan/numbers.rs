@@ -2,15 +2,19 @@
 //! `bigint` from an `integer` that was coerced.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Field};
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::{
-    BinaryExpr, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition, cast,
+    BinaryExpr, Case, Expr, ExprSchemable, LogicalPlan, Operator, WindowFunctionDefinition, cast,
 };
+use datafusion::scalar::ScalarValue;
 use sightline_functions::aggregate::{array_agg_of_arrays, sum_real};
+use sightline_storage::types::SqlType;
 
+use super::kernel::Kernel;
 use super::numeric;
 use super::pass::over_expressions;
 
@@ -39,10 +43,58 @@ pub(super) fn chosen_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     let eased = expr.transform_down(|e| Ok(Transformed::yes(numeric::lenient(e, schema)?)))?;
     let done = eased.data.transform_up(|e| {
-        let e = numeric::expression(real(e, schema), schema)?;
+        let e = match e {
+            Expr::ScalarFunction(mut call) if call.name() == FORESEEN => {
+                return Ok(Transformed::yes(call.args.remove(0)));
+            }
+            Expr::Case(case) => united(case, schema)?,
+            other => real(other, schema),
+        };
+        let e = numeric::expression(e, schema)?;
         Ok(Transformed::yes(numeric::rewrite_subquery(e, schema)?))
     });
     done.map(|t| t.data)
+}
+
+/// The call that [`foreseen`] leaves, and [`chosen`] takes away.
+const FORESEEN: &str = "foreseen";
+
+/// A CASE or `nullif` that tells the planner which type it is going to have. Nothing is cast yet: the columns in it, such as those of a
+/// UNION, may turn out wider than they look.
+pub(super) fn foreseen(choice: Expr, schema: &DFSchema) -> Result<Expr> {
+    let done = match choice.clone() {
+        Expr::Case(case) => united(case, schema)?,
+        other => null_if(other, schema),
+    };
+    if done == choice {
+        return Ok(choice);
+    }
+    let field = Arc::new(Field::new("", done.get_type(schema)?, true));
+    Ok(Kernel::call(FORESEEN, field, vec![choice], Arc::new(|arrays| Ok(arrays[0].clone()))))
+}
+
+/// A CASE of numbers, or of dates and times, with one type for all branches: until types are coerced it would have that of the first.
+fn united(mut case: Case, schema: &DFSchema) -> Result<Expr> {
+    use SqlType::{BigInt, Date, Double, Integer, Numeric, Real, SmallInt, Timestamp, TimestampTz};
+    let branches = case.when_then_expr.iter_mut().map(|(_, then)| then).chain(&mut case.else_expr);
+    let branches = branches.filter(|e| !matches!(***e, Expr::Literal(ScalarValue::Null, _))).collect::<Vec<_>>();
+    let types = branches.iter().map(|e| e.to_field(schema).map(|(_, field)| SqlType::of_field(&field)));
+    let Ok(types) = types.collect::<Result<Vec<_>>>() else { return Ok(Expr::Case(case)) };
+    let numbers = [SmallInt, Integer, BigInt, Real, Double];
+    for family in [&numbers[..], &[Date, Timestamp, TimestampTz]] {
+        if let Some(widest) =
+            family.iter().rfind(|ty| types.contains(ty)).filter(|_| types.iter().all(|ty| family.contains(ty)))
+        {
+            for (branch, _) in branches.into_iter().zip(&types).filter(|(_, ty)| *ty != widest) {
+                **branch = cast(std::mem::take(branch.as_mut()), widest.arrow());
+            }
+            return Ok(Expr::Case(case));
+        }
+    }
+    match types.iter().all(|ty| matches!(ty, Numeric(_)) || numbers.contains(ty)) {
+        true => numeric::case(case, schema),
+        false => Ok(Expr::Case(case)),
+    }
 }
 
 /// What concerns `real` and arrays, which numerics have no part in.
@@ -70,7 +122,7 @@ fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
 }
 
 /// `nullif` of integers has the width of the first: those of all widths are compared as they are.
-pub(super) fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
+fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
     if let Expr::ScalarFunction(call) = &expr
         && let ("nullif", [a, b]) = (call.name(), &call.args[..])
         && let (Ok(a), Ok(b)) = (a.get_type(schema), b.get_type(schema))

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
-use datafusion::common::{DFSchema, NullEquality, Result};
-use datafusion::logical_expr::{Case, Expr, ExprSchemable, Limit, LogicalPlan};
+use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Limit, LogicalPlan, binary_expr, lit};
 use datafusion::optimizer::extract_equijoin_predicate::ExtractEquijoinPredicate;
 use datafusion::optimizer::{ApplyOrder, Optimizer, OptimizerConfig, OptimizerContext, OptimizerRule};
 use datafusion::physical_expr::AcrossPartitions;
@@ -21,6 +21,7 @@ use sightline_functions::aggregate::extreme_of_floats;
 use sightline_functions::numeric::NUMERIC;
 
 use super::namesakes;
+use super::operators::compares;
 
 type Logical = Arc<dyn OptimizerRule + Send + Sync>;
 pub(super) type Physical = Arc<dyn PhysicalOptimizerRule + Send + Sync>;
@@ -197,8 +198,32 @@ fn not_below_totals(
         LogicalPlan::Aggregate(all) if matches!(all.group_expr[..], [] | [Expr::GroupingSet(_)]) => {
             Ok(Transformed::no(plan))
         }
-        _ => super::kernel::on_trial(|| rule.rewrite(plan, config)),
+        _ => written_alike(plan)?.transform_data(|plan| super::kernel::on_trial(|| rule.rewrite(plan, config))),
     }
+}
+
+/// Equalities of one column that are not the same expression are taken for a contradiction, also `a = 2 AND 2 = a`.
+fn written_alike(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
+    if !matches!(plan, LogicalPlan::Filter(_)) {
+        return Ok(Transformed::no(plan));
+    }
+    let alike = |expr: Expr| {
+        let Expr::BinaryExpr(BinaryExpr { left, op, right }) = &expr else { return Ok(Transformed::no(expr)) };
+        let (column, op, value) = match (left.as_ref(), op.swap().filter(|_| compares(*op)), right.as_ref()) {
+            (Expr::Literal(value, _), Some(swapped), column @ Expr::Column(_)) => (column, swapped, value),
+            (column @ Expr::Column(_), Some(_), Expr::Literal(value, _)) => (column, *op, value),
+            _ => return Ok(Transformed::no(expr)),
+        };
+        let value = match value {
+            ScalarValue::Float32(Some(number)) => lit(number + 0.0),
+            ScalarValue::Float64(Some(number)) => lit(number + 0.0),
+            other => lit(other.clone()),
+        };
+        let done = binary_expr(column.clone(), op, value);
+        let changed = done != expr;
+        Ok(Transformed::new_transformed(done, changed))
+    };
+    plan.map_children(written_alike)?.transform_data(|filter| filter.map_expressions(|e| e.transform_up(alike)))
 }
 
 /// Whether NULLs are equal is said of a whole join, and other rules move keys among joins: so IS NOT DISTINCT FROM becomes a key only
