@@ -319,14 +319,20 @@ fn rows(
     options: UnnestOptions,
 ) -> Result<LogicalPlan> {
     let schema = right.schema().clone();
-    let list = Dependent::rows(ctx, right.clone(), left.schema())?;
+    // What the right side hands on of the left one is told as there.
+    let typed = replaced(right.clone(), |e| {
+        let Expr::OuterReferenceColumn(_, column) = e else { return None };
+        let field = super::told::column(left, left.schema().maybe_index_of_column(column)?);
+        Some(Expr::OuterReferenceColumn(Arc::new(field), column.clone()))
+    })?;
+    let list = Dependent::rows(ctx, right, left.schema())?;
     let kept = || columns.iter().cloned().map(Expr::Column);
     let listed = Projection::try_new(kept().chain([list.alias(ROWS)]).collect(), left.clone())?;
     let unnested = LogicalPlanBuilder::from(LogicalPlan::Projection(listed))
         .unnest_columns_with_options(vec![Column::from_name(ROWS)], options)?
         .build()?;
     let own = schema.iter().enumerate().map(|(n, (qualifier, field))| {
-        let column = Arc::new(super::told::column(&right, n).with_nullable(true));
+        let column = Arc::new(super::told::column(&typed, n).with_nullable(true));
         Kernel::call(&format!("field_{n}"), column, vec![ident(ROWS)], field_of(n))
             .alias_qualified(qualifier.cloned(), field.name())
     });

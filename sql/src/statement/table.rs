@@ -81,7 +81,7 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
             }
             Err(e) if e.code() == SqlState::UNDEFINED_TABLE => {
                 let text = e.message().replacen("relation", kind, 1);
-                return Err(Error::new(SqlState::UNDEFINED_TABLE, text));
+                return Err(e.get_hint().into_iter().fold(Error::new(SqlState::UNDEFINED_TABLE, text), Error::hint));
             }
             Err(e) => return Err(e),
         }

@@ -319,7 +319,9 @@ fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>>
     if object.def.depends_on().filter_map(|oid| catalog.schema(schema(oid)?)).any(|schema| is_temporary(&schema.name)) {
         return Err(Error::unsupported(format!("{noun}s must not use temporary tables or views")));
     }
-    if matches!(object.def.trigger, Trigger::Change { .. }) && catalog.watched_by(&object.def).is_empty() {
+    if matches!(object.def.trigger, Trigger::Change { .. })
+        && catalog.watched_by(&object.def).into_iter().all(|id| catalog.table(id).is_none())
+    {
         return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "ON CHANGE has no table to watch")
             .hint("Name one with ON CHANGE OF, or use EVERY."));
     }

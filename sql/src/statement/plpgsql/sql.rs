@@ -49,6 +49,11 @@ impl Datum {
         if matches!(self.ty, SqlType::Reg(_) | SqlType::Unknown) { SqlType::Text } else { self.ty.clone() }
     }
 
+    /// The n-th parameter, as an expression of its type.
+    fn parameter(&self, n: usize) -> String {
+        if let SqlType::Reg(kind) = &self.ty { format!("${n}::{}", kind.name()) } else { format!("${n}") }
+    }
+
     /// The text of a composite value.
     pub(super) fn of_fields(fields: impl Iterator<Item = Option<String>>) -> Datum {
         let quoted = |text: String| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\"\""));
@@ -102,8 +107,8 @@ impl Run<'_> {
 
     /// A value as a variable of this type holds it.
     pub(super) async fn cast(&mut self, value: Datum, ty: &str) -> Result<Row> {
-        let (text, value) = (value.text.clone(), [value]);
-        let cast = self.run(&parse(&format!("SELECT $1::{ty}"))?, &value).await?.only().await?;
+        let (text, parameter, value) = (value.text.clone(), value.parameter(1), [value]);
+        let cast = self.run(&parse(&format!("SELECT {parameter}::{ty}"))?, &value).await?.only().await?;
         let fields = match (&cast.ty, text) {
             (SqlType::Composite(_), _) => {
                 self.run(&parse(&format!("SELECT ($1::{ty}).*"))?, &value).await?.next().await?
@@ -165,9 +170,7 @@ impl Run<'_> {
         let with = |parameters: &[&(Range<usize>, Datum)]| {
             let mut text = text.to_string();
             for (n, (at, value)) in parameters.iter().enumerate().rev() {
-                let cast =
-                    if let SqlType::Reg(kind) = &value.ty { format!("::{}", kind.name()) } else { String::new() };
-                text.replace_range(at.clone(), &format!("${}{cast}", n + 1));
+                text.replace_range(at.clone(), &value.parameter(n + 1));
             }
             parse(&text)
         };
