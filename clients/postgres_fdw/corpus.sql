@@ -511,15 +511,15 @@ START TRANSACTION ISOLATION LEVEL REPEATABLE READ
 --- extended in a block
 DECLARE c1 CURSOR FOR
 SELECT id, name, email, feels, born, height, tags, extra, made, ctid FROM public.people FOR UPDATE
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- extended in a block {"values": ["(0,1)", "1"], "differs": "tag UPDATE 0, not UPDATE 1"}
+--- extended in a block {"values": ["(0,1)", "1"]}
 UPDATE public.people SET height = $2 WHERE ctid = $1
 --- simple in a block
 CLOSE c1
@@ -540,11 +540,11 @@ START TRANSACTION ISOLATION LEVEL REPEATABLE READ
 --- extended in a block
 DECLARE c1 CURSOR FOR
 SELECT id, ctid FROM shop.orders FOR UPDATE
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- simple in a block {"differs": "type of column ctid"}
+--- simple in a block
 FETCH 2 FROM c1
---- extended in a block {"values": ["(0,4)"], "differs": "tag DELETE 0, not DELETE 1"}
+--- extended in a block {"values": ["(0,4)"]}
 DELETE FROM shop.orders WHERE ctid = $1
 --- simple in a block
 CLOSE c1

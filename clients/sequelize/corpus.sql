@@ -11,7 +11,7 @@ SELECT 1+1 AS result
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_type LIKE '%TABLE' AND table_name != 'spatial_ref_sys';
 --- simple
 SELECT pk.constraint_type as "Constraint",c.column_name as "Field", c.column_default as "Default",c.is_nullable as "Null", (CASE WHEN c.udt_name = 'hstore' THEN c.udt_name ELSE c.data_type END) || (CASE WHEN c.character_maximum_length IS NOT NULL THEN '(' || c.character_maximum_length || ')' ELSE '' END) as "Type", (SELECT array_agg(e.enumlabel) FROM pg_catalog.pg_type t JOIN pg_catalog.pg_enum e ON t.oid=e.enumtypid WHERE t.typname=c.udt_name) AS "special", (SELECT pgd.description FROM pg_catalog.pg_statio_all_tables AS st INNER JOIN pg_catalog.pg_description pgd on (pgd.objoid=st.relid) WHERE c.ordinal_position=pgd.objsubid AND c.table_name=st.relname) AS "Comment" FROM information_schema.columns c LEFT JOIN (SELECT tc.table_schema, tc.table_name, cu.column_name, tc.constraint_type FROM information_schema.TABLE_CONSTRAINTS tc JOIN information_schema.KEY_COLUMN_USAGE  cu ON tc.table_schema=cu.table_schema and tc.table_name=cu.table_name and tc.constraint_name=cu.constraint_name and tc.constraint_type='PRIMARY KEY') pk ON pk.table_schema=c.table_schema AND pk.table_name=c.table_name AND pk.column_name=c.column_name WHERE c.table_name = 'people' AND c.table_schema = 'public'
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'people' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 SELECT DISTINCT tc.constraint_name as constraint_name, tc.constraint_schema as constraint_schema, tc.constraint_catalog as constraint_catalog, tc.table_name as table_name,tc.table_schema as table_schema,tc.table_catalog as table_catalog,tc.initially_deferred as initially_deferred,tc.is_deferrable as is_deferrable,kcu.column_name as column_name,ccu.table_schema  AS referenced_table_schema,ccu.table_catalog  AS referenced_table_catalog,ccu.table_name  AS referenced_table_name,ccu.column_name AS referenced_column_name FROM information_schema.table_constraints AS tc JOIN information_schema.key_column_usage AS kcu ON tc.constraint_name = kcu.constraint_name JOIN information_schema.constraint_column_usage AS ccu ON ccu.constraint_name = tc.constraint_name WHERE constraint_type = 'FOREIGN KEY' AND tc.table_name = 'orders' AND tc.table_catalog = 'corpus'
@@ -19,7 +19,7 @@ SELECT DISTINCT tc.constraint_name as constraint_name, tc.constraint_schema as c
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'authors'
 --- simple
 CREATE TABLE IF NOT EXISTS "authors" ("id"   SERIAL , "name" VARCHAR(40) NOT NULL UNIQUE, "tags" TEXT[], "extra" JSONB , PRIMARY KEY ("id")); COMMENT ON COLUMN "authors"."extra" IS 'whatever else';
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'authors' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'books'
@@ -59,7 +59,7 @@ COMMIT;
 START TRANSACTION;
 --- simple in a block
 SELECT "id", "name", "tags", "extra" FROM "authors" AS "author" WHERE "author"."name" = 'Bob';
---- simple in a block {"differs": "0A000 CREATE FUNCTION is not supported"}
+--- simple in a block
 CREATE OR REPLACE FUNCTION pg_temp.testfunc(OUT response "authors", OUT sequelize_caught_exception text) RETURNS RECORD AS $func_238fd926ac7543b1aaf8b87895cd0084$ BEGIN INSERT INTO "authors" ("id","name") VALUES (DEFAULT,'Bob') RETURNING * INTO response; EXCEPTION WHEN unique_violation THEN GET STACKED DIAGNOSTICS sequelize_caught_exception = PG_EXCEPTION_DETAIL; END $func_238fd926ac7543b1aaf8b87895cd0084$ LANGUAGE plpgsql; SELECT (testfunc.response)."id", (testfunc.response)."name", (testfunc.response)."tags", (testfunc.response)."extra", testfunc.sequelize_caught_exception FROM pg_temp.testfunc(); DROP FUNCTION IF EXISTS pg_temp.testfunc();
 --- simple in a block
 COMMIT;
@@ -75,7 +75,7 @@ ALTER TABLE "authors" ALTER COLUMN "name" SET NOT NULL;ALTER TABLE "authors" ALT
 ALTER TABLE "authors" ALTER COLUMN "tags" DROP NOT NULL;ALTER TABLE "authors" ALTER COLUMN "tags" DROP DEFAULT;ALTER TABLE "authors" ALTER COLUMN "tags" TYPE TEXT[];
 --- simple
 ALTER TABLE "authors" ALTER COLUMN "extra" DROP NOT NULL;ALTER TABLE "authors" ALTER COLUMN "extra" DROP DEFAULT;ALTER TABLE "authors" ALTER COLUMN "extra" TYPE JSONB; COMMENT ON COLUMN "authors"."extra" IS 'whatever else';
---- simple {"differs": "value of column column_indexes"}
+--- simple
 SELECT i.relname AS name, ix.indisprimary AS primary, ix.indisunique AS unique, ix.indkey AS indkey, array_agg(a.attnum) as column_indexes, array_agg(a.attname) AS column_names, pg_get_indexdef(ix.indexrelid) AS definition FROM pg_class t, pg_class i, pg_index ix, pg_attribute a WHERE t.oid = ix.indrelid AND i.oid = ix.indexrelid AND a.attrelid = t.oid AND t.relkind = 'r' and t.relname = 'authors' GROUP BY i.relname, ix.indexrelid, ix.indisprimary, ix.indisunique, ix.indkey ORDER BY i.relname;
 --- simple
 SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' AND table_name = 'books'

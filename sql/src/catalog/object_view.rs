@@ -5,10 +5,14 @@ use std::sync::Arc;
 
 use sightline_functions::text::quote::quote_ident;
 use sightline_storage::catalog::{ObjectDef, ObjectKind, TenantCatalog, ViewDef};
-use sightline_storage::ids::ViewId;
+use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::ids::{ObjectId, ViewId};
 use sightline_storage::types::SqlType;
+use sqlparser::ast::Query;
 
 use super::relation;
+use crate::plan::QueryContext;
+use crate::statement::query::relations_of;
 
 /// Each kind has its own names: of those that share one, the first is the view.
 pub(crate) const KINDS: [ObjectKind; 3] = [ObjectKind::Chart, ObjectKind::Alert, ObjectKind::Schedule];
@@ -41,6 +45,25 @@ pub(crate) fn of(catalog: &TenantCatalog, def: &ObjectDef) -> Option<Arc<ViewDef
         comment: def.comment.clone(),
         column_comments: Vec::new(),
     }))
+}
+
+/// Refuses a view over an object whose name something else has taken since: who made that would say what the view shows.
+///
+/// # Errors
+/// 55000.
+pub(crate) fn check_unhidden(ctx: &QueryContext, view: &ViewDef, query: &Query) -> Result<()> {
+    let object = |oid: &u32| ctx.snapshot.catalog.object(ObjectId(*oid)).filter(|def| KINDS.contains(&def.kind));
+    let mut objects = view.depends_on.iter().filter_map(object).peekable();
+    if objects.peek().is_none() || object(&view.id.0).is_some() {
+        return Ok(());
+    }
+    let now = relations_of(&ctx.of_view(view)?, query);
+    if now.iter().all(|oid| view.depends_on.contains(oid)) && objects.all(|def| now.contains(&def.id.0)) {
+        return Ok(());
+    }
+    let text = format!("a name in view \"{}\" has come to mean another relation", view.name);
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text)
+        .hint("Rename what is now called as the chart, alert or schedule that it reads."))
 }
 
 /// The object's rows of a relation of `sys`, without the columns that tell whose they are.

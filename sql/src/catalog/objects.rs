@@ -310,9 +310,11 @@ pub(super) fn key_oid(table: &TableDef, index: &IndexDef) -> u32 {
     derived_oid("key", table.id.0, &index.name)
 }
 
-/// All keys with their OIDs.
+/// All keys with their OIDs. That of a segment is only an index: no dump could give a materialized view a constraint.
 pub(super) fn keys(ctx: &QueryContext) -> impl Iterator<Item = (u32, &TableDef, &IndexDef)> {
-    indexes(ctx).filter(|(_, i)| i.constraint.is_some()).map(|(t, i)| (key_oid(t, i), t, i))
+    indexes(ctx)
+        .filter(|(t, i)| i.constraint.is_some() && !Object::Table(t).is_materialized())
+        .map(|(t, i)| (key_oid(t, i), t, i))
 }
 
 /// All foreign keys with their OIDs.

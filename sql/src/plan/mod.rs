@@ -572,7 +572,9 @@ pub(crate) fn style_now(ctx: &QueryContext) -> crate::codec::Style {
 
 /// The plan of a view's query, its columns under the view's names.
 fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Result<LogicalPlan> {
-    let plan = plan_as_owner(ctx, view, crate::parser::query(&view.query)?, Vec::new(), depth)?;
+    let query = crate::parser::query(&view.query)?;
+    crate::catalog::object_view::check_unhidden(ctx, view, &query)?;
+    let plan = plan_as_owner(ctx, view, query, Vec::new(), depth)?;
     let exprs = plan
         .schema()
         .columns()

@@ -14,7 +14,7 @@ use super::{done, names, owned, tenant};
 use crate::answer::{Answer, Notice};
 use crate::authorize::privileges::Object;
 use crate::authorize::{Action, Allowed, authorize};
-use crate::catalog::is_function;
+use crate::catalog::{is_function, object_view};
 use crate::parser::grant::{AccessStatement, GrantStatement, On, Privilege};
 use crate::plan::{QueryContext, Relation, find_index, resolve_object_view, resolve_relation, sql_type_in, user_type};
 use crate::session::Session;
@@ -138,6 +138,24 @@ fn no_columns(privileges: &[Privilege]) -> Result<()> {
     }
 }
 
+/// ALL TABLES means the objects that are listed as views, too. It gives no more than SELECT on them; REVOKE ALL takes all.
+fn of_object_views(
+    session: &mut Session,
+    ctx: &QueryContext,
+    given: &Given,
+    privileges: &[Privilege],
+    schema: SchemaId,
+) -> Result<()> {
+    let catalog = &ctx.snapshot.catalog;
+    let (said, all) = wanted(privileges, Grantable::Refreshed.all().and(Privileges::USAGE), "relation")?;
+    let listed = catalog.objects.values().filter(|def| def.schema == schema && object_view::of(catalog, def).is_some());
+    for def in listed.filter(|_| said.has(Privileges::SELECT)) {
+        let meant = if all && !given.grant { def.kind.grantable().all() } else { Privileges::SELECT };
+        of_object(session, ctx, given, (meant, all), &Object::of(def))?;
+    }
+    Ok(())
+}
+
 fn change(session: &mut Session, grant: &GrantStatement) -> Result<()> {
     let ctx = session.write_context()?;
     let given = Given::of(&ctx, grant)?;
@@ -171,6 +189,7 @@ fn change(session: &mut Session, grant: &GrantStatement) -> Result<()> {
                 for relation in tables.chain(views) {
                     of_relation(session, &ctx, &given, privileges, &relation, false)?;
                 }
+                of_object_views(session, &ctx, &given, privileges, schema)?;
             }
             Ok(())
         }

@@ -38,6 +38,15 @@ pub(crate) use shown::{definition, trigger_shown};
 
 pub(super) async fn run(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
     let (ctx, kind, tag) = (session.context()?, statement.kind, statement.command());
+    // Tools know a segment as a materialized view.
+    let kind = match (&statement.verb, kind) {
+        (Verb::Refresh { name, with_data: true, .. } | Verb::Comment { name, .. }, ObjectKind::MaterializedView)
+            if find(&ctx, kind, name).is_err() && find(&ctx, ObjectKind::Segment, name).is_ok() =>
+        {
+            ObjectKind::Segment
+        }
+        _ => kind,
+    };
     if matches!(statement.verb, Verb::Create(_) | Verb::Alter { .. } | Verb::InstallPack { .. }) {
         session.transaction().keep_catalog();
     }

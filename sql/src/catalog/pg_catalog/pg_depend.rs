@@ -126,7 +126,7 @@ impl Dependencies {
     fn of_indexes(&mut self, ctx: &QueryContext) {
         for (table, index) in objects::indexes(ctx) {
             let mut own = (PG_CLASS, index.id.0, 0);
-            if index.constraint.is_some() {
+            if index.constraint.is_some() && !Object::Table(table).is_materialized() {
                 let key = (PG_CONSTRAINT, objects::key_oid(table, index), 0);
                 self.add(own, "i", [key]);
                 own = key;
