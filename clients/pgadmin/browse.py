@@ -117,7 +117,7 @@ class PgAdmin:
             tab("statistics", "stats", lambda table: [c["name"] for c in table["columns"]])
         if kind == "server":
             return tab("properties", "obj", sorted)
-        tab("properties", "obj", lambda found: {k: v for k, v in found.items() if k != "xmin"})
+        tab("properties", "obj", lambda found: {k: v for k, v in found.items() if k not in ("xmin", "hastoasttable")})
         if kind not in WITHOUT_SQL:
             tab("SQL", "sql")
         if kind not in WITHOUT_DEPENDENCIES:

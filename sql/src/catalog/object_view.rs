@@ -54,7 +54,7 @@ pub(crate) fn of(catalog: &TenantCatalog, def: &ObjectDef) -> Option<Arc<ViewDef
 pub(crate) fn check_unhidden(ctx: &QueryContext, view: &ViewDef, query: &Query) -> Result<()> {
     let object = |oid: &u32| ctx.snapshot.catalog.object(ObjectId(*oid)).filter(|def| KINDS.contains(&def.kind));
     let mut objects = view.depends_on.iter().filter_map(object).peekable();
-    if objects.peek().is_none() || object(&view.id.0).is_some() {
+    if objects.peek().is_none() {
         return Ok(());
     }
     let now = relations_of(&ctx.of_view(view)?, query);

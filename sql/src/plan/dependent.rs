@@ -360,7 +360,7 @@ fn filters_only(plan: &LogicalPlan, schema: &DFSchema) -> Result<bool> {
 
 /// Whether a column that the plan compares with the query around is called as another such, or as another that it answers. For a join
 /// DataFusion puts all of them under one alias, where `a.id` and `b.id` are the same.
-fn has_namesakes(plan: &LogicalPlan) -> bool {
+pub(super) fn has_namesakes(plan: &LogicalPlan) -> bool {
     let mut compared = Vec::new();
     let walked = plan.apply(|node| {
         if let LogicalPlan::Filter(filter) = node {

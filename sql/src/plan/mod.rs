@@ -107,7 +107,7 @@ use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, ViewDef};
 use sightline_storage::command::Op;
 use sightline_storage::engine::TenantSnapshot;
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::RoleId;
+use sightline_storage::ids::{ObjectId, RoleId};
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::types::SqlType;
 
@@ -573,7 +573,10 @@ pub(crate) fn style_now(ctx: &QueryContext) -> crate::codec::Style {
 /// The plan of a view's query, its columns under the view's names.
 fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Result<LogicalPlan> {
     let query = crate::parser::query(&view.query)?;
-    crate::catalog::object_view::check_unhidden(ctx, view, &query)?;
+    // That of an object names only the object.
+    if ctx.snapshot.catalog.object(ObjectId(view.id.0)).is_none() {
+        crate::catalog::object_view::check_unhidden(ctx, view, &query)?;
+    }
     let plan = plan_as_owner(ctx, view, query, Vec::new(), depth)?;
     let exprs = plan
         .schema()

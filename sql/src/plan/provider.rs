@@ -74,6 +74,7 @@ impl Provider<'_> {
 
     fn chart(&self, call: &str) -> sightline_storage::error::Result<LogicalPlan> {
         let (view, query) = named::view(self.ctx, &self.search_path, &self.reader, call)?;
+        crate::catalog::object_view::check_unhidden(self.ctx, &view, &query)?;
         super::plan_as_owner(self.ctx, &view, query, self.parameters.clone(), self.deeper(&view)?)
     }
 

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use arrow::datatypes::DataType;
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
 use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
@@ -126,7 +127,7 @@ fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>>
     if let Expr::AggregateFunction(call) = &mut expr
         && let (Some(filter), [arg], []) = (&call.params.filter, &mut call.params.args[..], &call.params.order_by[..])
         && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
-        && arg.get_type(schema).is_ok_and(|ty| ty.is_numeric() || ty == NUMERIC)
+        && arg.get_type(schema).is_ok_and(|ty| ty.is_numeric() || [NUMERIC, DataType::Boolean].contains(&ty))
         && !filter.is_volatile()
     {
         *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
+use datafusion::logical_expr::expr::InSubquery;
 use datafusion::logical_expr::{Expr, FetchType, LogicalPlan, Projection, SkipType, Subquery, ident, lit};
 
 use super::columns::hide;
-use super::dependent::{aggregates, has_subquery};
+use super::dependent::{aggregates, has_namesakes, has_subquery};
 use super::kernel::Kernel;
 use super::pass::over_expressions;
 
@@ -21,6 +22,13 @@ pub(super) fn plain(node: LogicalPlan) -> Result<LogicalPlan> {
     let plain = |mut expr: Expr| {
         match &mut expr {
             Expr::Exists(exists) => exists.subquery.subquery = any_row(&exists.subquery.subquery)?,
+            Expr::ScalarSubquery(subquery) | Expr::InSubquery(InSubquery { subquery, .. })
+                if let LogicalPlan::Projection(list) = subquery.subquery.as_ref()
+                    && let [item] = &list.expr[..]
+                    && has_namesakes(&subquery.subquery) =>
+            {
+                subquery.subquery = unnamed(&projected(item.clone().unalias(), &list.input)?)?;
+            }
             Expr::InSubquery(found) => found.subquery.subquery = unnamed(&found.subquery.subquery)?,
             _ => return Ok(Transformed::no(expr)),
         }

@@ -138,7 +138,7 @@ fn no_columns(privileges: &[Privilege]) -> Result<()> {
     }
 }
 
-/// ALL TABLES means the objects that are listed as views, too. It gives no more than SELECT on them; REVOKE ALL takes all.
+/// ALL TABLES means the objects that are listed as views, too. It gives nothing on those that run: who may read them sees their commands.
 fn of_object_views(
     session: &mut Session,
     ctx: &QueryContext,
@@ -149,8 +149,8 @@ fn of_object_views(
     let catalog = &ctx.snapshot.catalog;
     let (said, all) = wanted(privileges, Grantable::Refreshed.all().and(Privileges::USAGE), "relation")?;
     let listed = catalog.objects.values().filter(|def| def.schema == schema && object_view::of(catalog, def).is_some());
-    for def in listed.filter(|_| said.has(Privileges::SELECT)) {
-        let meant = if all && !given.grant { def.kind.grantable().all() } else { Privileges::SELECT };
+    for def in listed.filter(|def| said.has(Privileges::SELECT) && !(given.grant && def.kind.runs())) {
+        let meant = if all { def.kind.grantable().all() } else { Privileges::SELECT };
         of_object(session, ctx, given, (meant, all), &Object::of(def))?;
     }
     Ok(())

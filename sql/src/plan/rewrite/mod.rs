@@ -130,7 +130,7 @@ pub(super) fn rewrite(query: &mut Query, meanings: &Meanings) -> Learned {
     joins::natural_as_using(query, &meanings.natural);
     dependent_groups::named(query, meanings);
     fields::spread(query, &meanings.rows);
-    select_list::name_columns(query, true, &meanings.alone);
+    select_list::name_all(query, &meanings.alone);
     literals::typed(query, &meanings.literals);
     whole_rows::named(query, &meanings.rows);
     let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);
@@ -149,7 +149,7 @@ pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -
     joins::natural_as_using(query, &meanings.natural);
     dependent_groups::named(query, meanings);
     fields::spread(query, &meanings.rows);
-    select_list::name_columns(query, true, &meanings.alone);
+    select_list::name_all(query, &meanings.alone);
     literals::typed(query, &meanings.literals);
     whole_rows::named(query, &meanings.rows);
     let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);

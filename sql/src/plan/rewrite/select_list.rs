@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query, Select, SelectItem,
-    SetExpr, Spanned, TableFactor, Visitor,
+    Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query, Select,
+    SelectItem, SetExpr, Spanned, TableFactor, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -63,6 +63,40 @@ pub(super) fn name_columns(query: &mut Query, top: bool, alone: &HashSet<Locatio
     }
 }
 
+/// As [`name_columns`], for a statement's own query and the relations inside of its subqueries.
+pub(super) fn name_all(query: &mut Query, alone: &HashSet<Location>) {
+    name_columns(query, true, alone);
+    let _: ControlFlow<()> = walk::expressions_mut(query, |expr| {
+        match expr {
+            Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. } => {
+                name_relations(subquery, alone)
+            }
+            Expr::Function(call) if let FunctionArguments::Subquery(subquery) = &mut call.args => {
+                name_relations(subquery, alone)
+            }
+            _ => {}
+        }
+        ControlFlow::Continue(())
+    });
+}
+
+fn name_relations(query: &mut Query, alone: &HashSet<Location>) {
+    query
+        .with
+        .iter_mut()
+        .flat_map(|with| &mut with.cte_tables)
+        .for_each(|cte| name_columns(&mut cte.query, false, alone));
+    let mut bodies = vec![query.body.as_mut()];
+    while let Some(body) = bodies.pop() {
+        match body {
+            SetExpr::Select(select) => name_from(select, alone),
+            SetExpr::Query(inner) => name_relations(inner, alone),
+            SetExpr::SetOperation { left, right, .. } => bodies.extend([left.as_mut(), right.as_mut()]),
+            _ => {}
+        }
+    }
+}
+
 /// The names of input columns within the expressions of an ORDER BY; a name by itself is that of an output column.
 fn inputs_of(order: &[OrderByExpr]) -> HashSet<String> {
     let mut inside = HashSet::new();
@@ -105,6 +139,19 @@ fn orders_by_hidden(query: &Query) -> bool {
 fn order_by_inputs(query: &mut Query) {
     let SetExpr::Select(select) = query.body.as_mut() else { return };
     let Some(OrderByKind::Expressions(order)) = query.order_by.as_mut().map(|o| &mut o.kind) else { return };
+    // `ts::date` is called `ts`, if only by a hidden name.
+    for by in order.iter_mut().filter(|_| !matches!(select.distinct, Some(Distinct::On(_)))) {
+        let Expr::Identifier(name) = &mut by.expr else { continue };
+        let cast = select.projection.iter().enumerate().find_map(|(n, item)| match item {
+            SelectItem::ExprWithAlias { expr, alias }
+                if cast_of_column(expr) && alias.value == hide(&fold(name), n) =>
+            {
+                Some(alias)
+            }
+            _ => None,
+        });
+        cast.into_iter().for_each(|alias| name.clone_from(alias));
+    }
     let inputs = inputs_of(order);
     let hiding = select.projection.iter_mut().enumerate().filter(|(_, item)| hides(item, &inputs));
     for (n, item) in hiding {
@@ -162,6 +209,10 @@ fn name_select(select: &mut Select, top: bool, alone: &HashSet<Location>) {
         }
         *item = SelectItem::ExprWithAlias { expr, alias: Ident::with_quote('"', unique) };
     }
+    name_from(select, alone);
+}
+
+fn name_from(select: &mut Select, alone: &HashSet<Location>) {
     for table in &mut select.from {
         name_factor(&mut table.relation, alone);
         table.joins.iter_mut().for_each(|j| name_factor(&mut j.relation, alone));
@@ -180,7 +231,7 @@ pub(super) fn unwrap_unnest(expr: &Expr) -> &Expr {
     expr
 }
 
-/// `a::text` is called `a`, but `ORDER BY a` beside it shall not be caught by that alias in a grouped query.
+/// `a::text` is called `a`, but the column `a` in other clauses shall not be caught by that alias.
 pub(super) fn cast_of_column(expr: &Expr) -> bool {
     matches!(expr, Expr::Cast { expr, .. } if matches!(expr.as_ref(), Expr::Identifier(_) | Expr::CompoundIdentifier(_)))
 }

@@ -106,7 +106,11 @@ impl Run<'_> {
     }
 
     /// A value as a variable of this type holds it.
-    pub(super) async fn cast(&mut self, value: Datum, ty: &str) -> Result<Row> {
+    pub(super) async fn cast(&mut self, mut value: Datum, ty: &str) -> Result<Row> {
+        // A row becomes one of another type by its text.
+        if matches!(value.ty, SqlType::Composite(_)) {
+            value.ty = SqlType::Text;
+        }
         let (text, parameter, value) = (value.text.clone(), value.parameter(1), [value]);
         let cast = self.run(&parse(&format!("SELECT {parameter}::{ty}"))?, &value).await?.only().await?;
         let fields = match (&cast.ty, text) {
