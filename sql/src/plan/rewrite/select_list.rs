@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query, Select,
-    SelectItem, SetExpr, Spanned, TableFactor, Visitor,
+    Distinct, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query,
+    Select, SelectItem, SetExpr, Spanned, TableFactor, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -71,7 +71,7 @@ pub(super) fn name_all(query: &mut Query, alone: &HashSet<Location>) {
             Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. } => {
                 name_relations(subquery, alone)
             }
-            Expr::Function(call) if let FunctionArguments::Subquery(subquery) = &mut call.args => {
+            Expr::Function(Function { args: FunctionArguments::Subquery(subquery), .. }) => {
                 name_relations(subquery, alone)
             }
             _ => {}
