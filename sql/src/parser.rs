@@ -30,6 +30,7 @@ mod inherited;
 pub mod insert;
 pub(crate) mod joins;
 pub mod key;
+mod lexical;
 pub mod lock;
 pub mod maintain;
 pub(crate) mod marks;
@@ -52,7 +53,6 @@ pub mod tenant;
 #[cfg(test)]
 mod tests;
 mod tokens;
-mod unicode;
 pub mod user_type;
 pub mod utility;
 pub(crate) mod visualise;
@@ -385,7 +385,7 @@ fn with_parser_noting<T>(
     long_names: &mut Vec<String>,
     rule: impl FnOnce(&mut Parser) -> Result<T, ParserError>,
 ) -> Result<T> {
-    let text = &*unicode::plain(text, offset)?;
+    let text = &*lexical::plain(text, offset)?;
     let tokens = Tokenizer::new(&PostgreSqlDialect {}, text).tokenize_with_location();
     let mut tokens = tokens.map_err(|e| {
         let position = offset + char_position(text, e.location.line, e.location.column);

@@ -40,6 +40,13 @@ class Session:
             self.connection = None
             return wire.Result(code=LOST, message=str(e))
 
+    def set(self, name, value):
+        """Also for later connections."""
+        if self.settings.get(name) != value:
+            self.settings[name] = value
+            if (result := self.ask(f"SET {name} = {value}")).code:
+                raise ConnectionError(shown(result))
+
     def ask_and_undo(self, sql):
         self.ask("BEGIN")
         result = self.ask(sql)

@@ -29,6 +29,8 @@ from run import Postgres, Sightline
 
 # So many queries read the same rows.
 EDITION = 100
+# Queries take turns: few rows have plans of their own, and under `regress` those of many.
+PLANS = ["off", "regress"]
 # The share that may fail on one side only: a server that refuses everything has no wrong result either.
 UNANSWERED = {"generator": 0.03, "sqlsmith": 0.2}
 
@@ -66,6 +68,7 @@ def put_generated(judge, tally, arguments):
         if number == arguments.first or number % EDITION == 0:
             data = tables.generate(arguments.seed, number // EDITION)
         judge.load(data)
+        judge.ours.set("force_parallel_mode", PLANS[number % len(PLANS)])
         query = queries.generate(arguments.seed, number)
         try:
             verdict = judge.query(query)

@@ -15,6 +15,7 @@ def script(judge, query, tables, verdict):
         query = smallest_query(judge, query, verdict)
         tables = [smallest_table(judge, query, table, verdict) for table in tables if table.name in words(query)]
     statements = [sql for table in tables for sql in table.statements()]
+    statements.append(f"SET force_parallel_mode = {judge.ours.settings['force_parallel_mode']}")
     return "".join(f"{sql};\n" for sql in [*statements, query]) + judge.query(query).said
 
 

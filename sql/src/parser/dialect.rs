@@ -7,7 +7,7 @@ use std::any::TypeId;
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
-use sqlparser::ast::{BinaryOperator, CastKind, Expr, Ident, ObjectNamePart};
+use sqlparser::ast::{BinaryOperator, CastKind, Expr, Ident, ObjectNamePart, UnaryOperator};
 use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
@@ -63,6 +63,13 @@ fn typed_literal(p: &mut Parser) -> Result<Expr, ParserError> {
     Ok(Expr::Cast { kind: CastKind::DoubleColon, expr, data_type, array: false, format: None })
 }
 
+/// These operators bind less than `+` does: `|/ 16 + 9` is 5.
+fn prefixed(p: &mut Parser, op: UnaryOperator) -> Result<Expr, ParserError> {
+    p.advance_token();
+    let expr = p.parse_subexpr(PostgreSqlDialect {}.prec_value(Precedence::PgOther))?;
+    Ok(Expr::UnaryOp { op, expr: Box::new(expr) })
+}
+
 macro_rules! as_in_postgres {
     ($($name:ident($($argument:ident: $ty:ty)?) -> $answer:ty;)+) => {
         $(fn $name(&self $(, $argument: $ty)?) -> $answer {
@@ -84,7 +91,14 @@ impl Dialect for Bounded {
         if self.tries_name.take() && !is_name() {
             return Some(Err(ParserError::ParserError(String::new())));
         }
-        let Token::Word(word) = &p.peek_token_ref().token else { return None };
+        let word = match &p.peek_token_ref().token {
+            Token::Word(word) => word,
+            Token::AtSign => return Some(prefixed(p, UnaryOperator::PGAbs)),
+            Token::PGSquareRoot => return Some(prefixed(p, UnaryOperator::PGSquareRoot)),
+            Token::PGCubeRoot => return Some(prefixed(p, UnaryOperator::PGCubeRoot)),
+            Token::Tilde => return Some(prefixed(p, UnaryOperator::BitwiseNot)),
+            _ => return None,
+        };
         let is_typed = matches!(word.keyword, Keyword::NoKeyword | Keyword::NAME)
             && matches!(p.peek_nth_token_ref(1).token, Token::SingleQuotedString(_));
         is_typed.then(|| typed_literal(p))
@@ -109,6 +123,30 @@ impl Dialect for Bounded {
         })
     }
 
+    /// `~`, `~~` and `OPERATOR(…)` bind as any other operator does, not as `=`: `a = b ~ c` is `a = (b ~ c)`.
+    fn get_next_precedence(&self, p: &Parser) -> Option<Result<u8, ParserError>> {
+        use Token as T;
+        let is_other = match &p.peek_token_ref().token {
+            T::Word(w) => w.keyword == Keyword::OPERATOR,
+            // What stands in the brackets of ANY is read only as far as it binds tighter than the operator.
+            T::Tilde
+            | T::TildeAsterisk
+            | T::ExclamationMarkTilde
+            | T::ExclamationMarkTildeAsterisk
+            | T::DoubleTilde
+            | T::DoubleTildeAsterisk
+            | T::ExclamationMarkDoubleTilde
+            | T::ExclamationMarkDoubleTildeAsterisk => !matches!(&p.peek_nth_token_ref(1).token,
+                T::Word(w) if matches!(w.keyword, Keyword::ANY | Keyword::SOME | Keyword::ALL)),
+            _ => false,
+        };
+        if is_other {
+            Some(Ok(self.prec_value(Precedence::PgOther)))
+        } else {
+            PostgreSqlDialect {}.get_next_precedence(p)
+        }
+    }
+
     fn is_identifier_generating_function_name(&self, name: &Ident, before: &[ObjectNamePart]) -> bool {
         name.value == super::parts::MARK && !before.is_empty()
     }
@@ -129,7 +167,6 @@ impl Dialect for Bounded {
         supports_unicode_string_literal() -> bool;
         is_reserved_for_identifier(kw: Keyword) -> bool;
         is_custom_operator_part(ch: char) -> bool;
-        get_next_precedence(parser: &Parser) -> Option<Result<u8, ParserError>>;
         supports_filter_during_aggregation() -> bool;
         supports_group_by_expr() -> bool;
         prec_value(prec: Precedence) -> u8;

@@ -12,7 +12,7 @@ pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(tails::plain(dropped(
         record_aliases(array_types(tokens)),
     ))))));
-    search::plain(inherited::plain(fields::plain(double_equals(precise_intervals(tokens)))))
+    search::plain(inherited::plain(fields::plain(double_equals(is_null(precise_intervals(tokens))))))
 }
 
 /// The keyword that a token is, if it stands without quotes.
@@ -172,6 +172,26 @@ fn quantified(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         }
     }
     tokens
+}
+
+/// `x ISNULL` is `x IS NULL`: sqlparser would take it for an alias.
+fn is_null(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    let is_word = |t: &TokenWithSpan| matches!(&t.token, Token::Word(w) if w.quote_style.is_none() && w.value.eq_ignore_ascii_case("isnull"));
+    if !tokens.iter().any(is_word) {
+        return tokens;
+    }
+    let name_follows = |t: &TokenWithSpan| t.token == Token::Period || keyword(t) == Keyword::AS;
+    let mut plain = Vec::with_capacity(tokens.len() + 1);
+    for (at, token) in tokens.iter().enumerate() {
+        let is_test = is_word(token)
+            && !tokens[..at].iter().rev().find(significant).is_some_and(name_follows)
+            && tokens[at + 1..].iter().find(significant).is_none_or(|t| t.token != Token::LParen);
+        match is_test {
+            true => plain.extend(["IS", "NULL"].map(|word| TokenWithSpan::new(Token::make_keyword(word), token.span))),
+            false => plain.push(token.clone()),
+        }
+    }
+    plain
 }
 
 /// `==` is an operator that PostgreSQL has not.

@@ -17,12 +17,13 @@ use datafusion::logical_expr::{
     BinaryExpr, Case, Expr, ExprSchemable, Join, Like, LogicalPlan, LogicalPlanBuilder, Operator, Union,
 };
 use datafusion::scalar::ScalarValue;
-use sightline_storage::types::SqlType;
+use sightline_storage::types::{PG_TYPE, SqlType};
 
 use super::elements::elementwise;
 use super::kernel::{Body, Kernel};
 use super::operators::compares;
 use super::pass::over_node;
+use super::told::column_type;
 
 /// Functions that take values of any type as they are.
 const ANY_TYPE: [&str; 18] = [
@@ -46,13 +47,23 @@ const ANY_TYPE: [&str; 18] = [
     "to_jsonb",
 ];
 
+/// Functions that answer one of their arguments.
+const CHOOSING: [&str; 3] = ["coalesce", "greatest", "least"];
+
+/// The length of what `coalesce`, CASE or `min` make of a `character`: its values may have any. No field says so beyond this pass.
+const ANY_LENGTH: u32 = 0;
+
 /// Rewrites a plan fresh from the planner.
 pub(super) fn insignificant(plan: LogicalPlan) -> Result<LogicalPlan> {
     // What stands above columns that have become longer has another type, too.
     let stale = Cell::new(false);
+    let mut any_padded = false;
     plan.transform_up_with_subqueries(|node| {
         let node = if stale.get() { node.recompute_schema()? } else { node };
-        let node = over_node(node, rewrite)?;
+        let marked = if any_padded { marked_inputs(&node)? } else { None };
+        any_padded =
+            any_padded || node.schema().fields().iter().any(|f| matches!(SqlType::of_field(f), SqlType::Char(_)));
+        let node = over_node(node, |expr, schema| rewrite(expr, marked.as_ref().unwrap_or(schema)))?;
         let node = node.transform_data(|node| match node {
             LogicalPlan::Join(join) => Ok(joined(join)),
             LogicalPlan::Union(union) => {
@@ -72,11 +83,68 @@ pub(super) fn insignificant_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     expr.transform_up(|e| rewrite(e, schema)).map(|t| t.data)
 }
 
+/// The columns that a node stands over, if some of them are a `character` and do not say so.
+fn marked_inputs(node: &LogicalPlan) -> Result<Option<DFSchema>> {
+    let (mut all, mut any) = (DFSchema::empty(), false);
+    for input in node.inputs() {
+        let fields = input.schema().iter().enumerate().map(|(n, (relation, field))| {
+            let mut field = field.clone();
+            if hides_padding(input, n) {
+                Arc::make_mut(&mut field)
+                    .metadata_mut()
+                    .insert(PG_TYPE.to_string(), SqlType::Char(ANY_LENGTH).encode());
+                any = true;
+            }
+            (relation.cloned(), field)
+        });
+        all.merge(&DFSchema::new_with_metadata(fields.collect(), Default::default())?);
+    }
+    Ok(any.then_some(all))
+}
+
+/// Whether the n-th column of a plan is a `character` that passes for a text.
+fn hides_padding(plan: &LogicalPlan, n: usize) -> bool {
+    plan.schema().fields().get(n).is_some_and(|field| SqlType::of_field(field) == SqlType::Text)
+        && matches!(column_type(plan, n), Some(SqlType::Char(_)))
+}
+
+/// What a CASE, `coalesce`, `greatest` or `least` chooses among, but for literals without a type. The first decides the type.
+fn choices(expr: &Expr) -> impl Iterator<Item = &Expr> {
+    let all = match expr {
+        Expr::Case(case) => {
+            case.else_expr.iter().chain(case.when_then_expr.iter().map(|(_, then)| then)).map(AsRef::as_ref).collect()
+        }
+        Expr::ScalarFunction(call) if CHOOSING.contains(&call.name()) => call.args.iter().collect(),
+        _ => Vec::new(),
+    };
+    all.into_iter().filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null | ScalarValue::Utf8(_), None)))
+}
+
+/// A choice whose type is `text` takes a `character` as one.
+fn chosen_as_text(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
+    if !choices(&expr)
+        .next()
+        .is_some_and(|first| matches!(type_of(first, schema), Some(SqlType::Text | SqlType::Varchar(_))))
+    {
+        return Transformed::no(expr);
+    }
+    let changed = match &mut expr {
+        Expr::Case(case) => trim_all(case.when_then_expr.iter_mut().map(|(_, then)| then.as_mut()), schema),
+        Expr::ScalarFunction(call) => trim_all(&mut call.args, schema),
+        _ => false,
+    };
+    Transformed::new_transformed(expr, changed)
+}
+
 /// The type of an expression. A cast has that which it casts to: what it casts may have left a mark on its field.
 fn type_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
     match expr {
         Expr::Cast(cast) => Some(SqlType::of_field(&cast.field)),
         Expr::Alias(alias) => type_of(&alias.expr, schema),
+        Expr::ScalarSubquery(query) if hides_padding(&query.subquery, 0) => Some(SqlType::Char(ANY_LENGTH)),
+        other if choices(other).next().is_some_and(|first| length(first, schema).is_some()) => {
+            Some(SqlType::Char(ANY_LENGTH))
+        }
         other => other.to_field(schema).ok().map(|(_, field)| SqlType::of_field(&field)),
     }
 }
@@ -87,6 +155,11 @@ fn length(expr: &Expr, schema: &DFSchema) -> Option<u32> {
         SqlType::Char(n) => Some(n),
         _ => None,
     }
+}
+
+/// The length of a `character` whose values are all padded to it.
+fn fixed_length(expr: &Expr, schema: &DFSchema) -> Option<u32> {
+    length(expr, schema).filter(|n| *n != ANY_LENGTH)
 }
 
 /// The text of a literal without a type.
@@ -102,7 +175,7 @@ fn joined(mut join: Join) -> Transformed<LogicalPlan> {
     let mut changed = false;
     for (l, r) in &mut join.on {
         let (ours, theirs) = (length(l, join.left.schema()), length(r, join.right.schema()));
-        if ours != theirs {
+        if ours != theirs || ours == Some(ANY_LENGTH) {
             *l = unblank(std::mem::take(l), join.left.schema());
             *r = unblank(std::mem::take(r), join.right.schema());
             changed = true;
@@ -112,6 +185,10 @@ fn joined(mut join: Join) -> Transformed<LogicalPlan> {
 }
 
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    chosen_as_text(expr, schema).transform_data(|expr| without_blanks(expr, schema))
+}
+
+fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let has_length = |e: &Expr| length(e, schema).is_some();
     Ok(match expr {
         Expr::ScalarFunction(call) if call.func.name() == "nullif" && call.args.iter().any(has_length) => {
@@ -133,10 +210,16 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             let changed = trim_all(&mut call.params.args, schema);
             Transformed::new_transformed(Expr::AggregateFunction(call), changed)
         }
+        // Casts find a length in the field by themselves.
+        Expr::Cast(mut cast) if length(&cast.expr, schema) == Some(ANY_LENGTH) => {
+            *cast.expr = trimmed(std::mem::take(&mut cast.expr));
+            Transformed::yes(Expr::Cast(cast))
+        }
         Expr::BinaryExpr(binary) => binary_expr(binary, schema),
         Expr::InList(mut list) if has_length(&list.expr) => {
-            let n = length(&list.expr, schema).unwrap_or_default();
-            if list.list.iter().all(|e| literal(e).is_some()) {
+            if let Some(n) = fixed_length(&list.expr, schema)
+                && list.list.iter().all(|e| literal(e).is_some())
+            {
                 list.list = list.list.into_iter().map(|e| padded(e, n)).collect();
                 return Ok(Transformed::yes(Expr::InList(list)));
             }
@@ -176,7 +259,7 @@ fn null_if(mut call: ScalarFunction, schema: &DFSchema) -> Transformed<Expr> {
     let Ok([a, b]) = <[Expr; 2]>::try_from(std::mem::take(&mut call.args)) else {
         return Transformed::no(Expr::ScalarFunction(call));
     };
-    if let (Some(n), Some(_)) = (length(&a, schema), literal(&b)) {
+    if let (Some(n), Some(_)) = (fixed_length(&a, schema), literal(&b)) {
         call.args = vec![a, padded(b, n)];
         return Transformed::yes(Expr::ScalarFunction(call));
     }
@@ -289,12 +372,12 @@ fn padded_text(text: &str, n: u32) -> String {
 fn in_subquery(query: InSubquery, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let InSubquery { expr, mut subquery, negated } = query;
     let inner = subquery.subquery.schema().clone();
-    let item = inner.fields().first().map(|f| SqlType::of_field(f));
-    let theirs = match item {
+    let theirs = match inner.fields().first().map(|f| SqlType::of_field(f)) {
         Some(SqlType::Char(n)) => Some(n),
+        Some(_) if hides_padding(&subquery.subquery, 0) => Some(ANY_LENGTH),
         _ => None,
     };
-    if length(&expr, schema) == theirs {
+    if length(&expr, schema) == theirs && theirs != Some(ANY_LENGTH) {
         return Ok(Transformed::no(Expr::InSubquery(InSubquery { expr, subquery, negated })));
     }
     if theirs.is_some() {
@@ -327,7 +410,7 @@ fn takes_any(name: &str) -> bool {
         || ["array_", "any_", "all_", "reg", "json", "row_"].iter().any(|prefix| name.starts_with(prefix))
 }
 
-fn trim_all(args: &mut [Expr], schema: &DFSchema) -> bool {
+fn trim_all<'a>(args: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
     let mut changed = false;
     for arg in args {
         if length(arg, schema).is_some() {
@@ -347,9 +430,11 @@ fn binary_expr(mut binary: BinaryExpr, schema: &DFSchema) -> Transformed<Expr> {
     if left.is_none() && right.is_none() {
         return Transformed::no(Expr::BinaryExpr(binary));
     }
-    let equality = matches!(binary.op, Operator::Eq | Operator::NotEq);
+    let equality = matches!(binary.op, Operator::Eq | Operator::NotEq) && left.or(right) != Some(ANY_LENGTH);
     match (left, right) {
-        (Some(a), Some(b)) if compares && a == b => return Transformed::no(Expr::BinaryExpr(binary)),
+        (Some(a), Some(b)) if compares && a == b && a != ANY_LENGTH => {
+            return Transformed::no(Expr::BinaryExpr(binary));
+        }
         (Some(n), None) if equality && literal(&binary.right).is_some() => {
             *binary.right = padded(std::mem::take(&mut binary.right), n);
         }

@@ -55,7 +55,7 @@ fn source_type(expr: &Expr, schema: &DFSchema) -> Result<SqlType> {
 }
 
 fn constant(ctx: &QueryContext, expr: Expr, schema: &DFSchema) -> Result<ScalarValue> {
-    let ready = ctx.database.plan.ready(&ctx.settings, true);
+    let ready = ctx.database.plan.ready(&ctx.settings, super::shared::Parallelism::Serial);
     let props = ready.state.execution_props();
     let simplifier = ExprSimplifier::new(
         datafusion::logical_expr::simplify::SimplifyContext::builder()
@@ -94,7 +94,7 @@ fn has_coalesce(expr: &Expr) -> Result<bool> {
 /// # Errors
 /// 42804 and other errors of types.
 pub fn compile(ctx: &QueryContext, expr: Expr, schema: &DFSchema) -> Result<Arc<dyn PhysicalExpr>> {
-    let ready = ctx.database.plan.ready(&ctx.settings, true);
+    let ready = ctx.database.plan.ready(&ctx.settings, super::shared::Parallelism::Serial);
     let simplifier = ExprSimplifier::new(
         datafusion::logical_expr::simplify::SimplifyContext::builder()
             .with_config_options(Arc::clone(ready.state.config_options()))

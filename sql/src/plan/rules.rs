@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::DataType;
+use arrow::datatypes::{DataType, Field};
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
 use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
@@ -52,7 +52,7 @@ pub(super) fn physical() -> Vec<Physical> {
             "FilterPushdown(Post)" => |rule, plan, config| namesakes::gated(rule, each_its_own_top(plan)?, config),
             "EnsureRequirements" => |rule, plan, config| rule.optimize(super::padded::marked(plan)?, config),
             "ProjectionPushdown" => namesakes::not_past_filters,
-            "SanityCheckPlan" => |rule, plan, config| rule.optimize(all_groups(plan)?, config),
+            "SanityCheckPlan" => |rule, plan, config| rule.optimize(merged_in_order(all_groups(plan)?)?, config),
             "aggregate_statistics" => not_of_filters_or_sums,
             _ => return rule,
         };
@@ -124,16 +124,28 @@ fn next_to_sort(offset: &Limit, input: &Arc<LogicalPlan>) -> Result<Option<Logic
 
 /// By groups, `sum(a / b) FILTER (WHERE b <> 0)` would divide in all rows.
 fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    // A CASE forgets what else a text is.
+    let is_plain = |field: &Field| {
+        let ty = field.data_type();
+        ty.is_numeric() || [NUMERIC, DataType::Boolean].contains(ty) || (ty.is_string() && field.metadata().is_empty())
+    };
+    let mut changed = false;
     if let Expr::AggregateFunction(call) = &mut expr
-        && let (Some(filter), [arg], []) = (&call.params.filter, &mut call.params.args[..], &call.params.order_by[..])
-        && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
-        && arg.get_type(schema).is_ok_and(|ty| ty.is_numeric() || [NUMERIC, DataType::Boolean].contains(&ty))
-        && !filter.is_volatile()
+        && let Some(filter) = call.params.filter.as_ref().filter(|filter| !filter.is_volatile())
+        // With DISTINCT the order is that of the argument, and has to look like it.
+        && (call.params.order_by.is_empty() || !call.params.distinct)
     {
-        *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
-        return Ok(Transformed::yes(expr));
+        for arg in &mut call.params.args {
+            if arg.any_column_refs()
+                && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
+                && arg.to_field(schema).is_ok_and(|(_, field)| is_plain(&field))
+            {
+                *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
+                changed = true;
+            }
+        }
     }
-    Ok(Transformed::no(expr))
+    Ok(Transformed::new_transformed(expr, changed))
 }
 
 fn extreme(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
@@ -180,6 +192,19 @@ fn all_groups(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     };
     let done = plan.transform_up(|node| match node.downcast_ref::<AggregateExec>() {
         Some(groups) if fails(groups) => Ok(Transformed::yes(Arc::new(groups.with_new_limit_options(None)) as _)),
+        _ => Ok(Transformed::no(node)),
+    });
+    done.data()
+}
+
+/// A branch of a union is not sorted by a key that is a call of constants in it; above the union nobody knows that any more.
+fn merged_in_order(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let done = plan.transform_up(|node| match node.downcast_ref::<SortPreservingMergeExec>() {
+        Some(merge) if !merge.input().properties().eq_properties.ordering_satisfy(merge.expr().clone())? => {
+            let sorted = SortExec::new(merge.expr().clone(), merge.input().clone()).with_preserve_partitioning(true);
+            let merged = SortPreservingMergeExec::new(merge.expr().clone(), Arc::new(sorted)).with_fetch(merge.fetch());
+            Ok(Transformed::yes(Arc::new(merged) as _))
+        }
         _ => Ok(Transformed::no(node)),
     });
     done.data()

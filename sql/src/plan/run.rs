@@ -20,6 +20,7 @@ use sightline_storage::error::{Error, Result};
 use sightline_storage::types::SqlType;
 
 use super::past::PastTable;
+use super::shared::Parallelism;
 use super::yielding::yielding;
 use super::{Planned, QueryContext, shared};
 use crate::answer::{Column, RowStream};
@@ -92,8 +93,13 @@ async fn optimized(
         }
     };
     let optimized = super::counts::computed(ctx, optimized).await?;
-    let ready =
-        if is_small(ctx, &optimized, &ready.state) { ctx.database.plan.ready(&ctx.settings, true) } else { ready };
+    let ready = match ctx.settings.get("force_parallel_mode") {
+        Some("regress") => ctx.database.plan.ready(&ctx.settings, Parallelism::Regress),
+        Some("off") if is_small(ctx, &optimized, &ready.state) => {
+            ctx.database.plan.ready(&ctx.settings, Parallelism::Serial)
+        }
+        _ => ready,
+    };
     let physical =
         ready.state.query_planner().create_physical_plan(&optimized, &ready.state).await.map_err(from_datafusion)?;
     let task = ready.task(&ctx.memory, ctx.database.plan.runtime())?;

@@ -61,6 +61,22 @@ const ARRAY_MEMORY_MIN: u64 = 4 << 30;
 const GROUPS_SHARE: f64 = 0.3;
 const GROUPS_ROWS: usize = 32 * 1024;
 
+/// What is a batch, and a side of a join that is too large for one hash table, under [`Parallelism::Regress`].
+const REGRESS_BATCH_ROWS: usize = 3;
+const REGRESS_BUILD_BYTES: usize = 128;
+const REGRESS_BUILD_ROWS: usize = 8;
+
+/// In how many partitions a plan runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Parallelism {
+    /// In one: for few rows.
+    Serial,
+    /// In one for each thread.
+    Parallel,
+    /// `force_parallel_mode = regress`: a dozen rows are planned and run as millions would be, so that tests meet those plans.
+    Regress,
+}
+
 /// The planning state of a node.
 pub struct Shared {
     runtime: Arc<RuntimeEnv>,
@@ -76,8 +92,8 @@ pub struct Shared {
     pub(crate) catalog_rows: KeptRows,
 }
 
-/// By the settings that planning reads, and whether they are for small plans.
-type States = HashMap<(Arc<str>, bool), Arc<Ready>>;
+/// By the settings that planning reads, and how their plans run.
+type States = HashMap<(Arc<str>, Parallelism), Arc<Ready>>;
 
 /// A state, made once: it holds large maps of functions.
 pub(super) struct Ready {
@@ -141,12 +157,12 @@ impl Shared {
 
     /// The state for these settings, for plans of any size.
     pub(super) fn state(&self, settings: &Settings) -> Arc<Ready> {
-        self.ready(settings, false)
+        self.ready(settings, Parallelism::Parallel)
     }
 
-    /// The state for these settings; `small` plans run in one partition.
-    pub(super) fn ready(&self, settings: &Settings, small: bool) -> Arc<Ready> {
-        let key = (settings.format_key().clone(), small);
+    /// The state for these settings, whose plans run so.
+    pub(super) fn ready(&self, settings: &Settings, parallelism: Parallelism) -> Arc<Ready> {
+        let key = (settings.format_key().clone(), parallelism);
         let mut states = self.states.lock();
         if let Some(found) = states.get(&key) {
             return found.clone();
@@ -154,14 +170,14 @@ impl Shared {
         if states.len() >= STATES_MAX {
             states.clear();
         }
-        let made = Arc::new(self.make(settings, small));
+        let made = Arc::new(self.make(settings, parallelism));
         states.insert(key, made.clone());
         made
     }
 
-    fn make(&self, settings: &Settings, small: bool) -> Ready {
+    fn make(&self, settings: &Settings, parallelism: Parallelism) -> Ready {
         let mut config = SessionConfig::new()
-            .with_target_partitions(if small { 1 } else { self.threads })
+            .with_target_partitions(if parallelism == Parallelism::Serial { 1 } else { self.threads })
             .with_information_schema(false)
             .with_create_default_catalog_and_schema(false);
         let options = config.options_mut();
@@ -175,8 +191,6 @@ impl Shared {
         // Logical and physical expressions do not agree on what can be NULL, as of `b IS TRUE`.
         options.execution.skip_physical_aggregate_schema_check = true;
         options.execution.collect_statistics = true;
-        // A simplified expression may differ from the written one in whether it can be NULL, which harms no aggregate.
-        options.execution.skip_physical_aggregate_schema_check = true;
         options.execution.sort_spill_reservation_bytes = self.sort_reserve;
         if self.threads <= FEW_THREADS {
             options.optimizer.hash_join_single_partition_threshold = BUILD_BYTES_MAX;
@@ -188,6 +202,12 @@ impl Shared {
             options.execution.perfect_hash_join_min_key_density = ARRAY_DENSITY;
         }
         options.explain.logical_plan_only = false;
+        if parallelism == Parallelism::Regress {
+            options.execution.skip_partial_aggregation_probe_rows_threshold = REGRESS_BATCH_ROWS;
+            options.optimizer.hash_join_single_partition_threshold = REGRESS_BUILD_BYTES;
+            options.optimizer.hash_join_single_partition_threshold_rows = REGRESS_BUILD_ROWS;
+            config = config.with_batch_size(REGRESS_BATCH_ROWS).with_target_partitions(self.threads.max(2));
+        }
         let mut rules = Analyzer::new().rules;
         rules.push(Arc::new(Meaning::new(settings.format())));
         let mut builder = SessionStateBuilder::new()

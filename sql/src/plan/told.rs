@@ -64,7 +64,7 @@ fn is_of_catalog(ty: &SqlType) -> bool {
 }
 
 /// None for a literal without a type.
-fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
+pub(super) fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
     match plan {
         LogicalPlan::Projection(node) => expr_type(node.expr.get(n)?, &node.input),
         LogicalPlan::SubqueryAlias(node) => column_type(&node.input, n),
@@ -137,6 +137,10 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
         },
         Expr::AggregateFunction(call) if call.func.name() == "array_agg" => {
             array_of(expr_type(call.params.args.first()?, input)?)
+        }
+        Expr::AggregateFunction(call) if matches!(call.func.name(), "min" | "max") => {
+            let padded = expr_type(call.params.args.first()?, input).filter(|ty| matches!(ty, SqlType::Char(_)));
+            padded.or_else(|| known(expr, input))
         }
         Expr::ScalarSubquery(query) => column_type(&query.subquery, 0),
         _ => known(expr, input),

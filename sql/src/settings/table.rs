@@ -138,6 +138,13 @@ pub(super) static SETTINGS: &[Setting] = &[
         LOCALE,
         "Sets the number of digits displayed for floating-point values.",
     ),
+    user(
+        "force_parallel_mode",
+        Kind::Enum(&["off", "on", "regress"]),
+        "off",
+        "Developer Options",
+        "Forces use of parallel query facilities.",
+    ),
     timeout(
         "idle_in_transaction_session_timeout",
         "Sets the maximum allowed idle time between queries, when in a transaction.",

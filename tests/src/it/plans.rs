@@ -10,6 +10,7 @@ use crate::support::{Outcome, ensure, trial};
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("plans::of_aggregates", aggregates));
+    trials.push(trial("plans::of_many_rows_for_few", forced_parallel));
 }
 
 /// The lines of a plan that name an operator.
@@ -33,5 +34,21 @@ async fn aggregates() -> Outcome {
         analyzed(&mut client, "SELECT g, avg(s), count(*) AS c FROM t GROUP BY g ORDER BY c DESC, g LIMIT 10").await?;
     let (average, sort) = (plan.find("avg("), plan.find("TopK"));
     ensure!(average.is_some() && average < sort, "averages are computed for ten rows: {plan}");
+    Ok(())
+}
+
+/// Half of the random queries count on it.
+async fn forced_parallel() -> Outcome {
+    let server = Server::fresh()?;
+    let mut client = server.connect().await?;
+    client.simple("CREATE TABLE t AS SELECT i, i % 7 AS g FROM generate_series(1, 100) s(i)").await?;
+    let sql = "SELECT a.g, count(*) FROM t a JOIN t b ON a.i = b.g GROUP BY a.g";
+    for (mode, partitioned) in [("off", false), ("regress", true)] {
+        client.simple(&format!("SET force_parallel_mode = {mode}")).await?;
+        let plan = analyzed(&mut client, sql).await?;
+        for sign in ["HashJoinExec: mode=Partitioned", "AggregateExec: mode=Partial"] {
+            ensure!(plan.contains(sign) == partitioned, "{sign} under {mode}: {plan}");
+        }
+    }
     Ok(())
 }

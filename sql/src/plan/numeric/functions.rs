@@ -18,7 +18,7 @@ use datafusion::scalar::ScalarValue;
 use sightline_functions::aggregate;
 use sightline_functions::numeric::{self, is_ours, targets};
 
-use super::{is_numeric, operator, unify};
+use super::{is_exact, is_numeric, operator, unify};
 use crate::plan::enums::bare;
 use crate::plan::kernel::Kernel;
 
@@ -79,7 +79,9 @@ impl Wrapper {
             Kind::United => {
                 let exact = unify::common(&types.iter().map(open).collect::<Vec<_>>());
                 let common = exact.or_else(|| beside_literals(types))?;
-                Some(vec![common; types.len()])
+                // `nullif` answers what `=` takes, which is a double of a numeric beside any float.
+                let widened = common == DataType::Float32 && self.name() == "nullif" && is_exact(&types[0]);
+                Some(vec![if widened { DataType::Float64 } else { common }; types.len()])
             }
             Kind::Lists => {
                 let common = unify::common(&types.iter().map(|t| open(item(t))).collect::<Vec<_>>())?;
@@ -219,6 +221,7 @@ impl ScalarUDFImpl for Wrapper {
         let types = match (self.kind, self.targets(types)) {
             // Arrow knows no cast to what they are converted to: that is done beforehand.
             (Kind::Floats, Some(_)) => return Ok(types.to_vec()),
+            (Kind::United, Some(_)) if types.iter().any(is_numeric) => return Ok(types.to_vec()),
             (Kind::United | Kind::Lists, Some(targets)) if targets.iter().any(|t| is_numeric(item(t))) => {
                 return Ok(types.to_vec());
             }

@@ -20,7 +20,8 @@ pub(super) fn common(types: &[DataType]) -> Option<DataType> {
         return None;
     }
     if known.iter().any(|t| t.is_floating()) {
-        return known.iter().all(|t| t.is_floating() || number(t)).then_some(DataType::Float64);
+        let widest = if known.contains(&&DataType::Float64) { DataType::Float64 } else { DataType::Float32 };
+        return known.iter().all(|t| t.is_floating() || number(t)).then_some(widest);
     }
     if !known.iter().all(|t| number(t)) {
         return None;
@@ -66,6 +67,7 @@ pub(super) fn converted(expr: Expr, from: &DataType, to: &DataType) -> Result<Ex
         _ if from == to => expr,
         to if is_numeric(to) => as_numeric(expr, from),
         DataType::Float64 => as_float(expr, from),
+        DataType::Float32 => cast(moved(expr, from, to), to.clone()),
         to => cast(expr, to.clone()),
     })
 }

@@ -7,6 +7,7 @@ use datafusion::sql::sqlparser::ast::{
 };
 use sightline_storage::error::{Error, Result, SqlState};
 
+use super::placement::has_aggregate;
 use crate::parser::grouping::{CUBE, DISTINCT, EMPTY, ROLLUP, SETS};
 
 /// PostgreSQL's limit.
@@ -24,6 +25,13 @@ type Set = Vec<Expr>;
 /// 54001 for too many sets, 54011 for a CUBE of too many columns.
 pub(super) fn expand(select: &mut Select) -> Result<()> {
     let GroupByExpr::Expressions(exprs, _) = &mut select.group_by else { return Ok(()) };
+    if exprs.is_empty()
+        && select.having.as_ref().is_some_and(|e| !has_aggregate(e) && !has_aggregate(&select.projection))
+    {
+        // HAVING by itself makes one group of all rows; for the planner only an aggregate does.
+        exprs.push(Expr::GroupingSets(vec![vec![]]));
+        return Ok(());
+    }
     let special = |e: &Expr| call(e).is_some() || matches!(e, Expr::Tuple(_));
     if !exprs.iter().any(special) {
         return Ok(());

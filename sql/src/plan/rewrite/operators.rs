@@ -43,23 +43,11 @@ fn negative(inner: &Expr) -> Option<Expr> {
 
 /// The smallest `bigint`, whose digits alone are none.
 fn smallest(digits: &str) -> Expr {
-    Expr::Cast {
-        kind: ast::CastKind::Cast,
-        expr: Box::new(Expr::value(Value::SingleQuotedString(format!("-{digits}")))),
-        data_type: ast::DataType::BigInt(None),
-        array: false,
-        format: None,
-    }
+    cast(&Expr::value(Value::SingleQuotedString(format!("-{digits}"))), ast::DataType::BigInt(None))
 }
 
-fn double(expr: &Expr) -> Expr {
-    Expr::Cast {
-        kind: ast::CastKind::Cast,
-        expr: Box::new(expr.clone()),
-        data_type: ast::DataType::DoublePrecision,
-        array: false,
-        format: None,
-    }
+fn cast(expr: &Expr, data_type: ast::DataType) -> Expr {
+    Expr::Cast { kind: ast::CastKind::Cast, expr: Box::new(expr.clone()), data_type, array: false, format: None }
 }
 
 /// `@ x`, `|/ x`, `||/ x` and `~ x` are functions to DataFusion.
@@ -69,12 +57,13 @@ pub(super) fn unary(op: ast::UnaryOperator, inner: &Expr) -> Option<Expr> {
         U::Minus => return negative(inner),
         U::PGAbs => call("abs", vec![inner.clone()]),
         // These two are of doubles only.
-        U::PGSquareRoot => call("sqrt", vec![double(inner)]),
-        U::PGCubeRoot => call("cbrt", vec![double(inner)]),
+        U::PGSquareRoot => call("sqrt", vec![cast(inner, ast::DataType::DoublePrecision)]),
+        U::PGCubeRoot => call("cbrt", vec![cast(inner, ast::DataType::DoublePrecision)]),
         U::BitwiseNot => Expr::Nested(Box::new(Expr::BinaryOp {
             left: Box::new(inner.clone()),
             op: BinaryOperator::PGBitwiseXor,
-            right: Box::new(integer(Expr::value(Value::Number("-1".to_string(), false)))),
+            // The narrowest, so that the type stays.
+            right: Box::new(cast(&Expr::value(Value::Number("-1".to_string(), false)), ast::DataType::SmallInt(None))),
         })),
         _ => return None,
     })

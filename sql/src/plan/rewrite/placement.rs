@@ -78,6 +78,20 @@ pub(super) fn check(select: &Select) -> Result<()> {
     })
 }
 
+/// Whether an aggregate is called outside of subqueries.
+pub(super) fn has_aggregate(thing: &impl Visit) -> bool {
+    let mut found = false;
+    let looked = each(thing, |f| {
+        found |= is_aggregate(f);
+        Ok(())
+    });
+    looked.is_ok() && found
+}
+
+fn is_aggregate(f: &Function) -> bool {
+    f.over.is_none() && AGGREGATES.contains(&plain_name(f))
+}
+
 /// What a number in GROUP BY stands for.
 fn positioned<'a>(expr: &'a Expr, list: &'a [SelectItem]) -> &'a Expr {
     let Expr::Value(v) = expr else { return expr };
@@ -91,7 +105,7 @@ fn positioned<'a>(expr: &'a Expr, list: &'a [SelectItem]) -> &'a Expr {
 
 fn refuse(expr: &Expr, place: &str) -> Result<()> {
     each(expr, |f| {
-        if f.over.is_none() && AGGREGATES.contains(&plain_name(f)) {
+        if is_aggregate(f) {
             let text = format!("aggregate functions are not allowed in {place}");
             return Err(Error::new(SqlState::GROUPING_ERROR, text));
         }

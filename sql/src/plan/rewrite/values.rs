@@ -53,7 +53,7 @@ pub(super) fn typed(values: &mut ast::Values) {
 /// Cells of one type with different modifiers, or some with none, are of the type without one.
 fn without_modifiers(values: &mut ast::Values, column: usize) {
     let types = values.rows.iter().filter_map(|row| shown_type(&row[column]).and_then(|t| sql_type(&t).ok()));
-    let types = types.collect::<Vec<_>>();
+    let types = types.filter(|t| *t != SqlType::Integer).collect::<Vec<_>>();
     let Some(first) = types.first() else { return };
     let plain = match first {
         SqlType::Varchar(_) => DataType::Varchar(None),
@@ -75,8 +75,11 @@ fn without_modifiers(values: &mut ast::Values, column: usize) {
         return;
     }
     for row in &mut values.rows {
-        if shown_type(&row[column]).is_some() {
-            let expr = Box::new(row[column].clone());
+        if shown_type(&row[column]).is_some_and(|t| sql_type(&t).is_ok_and(|t| alike(&t))) {
+            // A cast to `numeric` alone would leave the mark of the modifiers.
+            let cell = row[column].clone();
+            let marked = shown_type(&cell).is_some_and(|t| matches!(sql_type(&t), Ok(SqlType::Numeric(Some(_)))));
+            let expr = Box::new(if marked { call("coalesce", vec![cell]) } else { cell });
             row[column] =
                 Expr::Cast { kind: CastKind::Cast, expr, data_type: plain.clone(), array: false, format: None };
         }

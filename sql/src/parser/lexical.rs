@@ -1,27 +1,44 @@
-//! `U&'d\0061ta'`, `U&"d\0061ta"` and their UESCAPE, said as plain literals: sqlparser knows neither the names nor
-//! UESCAPE (<https://www.postgresql.org/docs/15/sql-syntax-lexical.html#SQL-SYNTAX-STRINGS-UESCAPE>). Also finds what is
-//! wrong with the Unicode escapes of `E'…'`, which sqlparser refuses without a reason.
+//! What sqlparser's tokenizer reads otherwise than PostgreSQL's, said plainly in the text
+//! (<https://www.postgresql.org/docs/15/sql-syntax-lexical.html>):
+//!
+//! - `U&'d\0061ta'`, `U&"d\0061ta"` and their UESCAPE, of which it knows neither the names nor UESCAPE;
+//! - in `E'…'` characters that are written as two halves or as their bytes; it refuses these, and wrong escapes without a reason;
+//! - a comment right behind an operator, which it takes for a part of the operator.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use sightline_storage::error::{Error, Result, SqlState};
 
 use super::split::{comment_end, dollar_tag, is_escape_string, is_word, line_end, quoted_end};
+use crate::codec::scalar::text_of;
 
-/// The text with such literals replaced by plain ones, each followed by blanks so that positions stay.
+/// The text with all of these replaced by what is plain, followed by blanks so that positions stay.
 ///
 /// # Errors
-/// 42601, 22025 for wrong escapes.
+/// 42601, 22025 for wrong escapes; 22021 for bytes that are no character.
 pub(super) fn plain(text: &str, offset: usize) -> Result<Cow<'_, str>> {
     let bytes = text.as_bytes();
-    if !bytes.windows(2).any(|w| matches!(w, b"&'" | b"&\"" | b"\\u" | b"\\U")) {
+    if !bytes.windows(2).any(|w| matches!(w, b"&'" | b"&\"" | [b'\\', _] | b"--" | b"/*")) {
         return Ok(text.into());
     }
     let (mut out, mut kept, mut at) = (String::new(), 0, 0);
+    let mut replace = |old: Range<usize>, written: &str| {
+        out.push_str(&text[kept..old.start]);
+        out.push_str(written);
+        kept = old.end;
+        let missing = text[old].chars().count().saturating_sub(written.chars().count());
+        out.extend(std::iter::repeat_n(' ', missing));
+    };
     while at < bytes.len() {
+        if let Some(end) = comment(bytes, at) {
+            if at > 0 && b"+-*/<>=~!@#%^&|`?".contains(&bytes[at - 1]) {
+                replace(at..end, &text[at..end].replace(|c| c != '\n', " "));
+            }
+            at = end;
+            continue;
+        }
         match bytes[at] {
-            b'-' if bytes.get(at + 1) == Some(&b'-') => at = line_end(bytes, at),
-            b'/' if bytes.get(at + 1) == Some(&b'*') => at = comment_end(bytes, at).unwrap_or(bytes.len()),
             b'$' if !(at > 0 && is_word(bytes[at - 1])) => {
                 at += dollar_tag(bytes, at).map_or(1, |tag| {
                     let (opening, rest) = text[at..].split_at(tag);
@@ -30,33 +47,67 @@ pub(super) fn plain(text: &str, offset: usize) -> Result<Cow<'_, str>> {
             }
             quote @ (b'\'' | b'"') => {
                 let escapes = quote == b'\'' && is_escape_string(bytes, at);
-                let end = quoted_end(bytes, at, escapes).unwrap_or(bytes.len());
+                let mut end = quoted_end(bytes, at, escapes).unwrap_or(bytes.len());
                 let error = |e: Wrong| e.error(text, offset);
                 if escapes {
-                    if let Some(written) = check_escapes(&text[at..end], at).map_err(error)? {
-                        out.push_str(&text[kept..at]);
-                        out.push_str(&written);
-                        let missing = text[at..end].chars().count().saturating_sub(written.chars().count());
-                        out.extend(std::iter::repeat_n(' ', missing));
-                        kept = end;
+                    let joined = check_escapes(&text[at..end], at).map_err(error)?;
+                    if let Some(written) = decoded_bytes(joined.as_deref().unwrap_or(&text[at..end]))?.or(joined) {
+                        replace(at..end, &written);
                     }
                 } else if is_unicode(bytes, at) {
                     let literal = Literal { text, quote: at, end, name: quote == b'"' };
-                    let (written, after) = literal.plain().map_err(error)?;
-                    out.push_str(&text[kept..at - 2]);
-                    out.push_str(&written);
-                    let missing = text[at - 2..after].chars().count().saturating_sub(written.chars().count());
-                    out.extend(std::iter::repeat_n(' ', missing));
-                    (kept, at) = (after, after);
-                    continue;
+                    let written;
+                    (written, end) = literal.plain().map_err(error)?;
+                    replace(at - 2..end, &written);
                 }
                 at = end;
             }
             _ => at += 1,
         }
     }
-    out.push_str(&text[kept..]);
-    Ok(out.into())
+    Ok(if kept == 0 { text.into() } else { (out + &text[kept..]).into() })
+}
+
+/// Where the comment ends that starts here, if one does.
+fn comment(bytes: &[u8], at: usize) -> Option<usize> {
+    match bytes.get(at..at + 2)? {
+        b"--" => Some(line_end(bytes, at)),
+        b"/*" => comment_end(bytes, at),
+        _ => None,
+    }
+}
+
+/// The literal of an `E'…'` with `\xe4\xb8\xad` and `\344\270\255` as the characters that these bytes are; none if it has no such.
+fn decoded_bytes(literal: &str) -> Result<Option<String>> {
+    let (mut written, mut rest, mut any) = (Vec::new(), literal.as_bytes(), false);
+    while let Some(&first) = rest.first() {
+        let length = match escaped_byte(rest) {
+            Some((byte @ (0 | 0x80..), length)) => {
+                written.push(byte);
+                any = true;
+                length
+            }
+            _ => {
+                let length = if first == b'\\' { rest.len().min(2) } else { 1 };
+                written.extend(&rest[..length]);
+                length
+            }
+        };
+        rest = &rest[length..];
+    }
+    any.then(|| text_of(&written).map(str::to_string)).transpose()
+}
+
+/// The byte that `\xhh` or `\ooo` at the start stands for, and the length of that escape.
+fn escaped_byte(text: &[u8]) -> Option<(u8, usize)> {
+    let (start, radix) = match text {
+        [b'\\', b'x', ..] => (2, 16),
+        [b'\\', ..] => (1, 8),
+        _ => return None,
+    };
+    let digits = text.iter().take(4).skip(start).map_while(|b| char::from(*b).to_digit(radix));
+    let (value, length) = digits.fold((0, start), |(value, length), digit| (value * radix + digit, length + 1));
+    (length > start).then_some((value.to_le_bytes()[0], length))
 }
 
 /// True for the quote of `U&'…'`.
@@ -275,13 +326,17 @@ mod tests {
             (r"SELECT U&'it''s \\'", r"SELECT 'it''s \'"),
             (r"SELECT 'U&''\0061', $$U&'\0061'$$ -- U&'\0061'", r"SELECT 'U&''\0061', $$U&'\0061'$$ -- U&'\0061'"),
             (r"SELECT E'\u0061\\u'", r"SELECT E'\u0061\\u'"),
+            (r"SELECT E'\xe4\xB8\255\x41\\xe4', '\xe4'", r"SELECT E'中\x41\\xe4' , '\xe4'"),
+            ("SELECT 1-/* 中 */2, 3 /* c */", "SELECT 1- 2, 3 /* c */"),
         ] {
             let said = plain(given, 0).expect(given);
             assert_eq!(said.split_whitespace().collect::<Vec<_>>(), wanted.split_whitespace().collect::<Vec<_>>());
             // What stands behind keeps its place.
             assert_eq!(said.chars().count(), given.chars().count());
         }
-        for wrong in [r"U&'\006'", r"U&'\d83d'", r"U&'a' UESCAPE '+'", r"E'\u061'", r"E'\ud83d'", r"U&'\0000'"] {
+        for wrong in
+            [r"U&'\006'", r"U&'\d83d'", r"U&'a' UESCAPE '+'", r"E'\u061'", r"E'\ud83d'", r"U&'\0000'", r"E'\xe4'"]
+        {
             assert!(plain(wrong, 0).is_err(), "{wrong}");
         }
     }
