@@ -40,7 +40,6 @@ pub mod object;
 pub mod overriding;
 pub(crate) mod parts;
 pub mod plpgsql;
-mod precedence;
 pub(crate) mod rows;
 mod search;
 pub mod sequence;
@@ -335,7 +334,6 @@ fn statements(sql: &str) -> Result<Vec<Arc<Statement>>> {
 /// 42601, 54001.
 pub fn parse_expr(text: &str) -> Result<ast::Expr> {
     let mut expr = with_parser(text, 0, |p| p.parse_expr())?;
-    precedence::mended(&mut expr);
     depth::balance(&mut expr);
     Ok(expr)
 }
@@ -598,7 +596,6 @@ fn insert(p: &mut Parser) -> Result<Body, ParserError> {
         ast::Statement::Insert(mut insert) => {
             overriding::taken(&mut insert);
             as_of::taken(&mut insert);
-            precedence::mended(&mut insert);
             depth::balance(&mut insert);
             Ok(Body::Insert(insert.into()))
         }

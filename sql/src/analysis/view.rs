@@ -24,6 +24,11 @@ pub(crate) fn view(ctx: &QueryContext, view: &ViewDef, pretty: bool) -> Option<S
     let inside = ctx.of_view(view).ok()?;
     let mut query = crate::parser::query(&view.query).ok()?;
     let names = view.columns.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
+    // Aliases are printed from the view's columns, which a segment does not tell.
+    let is_aliased = |item: &SelectItem| matches!(item, SelectItem::ExprWithAlias { .. });
+    if names.is_empty() && query.body.as_select().is_none_or(|select| select.projection.iter().any(is_aliased)) {
+        return None;
+    }
     let mut writer = Writer { ctx, inside: &inside, pretty, named: Vec::new() };
     let with = query.with.take().map_or(Some(String::new()), |with| writer.with(&with))?;
     writer.query(&query, &names).map(|text| format!("{with}{text};"))

@@ -3,7 +3,7 @@
 use datafusion::sql::sqlparser::ast::{self, FromTable, Statement, TableFactor, TableWithJoins, UpdateTableFromKind};
 use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 
-use super::{Body, as_of, depth, precedence, tokens};
+use super::{Body, as_of, depth, tokens};
 
 /// One of both.
 #[derive(Clone, Debug)]
@@ -63,8 +63,6 @@ pub(super) fn of_statement(
     };
     match change {
         Some(mut change) => {
-            precedence::mended(&mut change.selection);
-            precedence::mended(&mut change.assignments);
             depth::balance(&mut change.selection);
             depth::balance(&mut change.assignments);
             Ok(Body::Change(Box::new(change)))

@@ -1,4 +1,5 @@
-//! sqlparser's PostgreSQL dialect, with a bound on its work.
+//! sqlparser's PostgreSQL dialect, with operators that bind as PostgreSQL's do
+//! (<https://www.postgresql.org/docs/15/sql-syntax-lexical.html#SQL-PRECEDENCE>), and with a bound on its work.
 //!
 //! sqlparser tries one reading and then another, so that each level of nesting can double the time, and nothing cancels a parser.
 //! For arguments of functions, which people do nest, the first try is cut short. All else is counted, and given up.
@@ -63,6 +64,17 @@ fn typed_literal(p: &mut Parser) -> Result<Expr, ParserError> {
     Ok(Expr::Cast { kind: CastKind::DoubleColon, expr, data_type, array: false, format: None })
 }
 
+/// `a IS DISTINCT FROM b AND c`: sqlparser would read `b AND c` as the right side.
+fn distinct_from(p: &mut Parser, left: &Expr, precedence: u8) -> Option<Result<Expr, ParserError>> {
+    use Keyword::{DISTINCT, FROM, IS, NOT};
+    let made = match p.parse_keywords(&[IS, DISTINCT, FROM]) {
+        true => Expr::IsDistinctFrom,
+        false if p.parse_keywords(&[IS, NOT, DISTINCT, FROM]) => Expr::IsNotDistinctFrom,
+        false => return None,
+    };
+    Some(p.parse_subexpr(precedence).map(|right| made(Box::new(left.clone()), Box::new(right))))
+}
+
 /// These operators bind less than `+` does: `|/ 16 + 9` is 5.
 fn prefixed(p: &mut Parser, op: UnaryOperator) -> Result<Expr, ParserError> {
     p.advance_token();
@@ -105,7 +117,10 @@ impl Dialect for Bounded {
     }
 
     /// `x * ANY (a)` is good grammar: it is the analysis that wants a truth of the operator.
-    fn parse_infix(&self, p: &mut Parser, left: &Expr, _: u8) -> Option<Result<Expr, ParserError>> {
+    fn parse_infix(&self, p: &mut Parser, left: &Expr, precedence: u8) -> Option<Result<Expr, ParserError>> {
+        if let Some(distinct) = distinct_from(p, left, precedence) {
+            return Some(distinct);
+        }
         let compare_op = match p.peek_token_ref().token {
             Token::Plus => BinaryOperator::Plus,
             Token::Minus => BinaryOperator::Minus,

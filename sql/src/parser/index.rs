@@ -6,7 +6,7 @@ use datafusion::sql::sqlparser::parser::{Parser, ParserError};
 use datafusion::sql::sqlparser::tokenizer::Token;
 
 use super::tokens::{cascade, expect, is_word, name, object, objects, one_of, options, own_name, string, words};
-use super::{Body, depth, key, precedence, unsupported};
+use super::{Body, depth, key, unsupported};
 
 /// A statement about indexes.
 #[derive(Clone, Debug)]
@@ -157,7 +157,6 @@ pub(super) fn create(p: &mut Parser, unique: bool) -> Result<Body, ParserError> 
 }
 
 fn mended(mut expr: ast::Expr) -> ast::Expr {
-    precedence::mended(&mut expr);
     depth::balance(&mut expr);
     expr
 }

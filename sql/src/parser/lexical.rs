@@ -79,7 +79,8 @@ fn comment(bytes: &[u8], at: usize) -> Option<usize> {
 
 /// The literal of an `E'…'` with `\xe4\xb8\xad` and `\344\270\255` as the characters that these bytes are; none if it has no such.
 fn decoded_bytes(literal: &str) -> Result<Option<String>> {
-    let (mut written, mut rest, mut any) = (Vec::new(), literal.as_bytes(), false);
+    let Some(open) = literal.strip_suffix('\'') else { return Ok(None) };
+    let (mut written, mut rest, mut any) = (Vec::new(), open.as_bytes(), false);
     while let Some(&first) = rest.first() {
         let length = match escaped_byte(rest) {
             Some((byte @ (0 | 0x80..), length)) => {
@@ -95,7 +96,7 @@ fn decoded_bytes(literal: &str) -> Result<Option<String>> {
         };
         rest = &rest[length..];
     }
-    any.then(|| text_of(&written).map(str::to_string)).transpose()
+    any.then(|| text_of(&written).map(|open| format!("{open}'"))).transpose()
 }
 
 /// The byte that `\xhh` or `\ooo` at the start stands for, and the length of that escape.

@@ -1,6 +1,7 @@
 //! The text of a stored query as its user reads it: what the parser has respelled for sqlparser is said in PostgreSQL's
 //! words again, for `pg_get_viewdef` and its kin.
 
+use datafusion::sql::sqlparser::ast::Value;
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::tokenizer::{Token, Tokenizer};
 
@@ -75,6 +76,8 @@ pub(crate) fn shown(text: &str) -> String {
                     }
                 }
             },
+            // Its escapes have been read, whatever the tokenizer was told.
+            Token::EscapedStringLiteral(text) => out.push_str(&Value::EscapedStringLiteral(text.clone()).to_string()),
             other => out.push_str(&other.to_string()),
         }
     }

@@ -12,7 +12,7 @@ use datafusion::sql::sqlparser::tokenizer::Token;
 
 use super::chain::Chain;
 use super::overriding::Overriding;
-use super::{Body, as_of, chain, depth, precedence, tokens};
+use super::{Body, as_of, chain, depth, tokens};
 use crate::walk;
 
 /// The name of the column that `merge_action()` stands for.
@@ -169,7 +169,6 @@ fn with_action(item: &mut SelectItem) {
 /// What is done to all trees of sqlparser.
 fn mend(tree: &mut impl VisitMut) {
     as_of::taken(tree);
-    precedence::mended(tree);
     depth::balance(tree);
 }
 

@@ -22,6 +22,7 @@ use sightline_storage::types::SqlType;
 
 use super::agreement::{is_literal_column, shown};
 use super::elements::is_marked;
+use super::numeric::is_exact;
 use super::pass::over_node;
 use crate::error::to_datafusion;
 
@@ -206,7 +207,13 @@ fn over_array(name: &str, args: &mut [Expr], schema: &DFSchema) -> bool {
     };
     // Beside a `character(n)` a literal keeps the characters it has.
     let of_char = matches!(item, SqlType::Char(_));
-    let item = if of_char { SqlType::Text } else { item };
+    let compares = matches!(name.split_once('_'), Some(("any" | "all", "eq" | "ne" | "lt" | "le" | "gt" | "ge")));
+    let item = match of_char {
+        // Whose blanks do not count beside it, as those of a text would.
+        true if compares => SqlType::Varchar(None),
+        true => SqlType::Text,
+        false => item,
+    };
     let mut changed = false;
     for (arg, role) in args.iter_mut().zip(roles) {
         changed |= match role {
@@ -249,9 +256,18 @@ pub(super) fn set_operation(mut join: Join, known: &dyn Fn(&SqlType) -> bool) ->
                 changed = true;
             }
             (false, false) if is_narrower(left.data_type(), right.data_type()) => {
-                let ty = SqlType::from_arrow(right.data_type());
+                let ty = if is_exact(right.data_type()) {
+                    SqlType::Numeric(None)
+                } else {
+                    SqlType::from_arrow(right.data_type())
+                };
                 matched(what, left, right, known)?;
                 join.left = Arc::new(with_column(Arc::unwrap_or_clone(join.left), i, &ty)?);
+                changed = true;
+            }
+            (false, false) if left.data_type().is_floating() && is_exact(right.data_type()) => {
+                let ty = SqlType::from_arrow(left.data_type());
+                join.right = Arc::new(with_column(Arc::unwrap_or_clone(join.right), j, &ty)?);
                 changed = true;
             }
             (false, false) => matched(what, left, right, known)?,
@@ -261,11 +277,14 @@ pub(super) fn set_operation(mut join: Join, known: &dyn Fn(&SqlType) -> bool) ->
     if changed { plan.recompute_schema().map(Transformed::yes) } else { Ok(Transformed::no(plan)) }
 }
 
-/// Whether the left side, whose rows are the result, must take the type of the right one. Numerics are another pass's.
+/// Whether the left side, whose rows are the result, must take the type of the right one. Two numerics are another pass's.
 fn is_narrower(left: &DataType, right: &DataType) -> bool {
     let widths = [DataType::Int16, DataType::Int32, DataType::Int64, DataType::Float32, DataType::Float64];
     let [l, r] = [left, right].map(|ty| widths.iter().position(|known| known == ty));
-    (l.is_some() && l < r) || matches!((left, right), (DataType::Date32, DataType::Timestamp(..)))
+    (l.is_some() && l < r)
+        || (left.is_signed_integer() && is_exact(right))
+        || (is_exact(left) && right.is_floating())
+        || matches!((left, right), (DataType::Date32, DataType::Timestamp(..)))
 }
 
 fn place(plan: &LogicalPlan, column: &Column) -> Option<usize> {

@@ -5,6 +5,7 @@
 //! column compared with a literal stays a column, which prunes.
 
 use std::cell::Cell;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, StringViewArray};
@@ -12,7 +13,7 @@ use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, Result};
-use datafusion::logical_expr::expr::{Between, InList, InSubquery, ScalarFunction};
+use datafusion::logical_expr::expr::{Between, InList, InSubquery, Placeholder, ScalarFunction};
 use datafusion::logical_expr::{
     BinaryExpr, Case, Expr, ExprSchemable, Join, Like, LogicalPlan, LogicalPlanBuilder, Operator, Union,
 };
@@ -65,9 +66,11 @@ pub(super) fn insignificant(plan: LogicalPlan) -> Result<LogicalPlan> {
             any_padded || node.schema().fields().iter().any(|f| matches!(SqlType::of_field(f), SqlType::Char(_)));
         let node = over_node(node, |expr, schema| rewrite(expr, marked.as_ref().unwrap_or(schema)))?;
         let node = node.transform_data(|node| match node {
-            LogicalPlan::Join(join) => Ok(joined(join)),
-            LogicalPlan::Union(union) => {
-                let done = united(union)?;
+            LogicalPlan::Join(join) if any_padded => joined(join),
+            LogicalPlan::Union(union) if any_padded => {
+                let texts = united_as_text(union)?;
+                let done = united(texts.data)?;
+                let done = Transformed { transformed: texts.transformed || done.transformed, ..done };
                 stale.set(stale.get() || done.transformed);
                 Ok(done)
             }
@@ -83,23 +86,31 @@ pub(super) fn insignificant_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     expr.transform_up(|e| rewrite(e, schema)).map(|t| t.data)
 }
 
-/// The columns that a node stands over, if some of them are a `character` and do not say so.
+/// The columns that a node stands over, if it computes with one that is a `character` and does not say so.
 fn marked_inputs(node: &LogicalPlan) -> Result<Option<DFSchema>> {
+    let exprs = node.expressions();
+    let computed = exprs.iter().filter(|e| !matches!(e, Expr::Column(_)));
+    let used = computed.flat_map(Expr::column_refs).collect::<HashSet<_>>();
     let (mut all, mut any) = (DFSchema::empty(), false);
-    for input in node.inputs() {
-        let fields = input.schema().iter().enumerate().map(|(n, (relation, field))| {
-            let mut field = field.clone();
-            if hides_padding(input, n) {
-                Arc::make_mut(&mut field)
-                    .metadata_mut()
-                    .insert(PG_TYPE.to_string(), SqlType::Char(ANY_LENGTH).encode());
-                any = true;
-            }
-            (relation.cloned(), field)
-        });
-        all.merge(&DFSchema::new_with_metadata(fields.collect(), Default::default())?);
+    for input in node.inputs().into_iter().filter(|_| !used.is_empty()) {
+        let marked = marked(input, &used)?;
+        any |= marked.fields() != input.schema().fields();
+        all.merge(&marked);
     }
     Ok(any.then_some(all))
+}
+
+/// The columns of a plan, where those of `used` that are a `character` say so.
+fn marked(plan: &LogicalPlan, used: &HashSet<&Column>) -> Result<DFSchema> {
+    let mut fields =
+        plan.schema().iter().map(|(relation, field)| (relation.cloned(), field.clone())).collect::<Vec<_>>();
+    for n in used.iter().filter_map(|column| plan.schema().maybe_index_of_column(column)) {
+        if hides_padding(plan, n) {
+            let metadata = Arc::make_mut(&mut fields[n].1).metadata_mut();
+            metadata.insert(PG_TYPE.to_string(), SqlType::Char(ANY_LENGTH).encode());
+        }
+    }
+    DFSchema::new_with_metadata(fields, Default::default())
 }
 
 /// Whether the n-th column of a plan is a `character` that passes for a text.
@@ -142,8 +153,8 @@ fn type_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
         Expr::Cast(cast) => Some(SqlType::of_field(&cast.field)),
         Expr::Alias(alias) => type_of(&alias.expr, schema),
         Expr::ScalarSubquery(query) if hides_padding(&query.subquery, 0) => Some(SqlType::Char(ANY_LENGTH)),
-        other if choices(other).next().is_some_and(|first| length(first, schema).is_some()) => {
-            Some(SqlType::Char(ANY_LENGTH))
+        other if let Some(first) = choices(other).next() => {
+            type_of(first, schema).map(|ty| if let SqlType::Char(_) = ty { SqlType::Char(ANY_LENGTH) } else { ty })
         }
         other => other.to_field(schema).ok().map(|(_, field)| SqlType::of_field(&field)),
     }
@@ -171,17 +182,18 @@ fn literal(expr: &Expr) -> Option<&str> {
 }
 
 /// Columns of USING, EXCEPT and INTERSECT.
-fn joined(mut join: Join) -> Transformed<LogicalPlan> {
+fn joined(mut join: Join) -> Result<Transformed<LogicalPlan>> {
     let mut changed = false;
     for (l, r) in &mut join.on {
-        let (ours, theirs) = (length(l, join.left.schema()), length(r, join.right.schema()));
+        let (left, right) = (marked(&join.left, &l.column_refs())?, marked(&join.right, &r.column_refs())?);
+        let (ours, theirs) = (length(l, &left), length(r, &right));
         if ours != theirs || ours == Some(ANY_LENGTH) {
-            *l = unblank(std::mem::take(l), join.left.schema());
-            *r = unblank(std::mem::take(r), join.right.schema());
+            *l = unblank(std::mem::take(l), &left);
+            *r = unblank(std::mem::take(r), &right);
             changed = true;
         }
     }
-    Transformed::new_transformed(LogicalPlan::Join(join), changed)
+    Ok(Transformed::new_transformed(LogicalPlan::Join(join), changed))
 }
 
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
@@ -274,6 +286,10 @@ fn null_if(mut call: ScalarFunction, schema: &DFSchema) -> Transformed<Expr> {
 /// text do.
 fn over_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let [value, array] = call.args.as_mut_slice() else { return Ok(Transformed::no(Expr::ScalarFunction(call))) };
+    // It gets its type from the value, and the query is planned again.
+    if matches!(array, Expr::Placeholder(Placeholder { field: None, .. })) {
+        return Ok(Transformed::no(Expr::ScalarFunction(call)));
+    }
     let item = item_type(array, schema);
     let of_char = matches!(item, Some(SqlType::Char(_)));
     if length(value, schema).is_none() && !of_char {
@@ -322,6 +338,30 @@ fn in_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed<E
     Ok(Transformed::yes(Expr::ScalarFunction(call)))
 }
 
+/// A UNION whose first arm has a text takes a `character` of the others as one.
+fn united_as_text(union: Union) -> Result<Transformed<Union>> {
+    let is_text = |n: usize| matches!(column_type(&union.inputs[0], n), Some(SqlType::Text | SqlType::Varchar(_)));
+    let texts = (0..union.schema.fields().len()).filter(|n| is_text(*n)).collect::<Vec<_>>();
+    let is_padded =
+        |arm: &LogicalPlan, n: usize| texts.contains(&n) && matches!(column_type(arm, n), Some(SqlType::Char(_)));
+    if !union.inputs.iter().any(|arm| texts.iter().any(|n| is_padded(arm, *n))) {
+        return Ok(Transformed::no(union));
+    }
+    let arms = union.inputs.iter().map(|arm| with_columns(arm, |n, column| is_padded(arm, n).then(|| trimmed(column))));
+    Union::try_new_with_loose_types(arms.collect::<Result<_>>()?).map(Transformed::yes)
+}
+
+/// The plan with some of its columns, by their numbers, computed anew.
+fn with_columns(plan: &Arc<LogicalPlan>, anew: impl Fn(usize, Expr) -> Option<Expr>) -> Result<Arc<LogicalPlan>> {
+    let exprs = plan.schema().columns().into_iter().enumerate().map(|(n, column)| {
+        match anew(n, Expr::Column(column.clone())) {
+            Some(made) => made.alias_qualified(column.relation, column.name),
+            None => Expr::Column(column),
+        }
+    });
+    Ok(Arc::new(LogicalPlanBuilder::from(plan.clone()).project(exprs.collect::<Vec<_>>())?.build()?))
+}
+
 /// The arms of a UNION with values of several lengths: all are as long as the longest.
 fn united(union: Union) -> Result<Transformed<LogicalPlan>> {
     let width = union.schema.fields().len();
@@ -337,19 +377,8 @@ fn united(union: Union) -> Result<Transformed<LogicalPlan>> {
     if wanted.iter().all(Option::is_none) {
         return Ok(Transformed::no(LogicalPlan::Union(union)));
     }
-    let padded = |input: Arc<LogicalPlan>| -> Result<Arc<LogicalPlan>> {
-        let schema = input.schema().clone();
-        let exprs = wanted.iter().enumerate().map(|(n, to)| {
-            let (qualifier, field) = schema.qualified_field(n);
-            let column = Expr::Column(Column::new(qualifier.cloned(), field.name()));
-            match to {
-                Some(to) => lengthened(column, *to).alias_qualified(qualifier.cloned(), field.name()),
-                None => column,
-            }
-        });
-        Ok(Arc::new(LogicalPlanBuilder::from(input.as_ref().clone()).project(exprs.collect::<Vec<_>>())?.build()?))
-    };
-    let inputs = union.inputs.into_iter().map(padded).collect::<Result<Vec<_>>>()?;
+    let padded = |arm| with_columns(arm, |n, column| wanted[n].map(|to| lengthened(column, to)));
+    let inputs = union.inputs.iter().map(padded).collect::<Result<Vec<_>>>()?;
     Ok(Transformed::yes(LogicalPlan::Union(Union::try_new_with_loose_types(inputs)?)))
 }
 
@@ -380,14 +409,15 @@ fn in_subquery(query: InSubquery, schema: &DFSchema) -> Result<Transformed<Expr>
     if length(&expr, schema) == theirs && theirs != Some(ANY_LENGTH) {
         return Ok(Transformed::no(Expr::InSubquery(InSubquery { expr, subquery, negated })));
     }
-    if theirs.is_some() {
+    // Beside a `character` the blanks of a `character varying` do not count either.
+    if theirs.is_some() || matches!(column_type(&subquery.subquery, 0), Some(SqlType::Varchar(_))) {
         let column = Expr::Column(Column::from(inner.qualified_field(0)));
         let plan = LogicalPlanBuilder::from(subquery.subquery.as_ref().clone())
             .project(vec![trimmed(column).alias(inner.field(0).name())])?
             .build()?;
         subquery.subquery = Arc::new(plan);
     }
-    let expr = Box::new(bare(*expr, schema));
+    let expr = Box::new(unblank(*expr, schema));
     Ok(Transformed::yes(Expr::InSubquery(InSubquery { expr, subquery, negated })))
 }
 
@@ -407,7 +437,9 @@ fn bytea_like(like: Like, schema: &DFSchema) -> Transformed<Expr> {
 fn takes_any(name: &str) -> bool {
     ANY_TYPE.contains(&name)
         || name.contains([' ', '('])
-        || ["array_", "any_", "all_", "reg", "json", "row_"].iter().any(|prefix| name.starts_with(prefix))
+        || ["array_", "any_", "all_", "json", "row_"].iter().any(|prefix| name.starts_with(prefix))
+        // `regexp_like` is what `~` becomes, to which blanks count.
+        || (name.starts_with("reg") && (!name.starts_with("regexp_") || name == "regexp_like"))
 }
 
 fn trim_all<'a>(args: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {

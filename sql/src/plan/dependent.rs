@@ -9,7 +9,6 @@
 //! subquery's values ([`Membership`]).
 
 use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -54,20 +53,12 @@ pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_s
         let aggregates = matches!(node, LogicalPlan::Aggregate(_) | LogicalPlan::Sort(_) | LogicalPlan::Window(_));
         let schema = merge_schema(&node.inputs());
         let joins = matches!(node, LogicalPlan::Join(_));
-        let (mut calls, mut moved) = (Vec::new(), HashMap::new());
-        // The functions of one window have to have the same keys.
-        let windows = matches!(node, LogicalPlan::Window(_));
+        let mut calls = Vec::new();
         let node = node.map_expressions(|expr| {
             let saved = names.save(&expr);
             let expr = if aggregates { expr } else { guarded(ctx, expr, &schema)?.data };
             let done = expr.transform_up(|e| match e {
                 // Neither a join nor an asynchronous function can stand in these: it moves below.
-                e if windows && is_subquery(&e) => match moved.entry(e.clone()) {
-                    Entry::Occupied(column) => Ok(Transformed::yes(Expr::clone(column.get()))),
-                    Entry::Vacant(new) => {
-                        Ok(Transformed::yes(new.insert(below(ctx, e, &schema, &mut calls)?.data).clone()))
-                    }
-                },
                 e if aggregates => below(ctx, e, &schema, &mut calls),
                 Expr::ScalarSubquery(subquery) if joins && !free(&subquery.subquery)?.is_empty() => {
                     Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
@@ -149,11 +140,7 @@ fn named_by(condition: &Expr) -> Result<Vec<Column>> {
 }
 
 pub(super) fn has_subquery(expr: &Expr) -> Result<bool> {
-    expr.exists(|e| Ok(is_subquery(e)))
-}
-
-fn is_subquery(expr: &Expr) -> bool {
-    matches!(expr, Expr::InSubquery(_) | Expr::ScalarSubquery(_) | Expr::Exists(_))
+    expr.exists(|e| Ok(matches!(e, Expr::InSubquery(_) | Expr::ScalarSubquery(_) | Expr::Exists(_))))
 }
 
 /// Takes a subquery out of an aggregate's expressions, and leaves the name of the column that it becomes.

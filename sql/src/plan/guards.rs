@@ -1,4 +1,5 @@
-//! `WHERE x <> 0 AND 10 / x > 3` as people mean it: the second condition is computed for the rows that fulfil the first.
+//! `WHERE x <> 0 AND 10 / x > 3` as people mean it: the second condition is computed for the rows that fulfil the first; behind
+//! an OR for those that do not.
 //!
 //! PostgreSQL promises no order, but keeps that of the text; DataFusion computes both for all rows of a batch. Conditions
 //! that may fail are made conditional here, after the optimizer has pushed down what it wants to push down.
@@ -49,26 +50,30 @@ impl PhysicalOptimizerRule for Guards {
 
 /// The condition with its parts behind the first made conditional, if one of them may fail.
 fn guarded(predicate: &Arc<dyn PhysicalExpr>) -> Result<Option<Arc<dyn PhysicalExpr>>> {
-    let Some(and) = predicate.downcast_ref::<BinaryExpr>() else { return Ok(None) };
-    if *and.op() != Operator::And {
+    let is_logic = |both: &&BinaryExpr| matches!(both.op(), Operator::And | Operator::Or);
+    let Some(both) = predicate.downcast_ref::<BinaryExpr>().filter(is_logic) else { return Ok(None) };
+    let left = guarded(both.left())?;
+    if left.is_none() && !may_fail(both.right())? {
         return Ok(None);
     }
-    let left = guarded(and.left())?;
-    if left.is_none() && !may_fail(and.right())? {
-        return Ok(None);
-    }
-    let left = left.unwrap_or_else(|| and.left().clone());
-    let never = Arc::new(Literal::new(ScalarValue::Boolean(Some(false))));
+    let left = left.unwrap_or_else(|| both.left().clone());
+    let right = guarded(both.right())?.unwrap_or_else(|| both.right().clone());
+    let truth = |value| Arc::new(Literal::new(ScalarValue::Boolean(Some(value)))) as Arc<dyn PhysicalExpr>;
     // In a WHERE unknown is as good as false.
-    Ok(Some(Arc::new(CaseExpr::try_new(None, vec![(left, and.right().clone())], Some(never))?)))
+    let (then, otherwise) = if *both.op() == Operator::And { (right, truth(false)) } else { (truth(true), right) };
+    Ok(Some(Arc::new(CaseExpr::try_new(None, vec![(left, then)], Some(otherwise))?)))
 }
 
-/// Whether it divides, or reads a value from text.
+/// Whether it divides by what may be zero, or reads a value from text.
 fn may_fail(expr: &Arc<dyn PhysicalExpr>) -> Result<bool> {
     let mut found = false;
     expr.apply(|e| {
-        let divides =
-            e.downcast_ref::<BinaryExpr>().is_some_and(|b| matches!(b.op(), Operator::Divide | Operator::Modulo));
+        let is_safe =
+            |by: &Literal| ScalarValue::new_zero(&by.value().data_type()).is_ok_and(|zero| *by.value() > zero);
+        let divides = e.downcast_ref::<BinaryExpr>().is_some_and(|b| {
+            matches!(b.op(), Operator::Divide | Operator::Modulo)
+                && !b.right().downcast_ref::<Literal>().is_some_and(is_safe)
+        });
         let reads = e.downcast_ref::<ScalarFunctionExpr>().is_some_and(|f| {
             let name = f.fun().name();
             name.ends_with("_in") || name.ends_with(" /") || matches!(name, "div" | "mod")

@@ -430,7 +430,12 @@ fn found_parameters(plan: &LogicalPlan) -> Result<Vec<(usize, SqlType)>> {
                         && let Ok(n) = array.id.trim_start_matches('$').parse::<usize>()
                         && let Ok((_, field)) = item.to_field(&schema)
                     {
-                        found.push((n - 1, SqlType::Array(Box::new(SqlType::of_field(&field)))));
+                        let item = match SqlType::of_field(&field) {
+                            // Of any length, and with blanks that do not count beside it.
+                            SqlType::Char(_) => SqlType::Varchar(None),
+                            other => other,
+                        };
+                        found.push((n - 1, SqlType::Array(Box::new(item))));
                     }
                     found.extend(agreement::parameters(e, &schema));
                     Ok(TreeNodeRecursion::Continue)

@@ -37,6 +37,7 @@ pub(super) fn logical() -> Vec<Logical> {
     let mended = |rule: Logical| -> Logical {
         let by: Rewrite = match rule.name() {
             "push_down_filter" => not_below_totals,
+            "common_sub_expression_eliminate" => not_before_filters,
             "extract_equijoin_predicate" => not_of_nulls,
             _ => return rule,
         };
@@ -71,10 +72,8 @@ pub(super) fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
             .transform_data(super::waited::calls),
         LogicalPlan::Join(_) => with_plain_keys(node)?.transform_data(super::waited::calls),
         LogicalPlan::Aggregate(ref groups) if !groups.group_expr.is_empty() => {
-            let mended = |expr: Expr, schema: &DFSchema| {
-                expr.transform_up(|e| extreme(e, schema)?.transform_data(|e| behind_filter(e, schema)))
-            };
-            super::pass::over_expressions(node, mended)?.transform_data(super::waited::calls)
+            super::pass::over_expressions(node, |expr, schema| expr.transform_up(|e| extreme(e, schema)))?
+                .transform_data(super::waited::calls)
         }
         LogicalPlan::Window(_) => super::windows::finished(super::waited::calls(node)?.data).map(Transformed::yes),
         LogicalPlan::Sort(_) | LogicalPlan::Aggregate(_) => super::waited::calls(node),
@@ -122,27 +121,59 @@ fn next_to_sort(offset: &Limit, input: &Arc<LogicalPlan>) -> Result<Option<Logic
     next_to_sort(offset, below)?.map(|moved| input.with_new_exprs(input.expressions(), vec![moved])).transpose()
 }
 
-/// By groups, `sum(a / b) FILTER (WHERE b <> 0)` would divide in all rows.
+/// `sum(a / b) FILTER (WHERE b <> 0)` would divide in all rows: by groups, in windows, and once `a / b` is found to be common to
+/// several calls and computed below them.
+fn not_before_filters(
+    rule: &Logical,
+    plan: LogicalPlan,
+    config: &dyn OptimizerConfig,
+) -> Result<Transformed<LogicalPlan>> {
+    let guard =
+        |node| super::pass::over_expressions(node, |expr, schema| expr.transform_up(|e| behind_filter(e, schema)));
+    let guarded = plan.transform_up_with_subqueries(|node| match &node {
+        LogicalPlan::Aggregate(calls) if calls.aggr_expr.iter().any(has_filter) => guard(node),
+        LogicalPlan::Window(calls) if calls.window_expr.iter().any(has_filter) => guard(node),
+        _ => Ok(Transformed::no(node)),
+    });
+    guarded?.transform_data(|plan| rule.rewrite(plan, config))
+}
+
+fn has_filter(call: &Expr) -> bool {
+    match call {
+        Expr::Alias(alias) => has_filter(&alias.expr),
+        Expr::AggregateFunction(call) => call.params.filter.is_some(),
+        Expr::WindowFunction(call) => call.params.filter.is_some(),
+        _ => false,
+    }
+}
+
+/// A call whose arguments are computed only where its FILTER holds.
 fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     // A CASE forgets what else a text is.
     let is_plain = |field: &Field| {
         let ty = field.data_type();
         ty.is_numeric() || [NUMERIC, DataType::Boolean].contains(ty) || (ty.is_string() && field.metadata().is_empty())
     };
-    let mut changed = false;
-    if let Expr::AggregateFunction(call) = &mut expr
-        && let Some(filter) = call.params.filter.as_ref().filter(|filter| !filter.is_volatile())
+    let (filter, args, order) = match &mut expr {
         // With DISTINCT the order is that of the argument, and has to look like it.
-        && (call.params.order_by.is_empty() || !call.params.distinct)
-    {
-        for arg in &mut call.params.args {
-            if arg.any_column_refs()
-                && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
-                && arg.to_field(schema).is_ok_and(|(_, field)| is_plain(&field))
-            {
-                *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
-                changed = true;
-            }
+        Expr::AggregateFunction(call) if call.params.order_by.is_empty() || !call.params.distinct => {
+            (&call.params.filter, &mut call.params.args, &mut call.params.order_by[..])
+        }
+        Expr::WindowFunction(call) => (&call.params.filter, &mut call.params.args, &mut [][..]),
+        _ => return Ok(Transformed::no(expr)),
+    };
+    let Some(filter) = filter.as_ref().filter(|filter| !filter.is_volatile()) else { return Ok(Transformed::no(expr)) };
+    let mut changed = false;
+    for arg in args.iter_mut().chain(order.iter_mut().map(|key| &mut key.expr)) {
+        let is_behind =
+            matches!(arg, Expr::Case(case) if matches!(&case.when_then_expr[..], [(when, _)] if when == filter));
+        if !is_behind
+            && arg.any_column_refs()
+            && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
+            && arg.to_field(schema).is_ok_and(|(_, field)| is_plain(&field))
+        {
+            *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
+            changed = true;
         }
     }
     Ok(Transformed::new_transformed(expr, changed))

@@ -93,13 +93,13 @@ async fn optimized(
         }
     };
     let optimized = super::counts::computed(ctx, optimized).await?;
-    let ready = match ctx.settings.get("force_parallel_mode") {
-        Some("regress") => ctx.database.plan.ready(&ctx.settings, Parallelism::Regress),
-        Some("off") if is_small(ctx, &optimized, &ready.state) => {
-            ctx.database.plan.ready(&ctx.settings, Parallelism::Serial)
-        }
-        _ => ready,
+    let parallelism = match ctx.settings.get("force_parallel_mode") {
+        Some("regress") => Parallelism::Regress,
+        Some("on") => Parallelism::Parallel,
+        _ if is_small(ctx, &optimized, &ready.state) => Parallelism::Serial,
+        _ => Parallelism::Parallel,
     };
+    let ready = ctx.database.plan.ready(&ctx.settings, parallelism);
     let physical =
         ready.state.query_planner().create_physical_plan(&optimized, &ready.state).await.map_err(from_datafusion)?;
     let task = ready.task(&ctx.memory, ctx.database.plan.runtime())?;

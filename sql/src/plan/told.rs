@@ -72,6 +72,7 @@ pub(super) fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
         LogicalPlan::Sort(node) => column_type(&node.input, n),
         LogicalPlan::Limit(node) => column_type(&node.input, n),
         LogicalPlan::Window(node) if n < node.input.schema().fields().len() => column_type(&node.input, n),
+        LogicalPlan::Window(node) => call_type(plan, n, &node.window_expr, &node.input),
         LogicalPlan::Distinct(Distinct::All(input)) => column_type(input, n),
         LogicalPlan::Distinct(Distinct::On(node)) => expr_type(node.select_expr.get(n)?, &node.input),
         LogicalPlan::Unnest(node) if node.struct_type_columns.is_empty() => {
@@ -100,7 +101,7 @@ pub(super) fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
         }
         LogicalPlan::Aggregate(node) => match grouping_set_to_exprlist(&node.group_expr).ok()?.get(n) {
             Some(key) => expr_type(key, &node.input),
-            None => own_type(plan, n),
+            None => call_type(plan, n, &node.aggr_expr, &node.input),
         },
         LogicalPlan::Subquery(lateral) => column_type(&lateral.subquery, n),
         other => own_type(other, n),
@@ -138,13 +139,28 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
         Expr::AggregateFunction(call) if call.func.name() == "array_agg" => {
             array_of(expr_type(call.params.args.first()?, input)?)
         }
-        Expr::AggregateFunction(call) if matches!(call.func.name(), "min" | "max") => {
-            let padded = expr_type(call.params.args.first()?, input).filter(|ty| matches!(ty, SqlType::Char(_)));
-            padded.or_else(|| known(expr, input))
-        }
+        Expr::AggregateFunction(_) => padded_extreme(expr, input).or_else(|| known(expr, input)),
         Expr::ScalarSubquery(query) => column_type(&query.subquery, 0),
         _ => known(expr, input),
     }
+}
+
+/// `min` and `max` of a `character` are one.
+fn padded_extreme(call: &Expr, input: &LogicalPlan) -> Option<SqlType> {
+    let (name, args) = match call {
+        Expr::Alias(alias) => return padded_extreme(&alias.expr, input),
+        Expr::AggregateFunction(call) => (call.func.name(), &call.params.args),
+        Expr::WindowFunction(call) => (call.fun.name(), &call.params.args),
+        _ => return None,
+    };
+    let arg = args.first().filter(|_| matches!(name, "min" | "max"))?;
+    expr_type(arg, input).filter(|ty| matches!(ty, SqlType::Char(_)))
+}
+
+/// The n-th column of a node whose last columns are these calls.
+fn call_type(plan: &LogicalPlan, n: usize, calls: &[Expr], input: &LogicalPlan) -> Option<SqlType> {
+    let call = (n + calls.len()).checked_sub(plan.schema().fields().len()).and_then(|n| calls.get(n));
+    call.and_then(|call| padded_extreme(call, input)).or_else(|| own_type(plan, n))
 }
 
 /// An array of arrays is the same type as the array.

@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion::common::Result;
-use datafusion::common::tree_node::{Transformed, TreeNode};
+use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::function::AccumulatorArgs;
 use datafusion::logical_expr::{
-    Accumulator, AggregateUDF, AggregateUDFImpl, Expr, LogicalPlan, Signature, WindowFunctionDefinition, ident,
+    Accumulator, AggregateUDF, AggregateUDFImpl, Expr, LogicalPlan, Signature, SortExpr, Window,
+    WindowFunctionDefinition, ident,
 };
 
 use super::columns::hide;
@@ -37,7 +38,33 @@ pub(super) fn finished(node: LogicalPlan) -> Result<LogicalPlan> {
         })?;
         Ok(done.update_data(|e| saved.restore(e)))
     })?;
-    with_calls(node.data, keys.into_iter().enumerate().map(|(n, key)| key.alias(hide("window key", n))).collect())
+    let node =
+        with_calls(node.data, keys.into_iter().enumerate().map(|(n, key)| key.alias(hide("window key", n))).collect())?;
+    match node {
+        LogicalPlan::Projection(_) => node.map_children(|window| by_keys(window).map(Transformed::yes)).data(),
+        window => by_keys(window),
+    }
+}
+
+/// The functions of one node have to have the same keys, but each copy of a subquery among them has become a column of its own.
+fn by_keys(node: LogicalPlan) -> Result<LogicalPlan> {
+    let LogicalPlan::Window(window) = &node else { return Ok(node) };
+    let alike = |a: &Expr, b: &Expr| keys(a) == keys(b);
+    let groups = window.window_expr.chunk_by(alike).collect::<Vec<_>>();
+    if groups.len() < 2 {
+        return Ok(node);
+    }
+    groups.into_iter().try_fold(window.input.as_ref().clone(), |input, calls| {
+        Window::try_new(calls.to_vec(), Arc::new(input)).map(LogicalPlan::Window)
+    })
+}
+
+fn keys(call: &Expr) -> Option<(&[Expr], &[SortExpr])> {
+    match call {
+        Expr::Alias(alias) => keys(&alias.expr),
+        Expr::WindowFunction(call) => Some((&call.params.partition_by, &call.params.order_by)),
+        _ => None,
+    }
 }
 
 /// That rows are sorted by `a < b` is found out by the ranges of both, which not all types have: such a key is computed below.

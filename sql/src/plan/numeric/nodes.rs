@@ -29,6 +29,8 @@ pub(in crate::plan) fn rewrite(node: LogicalPlan) -> Result<LogicalPlan> {
                 let number = |t: &DataType| is_exact(t) || t.is_integer();
                 if (is_numeric(&lt) || is_numeric(&rt)) && number(&lt) && number(&rt) {
                     (*l, *r) = (key(std::mem::take(l), &lt), key(std::mem::take(r), &rt));
+                } else if lt.is_floating() && is_exact(&rt) || is_exact(&lt) && rt.is_floating() {
+                    (*l, *r) = (as_float(std::mem::take(l), &lt), as_float(std::mem::take(r), &rt));
                 }
             }
             Ok(LogicalPlan::Join(join))

@@ -304,6 +304,16 @@ fn bounded(between: Between, schema: &DFSchema) -> Result<Expr> {
 fn listed(list: InList, schema: &DFSchema) -> Result<Expr> {
     let InList { expr, list, negated } = list;
     let ty = expr.get_type(schema)?;
+    let types =
+        unify::types(&std::iter::once(expr.as_ref()).chain(&list).collect::<Vec<_>>(), schema).unwrap_or_default();
+    if let Some(float) = unify::common(&types).filter(DataType::is_floating) {
+        // Several constants are an array of the common type; anything else is compared as `=` does.
+        let is_array = list.len() > 1 && !list.iter().any(Expr::any_column_refs);
+        let float = if is_array { float } else { DataType::Float64 };
+        let all = std::iter::once(*expr).chain(list).zip(&types).map(|(e, from)| unify::converted(e, from, &float));
+        let mut list = all.collect::<Result<Vec<_>>>()?;
+        return Ok(Expr::InList(InList { expr: Box::new(list.remove(0)), list, negated }));
+    }
     let numbers =
         |e: &Expr| is_open(e) || is_text_literal(e).is_some() || e.get_type(schema).is_ok_and(|t| is_numeric(&t));
     // A literal is a number where another item is one.

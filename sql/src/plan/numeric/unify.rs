@@ -73,7 +73,7 @@ pub(super) fn converted(expr: Expr, from: &DataType, to: &DataType) -> Result<Ex
 }
 
 /// The types of expressions, those of text literals left open.
-fn types(exprs: &[&Expr], schema: &DFSchema) -> Result<Vec<DataType>> {
+pub(super) fn types(exprs: &[&Expr], schema: &DFSchema) -> Result<Vec<DataType>> {
     let of = |e: &&Expr| if is_text_literal(e).is_some() { Ok(DataType::Null) } else { e.get_type(schema) };
     exprs.iter().map(of).collect()
 }
@@ -117,6 +117,13 @@ fn compared(mut case: Case, schema: &DFSchema) -> Result<Case> {
     let whens = case.when_then_expr.iter().map(|(when, _)| when.as_ref());
     let sides = std::iter::once(operand.as_ref()).chain(whens).collect::<Vec<_>>();
     let types = types(&sides, schema)?;
+    if common(&types).is_some_and(|t| t.is_floating()) {
+        let slots = case.expr.iter_mut().chain(case.when_then_expr.iter_mut().map(|(when, _)| when));
+        for (slot, from) in slots.zip(&types) {
+            **slot = converted(std::mem::take(slot.as_mut()), from, &DataType::Float64)?;
+        }
+        return Ok(case);
+    }
     let numbers = types.iter().all(|t| t.is_null() || number(t));
     let read = types[0] != DataType::Null && is_exact(&types[0]) && sides.iter().any(|e| is_text_literal(e).is_some());
     if !numbers || !(types.iter().any(is_numeric) || read) {

@@ -8,6 +8,7 @@ mod arrays;
 mod calls;
 mod casts;
 mod composites;
+mod copies;
 mod ctid;
 mod dependent_groups;
 mod fields;
@@ -122,26 +123,19 @@ pub(super) fn needs_meanings(query: &Query, keys: impl Fn() -> bool) -> bool {
 ///
 /// `meanings` are those of its names, if [`needs_meanings`] wants them.
 pub(super) fn rewrite(query: &mut Query, meanings: &Meanings) -> Learned {
-    let mut pass = Pass::default();
-    pass.learned.failed = search::rewritten(query, meanings).err();
-    sets::by_columns(query);
-    outer_columns::named(query, meanings);
-    outer_aggregates::computed_before(query, meanings);
-    joins::natural_as_using(query, &meanings.natural);
-    dependent_groups::named(query, meanings);
-    fields::spread(query, &meanings.rows);
-    select_list::name_all(query, &meanings.alone);
-    literals::typed(query, &meanings.literals);
-    whole_rows::named(query, &meanings.rows);
-    let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);
-    further::named(query, meanings);
-    pass.learned
+    rewrite_by(Pass::default(), query, meanings)
 }
 
 /// Rewrites the query of a view in place: a WITH query of the view's own name gets another, since the planner would take
 /// one for the other.
 pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -> Learned {
-    let mut pass = Pass { scopes: with::Scopes::inside(view), ..Pass::default() };
+    rewrite_by(Pass { scopes: with::Scopes::inside(view), ..Pass::default() }, query, meanings)
+}
+
+fn rewrite_by(mut pass: Pass, query: &mut Query, meanings: &Meanings) -> Learned {
+    if let Err(error) = copies::check(query) {
+        return Learned { failed: Some(error), ..pass.learned };
+    }
     pass.learned.failed = search::rewritten(query, meanings).err();
     sets::by_columns(query);
     outer_columns::named(query, meanings);
@@ -160,6 +154,9 @@ pub(super) fn rewrite_view(query: &mut Query, view: &str, meanings: &Meanings) -
 /// Rewrites one expression in place.
 pub(super) fn rewrite_expr(expr: &mut Expr) -> Learned {
     let mut pass = Pass::default();
+    if let Err(error) = copies::check(expr) {
+        return Learned { failed: Some(error), ..pass.learned };
+    }
     let _: ControlFlow<()> = walk::tree_mut(expr, &mut pass);
     pass.learned
 }
@@ -403,6 +400,7 @@ impl VisitorMut for Pass {
             recursion::keep_clauses(with);
         }
         with::name_columns(query);
+        select_list::order_by_distinct(query);
         queries::without_columns(&mut query.body);
         self.scopes.enter(query);
         relations::name_single_sets(query);

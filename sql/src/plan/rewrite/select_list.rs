@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     Distinct, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, OrderByExpr, OrderByKind, Query,
-    Select, SelectItem, SetExpr, Spanned, TableFactor, Visitor,
+    Select, SelectItem, SetExpr, Spanned, TableFactor, Value, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
@@ -165,6 +165,66 @@ fn order_by_inputs(query: &mut Query) {
             }
         }
         *alias = hidden;
+    }
+}
+
+/// Under DISTINCT an expression of ORDER BY is one of the select list, which the planner finds only by its number or its name.
+pub(super) fn order_by_distinct(query: &mut Query) {
+    let SetExpr::Select(select) = query.body.as_ref() else { return };
+    let Some(OrderByKind::Expressions(order)) = query.order_by.as_mut().map(|o| &mut o.kind) else { return };
+    let computes = |e: &Expr| !matches!(bare(e), Expr::Identifier(_) | Expr::CompoundIdentifier(_) | Expr::Value(_));
+    if select.distinct != Some(Distinct::Distinct) || !order.iter().any(|by| computes(&by.expr)) {
+        return;
+    }
+    let starred = has_star(select);
+    let items = (1..).zip(&select.projection).filter_map(|(n, item): (usize, _)| match item {
+        SelectItem::ExprWithAlias { expr, alias } if starred => Some((Form::of(expr), Expr::Identifier(alias.clone()))),
+        SelectItem::ExprWithAlias { expr, .. } | SelectItem::UnnamedExpr(expr) if !starred => {
+            Some((Form::of(expr), Expr::value(Value::Number(n.to_string(), false))))
+        }
+        _ => None,
+    });
+    let items = items.collect::<Vec<_>>();
+    for by in order.iter_mut().filter(|by| computes(&by.expr)) {
+        let form = Form::of(&by.expr);
+        if let Some((_, name)) = items.iter().find(|(item, _)| item.may_be(&form)) {
+            by.expr = name.clone();
+        }
+    }
+}
+
+/// An expression without what may differ between two spellings of it.
+struct Form {
+    expr: Expr,
+    /// Of each column its relation, if that is named.
+    relations: Vec<Option<String>>,
+}
+
+impl Form {
+    fn of(expr: &Expr) -> Form {
+        let (mut expr, mut relations) = (expr.clone(), Vec::new());
+        let _: ControlFlow<()> = walk::expressions_mut(&mut expr, |e| {
+            let mut column = |parts: &[Ident]| {
+                let mut names = parts.iter().rev().map(fold);
+                let column = Expr::Identifier(Ident::new(names.next().unwrap_or_default()));
+                relations.push(names.next());
+                column
+            };
+            match e {
+                Expr::Identifier(name) => *e = column(std::slice::from_ref(name)),
+                Expr::CompoundIdentifier(parts) => *e = column(parts),
+                Expr::Nested(inner) => *e = std::mem::replace(inner.as_mut(), Expr::value(Value::Null)),
+                Expr::Function(f) => f.name = Ident::new(f.name.to_string().to_lowercase()).into(),
+                _ => {}
+            }
+            ControlFlow::Continue(())
+        });
+        Form { expr, relations }
+    }
+
+    fn may_be(&self, other: &Form) -> bool {
+        let fit = |(a, b): (&Option<String>, &Option<String>)| a.is_none() || b.is_none() || a == b;
+        self.expr == other.expr && self.relations.iter().zip(&other.relations).all(fit)
     }
 }
 

@@ -52,8 +52,9 @@ pub(super) fn typed(values: &mut ast::Values) {
 
 /// Cells of one type with different modifiers, or some with none, are of the type without one.
 fn without_modifiers(values: &mut ast::Values, column: usize) {
+    use SqlType::{BigInt, Double, Integer, Real, SmallInt};
     let types = values.rows.iter().filter_map(|row| shown_type(&row[column]).and_then(|t| sql_type(&t).ok()));
-    let types = types.filter(|t| *t != SqlType::Integer).collect::<Vec<_>>();
+    let types = types.filter(|t| !matches!(t, SmallInt | Integer | BigInt | Real | Double)).collect::<Vec<_>>();
     let Some(first) = types.first() else { return };
     let plain = match first {
         SqlType::Varchar(_) => DataType::Varchar(None),
@@ -146,7 +147,8 @@ fn is_parameter(expr: &Expr) -> bool {
 fn column_type<'a>(cells: impl Iterator<Item = &'a Expr> + Clone) -> Option<DataType> {
     let shown = cells.clone().filter_map(shown_type).collect::<Vec<_>>();
     let fraction = cells.clone().any(is_fraction);
-    match shown.iter().find(|t| !matches!(t, DataType::Integer(None))) {
+    let of_numeric = shown.iter().find(|t| is_numeric(t));
+    match of_numeric.or_else(|| shown.iter().find(|t| !matches!(t, DataType::Integer(None)))) {
         Some(ty) => Some(ty.clone()),
         None if fraction => Some(DataType::Numeric(ExactNumberInfo::None)),
         None => shown.into_iter().next(),
@@ -177,9 +179,10 @@ fn is_numeric(ty: &DataType) -> bool {
 
 fn is_number(expr: &Expr) -> bool {
     match expr {
-        Expr::Nested(inner)
-        | Expr::UnaryOp { op: UnaryOperator::Minus, expr: inner }
-        | Expr::Cast { data_type: DataType::Integer(None), expr: inner, .. } => is_number(inner),
+        Expr::Nested(inner) | Expr::UnaryOp { op: UnaryOperator::Minus, expr: inner } => is_number(inner),
+        Expr::Cast { data_type, .. } => {
+            matches!(sql_type(data_type), Ok(SqlType::SmallInt | SqlType::Integer | SqlType::BigInt))
+        }
         other => is_fraction(other),
     }
 }
