@@ -24,8 +24,8 @@ QUERIES = {
     "join": "SELECT p.name, sum(o.total) FROM people p JOIN shop.orders o ON o.person = p.id GROUP BY 1 ORDER BY 1",
 }
 EXPLAIN = {"format": "json", "analyze": False, "verbose": False, "costs": False, "timing": False, "buffers": False, "summary": False}
-# What is opened for the screenshot, each below the one before. An only child, as the server is, opens by itself.
-OPENED = ["Servers", "Databases", DATABASE, "Schemas", "shop", "Domains", "Sequences", "Tables", "orders", "Columns", "Constraints", "Indexes", "Types", "Views"]
+# What is opened for the screenshot, each below the one before.
+OPENED = ["Servers", "Shop", "Databases", DATABASE, "Schemas", "shop", "Domains", "Sequences", "Tables", "orders", "Columns", "Constraints", "Indexes", "Types", "Views"]
 # What PostgreSQL has not, and as what pgAdmin is to list it.
 WATCH = """
 CREATE SCHEMA watch;
@@ -173,6 +173,9 @@ class PgAdmin:
 
 
 def picture(api, opened):
+    # An only child, as the server is, would open by itself at a moment of its own, and on a busy machine stay empty.
+    by_hand = {"module": "browser", "name": "auto_expand_sole_children", "value": False}
+    api.ask("/preferences/update", {"pref_data": json.dumps([by_hand])}, method="PUT")
     with web.screenshot(api, "/browser/", "pgadmin", 2600) as page:
         entry = page.locator("head")
         for label in opened:
