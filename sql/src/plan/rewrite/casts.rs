@@ -43,6 +43,10 @@ fn is_needed(select: &Select, order: &Option<OrderBy>) -> bool {
     if all.iter().any(|key| matches!(key, Expr::Cast { data_type, .. } if is_lost(data_type))) {
         return true;
     }
+    // It would be called as its own column is, and ORDER BY would take it for an item of that name.
+    if all.iter().any(|key| matches!(key, Expr::Subquery(_))) {
+        return true;
+    }
     let mut note = |expr: &Expr| {
         if matches!(expr, Expr::Function(f) if f.over.is_some() || AGGREGATES.contains(&plain_name(f))) {
             all.push(expr.clone());
