@@ -50,7 +50,9 @@ pub(super) fn physical() -> Vec<Physical> {
     let mended = |rule: Physical| -> Physical {
         let by: Optimize = match rule.name() {
             "FilterPushdown" => namesakes::gated,
-            "FilterPushdown(Post)" => |rule, plan, config| namesakes::gated(rule, each_its_own_top(plan)?, config),
+            "FilterPushdown(Post)" => {
+                |rule, plan, config| not_by_several_extremes(rule, each_its_own_top(plan)?, config)
+            }
             "EnsureRequirements" => |rule, plan, config| rule.optimize(super::padded::marked(plan)?, config),
             "ProjectionPushdown" => namesakes::not_past_filters,
             "SanityCheckPlan" => |rule, plan, config| rule.optimize(merged_in_order(all_groups(plan)?)?, config),
@@ -211,6 +213,28 @@ fn each_its_own_top(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
         Ok(Transformed::no(node))
     });
     done.data()
+}
+
+/// The least and greatest values so far keep a scan from reading rows that cannot beat them. But aggregates of expressions, and those
+/// that have seen no value yet, are not asked, and would miss their rows: so this is done only where all are of one column.
+fn not_by_several_extremes(
+    rule: &Physical,
+    plan: Arc<dyn ExecutionPlan>,
+    config: &ConfigOptions,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let misleads = |totals: &AggregateExec| {
+        let calls = totals.aggr_expr();
+        totals.group_expr().is_empty()
+            && calls.iter().all(|call| matches!(call.fun().name(), "min" | "max"))
+            && (totals.filter_expr().iter().any(Option::is_some)
+                || calls.windows(2).any(|pair| pair[0].expressions() != pair[1].expressions()))
+    };
+    if !plan.exists(|node| Ok(node.downcast_ref::<AggregateExec>().is_some_and(misleads)))? {
+        return namesakes::gated(rule, plan, config);
+    }
+    let mut config = config.clone();
+    config.optimizer.enable_aggregate_dynamic_filter_pushdown = false;
+    namesakes::gated(rule, plan, &config)
 }
 
 /// A DISTINCT that was told of a LIMIT, and whose rows have come to be sorted since, would be run as a top-k without an order. And
