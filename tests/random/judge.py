@@ -15,9 +15,11 @@ TYPES = "types agree, rows are open"
 CLASSES = [AGREE, TYPES, WRONG, PANIC, INTERNAL, REFUSED, DATA, UNJUDGED]
 FAILURES = [WRONG, PANIC, INTERNAL]
 LOST, TIMED_OUT = "08006", "57014"
-NUMBERS = {20, 21, 23, 700, 701, 1700}
+NUMBERS, INTERVAL = {20, 21, 23, 700, 701, 1700}, 1186
+# The seconds that PostgreSQL takes these for when it compares intervals.
+SECONDS = {"year": 360 * 86400, "mon": 30 * 86400, "day": 86400}
 # What shows any one of equal values, such as 1.0 and 1.00.
-CHOOSES = re.compile(r"\b(DISTINCT(?! FROM)|GROUP BY|ORDER BY|UNION(?! ALL)|INTERSECT|EXCEPT|min|max|greatest|least)\b", re.I)
+CHOOSES = re.compile(r"\b(DISTINCT(?! FROM)|GROUP BY|ORDER BY|UNION(?! ALL)|INTERSECT|EXCEPT|min|max|mode|greatest|least)\b", re.I)
 
 
 class Session:
@@ -63,10 +65,23 @@ class Verdict:
     said: str = dataclasses.field(default="", compare=False)
 
 
+def seconds(interval):
+    total = sum(int(count) * SECONDS[unit] for count, unit in re.findall(r"([-+]?\d+) (year|mon|day)", interval))
+    for sign, hours, minutes, rest in re.findall(r"(-?)(\d+):(\d+):([\d.]+)", interval):
+        total += (-1 if sign else 1) * (int(hours) * 3600 + int(minutes) * 60 + decimal.Decimal(rest))
+    return total
+
+
+def amount(oid, text):
+    """What is the same of all texts of equal values."""
+    if text in (None, "NaN"):
+        return text
+    return decimal.Decimal(text) if oid in NUMBERS else seconds(text) if oid == INTERVAL else text
+
+
 def values(result, exact=False):
-    """The rows; unless `exact`, with numbers that are equal as equal."""
-    loose = [not exact and oid in NUMBERS for _, oid in result.columns]
-    return [tuple(decimal.Decimal(v) if number and v not in (None, "NaN") else v for number, v in zip(loose, row)) for row in result.rows]
+    """The rows; unless `exact`, with numbers and intervals that are equal as equal."""
+    return [tuple(row if exact else map(amount, types(result), row)) for row in result.rows]
 
 
 def types(result):

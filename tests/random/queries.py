@@ -100,10 +100,14 @@ class Generator:
         return optional(" FILTER (WHERE ", self.expression("bool", scope, 1), ")") if self.chance(0.2) else ""
 
     def aggregate(self, kind, scope):
-        if kind not in forms.AGGREGATES or kind in forms.GATHERING and self.chance(0.4):
+        if kind not in forms.AGGREGATES | forms.GATHERING or self.chance(0.03):
+            call = self.fill(forms.ORDERED, kind, scope, 0)
+        elif kind not in forms.AGGREGATES or kind in forms.GATHERING and self.chance(0.4):
             name, element, rest = forms.GATHERING[kind]
             value = group(self.expression(element, scope, 1), "::", forms.TYPES[element][0])
-            call = group(name, self.words("(«¦DISTINCT »"), value, rest, " ORDER BY ", value, self.words(forms.DIRECTION), ")")
+            distinct = self.words("«¦DISTINCT »")
+            first = "" if distinct or self.chance(0.5) else optional(self.some(scope), self.words(forms.DIRECTION), ", ")
+            call = group(name, "(", distinct, value, rest, " ORDER BY ", first, value, self.words(forms.DIRECTION), ")")
         else:
             call = self.fill(self.pick(forms.AGGREGATES[kind]), kind, scope, self.pick([0, 1]))
         return typed(kind, call, self.filter(scope))
@@ -132,6 +136,15 @@ class Generator:
         if self.afford(0.2):
             kinds, lateral = self.kinds(3), beside if self.chance(0.3) else ()
             source, columns = group("LATERAL (" if lateral else "(", self.query(kinds, lateral), ")"), named(kinds)
+        elif beside and self.chance(0.1):
+            kind = self.pick(list(forms.SETS))
+            call = self.fill(self.pick(forms.SETS[kind]), kind, beside, self.pick([0, 0, 1]))
+            return Node("from", call, f" {alias}(c1)"), [typed(kind, f"{alias}.c1")], None
+        elif self.chance(0.03):
+            kinds = self.kinds(3)
+            rows = [group("(", listed([self.literal(kind) for kind in kinds]), ")") for _ in range(self.pick([1, 2, 4]))]
+            scope = [typed(kind, f"{alias}.column{at}") for at, kind in enumerate(kinds, 1)]
+            return Node("from", "(VALUES ", listed(rows), f") {alias}"), scope, None
         else:
             source = "w" if "w" in self.relations and self.chance(0.6) else self.pick(list(tables.TABLES))
             columns = self.relations[source]
@@ -149,8 +162,9 @@ class Generator:
             source, scope, ids = Node("from", source, f" {how} JOIN ", right, on), scope + columns, [*ids, key]
         return source, scope, ids if all(ids) else []
 
-    def select(self, kinds, outer=(), single=False, partitioned=False):
-        """If `partitioned`, its last condition is a node of the kind `partition`, and only chooses among the answer's rows."""
+    def select(self, kinds, outer=(), single=False, partitioned=False, ordered=None):
+        """If `partitioned`, its last condition is a node of the kind `partition`, and only chooses among the answer's rows.
+        If `ordered`, it is sorted by what it does not show, in a node of that kind."""
         source, scope, ids = self.sources()
         grouped, clauses = single or self.chance(0.25), []
 
@@ -185,22 +199,30 @@ class Generator:
         if grouped and not keys:
             items[0] = aggregates[0]
         distinct = optional("DISTINCT ") if not partitioned and self.chance(0.12) else ""
+        if ordered:
+            # A constant would be taken for the number of a column.
+            keys = [key if re.search(r"r\d+\.", str(key)) else self.pick(["1", "c1"]) for key in map(self.some, self.pick([1, 1, 2]) * [scope])]
+            distinct = optional("DISTINCT ON (", listed(keys[::-1]), ") ") if self.chance(0.3) else ""
+            clauses.append(Node(ordered, self.order(kinds, group(*(group(key, self.words(forms.DIRECTION), ", ") for key in keys)))))
+            clauses.append(optional(self.words(forms.LIMIT)))
         items = listed([group(item, " AS ", name) for item, (name, _) in zip(items, named(kinds))])
         return Node("query", "SELECT ", distinct, items, " FROM ", source, *clauses)
 
-    def order(self, kinds):
+    def order(self, kinds, first=""):
         """By all columns, so that only rows which are equal tie."""
         names = self.dice.sample([name for name, _ in named(kinds)], len(kinds))
-        return " ORDER BY " + ", ".join(name + self.words(forms.DIRECTION) for name in names)
+        return group(" ORDER BY ", first, ", ".join(name + self.words(forms.DIRECTION) for name in names))
 
     def query(self, kinds, outer=(), outermost=False):
+        if self.chance(0.08):
+            return self.select(kinds, outer, ordered="order" if outermost else "inner order")
         query = self.select(kinds, outer)
         if self.afford(0.15):
             operation = self.words(") «UNION¦UNION¦INTERSECT¦EXCEPT»«¦ ALL» (")
             query = Node("query", "(", query, operation, self.query(kinds), ")")
         if self.chance(0.3 if outermost else 0.15):
             order = Node("order" if outermost else None, self.order(kinds))
-            query = Node("query", query, optional(order, optional(self.words("«¦ LIMIT 1¦ LIMIT 3¦ LIMIT 5»«¦¦ OFFSET 2»"))))
+            query = Node("query", query, optional(order, optional(self.words(forms.LIMIT))))
         return query
 
     def subquery(self, kind, scope, single):

@@ -11,11 +11,19 @@ VALUES = {
     "numeric": (["0", "1", "1.0", "2", "2.50", "-1.5", "0.001", "10"], ["NaN", "123456789012345678901234567890.123"]),
     "numeric(8,2)": (["0", "1", "2", "2.5", "-1.5", "0.01"], ["999999.99", "-999999.99"]),
     "float8": ([0, 1, 2, 2.5, -1.5, 0.25], ["NaN", "Infinity", "-Infinity", "-0"]),
+    "float4": ([0, 1, 2, 2.5, -1.5, 0.25], ["NaN", "Infinity", "-0"]),
     "text": (["", "a", "A", "ab", "b", "1", "中文", "中"], ["a ", "a%", "a_b", "a\\b", "é", "😀"]),
     "varchar(5)": (["", "a", "ab", "B", "中文"], [" a", "数据库系统"]),
+    "char(3)": (["", "a", "ab", "B", "中文"], [" a", "abc"]),
     "bool": (["true", "false"], ["true"]),
     "date": (["2024-02-29", "2024-03-01", "2023-12-31", "1970-01-01"], ["0001-01-01", "9999-12-31", "infinity"]),
     "timestamp": (["2024-02-29", "2024-02-29 12:30:45.5", "2024-03-01", "1969-12-31 23:59:59"], ["1500-06-01", "-infinity"]),
+    "timestamptz": (["2024-02-29 00:00+00", "2024-02-29 12:30:45.5+08", "2024-03-10 07:30+00"], ["1969-12-31 23:59:59+00", "infinity"]),
+    "time": (["00:00", "12:30:45.5", "23:59:59"], ["24:00"]),
+    "interval": (["0", "1 day", "24:00:00", "1 mon", "-01:30:00", "1 day 00:00:00.5"], ["1 year -3 days", "-2 mons"]),
+    "uuid": ([f"{digit}0000000-0000-0000-0000-000000000001" for digit in "07f"], ["80000000-0000-0000-0000-000000000000"]),
+    "bytea": (["", "a", "ab", "\\x00ff"], ["\\x00"]),
+    "text[]": (["{}", "{a}", "{a,b}", "{中,a,a}", "{a,NULL}"], ['{""}']),
     "int4[]": (["{}", "{1}", "{1,2}", "{3,1,1}", "{1,NULL}"], ["{NULL}"]),
     "jsonb": (['{"a": 1}', '{"a": "中", "b": [1]}', "[1, 2]", "1", "null"], ["{}", '{"a": null}']),
 }
@@ -23,8 +31,14 @@ VALUES = {
 COLUMNS = {
     "id": "int4", "s": "int2", "i": "int4", "l": "int8", "n": "numeric", "m": "numeric(8,2)", "f": "float8", "t": "text",
     "v": "varchar(5)", "b": "bool", "d": "date", "ts": "timestamp", "a": "int4[]", "j": "jsonb",
+    "r": "float4", "c": "char(3)", "z": "timestamptz", "tm": "time", "iv": "interval", "u": "uuid", "y": "bytea", "ta": "text[]",
 }
-TABLES = {"t1": "id s i n f t b d a".split(), "t2": "id i l m f t v b ts j".split(), "keyed": "id i l n m t b d ts".split()}
+TABLES = {
+    "t1": "id s i n f t b d a z".split(),
+    "t2": "id i l m f t v b ts j iv".split(),
+    "t3": "id i t b r c z tm iv u y ta".split(),
+    "keyed": "id i l n m t b d ts".split(),
+}
 CONSTRAINTS = {("keyed", "id"): " PRIMARY KEY", ("keyed", "i"): " NOT NULL"}
 
 

@@ -43,12 +43,12 @@ impl AggregateUDFImpl for ArrayAgg {
     }
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let mut types = args.expr_fields.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>();
+        let mut fields = args.expr_fields.to_vec();
         for key in args.order_bys {
-            types.push(key.expr.data_type(args.schema)?);
+            fields.push(key.expr.return_field(args.schema)?);
         }
         let order = args.order_bys.iter().map(|key| key.options).collect();
-        let rows = Collected::new(&types, 0)?;
+        let rows = Collected::new(&fields, 0)?;
         Ok(Box::new(Rows { rows, order, result: args.return_field.data_type().clone() }))
     }
 

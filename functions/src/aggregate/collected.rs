@@ -12,6 +12,8 @@ use datafusion_common::utils::SingleRowListArrayBuilder;
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::StateFieldsArgs;
 
+use crate::comparable::comparable;
+
 /// How the columns of an order are sorted, as the planner writes it: for each two letters, `a` or `d` for the direction,
 /// `f` or `l` for NULLs first or last, with commas between.
 pub fn order_spec(columns: impl IntoIterator<Item = SortOptions>) -> String {
@@ -29,7 +31,7 @@ pub(super) fn sort_options(spec: &str) -> Vec<SortOptions> {
 /// The rows of a group: some columns of which the first row counts, and some that are collected.
 #[derive(Debug)]
 pub(super) struct Collected {
-    types: Vec<DataType>,
+    fields: Vec<FieldRef>,
     chunks: Vec<Vec<ArrayRef>>,
     /// The spec and the direct arguments.
     pub(super) direct: Vec<ScalarValue>,
@@ -39,12 +41,12 @@ pub(super) struct Collected {
 }
 
 impl Collected {
-    /// Of arguments of these types, the first `direct` ones are the same for the whole group.
-    pub(super) fn new(types: &[DataType], direct: usize) -> Result<Collected> {
-        let (first, rest) = types.split_at(direct);
+    /// Of arguments of these fields, the first `direct` ones are the same for the whole group.
+    pub(super) fn new(fields: &[FieldRef], direct: usize) -> Result<Collected> {
+        let (first, rest) = fields.split_at(direct);
         let chunks = vec![Vec::new(); rest.len()];
-        let direct = first.iter().map(ScalarValue::try_from).collect::<Result<Vec<_>>>()?;
-        Ok(Collected { types: rest.to_vec(), chunks, direct, seen: false, bytes: 0 })
+        let direct = first.iter().map(|field| ScalarValue::try_from(field.data_type())).collect::<Result<Vec<_>>>()?;
+        Ok(Collected { fields: rest.to_vec(), chunks, direct, seen: false, bytes: 0 })
     }
 
     pub(super) fn add(&mut self, values: &[ArrayRef]) -> Result<()> {
@@ -65,15 +67,21 @@ impl Collected {
 
     /// The collected columns, each in one piece.
     pub(super) fn columns(&mut self) -> Result<Vec<ArrayRef>> {
-        for (chunks, ty) in self.chunks.iter_mut().zip(&self.types) {
+        for (chunks, field) in self.chunks.iter_mut().zip(&self.fields) {
             let whole = match chunks.as_slice() {
-                [] => new_empty_array(ty),
+                [] => new_empty_array(field.data_type()),
                 [one] => one.clone(),
                 many => concat(&many.iter().map(AsRef::as_ref).collect::<Vec<_>>())?,
             };
             *chunks = vec![whole];
         }
         Ok(self.chunks.iter().map(|chunks| chunks[0].clone()).collect())
+    }
+
+    /// Values of the last of the collected columns, as what they are compared by.
+    pub(super) fn keys(&self, columns: &[ArrayRef]) -> Result<Vec<ArrayRef>> {
+        let fields = &self.fields[self.fields.len() - columns.len()..];
+        columns.iter().zip(fields).map(|(column, field)| comparable(column, field)).collect()
     }
 
     /// The spec of the order; empty if there was no row.

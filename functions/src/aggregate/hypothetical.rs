@@ -82,9 +82,8 @@ impl AggregateUDFImpl for Hypothetical {
     }
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let types = args.expr_fields.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>();
-        let rows = Collected::new(&types, direct(types.len()))?;
-        Ok(Box::new(Rows { name: self.name.clone(), rows, types }))
+        let rows = Collected::new(args.expr_fields, direct(args.expr_fields.len()))?;
+        Ok(Box::new(Rows { name: self.name.clone(), rows }))
     }
 
     fn state_fields(&self, args: StateFieldsArgs) -> Result<Vec<FieldRef>> {
@@ -97,7 +96,6 @@ impl AggregateUDFImpl for Hypothetical {
 struct Rows {
     name: String,
     rows: Collected,
-    types: Vec<DataType>,
 }
 
 impl Accumulator for Rows {
@@ -111,12 +109,13 @@ impl Accumulator for Rows {
         let (mut before, mut upto, mut distinct) = (0_usize, 0_usize, HashSet::new());
         if count > 0 {
             let options = sort_options(self.rows.spec());
-            let types = &self.types[direct(self.types.len())..];
-            let fields = types.iter().zip(options).map(|(t, o)| SortField::new_with_options(t.clone(), o));
+            let keys = self.rows.keys(&columns)?;
+            let fields =
+                keys.iter().zip(options).map(|(key, o)| SortField::new_with_options(key.data_type().clone(), o));
             let converter = RowConverter::new(fields.collect())?;
             let row = self.rows.direct[1..].iter().map(ScalarValue::to_array).collect::<Result<Vec<_>>>()?;
-            let row = converter.convert_columns(&row)?;
-            let rows = converter.convert_columns(&columns)?;
+            let row = converter.convert_columns(&self.rows.keys(&row)?)?;
+            let rows = converter.convert_columns(&keys)?;
             for other in &rows {
                 upto += usize::from(other <= row.row(0));
                 if other < row.row(0) {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Float64Array, UInt32Array};
 use arrow::compute::{cast, partition, take};
-use arrow::datatypes::{DataType, FieldRef, Float64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, IntervalUnit};
+use arrow::datatypes::{
+    DataType, Field, FieldRef, Float64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, IntervalUnit,
+};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
@@ -67,13 +69,21 @@ impl AggregateUDFImpl for OrderedSet {
         })
     }
 
+    /// One of the values is of their type, also where Arrow does not tell that.
+    fn return_field(&self, given: &[FieldRef]) -> Result<FieldRef> {
+        let ty = self.return_type(&given.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>())?;
+        let chosen =
+            given.last().filter(|of| self.kind != Kind::Continuous && of.data_type().is_string() && ty.is_string());
+        let metadata = chosen.map(|of| of.metadata().clone()).unwrap_or_default();
+        Ok(Arc::new(Field::new(self.name(), ty, true).with_metadata(metadata)))
+    }
+
     fn coerce_types(&self, given: &[DataType]) -> Result<Vec<DataType>> {
         Ok(left_open(self.wanted(given)?, given))
     }
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let types = args.expr_fields.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>();
-        let rows = Collected::new(&types, self.direct())?;
+        let rows = Collected::new(args.expr_fields, self.direct())?;
         Ok(Box::new(Rows { kind: self.kind, rows, result: args.return_field.data_type().clone() }))
     }
 
@@ -128,15 +138,17 @@ impl Accumulator for Rows {
 
     fn evaluate(&mut self) -> Result<ScalarValue> {
         let columns = without_nulls(self.rows.columns()?, 0)?;
-        let values = sorted(&columns, &columns, &sort_options(self.rows.spec()))?.remove(0);
+        let both = [columns[0].clone(), self.rows.keys(&columns)?.remove(0)];
+        let both = sorted(&both, &both[1..], &sort_options(self.rows.spec()))?;
+        let (values, keys) = (&both[0], &both[1..]);
         if values.is_empty() {
             return ScalarValue::try_from(&self.result);
         }
         match self.kind {
-            Kind::Mode => mode(&values),
+            Kind::Mode => mode(values, keys),
             Kind::Discrete | Kind::Continuous => {
                 let fractions = self.rows.direct[1].to_array()?;
-                let answer = self.percentiles(&fractions, &values)?;
+                let answer = self.percentiles(&fractions, values)?;
                 ScalarValue::try_from_array(&answer, 0)
             }
         }
@@ -155,9 +167,9 @@ impl Accumulator for Rows {
     }
 }
 
-/// The first of the values that are most frequent.
-fn mode(values: &ArrayRef) -> Result<ScalarValue> {
-    let runs = partition(std::slice::from_ref(values))?.ranges();
+/// The first of the values whose keys are most frequent.
+fn mode(values: &ArrayRef, keys: &[ArrayRef]) -> Result<ScalarValue> {
+    let runs = partition(keys)?.ranges();
     let longest = runs.into_iter().reduce(|best, run| if run.len() > best.len() { run } else { best });
     ScalarValue::try_from_array(values, longest.map_or(0, |run| run.start))
 }
@@ -168,7 +180,7 @@ impl Rows {
         if item(fractions.data_type()).is_some() {
             let list = fractions.as_list::<i32>();
             let items = self.percentiles(list.values(), values)?;
-            let field = Arc::new(arrow::datatypes::Field::new_list_field(items.data_type().clone(), true));
+            let field = Arc::new(Field::new_list_field(items.data_type().clone(), true));
             let done = arrow::array::ListArray::try_new(field, list.offsets().clone(), items, list.nulls().cloned())?;
             return Ok(Arc::new(done));
         }

@@ -74,8 +74,7 @@ impl AggregateUDFImpl for StringAgg {
     }
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let types = args.expr_fields.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>();
-        let rows = Collected::new(&types, usize::from(self.ordered))?;
+        let rows = Collected::new(args.expr_fields, usize::from(self.ordered))?;
         Ok(Box::new(Rows { rows, result: args.return_field.data_type().clone() }))
     }
 
@@ -102,7 +101,7 @@ impl Accumulator for Rows {
             Some(rest) => (true, rest),
             None => (false, spec),
         };
-        let mut keys = columns[2..].to_vec();
+        let mut keys = self.rows.keys(&columns[2..])?;
         let mut options = sort_options(spec);
         if distinct {
             // What the order leaves open is sorted, too, so that equal values are neighbours.

@@ -616,6 +616,7 @@ impl<'a> Analysis<'a> {
         for key in sorted.iter().flatten() {
             let meaning = Some(self.meaning(key));
             match items.iter().find(|(_, m)| *m == meaning) {
+                Some(_) if met.contains(&meaning) => {}
                 Some((expr, _)) if skipped => return wrong(expr),
                 Some(_) => met.push(meaning),
                 None => skipped = true,

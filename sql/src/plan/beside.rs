@@ -110,6 +110,15 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
             };
             true
         }
+        Expr::ScalarFunction(call) if call.func.name() == AMONG && call.args.len() == 2 => {
+            let fields = field_of(&call.args[0], schema).zip(field_of(&call.args[1], schema));
+            let cell = std::mem::take(&mut call.args[1]);
+            expr = match fields.and_then(|(first, own)| common_text(&first, &own)) {
+                Some(ty) => cast_to(cell, &ty),
+                None => cell,
+            };
+            true
+        }
         Expr::ScalarFunction(call) => over_array(call.func.name(), &mut call.args, schema),
         Expr::WindowFunction(call) => {
             let shifts =
@@ -131,19 +140,37 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
 /// know types before anything else can be looked at, in the columns of VALUES and beside IS DISTINCT FROM.
 pub(super) const BESIDE: &str = "literal beside";
 
-/// What [`BESIDE`] names.
-pub(super) fn beside_function() -> ScalarUDF {
-    ScalarUDF::new_from_impl(Beside { signature: Signature::any(2, Volatility::Immutable) })
+/// The function that marks a cell of VALUES, its second argument, with the first of its column: the planner refuses a `text` below a
+/// `character varying`.
+pub(super) const AMONG: &str = "cell among";
+
+/// What [`BESIDE`] and [`AMONG`] name.
+pub(super) fn marks() -> [ScalarUDF; 2] {
+    [BESIDE, AMONG]
+        .map(|name| ScalarUDF::new_from_impl(Mark { name, signature: Signature::any(2, Volatility::Immutable) }))
+}
+
+/// The type of a column with texts of these two types; none for other types, and for `character`s of one length.
+fn common_text(first: &Field, other: &Field) -> Option<SqlType> {
+    use SqlType::{Char, Name, Text, Varchar};
+    match (SqlType::of_field(first), SqlType::of_field(other)) {
+        (Char(a), Char(b)) if a == b => None,
+        (Varchar(_), Text | Varchar(_) | Name | Char(_)) => Some(Varchar(None)),
+        (Name, Text | Varchar(_) | Name | Char(_)) => Some(Name),
+        (Text | Char(_), Text | Varchar(_) | Name | Char(_)) => Some(Text),
+        _ => None,
+    }
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Beside {
+struct Mark {
+    name: &'static str,
     signature: Signature,
 }
 
-impl ScalarUDFImpl for Beside {
+impl ScalarUDFImpl for Mark {
     fn name(&self) -> &'static str {
-        BESIDE
+        self.name
     }
 
     fn signature(&self) -> &Signature {
@@ -151,11 +178,15 @@ impl ScalarUDFImpl for Beside {
     }
 
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
-        Ok(types[0].clone())
+        Ok(types[usize::from(self.name == AMONG)].clone())
     }
 
     fn return_field_from_args(&self, args: ReturnFieldArgs) -> Result<FieldRef> {
-        Ok(args.arg_fields[0].clone())
+        let (first, second) = (&args.arg_fields[0], &args.arg_fields[1]);
+        Ok(match self.name {
+            AMONG => common_text(first, second).map_or_else(|| second.clone(), |ty| ty.field_ref("")),
+            _ => first.clone(),
+        })
     }
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> Result<ColumnarValue> {

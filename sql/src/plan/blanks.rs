@@ -52,7 +52,7 @@ const ANY_TYPE: [&str; 18] = [
 const CHOOSING: [&str; 3] = ["coalesce", "greatest", "least"];
 
 /// The length of what `coalesce`, CASE or `min` make of a `character`: its values may have any. No field says so beyond this pass.
-const ANY_LENGTH: u32 = 0;
+pub(super) const ANY_LENGTH: u32 = 0;
 
 /// Rewrites a plan fresh from the planner.
 pub(super) fn insignificant(plan: LogicalPlan) -> Result<LogicalPlan> {

@@ -125,7 +125,7 @@ fn with_filters(ctx: &Arc<QueryContext>, mut join: Join) -> Result<Join> {
 }
 
 /// The columns that a condition asks for, those of its subqueries from outside of them among them.
-fn named_by(condition: &Expr) -> Result<Vec<Column>> {
+pub(super) fn named_by(condition: &Expr) -> Result<Vec<Column>> {
     let mut all = condition.column_refs().into_iter().cloned().collect::<Vec<_>>();
     condition.apply(|e| {
         if let Expr::ScalarSubquery(subquery)

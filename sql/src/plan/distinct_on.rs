@@ -1,9 +1,10 @@
-//! Subqueries under DISTINCT ON move into a projection below it, where they can be joined or run.
+//! Subqueries under DISTINCT ON move into a projection below it, where they can be joined or run; and a key that is a number
+//! becomes that column.
 
 use std::sync::Arc;
 
 use datafusion::common::tree_node::Transformed;
-use datafusion::common::{Column, Result};
+use datafusion::common::{Column, Result, ScalarValue};
 use datafusion::logical_expr::{Distinct, DistinctOn, Expr, LogicalPlan, Projection};
 
 use super::dependent::has_subquery;
@@ -12,12 +13,26 @@ use super::dependent::has_subquery;
 pub(super) fn projected(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Distinct(Distinct::On(mut on)) => {
-            let changed = move_below(&mut on)?;
+            let changed = by_numbers(&mut on) | move_below(&mut on)?;
             Ok(Transformed::new_transformed(LogicalPlan::Distinct(Distinct::On(on)), changed))
         }
         other => Ok(Transformed::no(other)),
     })
     .map(|t| t.data)
+}
+
+/// Other integers than the numbers of columns have been cast.
+fn by_numbers(on: &mut DistinctOn) -> bool {
+    let mut changed = false;
+    for key in &mut on.on_expr {
+        if let Expr::Literal(ScalarValue::Int64(Some(number)), _) = key
+            && let Some(column) = usize::try_from(*number - 1).ok().and_then(|n| on.select_expr.get(n))
+        {
+            *key = column.clone().unalias();
+            changed = true;
+        }
+    }
+    changed
 }
 
 fn move_below(on: &mut DistinctOn) -> Result<bool> {

@@ -2,20 +2,21 @@
 //! (<https://www.postgresql.org/docs/15/functions-datetime.html>), while Arrow compares months, then days, then the rest.
 //! Also the literals that mean the time of the transaction, such as `'now'`.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field, FieldRef};
-use datafusion::common::tree_node::{Transformed, TreeNode, TreeNodeRecursion};
+use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, Result, ScalarValue};
 use datafusion::functions_aggregate::first_last::first_value;
 use datafusion::logical_expr::expr::{AggregateFunction, Between, InList, InSubquery, WindowFunction};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion::logical_expr::type_coercion::functions::fields_with_udf;
-use datafusion::logical_expr::utils::merge_schema;
+use datafusion::logical_expr::utils::{grouping_set_to_exprlist, merge_schema};
 use datafusion::logical_expr::{
     Accumulator, Aggregate, AggregateUDF, AggregateUDFImpl, Cast, Distinct, Expr, ExprSchemable, LogicalPlan,
-    LogicalPlanBuilder, Projection, Signature, SortExpr, Volatility, WindowFunctionDefinition, cast,
+    LogicalPlanBuilder, Projection, Signature, SortExpr, Volatility, WindowFunctionDefinition, cast, when,
 };
 use sightline_functions::aggregate::interval_aggregate;
 use sightline_storage::types::SqlType;
@@ -316,41 +317,37 @@ fn key(expr: Expr, field: &FieldRef) -> Result<Expr> {
 /// Groups by what compares the values, and shows of each group the first.
 fn grouped(aggregate: Aggregate) -> Result<LogicalPlan> {
     let schema = aggregate.input.schema().clone();
-    let sets = aggregate.group_expr.iter().any(|e| matches!(e, Expr::GroupingSet(_)));
-    let mut keyed = Vec::new();
-    for (n, expr) in aggregate.group_expr.iter().enumerate() {
+    let (mut keys, mut firsts) = (HashMap::new(), Vec::new());
+    for (n, expr) in grouping_set_to_exprlist(&aggregate.group_expr)?.into_iter().enumerate() {
         let (_, field) = expr.to_field(&schema)?;
-        if !sets && by_key(&field) {
-            keyed.push((n, field));
+        if by_key(&field) {
+            let bare = expr.clone().unalias();
+            keys.insert(expr.clone(), key(bare.clone(), &field)?.alias(format!("__key_{n}")));
+            firsts.push((n, first_value(unsaid(bare, &field), vec![]).alias(format!("__first_{n}"))));
         }
     }
-    if keyed.is_empty() {
+    if keys.is_empty() {
         return Ok(LogicalPlan::Aggregate(aggregate));
     }
-    let shown = aggregate.schema.clone();
-    let (mut groups, mut firsts) = (aggregate.group_expr.clone(), Vec::new());
-    for (n, field) in &keyed {
-        let bare = groups[*n].clone().unalias();
-        groups[*n] = key(bare.clone(), field)?.alias(format!("__key_{n}"));
-        firsts.push(first_value(unsaid(bare, field), vec![]).alias(format!("__first_{n}")));
-    }
-    let width = groups.len();
-    let calls = aggregate.aggr_expr.iter().cloned().chain(firsts).collect();
-    let inner = Aggregate::try_new(aggregate.input, groups, calls)?;
-    let at = |n: usize| match keyed.iter().position(|(i, _)| *i == n) {
-        Some(first) => width + aggregate.aggr_expr.len() + first,
-        None => n,
-    };
-    let columns = inner.schema.columns();
-    let exprs = (0..shown.fields().len())
-        .map(|n| {
-            let (qualifier, field) = shown.qualified_field(n);
-            let column = Expr::Column(columns[at(n)].clone());
+    let sets = matches!(aggregate.group_expr[..], [Expr::GroupingSet(_)]);
+    let keyed = |e: Expr| Ok(keys.get(&e).cloned().map_or(Transformed::no(e), Transformed::yes));
+    let groups = aggregate.group_expr.into_iter().map(|e| if sets { e.map_children(keyed) } else { keyed(e) }.data());
+    let calls = aggregate.aggr_expr.into_iter().chain(firsts.iter().map(|(_, call)| call.clone())).collect();
+    let inner = Aggregate::try_new(aggregate.input, groups.collect::<Result<_>>()?, calls)?;
+    let (shown, columns) = (aggregate.schema, inner.schema.columns());
+    let mut exprs = Vec::with_capacity(shown.fields().len());
+    for (n, (qualifier, field)) in shown.iter().enumerate() {
+        let mut value = Expr::Column(columns[n].clone());
+        if let Some(first) = firsts.iter().position(|(key, _)| *key == n) {
+            let first = Expr::Column(columns[shown.fields().len() + first].clone());
+            // What a set leaves out is NULL, as its key is.
+            value = if sets { when(value.is_not_null(), first).end()? } else { first };
             let ty = SqlType::of_field(field);
-            let shown =
-                if (ty == SqlType::Jsonb || keys::needed(field)) && at(n) != n { said(column, &ty) } else { column };
-            shown.alias_qualified(qualifier.cloned(), field.name())
-        })
-        .collect();
+            if ty == SqlType::Jsonb || keys::needed(field) {
+                value = said(value, &ty);
+            }
+        }
+        exprs.push(value.alias_qualified(qualifier.cloned(), field.name()));
+    }
     Ok(LogicalPlan::Projection(Projection::try_new(exprs, Arc::new(LogicalPlan::Aggregate(inner)))?))
 }

@@ -39,11 +39,8 @@ pub(super) fn keyed(plan: LogicalPlan) -> Result<LogicalPlan> {
             LogicalPlan::Distinct(Distinct::On(mut on)) => {
                 let schema = on.input.schema().clone();
                 let mut changed = false;
-                for expr in &mut on.on_expr {
-                    changed |= by_key(expr, &schema, is_nested, bytes);
-                }
-                if let Some(sort) = &mut on.sort_expr {
-                    changed |= order(sort, &schema, bytes);
+                for expr in on.on_expr.iter_mut().chain(on.sort_expr.iter_mut().flatten().map(|s| &mut s.expr)) {
+                    changed |= by_value(expr, &schema);
                 }
                 Ok(Transformed::new_transformed(LogicalPlan::Distinct(Distinct::On(on)), changed))
             }
@@ -122,6 +119,13 @@ fn order(by: &mut [SortExpr], schema: &DFSchema, key: fn(Expr, &FieldRef) -> Exp
     changed
 }
 
+/// A key of an aggregate or of DISTINCT ON, where the passes of intervals and of `jsonb` do not look.
+fn by_value(key: &mut Expr, schema: &DFSchema) -> bool {
+    let in_bytes =
+        |f: &Field| is_nested(f) || matches!(SqlType::of_field(f).plain(), SqlType::Interval | SqlType::Jsonb);
+    by_key(key, schema, in_bytes, bytes) || by_key(key, schema, |f| f.data_type().is_floating(), one_zero)
+}
+
 fn needs(expr: &Expr, schema: &DFSchema) -> bool {
     expr.to_field(schema).is_ok_and(|(_, field)| needed(&field))
 }
@@ -197,9 +201,11 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
         }
         Expr::InSubquery(query) => in_subquery(query, schema)?,
         Expr::AggregateFunction(mut call) => {
+            let mut changed = counts(&mut call, schema);
             // What is made distinct is sorted by itself.
-            let mut changed = !call.params.distinct && order(&mut call.params.order_by, schema, bytes);
-            changed |= counts(&mut call, schema);
+            for key in call.params.order_by.iter_mut().filter(|_| !call.params.distinct) {
+                changed |= by_value(&mut key.expr, schema);
+            }
             Transformed::new_transformed(Expr::AggregateFunction(call), changed)
         }
         Expr::WindowFunction(mut call) => {

@@ -1,13 +1,16 @@
 //! `SELECT json_agg(s) FROM (SELECT … ORDER BY y) s` takes the rows in the order of the subquery, as in PostgreSQL, whose
 //! manual promises it (<https://www.postgresql.org/docs/15/functions-aggregate.html>). DataFusion's aggregates take rows as
 //! they come, and then nobody asks for the sort any more: so they get its keys as an ORDER BY of their own.
+//!
+//! And a sort gets the columns that only the subqueries among its keys name.
 
 use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, Result};
-use datafusion::logical_expr::{Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, Projection, SortExpr};
+use datafusion::logical_expr::{Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Sort, SortExpr};
 
+use super::dependent::named_by;
 use super::enums::bare;
 use super::pass::over_expressions;
 
@@ -21,9 +24,33 @@ const KEY: &str = "\u{1}order";
 pub(super) fn inherited(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Aggregate(aggregate) if aggregate.aggr_expr.iter().any(hangs_on_order) => ordered(aggregate),
+        LogicalPlan::Sort(sort) => with_named_columns(sort),
         other => Ok(Transformed::no(other)),
     })
     .map(|t| t.data)
+}
+
+/// The planner hands on to a sort the columns of its keys that the select list lacks, but does not look into subqueries.
+fn with_named_columns(mut sort: Sort) -> Result<Transformed<LogicalPlan>> {
+    let LogicalPlan::Projection(list) = sort.input.as_ref() else {
+        return Ok(Transformed::no(LogicalPlan::Sort(sort)));
+    };
+    let mut lacking = Vec::new();
+    for key in &sort.expr {
+        for column in named_by(&key.expr)? {
+            if !list.schema.has_column(&column) && list.input.schema().has_column(&column) && !lacking.contains(&column)
+            {
+                lacking.push(column);
+            }
+        }
+    }
+    if lacking.is_empty() {
+        return Ok(Transformed::no(LogicalPlan::Sort(sort)));
+    }
+    let shown = list.schema.columns().into_iter().map(Expr::Column).collect();
+    let all = list.expr.iter().cloned().chain(lacking.into_iter().map(Expr::Column)).collect();
+    sort.input = Arc::new(LogicalPlan::Projection(Projection::try_new(all, list.input.clone())?));
+    Ok(Transformed::yes(LogicalPlan::Projection(Projection::try_new(shown, Arc::new(LogicalPlan::Sort(sort)))?)))
 }
 
 fn hangs_on_order(expr: &Expr) -> bool {

@@ -1,6 +1,7 @@
 //! The rules of DataFusion 55, kept from the plans that they would make wrong. `tests/random` found these; each has its record in
 //! `tests/slt/select/optimizer.slt`, which tells after an upgrade whether it is still needed.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field};
@@ -73,12 +74,17 @@ pub(super) fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
             .transform_data(with_plain_keys)?
             .transform_data(super::waited::calls),
         LogicalPlan::Join(_) => with_plain_keys(node)?.transform_data(super::waited::calls),
-        LogicalPlan::Aggregate(ref groups) if !groups.group_expr.is_empty() => {
-            super::pass::over_expressions(node, |expr, schema| expr.transform_up(|e| extreme(e, schema)))?
+        LogicalPlan::Aggregate(ref groups) => {
+            let by_groups = !groups.group_expr.is_empty();
+            let call = |e, schema: &DFSchema| match each_key_once(e) {
+                done if by_groups => done.transform_data(|e| extreme(e, schema)),
+                done => Ok(done),
+            };
+            super::pass::over_expressions(node, |expr, schema| expr.transform_up(|e| call(e, schema)))?
                 .transform_data(super::waited::calls)
         }
         LogicalPlan::Window(_) => super::windows::finished(super::waited::calls(node)?.data).map(Transformed::yes),
-        LogicalPlan::Sort(_) | LogicalPlan::Aggregate(_) => super::waited::calls(node),
+        LogicalPlan::Sort(_) => super::waited::calls(node),
         LogicalPlan::Projection(_) | LogicalPlan::Filter(_) => super::waited::nested_calls(node),
         LogicalPlan::Limit(ref limit) if limit.fetch.is_none() => {
             Ok(next_to_sort(limit, &limit.input)?.map_or(Transformed::no(node), Transformed::yes))
@@ -179,6 +185,14 @@ fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>>
         }
     }
     Ok(Transformed::new_transformed(expr, changed))
+}
+
+/// The order of an aggregate is run with each key once, while its state has room for all, and `first_value` panics.
+fn each_key_once(mut expr: Expr) -> Transformed<Expr> {
+    let Expr::AggregateFunction(call) = &mut expr else { return Transformed::no(expr) };
+    let (keys, mut seen) = (call.params.order_by.len(), HashSet::new());
+    call.params.order_by.retain(|key| seen.insert(key.expr.clone().unalias()));
+    Transformed::new_transformed(expr, seen.len() < keys)
 }
 
 fn extreme(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {

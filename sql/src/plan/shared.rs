@@ -241,7 +241,7 @@ impl Shared {
         sightline_functions::anomaly::all().for_each(|function| context.register_udwf(function));
         context.register_udf(super::series::generate_series());
         context.register_udf(super::multisets::with_ties_function());
-        context.register_udf(super::beside::beside_function());
+        super::beside::marks().into_iter().for_each(|mark| context.register_udf(mark));
         context.register_udf(super::frames::mark_function());
         for function in super::json::functions(&settings.format()) {
             context.register_udf(function);

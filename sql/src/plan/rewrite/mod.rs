@@ -11,6 +11,7 @@ mod composites;
 mod copies;
 mod ctid;
 mod dependent_groups;
+mod distinct_on;
 mod fields;
 mod further;
 mod grouping;
@@ -40,8 +41,8 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    BinaryOperator, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, LimitClause, Query, Select, SelectItem, SetExpr,
-    TableFactor, UnaryOperator, Value, VisitorMut,
+    BinaryOperator, Distinct, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, LimitClause, Query, Select, SelectItem,
+    SetExpr, TableFactor, UnaryOperator, Value, VisitorMut,
 };
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
@@ -49,7 +50,7 @@ use sightline_storage::types::SqlType;
 use self::calls::{call, cast_by_name, function};
 use self::literals::{bare, bare_positions, exact_float, integer, interval_cast, is_long, long_number, reg_cast};
 use self::operators::{
-    escape_cast, like_all, like_any, not, operator, operator_call, power_of_negative, regex_match, unary,
+    escape_cast, like, like_all, like_any, not, operator, operator_call, power_of_negative, regex_match, unary,
 };
 use self::queries::{array_subquery, fetch_as_limit, in_subquery};
 use self::relations::{
@@ -247,8 +248,8 @@ impl VisitorMut for Pass {
             _ => {}
         }
         power_of_negative(expr);
-        if let Some(like) = escape_cast(expr) {
-            *expr = like;
+        if let Some(uncast) = escape_cast(expr) {
+            *expr = uncast;
         }
         if let Expr::Cast { expr: inner, data_type, .. } = expr
             && let Ok(ty) = super::types::sql_type(data_type)
@@ -382,7 +383,7 @@ impl VisitorMut for Pass {
                 {
                     *op = known;
                 }
-                if let Some(rewritten) = regex_match(expr).or_else(|| operator_call(expr)) {
+                if let Some(rewritten) = regex_match(expr).or_else(|| like(expr)).or_else(|| operator_call(expr)) {
                     *expr = rewritten;
                 }
             }
@@ -462,6 +463,9 @@ impl VisitorMut for Pass {
         if let GroupByExpr::Expressions(exprs, _) = &mut select.group_by {
             exprs.iter_mut().for_each(bare);
             exprs.iter_mut().for_each(set_returning);
+        }
+        if let Some(Distinct::On(keys)) = &mut select.distinct {
+            keys.iter_mut().for_each(bare);
         }
         for item in &mut select.projection {
             if let SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } = item {

@@ -101,6 +101,16 @@ pub(super) fn regex_match(expr: &Expr) -> Option<Expr> {
     Some(if negated { not(found) } else { found })
 }
 
+/// `a ~~ b` is LIKE, which knows more types.
+pub(super) fn like(expr: &Expr) -> Option<Expr> {
+    let Expr::BinaryOp { left, op: op @ (BinaryOperator::PGLikeMatch | BinaryOperator::PGNotLikeMatch), right } = expr
+    else {
+        return None;
+    };
+    let negated = *op == BinaryOperator::PGNotLikeMatch;
+    Some(Expr::Like { negated, any: false, expr: left.clone(), pattern: right.clone(), escape_char: None })
+}
+
 /// `x LIKE p ESCAPE '$'::bytea` casts the escape character, where sqlparser casts the whole.
 pub(super) fn escape_cast(expr: &Expr) -> Option<Expr> {
     match expr {

@@ -9,8 +9,8 @@ use datafusion::sql::sqlparser::ast::{
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 
-use super::SET_RETURNING;
 use super::sets::sorted_outside;
+use super::{SET_RETURNING, distinct_on};
 use crate::plan::columns::{column_name, hide};
 use crate::plan::names::fold;
 use crate::walk;
@@ -55,11 +55,15 @@ pub(super) fn name_columns(query: &mut Query, top: bool, alone: &HashSet<Locatio
     if let Some(with) = &mut query.with {
         with.cte_tables.iter_mut().for_each(|cte| name_columns(&mut cte.query, false, alone));
     }
+    let distinct_on = distinct_on::into_order(query);
     name_set(query.body.as_mut(), top, alone);
     if top {
         order_by_inputs(query);
     } else if orders_by_hidden(query) {
         sorted_outside(query, vec![]);
+    }
+    if distinct_on {
+        distinct_on::as_ordered(query);
     }
 }
 
@@ -69,7 +73,11 @@ pub(super) fn name_all(query: &mut Query, alone: &HashSet<Location>) {
     let _: ControlFlow<()> = walk::expressions_mut(query, |expr| {
         match expr {
             Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. } => {
-                name_relations(subquery, alone)
+                name_relations(subquery, alone);
+                // Nobody asks for the name of its column any more.
+                if orders_by_hidden(subquery) {
+                    order_by_inputs(subquery);
+                }
             }
             Expr::Function(Function { args: FunctionArguments::Subquery(subquery), .. }) => {
                 name_relations(subquery, alone)
@@ -86,6 +94,7 @@ fn name_relations(query: &mut Query, alone: &HashSet<Location>) {
         .iter_mut()
         .flat_map(|with| &mut with.cte_tables)
         .for_each(|cte| name_columns(&mut cte.query, false, alone));
+    distinct_on::into_order(query);
     let mut bodies = vec![query.body.as_mut()];
     while let Some(body) = bodies.pop() {
         match body {
@@ -194,14 +203,15 @@ pub(super) fn order_by_distinct(query: &mut Query) {
 }
 
 /// An expression without what may differ between two spellings of it.
-struct Form {
+#[derive(PartialEq)]
+pub(super) struct Form {
     expr: Expr,
     /// Of each column its relation, if that is named.
     relations: Vec<Option<String>>,
 }
 
 impl Form {
-    fn of(expr: &Expr) -> Form {
+    pub(super) fn of(expr: &Expr) -> Form {
         let (mut expr, mut relations) = (expr.clone(), Vec::new());
         let _: ControlFlow<()> = walk::expressions_mut(&mut expr, |e| {
             let mut column = |parts: &[Ident]| {
@@ -222,13 +232,14 @@ impl Form {
         Form { expr, relations }
     }
 
-    fn may_be(&self, other: &Form) -> bool {
+    pub(super) fn may_be(&self, other: &Form) -> bool {
         let fit = |(a, b): (&Option<String>, &Option<String>)| a.is_none() || b.is_none() || a == b;
         self.expr == other.expr && self.relations.iter().zip(&other.relations).all(fit)
     }
 }
 
-fn bare(mut expr: &Expr) -> &Expr {
+/// Without the brackets around it.
+pub(super) fn bare(mut expr: &Expr) -> &Expr {
     while let Expr::Nested(inner) = expr {
         expr = inner;
     }

@@ -8,7 +8,7 @@ use sightline_storage::types::{Precise, SqlType};
 use super::arrays;
 use super::calls::call;
 use super::literals::exact_float;
-use crate::plan::beside::BESIDE;
+use crate::plan::beside::{AMONG, BESIDE};
 use crate::plan::types::sql_type;
 use crate::plan::user_types::said;
 
@@ -21,6 +21,7 @@ pub(super) fn typed(values: &mut ast::Values) {
     for column in 0..width {
         without_modifiers(values, column);
         as_floats(values, column);
+        among_texts(values, column);
         let cells = || values.rows.iter().map(|row| &row[column]);
         let Some(mut ty) = column_type(cells()) else {
             beside(values, column);
@@ -98,6 +99,24 @@ fn as_floats(values: &mut ast::Values, column: usize) {
             row[column] = Expr::Cast { kind: CastKind::Cast, expr, data_type, array: false, format: None };
             exact_float(&mut row[column]);
         }
+    }
+}
+
+/// Marks the cells of a column that may be texts of several types: columns, and what stands beside a cast to another one than `text`.
+fn among_texts(values: &mut ast::Values, column: usize) {
+    let has_type = |cell: &Expr| !is_untyped(cell) && !is_parameter(cell) && !is_fraction(cell);
+    let cells = || values.rows.iter().map(|row| &row[column]).filter(|cell| has_type(cell));
+    let ty = |cell: &Expr| shown_type(cell).and_then(|t| sql_type(&t).ok());
+    let is_marked = |cell: &Expr| matches!(ty(cell), Some(SqlType::Varchar(_) | SqlType::Char(_) | SqlType::Name));
+    let is_column = |cell: &Expr| matches!(cell, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
+    let Some(first) = cells().next().cloned() else { return };
+    let alike = cells().all(|cell| *cell == first || (ty(cell).is_some() && ty(cell) == ty(&first)));
+    let of_texts = cells().all(|cell| is_marked(cell) || matches!(ty(cell), None | Some(SqlType::Text)));
+    if alike || !of_texts || !cells().any(|cell| is_marked(cell) || is_column(cell)) {
+        return;
+    }
+    for row in values.rows.iter_mut().filter(|row| has_type(&row[column])) {
+        row[column] = call(AMONG, vec![first.clone(), row[column].clone()]);
     }
 }
 
