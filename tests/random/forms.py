@@ -58,7 +58,8 @@ SCALARS = {
     "date": forms("(<date> «+¦-» <int> % 400); «<time>¦<zoned>»::date"),
     "time": forms("""(«<time>¦<date>» «+¦-» interval '«1 day¦1 month¦90 minutes»'); <date>::timestamp;
         date_trunc('«year¦month¦week¦day¦hour»', <time>); (<zoned> AT TIME ZONE 'Asia/Shanghai'); «(<date> + <clock>)¦(<time> + <span>)»"""),
-    "zoned": forms("""(<zoned> «+¦-» <span>); «<date>¦<time>»::timestamptz; (<time> AT TIME ZONE '«UTC¦Asia/Shanghai¦America/New_York»');
+    "zoned": forms("""(<zoned> «+¦-» <span>); «<date>¦<time>»::timestamptz; «coalesce¦least»(«<date>¦<time>», <zoned>);
+        (<time> AT TIME ZONE '«UTC¦Asia/Shanghai¦America/New_York»');
         date_trunc('«quarter¦month¦day¦hour»', <zoned>); date_bin('15 min', <zoned>, '2001-01-01')"""),
     "span": forms("""(<span> «+¦-» <span>); (- <span>); (<span> * (<int> % 5)); («<zoned> - <zoned>¦<clock> - <clock>»);
         justify_hours(<span>); make_interval(days => <int> % 29)"""),

@@ -238,6 +238,7 @@ impl<'a> Analysis<'a> {
             columns,
             open: false,
             join: true,
+            using: names.iter().map(|(_, at)| *at).collect(),
             qualifies: false,
             ..Named::unknown(String::new()).table()
         });

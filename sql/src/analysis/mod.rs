@@ -189,6 +189,8 @@ pub(crate) struct Meanings {
     pub stars: HashMap<Location, Vec<String>>,
     /// The columns that a NATURAL JOIN merges, by the place of its right side.
     pub natural: HashMap<Location, Vec<String>>,
+    /// Names that stand for a column which a join merges, each with the place where its USING names that; nowhere, if it is NATURAL.
+    pub merged: HashMap<Location, Location>,
     /// The columns that GROUP BY need not name, since the primary key of their table is grouped by: by the place of what names
     /// them, a column or a `*`.
     pub determined: HashMap<Location, Vec<Expr>>,

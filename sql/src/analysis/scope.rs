@@ -31,6 +31,8 @@ pub(super) struct Table {
     pub(super) open: bool,
     /// A join: its columns are those of its sides.
     pub(super) join: bool,
+    /// Of a USING: where it names its columns, which are the first.
+    pub(super) using: Vec<Location>,
     /// The columns of its primary key.
     pub(super) key: Vec<usize>,
     /// `t.c` means something.
@@ -136,6 +138,7 @@ impl<'a> Analysis<'a> {
         }
         let mut meanings = self.meanings.borrow_mut();
         meanings.read.extend(table.oid.map(|oid| (oid, place.column)));
+        meanings.merged.extend(alone_at.filter(|at| at.line > 0).zip(table.using.get(place.column).copied()));
         if table.qualifies && place.level == 0 && tables.iter().any(|t| t.lateral.is_some()) {
             meanings.sided.extend(alone_at.filter(|at| at.line > 0).map(|at| (at, table.name.clone())));
         }
@@ -371,6 +374,7 @@ impl Named {
             columns: self.columns.clone(),
             open: self.open,
             join: false,
+            using: Vec::new(),
             key: vec![],
             qualifies: true,
             shows: true,

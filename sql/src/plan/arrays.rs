@@ -133,7 +133,8 @@ impl ExprPlanner for Arrays {
         if let Some(ty) = one_marked_type(&exprs, schema) {
             return Ok(PlannerResult::Planned(said(make_array(exprs), &SqlType::Array(Box::new(ty)))));
         }
-        let exprs = numeric::array_items(exprs, schema)?;
+        let mut exprs = numeric::array_items(exprs, schema)?;
+        super::temporal::united(&mut exprs, schema);
         let mut known = Vec::new();
         for expr in exprs.iter().filter(|e| !is_unknown(e)) {
             known.push(expr.get_type(schema)?);

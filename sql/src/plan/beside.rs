@@ -22,8 +22,9 @@ use sightline_storage::types::SqlType;
 
 use super::agreement::{is_literal_column, shown};
 use super::elements::is_marked;
-use super::numeric::is_exact;
+use super::numeric::{self, is_exact};
 use super::pass::over_node;
+use super::temporal;
 use crate::error::to_datafusion;
 
 /// Rewrites a plan fresh from the planner.
@@ -33,14 +34,14 @@ use crate::error::to_datafusion;
 pub(super) fn typed(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Join(join) if is_set_operation(&join) => set_operation(join, &|ty| matches!(ty, SqlType::Enum(_))),
-        other => over_node(other, |e, schema| Ok(rewrite(e, schema))),
+        other => over_node(other, rewrite),
     })
     .map(|t| t.data)
 }
 
 /// Rewrites an expression fresh from the planner.
 pub(super) fn typed_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
-    expr.transform_up(|e| Ok(rewrite(e, schema))).map(|t| t.data)
+    expr.transform_up(|e| rewrite(e, schema)).map(|t| t.data)
 }
 
 /// A literal without a type, NULL included.
@@ -91,7 +92,7 @@ fn give(expr: &mut Expr, ty: &SqlType) -> bool {
     open
 }
 
-fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
+fn rewrite(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let changed = match &mut expr {
         Expr::ScalarFunction(call) if call.func.name() == BESIDE && call.args.len() == 2 => {
             let ty = field_of(&call.args[0], schema).map_or(SqlType::Text, |f| SqlType::of_field(&f).plain());
@@ -110,11 +111,12 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
             };
             true
         }
-        Expr::ScalarFunction(call) if call.func.name() == AMONG && call.args.len() == 2 => {
-            let fields = field_of(&call.args[0], schema).zip(field_of(&call.args[1], schema));
-            let cell = std::mem::take(&mut call.args[1]);
-            expr = match fields.and_then(|(first, own)| common_text(&first, &own)) {
-                Some(ty) => cast_to(cell, &ty),
+        Expr::ScalarFunction(call) if call.func.name() == AMONG => {
+            let fields = call.args.iter().map(|arg| Ok(arg.to_field(schema)?.1)).collect::<Result<Vec<_>>>()?;
+            let (cell, from) = (call.args.swap_remove(0), fields[0].data_type());
+            expr = match common_field(&fields[1..]) {
+                Some(to) if from.is_string() => cast_to(cell, &SqlType::of_field(&to)),
+                Some(to) => numeric::converted(cell, from, to.data_type())?,
                 None => cell,
             };
             true
@@ -125,7 +127,9 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
                 matches!(&call.fun, WindowFunctionDefinition::WindowUDF(f) if matches!(f.name(), "lag" | "lead"));
             match call.params.args.as_mut_slice() {
                 [value, _, default] if shifts => match field_of(value, schema).map(|f| SqlType::of_field(&f)) {
-                    Some(ty) if !is_text(&ty) && !is_number(&ty) => give(default, &ty),
+                    Some(ty) if !is_text(&ty) && !is_number(&ty) && !matches!(ty, SqlType::Char(_)) => {
+                        give(default, &ty)
+                    }
                     _ => false,
                 },
                 _ => false,
@@ -133,33 +137,40 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
         }
         _ => false,
     };
-    Transformed::new_transformed(expr, changed)
+    Ok(Transformed::new_transformed(expr, changed))
 }
 
 /// The function that marks a literal, its second argument, which takes the type of the first: where the planner wants to
 /// know types before anything else can be looked at, in the columns of VALUES and beside IS DISTINCT FROM.
 pub(super) const BESIDE: &str = "literal beside";
 
-/// The function that marks a cell of VALUES, its second argument, with the first of its column: the planner refuses a `text` below a
-/// `character varying`.
+/// The function that marks a cell of VALUES, its first argument, which takes the type that the others, cells of its column, have
+/// together. The planner would refuse a `text` below a `character varying`, or an integer below a `numeric`.
 pub(super) const AMONG: &str = "cell among";
 
 /// What [`BESIDE`] and [`AMONG`] name.
 pub(super) fn marks() -> [ScalarUDF; 2] {
-    [BESIDE, AMONG]
-        .map(|name| ScalarUDF::new_from_impl(Mark { name, signature: Signature::any(2, Volatility::Immutable) }))
+    let mark = |name| Mark { name, signature: Signature::variadic_any(Volatility::Immutable) };
+    [BESIDE, AMONG].map(|name| ScalarUDF::new_from_impl(mark(name)))
 }
 
-/// The type of a column with texts of these two types; none for other types, and for `character`s of one length.
-fn common_text(first: &Field, other: &Field) -> Option<SqlType> {
+/// The field of a column with such cells; none if they are of one type, or of no two that go together.
+fn common_field(cells: &[FieldRef]) -> Option<FieldRef> {
     use SqlType::{Char, Name, Text, Varchar};
-    match (SqlType::of_field(first), SqlType::of_field(other)) {
-        (Char(a), Char(b)) if a == b => None,
-        (Varchar(_), Text | Varchar(_) | Name | Char(_)) => Some(Varchar(None)),
-        (Name, Text | Varchar(_) | Name | Char(_)) => Some(Name),
-        (Text | Char(_), Text | Varchar(_) | Name | Char(_)) => Some(Text),
-        _ => None,
+    let types = cells.iter().map(|cell| SqlType::of_field(cell)).collect::<Vec<_>>();
+    if types.iter().all(|ty| *ty == types[0]) {
+        return None;
     }
+    if types.iter().all(|ty| matches!(ty, Text | Varchar(_) | Name | Char(_))) {
+        let first = match types[0] {
+            Varchar(_) => Varchar(None),
+            Name => Name,
+            _ => Text,
+        };
+        return Some(first.field_ref(""));
+    }
+    let held = cells.iter().map(|cell| cell.data_type().clone()).collect::<Vec<_>>();
+    numeric::of_column(&held).map(|ty| Arc::new(Field::new("", ty, true)))
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -178,15 +189,12 @@ impl ScalarUDFImpl for Mark {
     }
 
     fn return_type(&self, types: &[DataType]) -> Result<DataType> {
-        Ok(types[usize::from(self.name == AMONG)].clone())
+        Ok(types[0].clone())
     }
 
     fn return_field_from_args(&self, args: ReturnFieldArgs) -> Result<FieldRef> {
-        let (first, second) = (&args.arg_fields[0], &args.arg_fields[1]);
-        Ok(match self.name {
-            AMONG => common_text(first, second).map_or_else(|| second.clone(), |ty| ty.field_ref("")),
-            _ => first.clone(),
-        })
+        let Some((first, rest)) = args.arg_fields.split_first() else { return exec_err!("a mark of nothing") };
+        Ok(common_field(rest).filter(|_| self.name == AMONG).unwrap_or_else(|| first.clone()))
     }
 
     fn invoke_with_args(&self, _: ScalarFunctionArgs) -> Result<ColumnarValue> {
@@ -286,6 +294,11 @@ pub(super) fn set_operation(mut join: Join, known: &dyn Fn(&SqlType) -> bool) ->
                 join.right = Arc::new(with_column(Arc::unwrap_or_clone(join.right), j, &ty)?);
                 changed = true;
             }
+            (false, false) if let Some(to) = temporal::common(&[left, right].map(|f| f.data_type().clone())) => {
+                let (side, n) = if *left.data_type() == to { (&mut join.right, j) } else { (&mut join.left, i) };
+                *side = Arc::new(with_column(side.as_ref().clone(), n, &SqlType::from_arrow(&to))?);
+                changed = true;
+            }
             (false, false) if is_narrower(left.data_type(), right.data_type()) => {
                 let ty = if is_exact(right.data_type()) {
                     SqlType::Numeric(None)
@@ -312,10 +325,7 @@ pub(super) fn set_operation(mut join: Join, known: &dyn Fn(&SqlType) -> bool) ->
 fn is_narrower(left: &DataType, right: &DataType) -> bool {
     let widths = [DataType::Int16, DataType::Int32, DataType::Int64, DataType::Float32, DataType::Float64];
     let [l, r] = [left, right].map(|ty| widths.iter().position(|known| known == ty));
-    (l.is_some() && l < r)
-        || (left.is_signed_integer() && is_exact(right))
-        || (is_exact(left) && right.is_floating())
-        || matches!((left, right), (DataType::Date32, DataType::Timestamp(..)))
+    (l.is_some() && l < r) || (left.is_signed_integer() && is_exact(right)) || (is_exact(left) && right.is_floating())
 }
 
 fn place(plan: &LogicalPlan, column: &Column) -> Option<usize> {

@@ -20,7 +20,7 @@ use datafusion::logical_expr::{
 use datafusion::scalar::ScalarValue;
 use sightline_storage::types::{PG_TYPE, SqlType};
 
-use super::elements::elementwise;
+use super::elements::{elementwise, said};
 use super::kernel::{Body, Kernel};
 use super::operators::compares;
 use super::pass::over_node;
@@ -51,8 +51,8 @@ const ANY_TYPE: [&str; 18] = [
 /// Functions that answer one of their arguments.
 const CHOOSING: [&str; 3] = ["coalesce", "greatest", "least"];
 
-/// The length of what `coalesce`, CASE or `min` make of a `character`: its values may have any. No field says so beyond this pass.
-pub(super) const ANY_LENGTH: u32 = 0;
+/// The length of what `coalesce` or CASE make of a `character` and other texts: its values may have any. No field says so beyond this pass.
+const ANY_LENGTH: u32 = 0;
 
 /// Rewrites a plan fresh from the planner.
 pub(super) fn insignificant(plan: LogicalPlan) -> Result<LogicalPlan> {
@@ -129,6 +129,25 @@ fn choices(expr: &Expr) -> impl Iterator<Item = &Expr> {
         _ => Vec::new(),
     };
     all.into_iter().filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null | ScalarValue::Utf8(_), None)))
+}
+
+/// A CASE, `coalesce` or one of their kin, saying that it is a `character(n)` if all that it chooses among are.
+pub(super) fn chosen(expr: Expr, schema: &DFSchema) -> Expr {
+    let all: Vec<&Expr> = match &expr {
+        Expr::Case(case) => {
+            case.when_then_expr.iter().map(|(_, then)| then).chain(&case.else_expr).map(AsRef::as_ref).collect()
+        }
+        Expr::ScalarFunction(call) if call.name() == "nullif" || CHOOSING.contains(&call.name()) => {
+            call.args.iter().collect()
+        }
+        _ => return expr,
+    };
+    let mut lengths =
+        all.into_iter().filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null, _))).map(|e| fixed_length(e, schema));
+    match lengths.next().flatten().filter(|n| lengths.all(|other| other == Some(*n))) {
+        Some(n) => said(expr, &SqlType::Char(n)),
+        None => expr,
+    }
 }
 
 /// A choice whose type is `text` takes a `character` as one.

@@ -60,7 +60,9 @@ pub(super) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_s
             let done = expr.transform_up(|e| match e {
                 // Neither a join nor an asynchronous function can stand in these: it moves below.
                 e if aggregates => below(ctx, e, &schema, &mut calls),
-                Expr::ScalarSubquery(subquery) if joins && !free(&subquery.subquery)?.is_empty() => {
+                Expr::ScalarSubquery(subquery)
+                    if joins && (!subquery.outer_ref_columns.is_empty() || !free(&subquery.subquery)?.is_empty()) =>
+                {
                     Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
                 }
                 Expr::ScalarFunction(call) => Ok(super::jobs::fused(ctx, call)),

@@ -66,7 +66,8 @@ fn unmark_summed(call: &mut ast::Function) {
     }
 }
 
-fn has_names(expr: &ast::Expr) -> bool {
+/// Whether it names a column, or has a subquery.
+pub(super) fn has_names(expr: &ast::Expr) -> bool {
     let found = walk::expressions(expr, |e| match e {
         ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_) | ast::Expr::Subquery(_) => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
@@ -93,7 +94,7 @@ impl ExprPlanner for Detour {
             }
             Some(CHOICE) => {
                 let choice = super::numbers::foreseen(expr.values.remove(0), schema)?;
-                return Ok(PlannerResult::Planned(super::json::chosen(choice, schema)));
+                return Ok(PlannerResult::Planned(super::blanks::chosen(super::json::chosen(choice, schema), schema)));
             }
             Some(DISTINCT) => Operator::IsDistinctFrom,
             Some(NOT_DISTINCT) => Operator::IsNotDistinctFrom,

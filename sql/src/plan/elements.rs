@@ -11,7 +11,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, Result};
 use datafusion::logical_expr::execution_props::ExecutionProps;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
-use datafusion::logical_expr::{Aggregate, Expr, ExprSchemable, LogicalPlan, Projection, Unnest};
+use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan, Projection, Unnest};
 use datafusion::physical_expr::create_physical_expr;
 use datafusion::physical_plan::PhysicalExpr;
 use sightline_storage::types::SqlType;
@@ -62,15 +62,16 @@ fn stripped(ty: &DataType) -> DataType {
 
 const SAID: &str = "the type ";
 
+/// Whether it is a column of [`with_types`].
 fn is_said(expr: &Expr) -> bool {
     match expr {
         Expr::Alias(alias) => is_said(&alias.expr),
-        Expr::ScalarFunction(call) => call.func.name().starts_with(SAID),
+        Expr::ScalarFunction(call) => call.func.name().starts_with(SAID) && matches!(call.args[..], [Expr::Column(_)]),
         _ => false,
     }
 }
 
-/// Says the types of what is taken from arrays and of what `array_agg` makes, in a plan fresh from the planner. What is
+/// Says the types of what is taken from arrays and of what aggregates make, in a plan fresh from the planner. What is
 /// said already stays.
 pub(super) fn told(plan: LogicalPlan) -> Result<LogicalPlan> {
     // What stands above columns that have a type now may have another, too.
@@ -85,8 +86,7 @@ pub(super) fn told(plan: LogicalPlan) -> Result<LogicalPlan> {
         }
         let changed = node.map_children(|child| match child {
             LogicalPlan::Unnest(unnest) => unnested(unnest),
-            LogicalPlan::Aggregate(aggregate) => gathered(aggregate),
-            other => Ok(Transformed::no(other)),
+            other => gathered(other),
         })?;
         if changed.transformed {
             stale.set(true);
@@ -96,27 +96,38 @@ pub(super) fn told(plan: LogicalPlan) -> Result<LogicalPlan> {
     .map(|t| t.data)
 }
 
-/// `array_agg` of such values is an array of them.
-fn gathered(aggregate: Aggregate) -> Result<Transformed<LogicalPlan>> {
-    let input = aggregate.input.schema().clone();
-    let types = aggregate.aggr_expr.iter().map(|e| list_type(e, &input)).collect::<Vec<_>>();
+/// What aggregates make of such values, in groups or in windows: the last columns of `node`.
+fn gathered(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
+    let (calls, input) = match &node {
+        LogicalPlan::Aggregate(groups) => (&groups.aggr_expr, groups.input.schema()),
+        LogicalPlan::Window(windows) => (&windows.window_expr, windows.input.schema()),
+        _ => return Ok(Transformed::no(node)),
+    };
+    let types = calls.iter().map(|call| call_type(call, input)).collect::<Vec<_>>();
     if types.iter().all(Option::is_none) {
-        return Ok(Transformed::no(LogicalPlan::Aggregate(aggregate)));
+        return Ok(Transformed::no(node));
     }
-    let columns = aggregate.schema.columns();
-    let first = columns.len() - types.len();
-    let types = (0..columns.len()).map(|n| n.checked_sub(first).and_then(|n| types[n].clone())).collect();
-    with_types(LogicalPlan::Aggregate(aggregate), columns, types)
+    let columns = node.schema().columns();
+    let types = std::iter::repeat_n(None, columns.len() - types.len()).chain(types).collect();
+    with_types(node, columns, types)
 }
 
-fn list_type(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
-    match expr {
-        Expr::Alias(alias) => list_type(&alias.expr, schema),
-        Expr::AggregateFunction(call) if call.func.name() == "array_agg" => {
-            let (_, field) = call.params.args.first()?.to_field(schema).ok()?;
-            let item = SqlType::of_field(&field);
-            (is_told(&item) && !matches!(item, SqlType::Array(_))).then(|| SqlType::Array(Box::new(item)))
-        }
+/// An array of the values, or the least or greatest `character`.
+fn call_type(call: &Expr, schema: &DFSchema) -> Option<SqlType> {
+    let (name, args) = match call {
+        Expr::Alias(alias) => return call_type(&alias.expr, schema),
+        Expr::AggregateFunction(call) => (call.func.name(), &call.params.args),
+        Expr::WindowFunction(call) => (call.fun.name(), &call.params.args),
+        _ => return None,
+    };
+    let is_list = |e: &Expr| matches!(e.get_type(schema), Ok(DataType::List(_)));
+    let value = || args.last()?.to_field(schema).ok().map(|(_, field)| SqlType::of_field(&field));
+    let array =
+        || value().filter(|v| is_told(v) && !matches!(v, SqlType::Array(_))).map(|v| SqlType::Array(Box::new(v)));
+    match (name, &args[..]) {
+        ("array_agg", _) => array(),
+        ("ordered_percentile_disc", [_, fractions, _]) if is_list(fractions) => array(),
+        ("min" | "max", _) => value().filter(|v| matches!(v, SqlType::Char(_))),
         _ => None,
     }
 }

@@ -19,6 +19,7 @@ use datafusion::logical_expr::{
     SubqueryAlias, Values, binary_expr, ident,
 };
 use sightline_storage::error::{Error, SqlState};
+use sightline_storage::types::SqlType;
 
 use super::QueryContext;
 use super::dependent::{Dependent, equalities};
@@ -293,7 +294,15 @@ fn listed(values: &Values, left: &Arc<LogicalPlan>, options: &UnnestOptions) -> 
     let exprs = kept.map(Ok).chain(lists).collect::<Result<Vec<_>>>()?;
     let listed = LogicalPlan::Projection(Projection::try_new(exprs, left.clone())?);
     let lists = names.into_iter().map(Column::from_name).collect();
-    LogicalPlanBuilder::from(listed).unnest_columns_with_options(lists, options.clone())?.build()
+    let plan = LogicalPlanBuilder::from(listed).unnest_columns_with_options(lists, options.clone())?.build()?;
+    // A list knows no more of its items than Arrow does.
+    let said = values.schema.fields().iter().map(|f| (!f.metadata().is_empty()).then(|| SqlType::of_field(f)));
+    let types = left.schema().fields().iter().map(|_| None).chain(said).collect::<Vec<_>>();
+    if types.iter().all(Option::is_none) {
+        return Ok(plan);
+    }
+    let columns = plan.schema().columns();
+    super::elements::with_types(plan, columns, types).map(|t| t.data)
 }
 
 /// Whether an expression of a VALUES is a subquery, which DataFusion does not run there.

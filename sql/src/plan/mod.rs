@@ -551,8 +551,8 @@ fn meant(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<LogicalPlan> {
     let style = style_now(ctx);
     let plan = beside::typed(plan)
         .and_then(agreement::resolved)
-        .and_then(|plan| intervals::resolved(plan, &style))
         .and_then(multisets::counted)
+        .and_then(|plan| intervals::resolved(plan, &style))
         .and_then(numbers::chosen)
         .and_then(records::tested)
         .and_then(json::typed)

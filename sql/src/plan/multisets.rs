@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType;
 use datafusion::common::tree_node::Transformed;
-use datafusion::common::{NullEquality, Result, exec_err};
+use datafusion::common::{NullEquality, Result, exec_err, not_impl_err};
 use datafusion::functions_window::rank::rank_udwf;
 use datafusion::functions_window::row_number::row_number_udwf;
 use datafusion::logical_expr::expr::WindowFunction;
 use datafusion::logical_expr::{
-    ColumnarValue, Expr, ExprFunctionExt, Filter, Join, JoinType, Limit, LogicalPlan, LogicalPlanBuilder, Operator,
-    ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Sort, Volatility, WindowFunctionDefinition, binary_expr,
-    cast, ident,
+    ColumnarValue, Distinct, Expr, ExprFunctionExt, Filter, Join, JoinType, Limit, LogicalPlan, LogicalPlanBuilder,
+    Operator, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Sort, Volatility, WindowFunctionDefinition,
+    binary_expr, cast, ident,
 };
 
 /// Rewrites a plan fresh from the planner.
@@ -99,7 +99,11 @@ fn ranked(plan: LogicalPlan, last: &Expr) -> Result<LogicalPlan> {
             let input = LogicalPlanBuilder::from(input).project(columns.into_iter().map(Expr::Column))?.build()?;
             Ok(LogicalPlan::Sort(Sort { expr: sort.expr, input: Arc::new(input), fetch: None }))
         }
-        other => Ok(other),
+        // Its order has all its keys, so no two of its rows tie.
+        distinct @ LogicalPlan::Distinct(Distinct::On(_)) => {
+            Ok(LogicalPlan::Limit(Limit { skip: None, fetch: Some(Box::new(last.clone())), input: Arc::new(distinct) }))
+        }
+        _ => not_impl_err!("WITH TIES is not supported for this query"),
     }
 }
 

@@ -59,12 +59,12 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 /// The call that [`foreseen`] leaves, and [`chosen`] takes away.
 const FORESEEN: &str = "foreseen";
 
-/// A CASE or `nullif` that tells the planner which type it is going to have. Nothing is cast yet: the columns in it, such as those of a
+/// A CASE, `coalesce` or one of their kin that tells the planner which type it is going to have. Nothing is cast yet: the columns in it, such as those of a
 /// UNION, may turn out wider than they look.
 pub(super) fn foreseen(choice: Expr, schema: &DFSchema) -> Result<Expr> {
     let done = match choice.clone() {
         Expr::Case(case) => united(case, schema)?,
-        other => null_if(other, schema),
+        other => alternatives(other, schema),
     };
     if done == choice {
         return Ok(choice);
@@ -101,7 +101,7 @@ fn united(mut case: Case, schema: &DFSchema) -> Result<Expr> {
 fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
     match &mut expr {
         Expr::BinaryExpr(binary) => double_arithmetic(binary, schema),
-        Expr::ScalarFunction(_) => return null_if(expr, schema),
+        Expr::ScalarFunction(_) => return alternatives(expr, schema),
         Expr::AggregateFunction(call) => {
             let arrays = |args: &[Expr]| matches!(args, [arg] if matches!(arg.get_type(schema), Ok(DataType::List(_))));
             if call.func.name() == "array_agg" && !call.params.distinct && arrays(&call.params.args) {
@@ -119,6 +119,16 @@ fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
         _ => {}
     }
     expr
+}
+
+/// `coalesce` and its kin, where PostgreSQL gives them another type than DataFusion.
+fn alternatives(mut expr: Expr, schema: &DFSchema) -> Expr {
+    if let Expr::ScalarFunction(call) = &mut expr
+        && matches!(call.name(), "coalesce" | "greatest" | "least")
+    {
+        super::temporal::united(&mut call.args, schema);
+    }
+    null_if(expr, schema)
 }
 
 /// `nullif` of integers has the width of the first: those of all widths are compared as they are.

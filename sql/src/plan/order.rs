@@ -8,7 +8,9 @@ use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, Result};
-use datafusion::logical_expr::{Aggregate, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Sort, SortExpr};
+use datafusion::logical_expr::{
+    Aggregate, Distinct, DistinctOn, Expr, LogicalPlan, LogicalPlanBuilder, Projection, Sort, SortExpr,
+};
 
 use super::dependent::named_by;
 use super::enums::bare;
@@ -94,6 +96,14 @@ pub(super) fn carried(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<Sor
             };
             let keys = sort.expr.iter().enumerate().map(key).collect();
             Some((with, keys))
+        }
+        LogicalPlan::Distinct(Distinct::On(on)) if let Some(order) = &on.sort_expr => {
+            let (name, order) = (|n: usize| format!("{KEY} {n}"), &order[..on.on_expr.len()]);
+            let columns = order.iter().enumerate().map(|(n, key)| key.expr.clone().alias(name(n)));
+            let columns = on.select_expr.iter().cloned().chain(columns).collect();
+            let with = DistinctOn::try_new(on.on_expr.clone(), columns, on.sort_expr.clone(), on.input.clone())?;
+            let keys = order.iter().enumerate().map(|(n, key)| key.with_expr(Expr::Column(Column::from_name(name(n)))));
+            Some((LogicalPlan::Distinct(Distinct::On(with)), keys.collect()))
         }
         LogicalPlan::Projection(projection) => match carried(&projection.input)? {
             Some((input, keys)) => {

@@ -13,13 +13,13 @@ use datafusion::common::{Column, JoinType, NullEquality, Result, TableReference}
 use datafusion::functions::core::expr_fn::coalesce;
 use datafusion::logical_expr::planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning};
 use datafusion::logical_expr::type_coercion::binary::type_union_coercion;
-use datafusion::logical_expr::utils::expand_wildcard;
+use datafusion::logical_expr::utils::{expand_wildcard, merge_schema};
 use datafusion::logical_expr::{Expr, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, cast, lit};
 use datafusion::sql::sqlparser::ast::{self, JoinConstraint, JoinOperator, TableFactor};
 use sightline_storage::error::{Error, SqlState};
 
 use super::names::fold;
-use super::{elements, json, repeated};
+use super::{elements, json, repeated, temporal};
 use crate::error::to_datafusion;
 use crate::walk;
 
@@ -185,7 +185,10 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
         };
     }
     // The key of either side under a name of its own, which none asks for.
-    let (left, right) = (keyed(left, keys.iter().map(|k| &k.0), "l")?, keyed(right, keys.iter().map(|k| &k.1), "r")?);
+    let both = merge_schema(&[&left, &right]);
+    let mut keys = keys.into_iter().map(|(l, r)| [l, r].map(Expr::Column)).collect::<Vec<_>>();
+    keys.iter_mut().for_each(|pair| temporal::united(pair, &both));
+    let (left, right) = (keyed(left, keys.iter().map(|k| &k[0]), "l")?, keyed(right, keys.iter().map(|k| &k[1]), "r")?);
     let key = |side: &str, n: usize| Column::from_name(format!("{KEY}{side}{n}"));
     let mut on = Vec::new();
     for (n, name) in names.iter().enumerate() {
@@ -268,8 +271,8 @@ fn visible(plan: &LogicalPlan) -> Result<Vec<Column>> {
 }
 
 /// The plan with copies of its keys.
-fn keyed<'a>(plan: LogicalPlan, keys: impl Iterator<Item = &'a Column>, side: &str) -> Result<LogicalPlan> {
-    let copies = keys.enumerate().map(|(n, k)| Expr::Column(k.clone()).alias(format!("{KEY}{side}{n}")));
+fn keyed<'a>(plan: LogicalPlan, keys: impl Iterator<Item = &'a Expr>, side: &str) -> Result<LogicalPlan> {
+    let copies = keys.enumerate().map(|(n, k)| k.clone().alias(format!("{KEY}{side}{n}")));
     let exprs = plan.schema().columns().into_iter().map(Expr::Column).chain(copies).collect::<Vec<_>>();
     LogicalPlanBuilder::from(plan).project(exprs)?.build()
 }

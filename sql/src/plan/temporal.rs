@@ -10,8 +10,8 @@ use arrow::datatypes::{
     DataType, Date32Type, Field, IntervalMonthDayNano, IntervalMonthDayNanoType, Time64MicrosecondType,
     TimestampMicrosecondType,
 };
-use datafusion::common::Result;
-use datafusion::logical_expr::{Cast, Expr};
+use datafusion::common::{DFSchema, Result, ScalarValue};
+use datafusion::logical_expr::{Cast, Expr, ExprSchemable};
 use sightline_functions::zone::Zone;
 use sightline_storage::error::{Error, SqlState};
 use sightline_storage::types::SqlType;
@@ -155,6 +155,28 @@ pub(super) fn cast_body(from: &DataType, to: &Field, format: &Format) -> Option<
         }),
         _ => return None,
     })
+}
+
+/// The type that dates and timestamps have together, if these are some of each. DataFusion would take a `timestamp` for a date and a
+/// `timestamptz`.
+pub(super) fn common(types: &[DataType]) -> Option<DataType> {
+    let moments = [SqlType::Date, SqlType::Timestamp, SqlType::TimestampTz].map(|ty| ty.arrow());
+    let known = || types.iter().filter(|ty| !ty.is_null());
+    let widest = moments.iter().rfind(|ty| types.contains(ty))?;
+    (known().all(|ty| moments.contains(ty)) && known().any(|ty| ty != widest)).then(|| widest.clone())
+}
+
+/// These, of which one is chosen or an array made, in their [`common`] type.
+pub(super) fn united(exprs: &mut [Expr], schema: &DFSchema) {
+    let of = |e: &Expr| match e {
+        Expr::Literal(ScalarValue::Utf8(_), None) => DataType::Null,
+        _ => e.get_type(schema).unwrap_or(DataType::Null),
+    };
+    let types = exprs.iter().map(of).collect::<Vec<_>>();
+    let Some(to) = common(&types) else { return };
+    for (expr, _) in exprs.iter_mut().zip(&types).filter(|(_, ty)| !ty.is_null() && **ty != to) {
+        *expr = datafusion::logical_expr::cast(std::mem::take(expr), to.clone());
+    }
 }
 
 /// The name of a cast that [`compared`] made.

@@ -8,8 +8,6 @@ use datafusion::logical_expr::{Distinct, Expr, ExprSchemable, JoinType, LogicalP
 use datafusion::scalar::ScalarValue;
 use sightline_storage::types::{PG_TYPE, RegKind, SqlType};
 
-use super::blanks::ANY_LENGTH;
-
 /// The type of the n-th column of a plan, which is `own` as far as DataFusion knows. `plan` is fresh from the planner, where
 /// literals have no type yet.
 pub(super) fn told(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
@@ -21,7 +19,6 @@ pub(super) fn told(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
     }
     match column_type(plan, n) {
         Some(SqlType::Varchar(_)) if own == SqlType::Text => SqlType::Varchar(None),
-        Some(SqlType::Char(n)) if own == SqlType::Text && n != ANY_LENGTH => SqlType::Char(n),
         Some(SqlType::Text) if matches!(own, SqlType::Varchar(_)) => SqlType::Text,
         Some(ty) if (own == SqlType::Name || is_of_catalog(&ty)) && is_held_alike(&ty, &own) => ty,
         _ => own,
@@ -86,7 +83,7 @@ pub(super) fn column_type(plan: &LogicalPlan, n: usize) -> Option<SqlType> {
             }
         }
         // Names and texts go together without a cast, so that the first decides.
-        LogicalPlan::Union(node) => first_of(node.inputs.iter().map(|input| column_type(input, n))),
+        LogicalPlan::Union(node) => node.inputs.iter().find_map(|input| column_type(input, n)),
         LogicalPlan::Join(node) => {
             let left = node.left.schema().fields().len();
             match node.join_type {
@@ -126,11 +123,11 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
         Expr::Literal(ScalarValue::Null | ScalarValue::Utf8(_), _) => None,
         // ELSE counts first.
         Expr::Case(case) => {
-            let results = case.else_expr.iter().chain(case.when_then_expr.iter().map(|(_, then)| then));
-            chosen_type(results.map(AsRef::as_ref), input)
+            let mut results = case.else_expr.iter().chain(case.when_then_expr.iter().map(|(_, then)| then));
+            results.find_map(|e| expr_type(e, input))
         }
         Expr::ScalarFunction(call) => match call.func.name() {
-            "coalesce" | "greatest" | "least" => chosen_type(call.args.iter(), input),
+            "coalesce" | "greatest" | "least" => call.args.iter().find_map(|e| expr_type(e, input)),
             // It answers what `=` takes.
             "nullif" => expr_type(call.args.first()?, input)
                 .map(|ty| if let SqlType::Varchar(_) = ty { SqlType::Text } else { ty }),
@@ -145,21 +142,6 @@ fn expr_type(expr: &Expr, input: &LogicalPlan) -> Option<SqlType> {
         Expr::AggregateFunction(_) => padded_extreme(expr, input).or_else(|| known(expr, input)),
         Expr::ScalarSubquery(query) => column_type(&query.subquery, 0),
         _ => known(expr, input),
-    }
-}
-
-/// The type of what is one of these.
-fn chosen_type<'a>(choices: impl Iterator<Item = &'a Expr>, input: &LogicalPlan) -> Option<SqlType> {
-    first_of(choices.filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null, _))).map(|e| expr_type(e, input)))
-}
-
-/// The first type among these. A `character` keeps its length only if all have it.
-fn first_of(types: impl Iterator<Item = Option<SqlType>>) -> Option<SqlType> {
-    let mut types = types.peekable();
-    let typed = types.peek()?.is_some();
-    match types.find_map(|ty| ty)? {
-        SqlType::Char(n) if !typed || !types.all(|ty| ty == Some(SqlType::Char(n))) => Some(SqlType::Char(ANY_LENGTH)),
-        first => Some(first),
     }
 }
 

@@ -34,7 +34,7 @@ pub(super) use aggregate::{aggregates, lenient};
 pub(super) use functions::wrapped;
 pub(super) use nodes::{rewrite as rewrite_node, rewrite_subquery};
 pub(super) use operator::{expression, planned};
-pub(super) use unify::{array_items, case};
+pub(super) use unify::{array_items, case, converted, of_column};
 
 /// The most digits that a `Decimal128` has.
 const SHORT_DIGITS: i32 = 38;

@@ -108,7 +108,7 @@ pub(super) fn renamed(expr: Expr, (qualifier, field): (Option<&TableReference>, 
 fn union(node: Union) -> Result<LogicalPlan> {
     let width = node.schema.fields().len();
     let of = |n: usize| node.inputs.iter().map(|i| i.schema().field(n).data_type().clone()).collect::<Vec<_>>();
-    let common = (0..width).map(|n| unify::common(&of(n)).or_else(|| unify::widest(&of(n)))).collect::<Vec<_>>();
+    let common = (0..width).map(|n| unify::of_column(&of(n))).collect::<Vec<_>>();
     let differs = |n: usize| {
         common[n].as_ref().is_some_and(|to| of(n).iter().chain([node.schema.field(n).data_type()]).any(|t| t != to))
     };

@@ -36,9 +36,14 @@ pub(super) fn common(types: &[DataType]) -> Option<DataType> {
 }
 
 /// The type that integers and floats of several widths have together; none for all else.
-pub(super) fn widest(types: &[DataType]) -> Option<DataType> {
+fn widest(types: &[DataType]) -> Option<DataType> {
     let widths = [DataType::Int16, DataType::Int32, DataType::Int64, DataType::Float32, DataType::Float64];
     widths.iter().rfind(|ty| types.contains(ty)).filter(|_| types.iter().all(|ty| widths.contains(ty))).cloned()
+}
+
+/// The type that the rows of a UNION or of VALUES have in a column of numbers, or of dates and timestamps.
+pub(in crate::plan) fn of_column(types: &[DataType]) -> Option<DataType> {
+    common(types).or_else(|| widest(types)).or_else(|| crate::plan::temporal::common(types))
 }
 
 /// As [`common`], but decimals of several scales get the greatest: for values that are only added up.
@@ -57,7 +62,7 @@ fn number(t: &DataType) -> bool {
 }
 
 /// The expression, a number, in the type that [`common`] found.
-pub(super) fn converted(expr: Expr, from: &DataType, to: &DataType) -> Result<Expr> {
+pub(in crate::plan) fn converted(expr: Expr, from: &DataType, to: &DataType) -> Result<Expr> {
     if let Some(text) = is_text_literal(&expr) {
         let read = literal(text)?;
         let from = read.get_type(&DFSchema::empty())?;

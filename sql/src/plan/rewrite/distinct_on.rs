@@ -3,16 +3,18 @@
 //! order and spelling, and takes a number for a constant.
 
 use datafusion::sql::sqlparser::ast::{
-    Distinct, Expr, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, Value,
+    Distinct, Expr, Ident, OrderByExpr, OrderByKind, Query, Select, SelectItem, SetExpr, Value,
 };
 
-use super::select_list::{Form, bare};
+use super::select_list::{Form, bare, cast_of_column};
+use crate::plan::columns::column_name;
 use crate::plan::names::fold;
 
-/// Makes the keys of DISTINCT ON the first of ORDER BY. False, and nothing is changed, if the query has not both, or they are not
+/// Makes the keys of DISTINCT ON the first of ORDER BY. False, and they stay as they are, if the query has not both, or they are not
 /// seen to fit.
 pub(super) fn into_order(query: &mut Query) -> bool {
     let SetExpr::Select(select) = query.body.as_mut() else { return false };
+    name_casts(select);
     let Some(OrderByKind::Expressions(order)) = query.order_by.as_mut().map(|o| &mut o.kind) else { return false };
     let Some(Distinct::On(keys)) = &select.distinct else { return false };
     let form = |key: &Expr| Form::of(meant(key, select));
@@ -34,6 +36,10 @@ pub(super) fn into_order(query: &mut Query) -> bool {
             return false;
         }
     }
+    // More keys would leave fewer ties.
+    if !open.is_empty() && query.fetch.as_ref().is_some_and(|fetch| fetch.with_ties) {
+        return false;
+    }
     first.extend(open.into_iter().map(|(key, _)| OrderByExpr {
         expr: key.clone(),
         options: Default::default(),
@@ -46,6 +52,20 @@ pub(super) fn into_order(query: &mut Query) -> bool {
     first.extend(rest.cloned());
     *order = first;
     true
+}
+
+/// `ts::date` is called `ts`, and a key of that name is the date. Elsewhere such a name is hidden.
+fn name_casts(select: &mut Select) {
+    if !matches!(select.distinct, Some(Distinct::On(_))) {
+        return;
+    }
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(expr) = item
+            && cast_of_column(expr)
+        {
+            *item = SelectItem::ExprWithAlias { alias: Ident::with_quote('"', column_name(expr)), expr: expr.clone() };
+        }
+    }
 }
 
 /// Spells the keys as ORDER BY has come to spell them since [`into_order`].

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Join, JoinConstraint, JoinOperator,
-    ObjectName, ObjectNamePart, OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind,
-    SetExpr, Spanned, TableFactor, TableWithJoins, Visitor, VisitorMut,
+    Distinct, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Join, JoinConstraint,
+    JoinOperator, ObjectName, ObjectNamePart, OrderByExpr, OrderByKind, Query, Select, SelectItem,
+    SelectItemQualifiedWildcardKind, SetExpr, Spanned, TableFactor, TableWithJoins, Visitor, VisitorMut,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -21,6 +21,9 @@ use crate::plan::records::ROW;
 use crate::plan::relations::MERGED;
 use crate::walk;
 
+/// By the place of a name, that of the column in a USING which it stands for.
+type Known = HashMap<Location, Location>;
+
 /// A USING: its number, its alias and its columns.
 #[derive(Debug)]
 struct Merged {
@@ -30,51 +33,54 @@ struct Merged {
 }
 
 /// Numbers each USING, and names the merged columns by the number where the query names them by their bare names or by the
-/// alias of the USING. `count` is how many there were so far.
+/// alias of the USING. `count` is how many there were so far; `known` tells which bare names of subqueries are such columns.
 ///
 /// # Errors
 /// 42712 for a name that comes twice in one FROM, 42703 for a column that the alias has not got.
-pub(super) fn named(query: &mut Query, count: &mut usize) -> Result<()> {
+pub(super) fn named(query: &mut Query, count: &mut usize, known: &Known) -> Result<()> {
     let mut none = vec![];
     let order_by = match query.order_by.as_mut().map(|o| &mut o.kind) {
         Some(OrderByKind::Expressions(exprs)) => exprs,
         _ => &mut none,
     };
-    in_set(&mut query.body, order_by, count)
+    in_set(&mut query.body, order_by, count, known)
 }
 
-/// Whether there is a NATURAL JOIN.
-pub(super) fn has_natural(query: &Query) -> bool {
-    struct Natural;
-    impl Visitor for Natural {
+/// Whether there is a NATURAL JOIN, or a USING and a query within that may name its columns.
+pub(super) fn may_have(query: &Query) -> bool {
+    #[derive(Default)]
+    struct Find {
+        using: bool,
+    }
+    impl Visitor for Find {
         type Break = ();
 
+        fn pre_visit_query(&mut self, _: &Query) -> ControlFlow<()> {
+            if self.using { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        }
+
         fn pre_visit_select(&mut self, select: &Select) -> ControlFlow<()> {
-            if select.from.iter().any(is_natural) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            let any = |is: fn(&JoinConstraint) -> bool| select.from.iter().any(|table| has_join(table, is));
+            self.using |= any(|by| matches!(by, JoinConstraint::Using(_)));
+            if any(|by| *by == JoinConstraint::Natural) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
     }
-    walk::tree(query, &mut Natural).is_break()
+    walk::tree(query, &mut Find::default()).is_break()
 }
 
-fn is_natural(table: &TableWithJoins) -> bool {
+fn has_join(table: &TableWithJoins, is: fn(&JoinConstraint) -> bool) -> bool {
     use JoinOperator as J;
     let inside = |factor: &TableFactor| match factor {
-        TableFactor::NestedJoin { table_with_joins, .. } => is_natural(table_with_joins),
+        TableFactor::NestedJoin { table_with_joins, .. } => has_join(table_with_joins, is),
         _ => false,
     };
-    let natural = |join: &Join| {
-        matches!(
-            join.join_operator,
-            J::Join(JoinConstraint::Natural)
-                | J::Inner(JoinConstraint::Natural)
-                | J::Left(JoinConstraint::Natural)
-                | J::LeftOuter(JoinConstraint::Natural)
-                | J::Right(JoinConstraint::Natural)
-                | J::RightOuter(JoinConstraint::Natural)
-                | J::FullOuter(JoinConstraint::Natural)
-        )
+    let such = |join: &Join| match &join.join_operator {
+        J::Join(c) | J::Inner(c) | J::Left(c) | J::LeftOuter(c) | J::Right(c) | J::RightOuter(c) | J::FullOuter(c) => {
+            is(c)
+        }
+        _ => false,
     };
-    inside(&table.relation) || table.joins.iter().any(|join| natural(join) || inside(&join.relation))
+    inside(&table.relation) || table.joins.iter().any(|join| such(join) || inside(&join.relation))
 }
 
 /// A NATURAL JOIN says which columns it merges, once they are known.
@@ -113,18 +119,18 @@ pub(super) fn natural_as_using(query: &mut Query, known: &HashMap<Location, Vec<
     }
 }
 
-fn in_set(body: &mut SetExpr, order_by: &mut [OrderByExpr], count: &mut usize) -> Result<()> {
+fn in_set(body: &mut SetExpr, order_by: &mut [OrderByExpr], count: &mut usize, known: &Known) -> Result<()> {
     match body {
-        SetExpr::Select(select) => in_select(select, order_by, count),
+        SetExpr::Select(select) => in_select(select, order_by, count, known),
         SetExpr::SetOperation { left, right, .. } => {
-            in_set(left, &mut [], count)?;
-            in_set(right, &mut [], count)
+            in_set(left, &mut [], count, known)?;
+            in_set(right, &mut [], count, known)
         }
         _ => Ok(()),
     }
 }
 
-fn in_select(select: &mut Select, order_by: &mut [OrderByExpr], count: &mut usize) -> Result<()> {
+fn in_select(select: &mut Select, order_by: &mut [OrderByExpr], count: &mut usize, known: &Known) -> Result<()> {
     let mut found = Found { merged: vec![], seen: vec![], natural: false, count: *count };
     for table in &mut select.from {
         in_table(table, true, &mut found)?;
@@ -134,7 +140,7 @@ fn in_select(select: &mut Select, order_by: &mut [OrderByExpr], count: &mut usiz
         return Ok(());
     }
     expand(select, &found.merged);
-    let mut pass = Names { found, depth: 0, failed: None };
+    let mut pass = Names { found, known, depth: 0, failed: None };
     let _: ControlFlow<()> = walk::tree_mut(&mut select.projection, &mut pass);
     let _: ControlFlow<()> = walk::tree_mut(&mut select.selection, &mut pass);
     // Conditions of joins.
@@ -142,10 +148,15 @@ fn in_select(select: &mut Select, order_by: &mut [OrderByExpr], count: &mut usiz
     let _: ControlFlow<()> = walk::tree_mut(&mut select.group_by, &mut pass);
     let _: ControlFlow<()> = walk::tree_mut(&mut select.having, &mut pass);
     let output = select.projection.iter().filter_map(output_name).collect::<Vec<_>>();
-    for order in order_by {
-        // A bare name is one of the select list first.
-        if !matches!(&order.expr, Expr::Identifier(i) if output.contains(&fold(i))) {
-            let _: ControlFlow<()> = walk::tree_mut(&mut order.expr, &mut pass);
+    let starred = select.projection.iter().any(|item| matches!(item, SelectItem::QualifiedWildcard(..)));
+    let distinct_on = match &mut select.distinct {
+        Some(Distinct::On(keys)) => keys.as_mut_slice(),
+        _ => &mut [],
+    };
+    for key in order_by.iter_mut().map(|by| &mut by.expr).chain(distinct_on) {
+        // A bare name is one of the select list first, and only the planner knows those of `t.*`.
+        if !matches!(key, Expr::Identifier(i) if starred || output.contains(&fold(i))) {
+            let _: ControlFlow<()> = walk::tree_mut(key, &mut pass);
         }
     }
     pass.failed.map_or(Ok(()), Err)
@@ -308,14 +319,15 @@ impl Merged {
     }
 }
 
-struct Names {
+struct Names<'a> {
     found: Found,
+    known: &'a Known,
     /// How many queries deep: what a subquery names may be its own.
     depth: usize,
     failed: Option<Error>,
 }
 
-impl Names {
+impl Names<'_> {
     /// `ROW(j.*)` has the merged columns as fields.
     fn spread(&self, f: &mut Function) {
         let FunctionArguments::List(list) = &mut f.args else { return };
@@ -339,6 +351,11 @@ impl Names {
                 // The join around the others has the column.
                 self.found.merged.iter().rev().find(|m| m.has(&name)).map(|m| m.column(column))
             }
+            [column] => {
+                let (at, name) = (self.known.get(&column.span.start)?, fold(column));
+                let is_it = |c: &Ident| c.span.start == *at && fold(c) == name;
+                self.found.merged.iter().rev().find(|m| m.columns.iter().any(is_it)).map(|m| m.column(column))
+            }
             [table, column] => {
                 let (table, name) = (fold(table), fold(column));
                 let found = self.found.merged.iter().find(|m| m.alias.as_deref() == Some(table.as_str()))?;
@@ -354,7 +371,7 @@ impl Names {
     }
 }
 
-impl VisitorMut for Names {
+impl VisitorMut for Names<'_> {
     type Break = ();
 
     fn pre_visit_query(&mut self, _: &mut Query) -> ControlFlow<()> {

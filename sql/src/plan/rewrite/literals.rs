@@ -109,6 +109,11 @@ pub(super) fn typed(query: &mut Query, types: &HashMap<Location, SqlType>) {
 
 /// Takes back what [`integer`] did where the planner wants a bare literal.
 pub(super) fn bare(expr: &mut Expr) {
+    // To PostgreSQL `ORDER BY (1)` has a number, too.
+    let inner = super::select_list::bare(expr);
+    if super::relations::is_number(inner) {
+        *expr = inner.clone();
+    }
     if let Expr::Cast { expr: inner, data_type: DataType::Integer(None), .. } = expr
         && let Expr::Value(v) = inner.as_ref()
         && matches!(v.value, Value::Number(_, _))

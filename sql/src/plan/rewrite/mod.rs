@@ -37,13 +37,14 @@ mod whole_rows;
 mod windows;
 mod with;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
     BinaryOperator, Distinct, Expr, FunctionArg, FunctionArgExpr, GroupByExpr, LimitClause, Query, Select, SelectItem,
     SetExpr, TableFactor, UnaryOperator, Value, VisitorMut,
 };
+use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
@@ -116,7 +117,7 @@ pub(super) fn needs_meanings(query: &Query, keys: impl Fn() -> bool) -> bool {
         || outer_aggregates::may_have(query)
         || further::may_have(query)
         || literals::may_have(query)
-        || joins::has_natural(query)
+        || joins::may_have(query)
         || select_list::may_have(query)
 }
 
@@ -147,6 +148,7 @@ fn rewrite_by(mut pass: Pass, query: &mut Query, meanings: &Meanings) -> Learned
     select_list::name_all(query, &meanings.alone);
     literals::typed(query, &meanings.literals);
     whole_rows::named(query, &meanings.rows);
+    pass.merged.clone_from(&meanings.merged);
     let _: ControlFlow<()> = walk::tree_mut(query, &mut pass);
     further::named(query, meanings);
     pass.learned
@@ -172,6 +174,8 @@ struct Pass {
     arrays: usize,
     /// How many joins have been numbered.
     joins: usize,
+    /// [`Meanings::merged`].
+    merged: HashMap<Location, Location>,
     scopes: with::Scopes,
 }
 
@@ -405,7 +409,7 @@ impl VisitorMut for Pass {
         queries::without_columns(&mut query.body);
         self.scopes.enter(query);
         relations::name_single_sets(query);
-        for done in [joins::named(query, &mut self.joins), windows::inline_windows(query)] {
+        for done in [joins::named(query, &mut self.joins, &self.merged), windows::inline_windows(query)] {
             if let Err(error) = done {
                 self.learned.failed.get_or_insert(error);
             }

@@ -11,7 +11,7 @@ use datafusion::sql::sqlparser::tokenizer::Location;
 
 use super::sets::sorted_outside;
 use super::{SET_RETURNING, distinct_on};
-use crate::plan::columns::{column_name, hide};
+use crate::plan::columns::{column_name, hide, unhide};
 use crate::plan::names::fold;
 use crate::walk;
 
@@ -57,6 +57,7 @@ pub(super) fn name_columns(query: &mut Query, top: bool, alone: &HashSet<Locatio
     }
     let distinct_on = distinct_on::into_order(query);
     name_set(query.body.as_mut(), top, alone);
+    order_by_first_arm(query);
     if top {
         order_by_inputs(query);
     } else if orders_by_hidden(query) {
@@ -174,6 +175,33 @@ fn order_by_inputs(query: &mut Query) {
             }
         }
         *alias = hidden;
+    }
+}
+
+/// The columns of a set operation are called as those of its first arm, also where that hides their names.
+fn order_by_first_arm(query: &mut Query) {
+    let Some(OrderByKind::Expressions(order)) = query.order_by.as_mut().map(|o| &mut o.kind) else { return };
+    let mut arm = query.body.as_ref();
+    if let SetExpr::Select(_) = arm {
+        return;
+    }
+    let items = loop {
+        arm = match arm {
+            SetExpr::Select(select) => break &select.projection,
+            SetExpr::SetOperation { left, .. } => left,
+            SetExpr::Query(inner) => &inner.body,
+            _ => return,
+        };
+    };
+    for by in order {
+        let Expr::Identifier(name) = &mut by.expr else { continue };
+        let mut aliases = items.iter().filter_map(|item| match item {
+            SelectItem::ExprWithAlias { alias, .. } => Some(alias),
+            _ => None,
+        });
+        if let Some(alias) = aliases.find(|alias| unhide(&alias.value) == fold(name)) {
+            name.clone_from(alias);
+        }
     }
 }
 

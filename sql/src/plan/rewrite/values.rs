@@ -1,6 +1,8 @@
 //! `VALUES ('2024-01-01'::date), ('2024-02-01')`: a literal without a type takes that of its column, which the other rows
 //! tell (<https://www.postgresql.org/docs/15/typeconv-union-case.html>).
 
+use std::ops::ControlFlow;
+
 use datafusion::sql::sqlparser::ast::{self, CastKind, DataType, ExactNumberInfo, Expr, UnaryOperator, Value};
 
 use sightline_storage::types::{Precise, SqlType};
@@ -9,8 +11,13 @@ use super::arrays;
 use super::calls::call;
 use super::literals::exact_float;
 use crate::plan::beside::{AMONG, BESIDE};
+use crate::plan::detour::has_names;
 use crate::plan::types::sql_type;
 use crate::plan::user_types::said;
+use crate::walk;
+
+/// A column with more cells whose types may differ is left to the planner.
+const KINDS_MAX: usize = 32;
 
 /// Casts the literals of each column whose type other rows show.
 pub(super) fn typed(values: &mut ast::Values) {
@@ -21,7 +28,7 @@ pub(super) fn typed(values: &mut ast::Values) {
     for column in 0..width {
         without_modifiers(values, column);
         as_floats(values, column);
-        among_texts(values, column);
+        among(values, column);
         let cells = || values.rows.iter().map(|row| &row[column]);
         let Some(mut ty) = column_type(cells()) else {
             beside(values, column);
@@ -102,22 +109,37 @@ fn as_floats(values: &mut ast::Values, column: usize) {
     }
 }
 
-/// Marks the cells of a column that may be texts of several types: columns, and what stands beside a cast to another one than `text`.
-fn among_texts(values: &mut ast::Values, column: usize) {
-    let has_type = |cell: &Expr| !is_untyped(cell) && !is_parameter(cell) && !is_fraction(cell);
-    let cells = || values.rows.iter().map(|row| &row[column]).filter(|cell| has_type(cell));
+/// Marks the cells of a column that may be of several types which the planner would not bring together: where they name columns, as
+/// behind LATERAL, and where casts show a `character varying` or a `timestamptz` beside something else.
+fn among(values: &mut ast::Values, column: usize) {
+    use SqlType::{Char, Name, TimestampTz, Varchar};
+    let has_type = |cell: &Expr| !is_untyped(cell) && !is_parameter(cell);
     let ty = |cell: &Expr| shown_type(cell).and_then(|t| sql_type(&t).ok());
-    let is_marked = |cell: &Expr| matches!(ty(cell), Some(SqlType::Varchar(_) | SqlType::Char(_) | SqlType::Name));
-    let is_column = |cell: &Expr| matches!(cell, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
-    let Some(first) = cells().next().cloned() else { return };
-    let alike = cells().all(|cell| *cell == first || (ty(cell).is_some() && ty(cell) == ty(&first)));
-    let of_texts = cells().all(|cell| is_marked(cell) || matches!(ty(cell), None | Some(SqlType::Text)));
-    if alike || !of_texts || !cells().any(|cell| is_marked(cell) || is_column(cell)) {
+    let mut kinds: Vec<Expr> = Vec::new();
+    for cell in values.rows.iter().map(|row| &row[column]).filter(|cell| has_type(cell)) {
+        if !kinds.iter().any(|known| known == cell || (ty(cell).is_some() && ty(cell) == ty(known))) {
+            kinds.push(cell.clone());
+        }
+        if kinds.len() > KINDS_MAX {
+            return;
+        }
+    }
+    let needs = |cell: &Expr| matches!(ty(cell), Some(Varchar(_) | Char(_) | Name | TimestampTz)) || has_names(cell);
+    // Each mark has a copy of each kind, and those of a subquery would have marks of their own.
+    if kinds.len() < 2 || !kinds.iter().any(needs) || kinds.iter().any(has_subquery) {
         return;
     }
     for row in values.rows.iter_mut().filter(|row| has_type(&row[column])) {
-        row[column] = call(AMONG, vec![first.clone(), row[column].clone()]);
+        row[column] = call(AMONG, std::iter::once(&row[column]).chain(&kinds).cloned().collect());
     }
+}
+
+fn has_subquery(cell: &Expr) -> bool {
+    let found = walk::expressions(cell, |e| match e {
+        Expr::Subquery(_) | Expr::Exists { .. } | Expr::InSubquery { .. } => ControlFlow::Break(()),
+        _ => ControlFlow::Continue(()),
+    });
+    found.is_break()
 }
 
 /// How long the values of a column of `character` may be, the literals among them.
