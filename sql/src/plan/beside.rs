@@ -3,7 +3,7 @@
 //! Here are the places that DataFusion would read as text, or refuse: IS DISTINCT FROM, VALUES, the two sides of EXCEPT
 //! and INTERSECT, elements of arrays, the defaults of `lag` and `lead`. CASE, `coalesce`, IN and UNION are in
 //! [`agreement`](super::agreement), and what `jsonb` and `character(n)` mean by equality in [`json`](super::json) and
-//! [`blanks`](super::blanks).
+//! [`blanks`](super::blanks). Cells of VALUES and sides of EXCEPT and INTERSECT that have types, but not the same, meet here, too.
 //!
 //! A pass over a plan fresh from the planner, behind [`enums`](super::enums), which knows what enums are made of.
 

@@ -133,21 +133,26 @@ fn choices(expr: &Expr) -> impl Iterator<Item = &Expr> {
 
 /// A CASE, `coalesce` or one of their kin, saying that it is a `character(n)` if all that it chooses among are.
 pub(super) fn chosen(expr: Expr, schema: &DFSchema) -> Expr {
-    let all: Vec<&Expr> = match &expr {
+    match one_length(&expr, schema) {
+        Some(n) => said(expr, &SqlType::Char(n)),
+        None => expr,
+    }
+}
+
+/// That n.
+fn one_length(choice: &Expr, schema: &DFSchema) -> Option<u32> {
+    let all: Vec<&Expr> = match choice {
         Expr::Case(case) => {
             case.when_then_expr.iter().map(|(_, then)| then).chain(&case.else_expr).map(AsRef::as_ref).collect()
         }
         Expr::ScalarFunction(call) if call.name() == "nullif" || CHOOSING.contains(&call.name()) => {
             call.args.iter().collect()
         }
-        _ => return expr,
+        _ => return None,
     };
     let mut lengths =
         all.into_iter().filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null, _))).map(|e| fixed_length(e, schema));
-    match lengths.next().flatten().filter(|n| lengths.all(|other| other == Some(*n))) {
-        Some(n) => said(expr, &SqlType::Char(n)),
-        None => expr,
-    }
+    lengths.next().flatten().filter(|n| lengths.all(|other| other == Some(*n)))
 }
 
 /// A choice whose type is `text` takes a `character` as one.
@@ -216,7 +221,13 @@ fn joined(mut join: Join) -> Result<Transformed<LogicalPlan>> {
 }
 
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
-    chosen_as_text(expr, schema).transform_data(|expr| without_blanks(expr, schema))
+    // Of a choice among aggregates the planner could not know it yet.
+    let length = one_length(&expr, schema);
+    let done = chosen_as_text(expr, schema).transform_data(|expr| without_blanks(expr, schema))?;
+    Ok(match length {
+        Some(n) => Transformed::yes(said(done.data, &SqlType::Char(n))),
+        None => done,
+    })
 }
 
 fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {

@@ -1,5 +1,5 @@
-//! Subqueries under DISTINCT ON move into a projection below it, where they can be joined or run; and a key that is a number
-//! becomes that column.
+//! DISTINCT ON gets its keys: those that [`rewrite`](super::rewrite) has put into ORDER BY, and columns for numbers. Subqueries under it
+//! move into a projection below, where they can be joined or run; so does what is volatile, of which a key must see what is shown.
 
 use std::sync::Arc;
 
@@ -9,16 +9,32 @@ use datafusion::logical_expr::{Distinct, DistinctOn, Expr, LogicalPlan, Projecti
 
 use super::dependent::has_subquery;
 
+/// What the constant begins with that stands for the keys, and in front of them in ORDER BY. How many they are follows.
+pub(super) const KEYS: &str = "\u{1}keys ";
+
 /// Rewrites a plan fresh from the planner.
 pub(super) fn projected(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_with_subqueries(|node| match node {
         LogicalPlan::Distinct(Distinct::On(mut on)) => {
-            let changed = by_numbers(&mut on) | move_below(&mut on)?;
+            let changed = (from_order(&mut on) || by_numbers(&mut on)) | move_below(&mut on)?;
             Ok(Transformed::new_transformed(LogicalPlan::Distinct(Distinct::On(on)), changed))
         }
         other => Ok(Transformed::no(other)),
     })
     .map(|t| t.data)
+}
+
+fn from_order(on: &mut DistinctOn) -> bool {
+    let mark = on.on_expr.first().and_then(Expr::as_literal).and_then(|value| value.try_as_str().flatten());
+    let count = mark.and_then(|mark| mark.strip_prefix(KEYS)?.parse::<usize>().ok());
+    let Some((count, order)) =
+        count.zip(on.sort_expr.as_mut()).filter(|(count, order)| (1..order.len()).contains(count))
+    else {
+        return false;
+    };
+    order.remove(0);
+    on.on_expr = order[..count].iter().map(|key| key.expr.clone()).collect();
+    true
 }
 
 /// Other integers than the numbers of columns have been cast.
@@ -40,11 +56,13 @@ fn move_below(on: &mut DistinctOn) -> Result<bool> {
     let mut moved: Vec<Expr> = Vec::new();
     let keys = on.on_expr.iter_mut().chain(on.sort_expr.iter_mut().flatten().map(|sort| &mut sort.expr));
     for (n, expr) in on.select_expr.iter_mut().chain(keys).enumerate() {
-        if !has_subquery(expr)? {
+        if !has_subquery(expr)? && !expr.is_volatile() {
             continue;
         }
         let value = std::mem::take(expr).unalias();
-        let at = moved.iter().position(|known| *known == value).unwrap_or_else(|| {
+        let is_key = n >= on.schema.fields().len();
+        let at = moved.iter().position(|known| *known == value).filter(|_| is_key || !value.is_volatile());
+        let at = at.unwrap_or_else(|| {
             moved.push(value);
             moved.len() - 1
         });

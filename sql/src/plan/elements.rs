@@ -1,6 +1,6 @@
 //! Elements of arrays that are of types which Arrow does not tell: users' types, `jsonb`, `character(n)`. The field of the
-//! elements says what they are; DataFusion loses it where an array is unnested or made by `array_agg`, so that it is said
-//! anew here. Also what computes each element of an array ([`elementwise`]).
+//! elements says what they are; DataFusion loses it where an array is unnested or made by an aggregate, and in `max` of a
+//! `character`, so that it is said anew here. Also what computes each element of an array ([`elementwise`]).
 
 use std::cell::Cell;
 use std::sync::Arc;

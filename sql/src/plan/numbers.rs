@@ -97,7 +97,7 @@ fn united(mut case: Case, schema: &DFSchema) -> Result<Expr> {
     }
 }
 
-/// What concerns `real` and arrays, which numerics have no part in.
+/// What concerns `real`, dates and arrays, which numerics have no part in.
 fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
     match &mut expr {
         Expr::BinaryExpr(binary) => double_arithmetic(binary, schema),
@@ -111,6 +111,12 @@ fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
             }
         }
         Expr::WindowFunction(call) => {
+            // The default of `lag` and `lead` is one of the values.
+            if let ("lag" | "lead", [value, _, default]) = (call.fun.name(), call.params.args.as_mut_slice()) {
+                let mut both = [std::mem::take(value), std::mem::take(default)];
+                super::temporal::united(&mut both, schema);
+                [*value, *default] = both;
+            }
             let sum = matches!(&call.fun, WindowFunctionDefinition::AggregateUDF(f) if f.name() == "sum");
             if sum && is_real(&call.params.args, schema) {
                 call.fun = WindowFunctionDefinition::AggregateUDF(sum_real());

@@ -103,7 +103,10 @@ pub(super) fn carried(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<Sor
             let columns = on.select_expr.iter().cloned().chain(columns).collect();
             let with = DistinctOn::try_new(on.on_expr.clone(), columns, on.sort_expr.clone(), on.input.clone())?;
             let keys = order.iter().enumerate().map(|(n, key)| key.with_expr(Expr::Column(Column::from_name(name(n)))));
-            Some((LogicalPlan::Distinct(Distinct::On(with)), keys.collect()))
+            let keys = keys.collect::<Vec<_>>();
+            // An aggregate only keeps a sort that there is.
+            let input = Arc::new(LogicalPlan::Distinct(Distinct::On(with)));
+            Some((LogicalPlan::Sort(Sort { expr: keys.clone(), input, fetch: None }), keys))
         }
         LogicalPlan::Projection(projection) => match carried(&projection.input)? {
             Some((input, keys)) => {

@@ -109,7 +109,7 @@ fn gathered(query: &Query) -> Option<Query> {
         Some(OrderByKind::Expressions(exprs)) => exprs,
         _ => vec![],
     };
-    for by in order_by.iter_mut().filter(|by| is_position(&by.expr) || is_output(&by.expr)) {
+    for by in order_by.iter_mut().filter(|by| is_number(&by.expr) || is_output(&by.expr)) {
         by.expr = item.clone();
     }
     select.projection = vec![SelectItem::UnnamedExpr(aggregate(item, order_by))];
@@ -149,7 +149,7 @@ fn gathered_rows(query: &Query) -> Option<Query> {
             };
             for by in &mut order {
                 let expr = std::mem::replace(&mut by.expr, Expr::Identifier(column(1)));
-                if !is_position(&expr) && alias.as_ref() != Some(&expr) {
+                if !is_number(&expr) && alias.as_ref() != Some(&expr) {
                     columns += 1;
                     by.expr = Expr::Identifier(column(columns));
                     select.projection.push(SelectItem::ExprWithAlias { expr, alias: column(columns) });
@@ -167,11 +167,6 @@ fn gathered_rows(query: &Query) -> Option<Query> {
     let relation = TableFactor::Derived { lateral: false, subquery: Box::new(inner), alias: Some(alias), sample: None };
     select.from = vec![TableWithJoins { relation, joins: vec![] }];
     Some(outer)
-}
-
-/// A column's number as written, which has been made an integer.
-fn is_position(expr: &Expr) -> bool {
-    matches!(expr, Expr::Value(_)) || is_number(expr)
 }
 
 fn aggregate(item: Expr, order_by: Vec<OrderByExpr>) -> Expr {

@@ -286,15 +286,12 @@ fn nest_factor(factor: &mut TableFactor) {
 
 fn merges(join: &ast::Join) -> bool {
     use ast::{JoinConstraint as C, JoinOperator as J};
-    // What is lateral wants to see its left side, and has it merged by the planner.
-    let lateral = matches!(join.relation, TableFactor::Derived { lateral: true, .. });
-    let merging = match &join.join_operator {
+    match &join.join_operator {
         J::Join(c) | J::Inner(c) | J::Left(c) | J::LeftOuter(c) | J::Right(c) | J::RightOuter(c) | J::FullOuter(c) => {
             matches!(c, C::Using(_) | C::Natural)
         }
         _ => false,
-    };
-    merging && !lateral
+    }
 }
 
 fn nested(relation: TableFactor, joins: Vec<ast::Join>) -> TableFactor {

@@ -55,16 +55,13 @@ pub(super) fn name_columns(query: &mut Query, top: bool, alone: &HashSet<Locatio
     if let Some(with) = &mut query.with {
         with.cte_tables.iter_mut().for_each(|cte| name_columns(&mut cte.query, false, alone));
     }
-    let distinct_on = distinct_on::into_order(query);
+    distinct_on::into_order(query);
     name_set(query.body.as_mut(), top, alone);
     order_by_first_arm(query);
     if top {
         order_by_inputs(query);
     } else if orders_by_hidden(query) {
         sorted_outside(query, vec![]);
-    }
-    if distinct_on {
-        distinct_on::as_ordered(query);
     }
 }
 
@@ -75,6 +72,11 @@ pub(super) fn name_all(query: &mut Query, alone: &HashSet<Location>) {
         match expr {
             Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. } => {
                 name_relations(subquery, alone);
+                if let SetExpr::Select(select) = subquery.body.as_mut()
+                    && let Some(OrderByKind::Expressions(order)) = subquery.order_by.as_ref().map(|o| &o.kind)
+                {
+                    name_casts(select, order.iter().map(|by| &by.expr));
+                }
                 // Nobody asks for the name of its column any more.
                 if orders_by_hidden(subquery) {
                     order_by_inputs(subquery);
@@ -150,7 +152,7 @@ fn order_by_inputs(query: &mut Query) {
     let SetExpr::Select(select) = query.body.as_mut() else { return };
     let Some(OrderByKind::Expressions(order)) = query.order_by.as_mut().map(|o| &mut o.kind) else { return };
     // `ts::date` is called `ts`, if only by a hidden name.
-    for by in order.iter_mut().filter(|_| !matches!(select.distinct, Some(Distinct::On(_)))) {
+    for by in order.iter_mut() {
         let Expr::Identifier(name) = &mut by.expr else { continue };
         let cast = select.projection.iter().enumerate().find_map(|(n, item)| match item {
             SelectItem::ExprWithAlias { expr, alias }
@@ -333,6 +335,20 @@ pub(super) fn unwrap_unnest(expr: &Expr) -> &Expr {
 /// `a::text` is called `a`, but the column `a` in other clauses shall not be caught by that alias.
 pub(super) fn cast_of_column(expr: &Expr) -> bool {
     matches!(expr, Expr::Cast { expr, .. } if matches!(expr.as_ref(), Expr::Identifier(_) | Expr::CompoundIdentifier(_)))
+}
+
+/// Gives such a cast its name, where one of these keys is that name.
+pub(super) fn name_casts<'a>(select: &mut Select, keys: impl IntoIterator<Item = &'a Expr>) {
+    let name = |key: &Expr| if let Expr::Identifier(name) = bare(key) { Some(fold(name)) } else { None };
+    let names = keys.into_iter().filter_map(name).collect::<Vec<_>>();
+    for item in &mut select.projection {
+        if let SelectItem::UnnamedExpr(expr) = item
+            && cast_of_column(expr)
+            && names.contains(&column_name(expr))
+        {
+            *item = SelectItem::ExprWithAlias { alias: Ident::with_quote('"', column_name(expr)), expr: expr.clone() };
+        }
+    }
 }
 
 fn name_factor(factor: &mut TableFactor, alone: &HashSet<Location>) {
