@@ -1,21 +1,23 @@
 //! The rules of DataFusion 55, kept from the plans that they would make wrong. `tests/random` found these; each has its record in
 //! `tests/slt/select/optimizer.slt`, which tells after an upgrade whether it is still needed.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, Field};
 use datafusion::common::config::ConfigOptions;
-use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode};
+use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
 use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Limit, LogicalPlan, binary_expr, lit};
 use datafusion::optimizer::extract_equijoin_predicate::ExtractEquijoinPredicate;
 use datafusion::optimizer::{ApplyOrder, Optimizer, OptimizerConfig, OptimizerContext, OptimizerRule};
-use datafusion::physical_expr::AcrossPartitions;
+use datafusion::physical_expr::{AcrossPartitions, PhysicalExpr};
 use datafusion::physical_optimizer::PhysicalOptimizerRule;
 use datafusion::physical_optimizer::optimizer::PhysicalOptimizer;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::aggregates::AggregateExec;
+use datafusion::physical_plan::joins::HashJoinExec;
 use datafusion::physical_plan::limit::LocalLimitExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
@@ -40,6 +42,7 @@ pub(super) fn logical() -> Vec<Logical> {
             "push_down_filter" => not_below_totals,
             "common_sub_expression_eliminate" => not_before_filters,
             "extract_equijoin_predicate" => not_of_nulls,
+            "eliminate_duplicated_expr" => not_by_casts,
             _ => return rule,
         };
         Arc::new(Mended(rule, by))
@@ -51,9 +54,11 @@ pub(super) fn physical() -> Vec<Physical> {
     let mended = |rule: Physical| -> Physical {
         let by: Optimize = match rule.name() {
             "FilterPushdown" => namesakes::gated,
-            "FilterPushdown(Post)" => {
-                |rule, plan, config| not_by_several_extremes(rule, each_its_own_top(plan)?, config)
-            }
+            "FilterPushdown(Post)" => |rule, plan, config| {
+                let plan = each_its_own_top(plan)?;
+                let config = not_by_nested_keys(&plan, config)?;
+                not_by_several_extremes(rule, plan, &config)
+            },
             "EnsureRequirements" => |rule, plan, config| rule.optimize(super::padded::marked(plan)?, config),
             "ProjectionPushdown" => namesakes::not_past_filters,
             "SanityCheckPlan" => |rule, plan, config| rule.optimize(merged_in_order(all_groups(plan)?)?, config),
@@ -229,6 +234,38 @@ fn each_its_own_top(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPla
     done.data()
 }
 
+/// The filter that a sort with a limit or a join makes of its keys finds them again in a scan from the leaves up. Of `ORDER BY a + b, a`
+/// it finds `a`, and then `a + b` no more, whose `b` is left to be whichever column has its old place: so such keys make no filter.
+fn not_by_nested_keys<'a>(plan: &Arc<dyn ExecutionPlan>, config: &'a ConfigOptions) -> Result<Cow<'a, ConfigOptions>> {
+    let mut config = Cow::Borrowed(config);
+    plan.apply(|node| {
+        if let Some(sort) = node.downcast_ref::<SortExec>()
+            && sort.fetch().is_some()
+            && are_nested(&sort.expr().iter().map(|key| &key.expr).collect::<Vec<_>>())
+        {
+            config.to_mut().optimizer.enable_topk_dynamic_filter_pushdown = false;
+        } else if let Some(join) = node.downcast_ref::<HashJoinExec>()
+            && are_nested(&join.on().iter().map(|(_, probed)| probed).collect::<Vec<_>>())
+        {
+            config.to_mut().optimizer.enable_join_dynamic_filter_pushdown = false;
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    Ok(config)
+}
+
+/// Whether one of the keys is a part of another.
+fn are_nested(keys: &[&Arc<dyn PhysicalExpr>]) -> bool {
+    let mut parts = keys.iter().flat_map(|key| key.children()).collect::<Vec<_>>();
+    while let Some(part) = parts.pop() {
+        if keys.contains(&part) {
+            return true;
+        }
+        parts.extend(part.children());
+    }
+    false
+}
+
 /// The least and greatest values so far keep a scan from reading rows that cannot beat them. But aggregates of expressions, and those
 /// that have seen no value yet, are not asked, and would miss their rows: so this is done only where all are of one column.
 fn not_by_several_extremes(
@@ -277,6 +314,16 @@ fn merged_in_order(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan
         _ => Ok(Transformed::no(node)),
     });
     done.data()
+}
+
+/// Behind a key that tells all rows apart the others are dropped. But keys are known by their names, and a cast is called as its column:
+/// `ts::date` would tell the groups of `ts` apart.
+fn not_by_casts(rule: &Logical, plan: LogicalPlan, config: &dyn OptimizerConfig) -> Result<Transformed<LogicalPlan>> {
+    let is_disguised = |key: &Expr| matches!(key, Expr::Alias(_) | Expr::Cast(_) | Expr::TryCast(_));
+    match &plan {
+        LogicalPlan::Sort(sort) if sort.expr.iter().any(|key| is_disguised(&key.expr)) => Ok(Transformed::no(plan)),
+        _ => rule.rewrite(plan, config),
+    }
 }
 
 /// An aggregate over all rows has a row though it gets none, so `HAVING false` is not `WHERE false`.
