@@ -38,7 +38,7 @@ fn is_jsonb(field: &Field) -> bool {
 
 /// Blanks at the end of a `character` do not count.
 fn is_char(field: &Field) -> bool {
-    field.metadata().get(PG_TYPE).is_some_and(|t| t.starts_with("character("))
+    field.metadata().get(PG_TYPE).is_some_and(|t| t == "bpchar" || t.starts_with("character("))
 }
 
 /// The values as what they are compared by.

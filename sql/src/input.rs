@@ -122,7 +122,7 @@ mod tests {
             (SqlType::Array(Box::new(SqlType::Numeric(None))), vec!["{1.5,NULL,1.50,NaN}"]),
             (SqlType::Text, vec!["", "a long text with ünïcödé"]),
             (SqlType::Varchar(Some(3)), vec!["abc"]),
-            (SqlType::Char(3), vec!["a  "]),
+            (SqlType::Char(Some(3)), vec!["a  "]),
             (SqlType::Bytea, vec!["\\x", "\\x00ff"]),
             (SqlType::Date, vec!["2024-02-29", "0044-03-15 BC", "infinity"]),
             (SqlType::Time, vec!["23:59:59.999999", "24:00:00"]),

@@ -37,8 +37,8 @@ pub enum SqlType {
     Text,
     /// The most characters, if limited.
     Varchar(Option<u32>),
-    /// Exactly so many characters, blank padded.
-    Char(u32),
+    /// Exactly so many characters, blank padded; without a length (`bpchar`) any number. Blanks at the end do not count.
+    Char(Option<u32>),
     Bytea,
     Date,
     Time,
@@ -343,7 +343,7 @@ impl SqlType {
             SqlType::Json,
             SqlType::Real,
             SqlType::Double,
-            SqlType::Char(1),
+            SqlType::Char(None),
             SqlType::Varchar(None),
             SqlType::Date,
             SqlType::Time,
@@ -371,7 +371,7 @@ impl SqlType {
     pub fn typmod(&self) -> i32 {
         match self {
             SqlType::Numeric(Some((p, s))) => ((i32::from(*p) << 16) | (i32::from(*s) & 0x7ff)) + 4,
-            SqlType::Varchar(Some(n)) | SqlType::Char(n) => i32::try_from(*n).unwrap_or(i32::MAX - 4) + 4,
+            SqlType::Varchar(Some(n)) | SqlType::Char(Some(n)) => i32::try_from(*n).unwrap_or(i32::MAX - 4) + 4,
             SqlType::Array(item) => item.typmod(),
             SqlType::Domain(d) => d.base.typmod(),
             SqlType::Precise(p) => p.typmod(),
@@ -426,7 +426,8 @@ impl SqlType {
             ("text", None) => SqlType::Text,
             ("character varying", None) => SqlType::Varchar(None),
             ("character varying", Some(n)) => SqlType::Varchar(Some(n.parse().ok()?)),
-            ("character", Some(n)) => SqlType::Char(n.parse().ok()?),
+            ("character", Some(n)) => SqlType::Char(Some(n.parse().ok()?)),
+            ("bpchar", None) => SqlType::Char(None),
             ("bytea", None) => SqlType::Bytea,
             ("date", None) => SqlType::Date,
             ("time without time zone", None) => SqlType::Time,
@@ -475,7 +476,8 @@ impl std::fmt::Display for SqlType {
             SqlType::Text => f.write_str("text"),
             SqlType::Varchar(None) => f.write_str("character varying"),
             SqlType::Varchar(Some(n)) => write!(f, "character varying({n})"),
-            SqlType::Char(n) => write!(f, "character({n})"),
+            SqlType::Char(None) => f.write_str("bpchar"),
+            SqlType::Char(Some(n)) => write!(f, "character({n})"),
             SqlType::Bytea => f.write_str("bytea"),
             SqlType::Date => f.write_str("date"),
             SqlType::Time => f.write_str("time without time zone"),

@@ -15,6 +15,9 @@ TYPES = {
 }
 WEIGHTS = [30, 8, 12, 6, 18, 10, 5, 5, 2, 2, 5, 4, 2, 2, 1, 1, 1]
 NUMBERS = ["int", "big", "num", "float"]
+# PostgreSQL gets a `coalesce` for it. Its planner takes `x = ANY (array)` for NULL where x is, which it is not of an empty array, and
+# so loses the rows of `a LEFT JOIN b ON false WHERE (b.x = ANY ('{}')) IS NOT NULL`.
+OPAQUE = "/*opaque*/"
 COMPARED = "«=¦=¦=¦<>¦<¦<=¦>¦>=»"
 
 
@@ -33,10 +36,10 @@ SCALARS = {
         (<T> «¦NOT »IN (<=T>, <T>«¦, NULL»)); (<T> «¦NOT »IN (<=T>, <=T>, <=T>, <=T>«¦, NULL»));
         (<T> «¦NOT »BETWEEN «¦¦SYMMETRIC »<T> AND <T>); (<text> «¦NOT »«LIKE¦ILIKE» «'%'¦'a%'¦'_'¦'%文'¦'a\\%'¦'a'¦<text>»);
         (<text> «~¦!~¦~*» '«^a¦^a$¦.*¦a|中¦^(a|b)$¦»'); starts_with(<text>, <text>); (<date> {COMPARED} <time>);
-        ((<int>, <T>) {COMPARED} (<int>, <T>)); (<int> {COMPARED} «ANY¦ALL» (<array>));
+        ((<int>, <T>) {COMPARED} (<int>, <T>)); {OPAQUE}(<int> {COMPARED} «ANY¦ALL» (<array>));
         («<array> @> <array>¦<array> && <array>¦<json> @> <json>¦<json> ? <text>¦<json> ?| <texts>»);
         (<zoned> {COMPARED} «<date>¦<time>»); isfinite(«<date>¦<time>¦<zoned>»); (<padded> {COMPARED} <text>);
-        (<text> «{COMPARED[1:-1]}¦LIKE» «ANY¦ALL» (<texts>)); («<texts> @> <texts>¦<texts> && <texts>¦<text> SIMILAR TO '(a|b)%'»);
+        {OPAQUE}(<text> «{COMPARED[1:-1]}¦LIKE» «ANY¦ALL» (<texts>)); («<texts> @> <texts>¦<texts> && <texts>¦<text> SIMILAR TO '(a|b)%'»);
         ((<int>, <T>) IS «¦NOT »NULL); ((<int>, <text>) «¦NOT »IN ((1, 'a'), (<int>, <text>)))"""),
     "int": forms("""(<int> «+¦-¦*» <int>); (<int> «+¦-¦*» <=int>); (<int> «/¦%» «2¦1¦nullif(<int>, 0)»); (<int> «&¦|¦#» <int>); (- <int>);
         abs(<int>); «length¦octet_length¦ascii»(<text>); strpos(<text>, <text>); <N>::«int4¦int2»; <bool>::int4; (<date> - <date>);
@@ -64,7 +67,7 @@ SCALARS = {
     "span": forms("""(<span> «+¦-» <span>); (- <span>); (<span> * (<int> % 5)); («<zoned> - <zoned>¦<clock> - <clock>»);
         justify_hours(<span>); make_interval(days => <int> % 29)"""),
     "clock": forms("(<clock> «+¦-» <span>); <time>::time"),
-    "padded": forms("<text>::char(3)"),
+    "padded": forms("<text>::«char(3)¦char(2)¦bpchar»"),
     "uuid": forms("md5(<text>)::uuid; <uuid>::text::uuid"),
     "bytes": forms("(<bytes> || <bytes>); convert_to(<text>, 'UTF8'); substr(<bytes>, 2); sha256(<bytes>)"),
     "texts": forms("""ARRAY[<text>::text, <text>]; (<texts> || <texts>); string_to_array(<text>, <text>); (<texts>)[1:2]; <array>::text[];

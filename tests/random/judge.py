@@ -6,6 +6,7 @@ import decimal
 import re
 
 import wire
+from forms import OPAQUE
 from tree import group
 
 DATABASE = "random_queries"
@@ -15,7 +16,7 @@ TYPES = "types agree, rows are open"
 CLASSES = [AGREE, TYPES, WRONG, PANIC, INTERNAL, REFUSED, DATA, UNJUDGED]
 FAILURES = [WRONG, PANIC, INTERNAL]
 LOST, TIMED_OUT = "08006", "57014"
-NUMBERS, INTERVAL = {20, 21, 23, 700, 701, 1700}, 1186
+NUMBERS, INTERVAL, CHARACTER = {20, 21, 23, 700, 701, 1700}, 1186, 1042
 # The seconds that PostgreSQL takes these for when it compares intervals.
 SECONDS = {"year": 360 * 86400, "mon": 30 * 86400, "day": 86400}
 # What shows any one of equal values, such as 1.0 and 1.00.
@@ -76,11 +77,13 @@ def amount(oid, text):
     """What is the same of all texts of equal values."""
     if text in (None, "NaN"):
         return text
+    if oid == CHARACTER:
+        return text.rstrip(" ")
     return decimal.Decimal(text) if oid in NUMBERS else seconds(text) if oid == INTERVAL else text
 
 
 def values(result, exact=False):
-    """The rows; unless `exact`, with numbers and intervals that are equal as equal."""
+    """The rows; unless `exact`, with numbers, intervals and `character`s that are equal as equal."""
     return [tuple(row if exact else map(amount, types(result), row)) for row in result.rows]
 
 
@@ -155,7 +158,7 @@ class Judge:
     def query(self, query):
         sql = str(query)
         ours = self.ours.ask(sql)
-        verdict = self.compare(sql, self.theirs.ask(sql), ours, ordered=bool(query.find("order")))
+        verdict = self.compare(sql, self.theirs.ask(sql.replace(OPAQUE, "coalesce")), ours, ordered=bool(query.find("order")))
         if verdict.name in (AGREE, UNJUDGED) and not ours.code and query.find("partition"):
             return self.partitions(query, ours) or verdict
         return verdict

@@ -218,11 +218,6 @@ fn declared_type(session: &mut sightline_sql::session::Session, oid: u32) -> Res
     match SqlType::from_oid(oid) {
         _ if oid == 0 => Ok(None),
         Some(SqlType::Unknown) => Ok(None),
-        // `bpchar` without a length is text to us: character(1) would cut it.
-        Some(SqlType::Char(_)) => Ok(Some(SqlType::Text)),
-        Some(SqlType::Array(item)) if matches!(*item, SqlType::Char(_)) => {
-            Ok(Some(SqlType::Array(Box::new(SqlType::Text))))
-        }
         Some(ty) => Ok(Some(ty)),
         None if let Some(ty) = session.user_type(oid)? => Ok(Some(ty)),
         None => {

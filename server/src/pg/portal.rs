@@ -87,7 +87,7 @@ fn unlimited(ty: &SqlType) -> SqlType {
 /// A parameter that is compared with a `character(n)` gets its blanks, which do not count. What is longer stays.
 fn padded(value: ScalarValue, ty: &SqlType) -> ScalarValue {
     match (value, ty) {
-        (ScalarValue::Utf8View(Some(text)), SqlType::Char(n)) => {
+        (ScalarValue::Utf8View(Some(text)), SqlType::Char(Some(n))) => {
             let bare = text.trim_end_matches(' ');
             let blanks = (*n as usize).saturating_sub(bare.chars().count());
             ScalarValue::Utf8View(Some(format!("{bare}{}", " ".repeat(blanks))))
@@ -137,7 +137,7 @@ mod tests {
         assert_eq!(values[0], ScalarValue::Int32(Some(42)));
         assert_eq!(values[1], ScalarValue::Utf8View(Some("x".into())));
         assert_eq!(values[2], ScalarValue::Int32(Some(9)));
-        let char = parameters(&bind(&[], &[Some(b"x")]), &[SqlType::Char(3)], false, &Style::default()).unwrap();
+        let char = parameters(&bind(&[], &[Some(b"x")]), &[SqlType::Char(Some(3))], false, &Style::default()).unwrap();
         assert_eq!(char[0], ScalarValue::Utf8View(Some("x  ".into())));
         let nulls = parameters(&bind(&[], &[None]), &[SqlType::Date], false, &Style::default()).unwrap();
         assert!(nulls[0].is_null());

@@ -56,11 +56,11 @@ fn parameter(expr: &Expr) -> Option<usize> {
     }
 }
 
-/// Whether an OID tells all of the type: a `character` has a length.
-fn is_whole(ty: &SqlType) -> bool {
+/// Whether values can be of the type.
+fn has_values(ty: &SqlType) -> bool {
     match ty {
-        SqlType::Array(item) => is_whole(item),
-        other => !matches!(other, SqlType::Char(_) | SqlType::Unknown | SqlType::Void),
+        SqlType::Array(item) => has_values(item),
+        other => !matches!(other, SqlType::Unknown | SqlType::Void),
     }
 }
 
@@ -126,7 +126,7 @@ impl<'a> Analysis<'a> {
             }
         }
         let found = |n: usize| types.get(n).copied().flatten().filter(|ty| *ty != OPEN).and_then(SqlType::from_oid);
-        let told = |n: usize| declared.get(n).cloned().flatten().or_else(|| found(n).filter(is_whole));
+        let told = |n: usize| declared.get(n).cloned().flatten().or_else(|| found(n).filter(has_values));
         Ok((0..types.len()).map(told).collect())
     }
 }

@@ -15,7 +15,7 @@ use sightline_storage::types::SqlType;
 
 use super::overload::{Found, choose, choose_operator};
 use super::types::{
-    BIGINT, BOOL, Context, INTEGER, NUMERIC, OPEN, TEXT, Ty, UNKNOWN, array_of, can_cast, of_sql, shown,
+    BIGINT, BOOL, Context, INTEGER, NUMERIC, OPEN, TEXT, Ty, UNKNOWN, array_of, can_cast, of_sql, written,
 };
 use crate::plan::{fold, sql_type};
 
@@ -118,14 +118,14 @@ fn given(from: Node, to: Ty) -> Option<Node> {
     if from.ty == UNKNOWN {
         return match from.kind {
             Kind::Const(text, _) => node(Kind::Const(text, false), to),
-            Kind::Null => node(Kind::Plain(format!("NULL::{}", shown(to))), to),
+            Kind::Null => node(Kind::Plain(format!("NULL::{}", written(to))), to),
             _ => None,
         };
     }
     if !can_cast(from.ty, to, Context::Implicit) {
         return None;
     }
-    node(Kind::Cast(Box::new(from), shown(to), true), to)
+    node(Kind::Cast(Box::new(from), written(to), true), to)
 }
 
 impl Reader<'_> {
@@ -299,7 +299,7 @@ impl Reader<'_> {
             array
         } else {
             let to = array_of(r)?;
-            Node { kind: Kind::Cast(Box::new(array), shown(to), true), ty: to }
+            Node { kind: Kind::Cast(Box::new(array), written(to), true), ty: to }
         };
         let kind = if negated { "<> ALL" } else { "= ANY" };
         node(Kind::Any(Box::new(given(left, l)?), kind.to_string(), Box::new(array)), BOOL)
@@ -411,7 +411,7 @@ impl Printer {
             Kind::Plain(text) => text.clone(),
             Kind::Null => "NULL".to_string(),
             Kind::Const(text, true) => text.clone(),
-            Kind::Const(text, false) => format!("'{}'::{}", text.replace('\'', "''"), shown(node.ty)),
+            Kind::Const(text, false) => format!("'{}'::{}", text.replace('\'', "''"), written(node.ty)),
             Kind::Call(name, args) => {
                 format!("{name}({})", args.iter().map(|a| self.node(a, false)).collect::<Vec<_>>().join(", "))
             }
@@ -454,7 +454,7 @@ impl Printer {
         for (when, then) in whens {
             text.push_str(&format!("\n    WHEN {} THEN {}", self.node(when, false), self.node(then, false)));
         }
-        let other = other.map_or_else(|| format!("NULL::{}", shown(whens[0].1.ty)), |o| self.node(o, false));
+        let other = other.map_or_else(|| format!("NULL::{}", written(whens[0].1.ty)), |o| self.node(o, false));
         text.push_str(&format!("\n    ELSE {other}\nEND"));
         text
     }

@@ -80,6 +80,15 @@ pub(super) fn shown(ty: Ty) -> String {
     }
 }
 
+/// The type as a cast names it, where `character` would be one character.
+pub(super) fn written(ty: Ty) -> String {
+    match SqlType::from_oid(ty) {
+        Some(SqlType::Char(_)) => "bpchar".to_string(),
+        Some(SqlType::Array(item)) if matches!(*item, SqlType::Char(_)) => "bpchar[]".to_string(),
+        _ => shown(ty),
+    }
+}
+
 /// The category letter of `pg_type.typcategory`.
 pub(super) fn category(ty: Ty) -> char {
     type_category(ty).map_or('X', |(category, _)| category)

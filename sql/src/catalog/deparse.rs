@@ -115,7 +115,7 @@ mod tests {
             ("now()", SqlType::TimestampTz, "now()"),
             ("current_date", SqlType::Date, "CURRENT_DATE"),
             ("'a' || 'b'", SqlType::Text, "'a' || 'b'"),
-            ("'ab'", SqlType::Char(3), "'ab'::bpchar"),
+            ("'ab'", SqlType::Char(Some(3)), "'ab'::bpchar"),
         ];
         for (written, ty, expected) in cases {
             assert_eq!(expression(written, &ty), expected);

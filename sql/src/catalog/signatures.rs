@@ -40,8 +40,6 @@ static OPERATORS: LazyLock<Vec<Operator>> = LazyLock::new(|| {
 pub(crate) fn function_as_operator(name: &str) -> Option<&'static str> {
     static MEANINGS: LazyLock<HashMap<&str, String>> = LazyLock::new(|| {
         let operand = |n: u8, ty: u32| match SqlType::from_oid(ty) {
-            // A cast would cut it.
-            Some(SqlType::Char(_)) => Some(format!("${n}")),
             Some(ty) => Some(format!("${n}::{ty}")),
             None => matches!(shown(ty).as_str(), "anyarray" | "anyenum").then(|| format!("${n}")),
         };

@@ -196,7 +196,7 @@ pub(super) fn check_elements(flags: i32, element: u32, item: &SqlType) -> Result
     if !matches!(flags, 0 | 1) {
         return Err(broken("invalid array flags".to_string()));
     }
-    // Strings are alike to us: `bpchar` without a length is a text.
+    // Strings are sent alike.
     let string = |oid| matches!(oid, 19 | 25 | 1042 | 1043);
     if element == item.oid() || (string(element) && string(item.oid())) {
         return Ok(());

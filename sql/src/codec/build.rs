@@ -354,7 +354,7 @@ fn append_numeric(
 fn append_string(builder: &mut StringViewBuilder, ty: &SqlType, text: &str) -> Result<()> {
     match ty {
         SqlType::Varchar(Some(n)) => builder.append_value(scalar::fit_varchar(text, *n)?),
-        SqlType::Char(n) => builder.append_value(scalar::fit_char(text, *n)?),
+        SqlType::Char(Some(n)) => builder.append_value(scalar::fit_char(text, *n)?),
         SqlType::Json => {
             json::check(text)?;
             builder.append_value(text);

@@ -149,13 +149,21 @@ impl ExprPlanner for Arrays {
     }
 }
 
-/// The type of all items, if it is a `character(n)` or a row of a named type, which an array of them would lose.
+/// The type of all items, if it is a `character` or a row of a named type, which an array of them would lose.
 fn one_marked_type(exprs: &[Expr], schema: &DFSchema) -> Option<SqlType> {
     let of = |e: &Expr| match e {
         Expr::Cast(cast) => Some(SqlType::of_field(&cast.field)),
         other => other.to_field(schema).ok().map(|(_, field)| SqlType::of_field(&field)),
     };
-    let first = of(exprs.first()?)?;
-    let marked = matches!(first, SqlType::Char(_)) || (matches!(first, SqlType::Composite(_)) && !first.is_record());
-    (marked && exprs.iter().all(|e| of(e).as_ref() == Some(&first))).then_some(first)
+    let first = of(exprs.iter().find(|e| !is_unknown(e))?)?;
+    let is_null = |e: &Expr| matches!(e, Expr::Literal(ScalarValue::Null, _));
+    let alike = exprs.iter().all(|e| of(e).as_ref() == Some(&first));
+    let padded = exprs.iter().all(|e| is_null(e) || of(e).as_ref() == Some(&first));
+    let is_text = |e: &Expr| is_unknown(e) || of(e).is_some_and(|ty| super::blanks::goes_with_char(&ty));
+    match first {
+        SqlType::Char(_) if !padded => exprs.iter().all(is_text).then_some(SqlType::Char(None)),
+        SqlType::Char(_) => Some(first),
+        SqlType::Composite(_) => (alike && !first.is_record()).then_some(first),
+        _ => None,
+    }
 }

@@ -3,7 +3,8 @@
 //! Here are the places that DataFusion would read as text, or refuse: IS DISTINCT FROM, VALUES, the two sides of EXCEPT
 //! and INTERSECT, elements of arrays, the defaults of `lag` and `lead`. CASE, `coalesce`, IN and UNION are in
 //! [`agreement`](super::agreement), and what `jsonb` and `character(n)` mean by equality in [`json`](super::json) and
-//! [`blanks`](super::blanks). Cells of VALUES and sides of EXCEPT and INTERSECT that have types, but not the same, meet here, too.
+//! [`blanks`](super::blanks). Cells of VALUES and sides of EXCEPT and INTERSECT that have types, but not the same, meet
+//! here, too.
 //!
 //! A pass over a plan fresh from the planner, behind [`enums`](super::enums), which knows what enums are made of.
 
@@ -80,7 +81,7 @@ fn is_number(ty: &SqlType) -> bool {
     )
 }
 
-fn cast_to(expr: Expr, ty: &SqlType) -> Expr {
+pub(super) fn cast_to(expr: Expr, ty: &SqlType) -> Expr {
     Expr::Cast(Cast { expr: Box::new(expr), field: ty.field_ref("") })
 }
 
@@ -101,11 +102,7 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
                 // A name of an object is looked up by its own function.
                 SqlType::Reg(_) => literal,
                 SqlType::Numeric(_) => cast_to(literal, &SqlType::Numeric(None)),
-                SqlType::Char(n) => {
-                    let length = |text: &str| u32::try_from(text.chars().count()).unwrap_or(u32::MAX);
-                    let longer = literal.as_literal().and_then(|v| v.try_as_str().flatten()).map_or(n, length);
-                    cast_to(literal, &SqlType::Char(n.max(longer)))
-                }
+                SqlType::Char(_) => cast_to(literal, &SqlType::Char(None)),
                 ty if is_text(&ty) => cast_to(literal, &SqlType::Text),
                 ty => cast_to(literal, &ty),
             };
@@ -164,6 +161,7 @@ fn common_field(cells: &[FieldRef]) -> Option<FieldRef> {
     if types.iter().all(|ty| matches!(ty, Text | Varchar(_) | Name | Char(_))) {
         let first = match types[0] {
             Varchar(_) => Varchar(None),
+            Char(_) => Char(None),
             Name => Name,
             _ => Text,
         };

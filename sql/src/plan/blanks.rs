@@ -1,4 +1,4 @@
-//! `character(n)`: blanks at the end do not count. They are taken off where a text is wanted, and where two such values
+//! `character(n)` and `bpchar`: blanks at the end do not count. They are taken off where a text is wanted, and where two such values
 //! are compared (<https://www.postgresql.org/docs/15/datatype-character.html>).
 //!
 //! A pass over a plan fresh from the planner, before types are coerced. Values lie blank padded in tables, so that a
@@ -20,6 +20,7 @@ use datafusion::logical_expr::{
 use datafusion::scalar::ScalarValue;
 use sightline_storage::types::{PG_TYPE, SqlType};
 
+use super::beside::cast_to;
 use super::elements::{elementwise, said};
 use super::kernel::{Body, Kernel};
 use super::operators::compares;
@@ -51,12 +52,12 @@ const ANY_TYPE: [&str; 18] = [
 /// Functions that answer one of their arguments.
 const CHOOSING: [&str; 3] = ["coalesce", "greatest", "least"];
 
-/// The length of what `coalesce` or CASE make of a `character` and other texts: its values may have any. No field says so beyond this pass.
-const ANY_LENGTH: u32 = 0;
+/// A `character` whose values may have any length: what `coalesce`, CASE or a UNION make of one and other texts.
+const BPCHAR: SqlType = SqlType::Char(None);
 
 /// Rewrites a plan fresh from the planner.
 pub(super) fn insignificant(plan: LogicalPlan) -> Result<LogicalPlan> {
-    // What stands above columns that have become longer has another type, too.
+    // What stands above columns that have become a `bpchar` has another type, too.
     let stale = Cell::new(false);
     let mut any_padded = false;
     plan.transform_up_with_subqueries(|node| {
@@ -107,7 +108,7 @@ fn marked(plan: &LogicalPlan, used: &HashSet<&Column>) -> Result<DFSchema> {
     for n in used.iter().filter_map(|column| plan.schema().maybe_index_of_column(column)) {
         if hides_padding(plan, n) {
             let metadata = Arc::make_mut(&mut fields[n].1).metadata_mut();
-            metadata.insert(PG_TYPE.to_string(), SqlType::Char(ANY_LENGTH).encode());
+            metadata.insert(PG_TYPE.to_string(), BPCHAR.encode());
         }
     }
     DFSchema::new_with_metadata(fields, Default::default())
@@ -131,15 +132,33 @@ fn choices(expr: &Expr) -> impl Iterator<Item = &Expr> {
     all.into_iter().filter(|e| !matches!(e, Expr::Literal(ScalarValue::Null | ScalarValue::Utf8(_), None)))
 }
 
-/// A CASE, `coalesce` or one of their kin, saying that it is a `character(n)` if all that it chooses among are.
-pub(super) fn chosen(expr: Expr, schema: &DFSchema) -> Expr {
-    match one_length(&expr, schema) {
-        Some(n) => said(expr, &SqlType::Char(n)),
-        None => expr,
+/// A CASE, `coalesce` or one of their kin, saying that it is a `character` if it is.
+pub(super) fn chosen(mut expr: Expr, schema: &DFSchema) -> Expr {
+    let Some(ty) = chosen_type(&expr, schema) else { return expr };
+    // Of equal ones the first is chosen, which `keys` sees to if it knows the type.
+    if let Expr::ScalarFunction(call) = &mut expr
+        && matches!(call.name(), "greatest" | "least")
+        && let Some(first) = call.args.first_mut().filter(|_| ty == BPCHAR)
+    {
+        *first = cast_to(std::mem::take(first), &BPCHAR);
     }
+    said(expr, &ty)
 }
 
-/// That n.
+/// The `character` that a choice is.
+fn chosen_type(choice: &Expr, schema: &DFSchema) -> Option<SqlType> {
+    let length = one_length(choice, schema);
+    let of_texts = || choices(choice).all(|e| type_of(e, schema).is_some_and(|ty| goes_with_char(&ty)));
+    let padded = || choices(choice).next().is_some_and(|first| is_char(first, schema));
+    (length.is_some() || (padded() && of_texts())).then_some(SqlType::Char(length))
+}
+
+/// Whether values of the type are taken for a `character` behind one.
+pub(super) fn goes_with_char(ty: &SqlType) -> bool {
+    matches!(ty, SqlType::Char(_) | SqlType::Text | SqlType::Varchar(_))
+}
+
+/// The length of all that it chooses among.
 fn one_length(choice: &Expr, schema: &DFSchema) -> Option<u32> {
     let all: Vec<&Expr> = match choice {
         Expr::Case(case) => {
@@ -176,25 +195,33 @@ fn type_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
     match expr {
         Expr::Cast(cast) => Some(SqlType::of_field(&cast.field)),
         Expr::Alias(alias) => type_of(&alias.expr, schema),
-        Expr::ScalarSubquery(query) if hides_padding(&query.subquery, 0) => Some(SqlType::Char(ANY_LENGTH)),
+        Expr::ScalarSubquery(query) if hides_padding(&query.subquery, 0) => Some(BPCHAR),
         other if let Some(first) = choices(other).next() => {
-            type_of(first, schema).map(|ty| if let SqlType::Char(_) = ty { SqlType::Char(ANY_LENGTH) } else { ty })
+            type_of(first, schema).map(|ty| if let SqlType::Char(_) = ty { BPCHAR } else { ty })
         }
         other => other.to_field(schema).ok().map(|(_, field)| SqlType::of_field(&field)),
     }
 }
 
-/// The length of a `character(n)`.
-fn length(expr: &Expr, schema: &DFSchema) -> Option<u32> {
-    match type_of(expr, schema)? {
-        SqlType::Char(n) => Some(n),
-        _ => None,
-    }
+fn is_char(expr: &Expr, schema: &DFSchema) -> bool {
+    matches!(type_of(expr, schema), Some(SqlType::Char(_)))
 }
 
 /// The length of a `character` whose values are all padded to it.
 fn fixed_length(expr: &Expr, schema: &DFSchema) -> Option<u32> {
-    length(expr, schema).filter(|n| *n != ANY_LENGTH)
+    match type_of(expr, schema)? {
+        SqlType::Char(n) => n,
+        _ => None,
+    }
+}
+
+/// Whether values of two types are compared as they are: neither is a `character`, or both have one length.
+fn is_compared_whole(ours: Option<SqlType>, theirs: Option<SqlType>) -> bool {
+    match (ours, theirs) {
+        (Some(SqlType::Char(Some(a))), Some(SqlType::Char(Some(b)))) => a == b,
+        (Some(SqlType::Char(_)), _) | (_, Some(SqlType::Char(_))) => false,
+        _ => true,
+    }
 }
 
 /// The text of a literal without a type.
@@ -210,8 +237,7 @@ fn joined(mut join: Join) -> Result<Transformed<LogicalPlan>> {
     let mut changed = false;
     for (l, r) in &mut join.on {
         let (left, right) = (marked(&join.left, &l.column_refs())?, marked(&join.right, &r.column_refs())?);
-        let (ours, theirs) = (length(l, &left), length(r, &right));
-        if ours != theirs || ours == Some(ANY_LENGTH) {
+        if !is_compared_whole(type_of(l, &left), type_of(r, &right)) {
             *l = unblank(std::mem::take(l), &left);
             *r = unblank(std::mem::take(r), &right);
             changed = true;
@@ -222,27 +248,44 @@ fn joined(mut join: Join) -> Result<Transformed<LogicalPlan>> {
 
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     // Of a choice among aggregates the planner could not know it yet.
-    let length = one_length(&expr, schema);
+    let ty = chosen_type(&expr, schema);
     let done = chosen_as_text(expr, schema).transform_data(|expr| without_blanks(expr, schema))?;
-    Ok(match length {
-        Some(n) => Transformed::yes(said(done.data, &SqlType::Char(n))),
+    Ok(match ty {
+        Some(ty) => Transformed::yes(said(done.data, &ty)),
         None => done,
     })
 }
 
 fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
-    let has_length = |e: &Expr| length(e, schema).is_some();
+    let has_blanks = |e: &Expr| is_char(e, schema);
     Ok(match expr {
-        Expr::ScalarFunction(call) if call.func.name() == "nullif" && call.args.iter().any(has_length) => {
+        Expr::ScalarFunction(call) if call.func.name() == "nullif" && call.args.iter().any(has_blanks) => {
             null_if(call, schema)
         }
         Expr::ScalarFunction(call) if call.func.name().starts_with("any_") || call.func.name().starts_with("all_") => {
             over_array(call, schema)?
         }
         Expr::ScalarFunction(call)
-            if matches!(call.func.name(), "array_position" | "array_positions" | "array_remove" | "array_has") =>
+            if matches!(
+                call.func.name(),
+                "array_position" | "array_positions" | "array_remove" | "array_replace" | "array_has"
+            ) =>
         {
             in_array(call, schema)?
+        }
+        Expr::ScalarFunction(mut call)
+            if matches!(call.func.name(), "arraycontains" | "arraycontained" | "arrayoverlap" | "btarraycmp")
+                && call.args.iter().any(|array| matches!(item_type(array, schema), Some(SqlType::Char(_)))) =>
+        {
+            call.args = call.args.into_iter().map(|array| trimmed_items(array, schema)).collect::<Result<_>>()?;
+            Transformed::yes(Expr::ScalarFunction(call))
+        }
+        Expr::ScalarFunction(mut call)
+            if matches!(call.func.name(), "array_append" | "array_prepend")
+                && call.args.iter().any(|array| item_type(array, schema) == Some(SqlType::Text)) =>
+        {
+            let changed = trim_all(&mut call.args, schema);
+            Transformed::new_transformed(Expr::ScalarFunction(call), changed)
         }
         Expr::ScalarFunction(mut call) if !takes_any(call.func.name()) => {
             let changed = trim_all(&mut call.args, schema);
@@ -253,14 +296,16 @@ fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             Transformed::new_transformed(Expr::AggregateFunction(call), changed)
         }
         // Casts find a length in the field by themselves.
-        Expr::Cast(mut cast) if length(&cast.expr, schema) == Some(ANY_LENGTH) => {
+        Expr::Cast(mut cast)
+            if type_of(&cast.expr, schema) == Some(BPCHAR) && SqlType::of_field(&cast.field) != BPCHAR =>
+        {
             *cast.expr = trimmed(std::mem::take(&mut cast.expr));
             Transformed::yes(Expr::Cast(cast))
         }
         Expr::BinaryExpr(binary) => binary_expr(binary, schema),
-        Expr::InList(mut list) if has_length(&list.expr) => {
+        Expr::InList(mut list) if has_blanks(&list.expr) => {
             if let Some(n) = fixed_length(&list.expr, schema)
-                && list.list.iter().all(|e| literal(e).is_some())
+                && list.list.iter().all(|e| is_given(e, schema))
             {
                 list.list = list.list.into_iter().map(|e| padded(e, n)).collect();
                 return Ok(Transformed::yes(Expr::InList(list)));
@@ -270,14 +315,14 @@ fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             Transformed::yes(Expr::InList(InList { expr: Box::new(trimmed(*expr)), list, negated }))
         }
         // A literal is what the others are; the blanks of a text count.
-        Expr::InList(InList { expr, list, negated }) if list.iter().any(has_length) => {
+        Expr::InList(InList { expr, list, negated }) if list.iter().any(has_blanks) => {
             let expr = Box::new(bare(*expr, schema));
             let list = list.into_iter().map(|e| bare(e, schema)).collect();
             Transformed::yes(Expr::InList(InList { expr, list, negated }))
         }
         Expr::Case(mut case)
-            if case.expr.as_deref().is_some_and(has_length)
-                || (case.expr.is_some() && case.when_then_expr.iter().any(|(when, _)| has_length(when))) =>
+            if case.expr.as_deref().is_some_and(has_blanks)
+                || (case.expr.is_some() && case.when_then_expr.iter().any(|(when, _)| has_blanks(when))) =>
         {
             case.expr = case.expr.map(|e| Box::new(bare(*e, schema)));
             for (when, _) in &mut case.when_then_expr {
@@ -285,7 +330,7 @@ fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             }
             Transformed::yes(Expr::Case(case))
         }
-        Expr::Between(between) if [&between.expr, &between.low, &between.high].into_iter().any(|e| has_length(e)) => {
+        Expr::Between(between) if [&between.expr, &between.low, &between.high].into_iter().any(|e| has_blanks(e)) => {
             let Between { expr, negated, low, high } = between;
             let [expr, low, high] = [expr, low, high].map(|e| Box::new(bare(*e, schema)));
             Transformed::yes(Expr::Between(Between { expr, negated, low, high }))
@@ -301,7 +346,7 @@ fn null_if(mut call: ScalarFunction, schema: &DFSchema) -> Transformed<Expr> {
     let Ok([a, b]) = <[Expr; 2]>::try_from(std::mem::take(&mut call.args)) else {
         return Transformed::no(Expr::ScalarFunction(call));
     };
-    if let (Some(n), Some(_)) = (fixed_length(&a, schema), literal(&b)) {
+    if let Some(n) = fixed_length(&a, schema).filter(|_| is_given(&b, schema)) {
         call.args = vec![a, padded(b, n)];
         return Transformed::yes(Expr::ScalarFunction(call));
     }
@@ -322,7 +367,7 @@ fn over_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed
     }
     let item = item_type(array, schema);
     let of_char = matches!(item, Some(SqlType::Char(_)));
-    if length(value, schema).is_none() && !of_char {
+    if !is_char(value, schema) && !of_char {
         return Ok(Transformed::no(Expr::ScalarFunction(call)));
     }
     if of_char || matches!(item, Some(SqlType::Varchar(_))) {
@@ -351,15 +396,25 @@ fn trimmed_items(array: Expr, schema: &DFSchema) -> Result<Expr> {
 
 /// `array_position(array, value)` and its kin: of a text and a `character` the latter is made a text.
 fn in_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    // The elements that the others leave keep their blanks.
+    let finds = !matches!(call.name(), "array_remove" | "array_replace");
     let [array, value, ..] = call.args.as_mut_slice() else {
         return Ok(Transformed::no(Expr::ScalarFunction(call)));
     };
     let item = item_type(array, schema);
     let is_text = |ty: &Option<SqlType>| matches!(ty, Some(SqlType::Text | SqlType::Varchar(_)));
-    if is_text(&item) && length(value, schema).is_some() {
+    if is_text(&item) && is_char(value, schema) {
         *value = trimmed(std::mem::take(value));
-    } else if let (Some(SqlType::Char(n)), Some(_)) = (&item, literal(value)) {
+    } else if let Some(SqlType::Char(Some(n))) = &item
+        && is_given(value, schema)
+    {
         *value = padded(std::mem::take(value), *n);
+    } else if matches!(item, Some(SqlType::Char(_))) && (literal(value).is_some() || is_char(value, schema)) {
+        if is_compared_whole(item, type_of(value, schema)) || !finds {
+            return Ok(Transformed::no(Expr::ScalarFunction(call)));
+        }
+        *array = trimmed_items(std::mem::take(array), schema)?;
+        *value = bare(std::mem::take(value), schema);
     } else if matches!(item, Some(SqlType::Char(_))) && is_text(&type_of(value, schema)) {
         *array = trimmed_items(std::mem::take(array), schema)?;
     } else {
@@ -392,37 +447,25 @@ fn with_columns(plan: &Arc<LogicalPlan>, anew: impl Fn(usize, Expr) -> Option<Ex
     Ok(Arc::new(LogicalPlanBuilder::from(plan.clone()).project(exprs.collect::<Vec<_>>())?.build()?))
 }
 
-/// The arms of a UNION with values of several lengths: all are as long as the longest.
+/// A UNION whose first arm has a `character`, and others have not the same, has a `bpchar`.
 fn united(union: Union) -> Result<Transformed<LogicalPlan>> {
-    let width = union.schema.fields().len();
-    let lengths = |n: usize| {
-        let of = |input: &Arc<LogicalPlan>| match SqlType::of_field(input.schema().field(n)) {
-            SqlType::Char(n) => Some(n),
-            _ => None,
-        };
-        union.inputs.iter().map(of).collect::<Option<Vec<_>>>()
+    let is_mixed = |n: usize| {
+        let types = union.inputs.iter().map(|arm| SqlType::of_field(arm.schema().field(n))).collect::<Vec<_>>();
+        matches!(union.inputs.iter().find_map(|arm| column_type(arm, n)), Some(SqlType::Char(_)))
+            && types.iter().all(goes_with_char)
+            && types.iter().any(|ty| *ty != types[0] || *ty == SqlType::Text)
     };
-    let longest = |all: Vec<u32>| all.iter().max().copied().filter(|max| all.iter().any(|n| n != max));
-    let wanted = (0..width).map(|n| lengths(n).and_then(longest)).collect::<Vec<_>>();
-    if wanted.iter().all(Option::is_none) {
+    let mixed = (0..union.schema.fields().len()).map(is_mixed).collect::<Vec<_>>();
+    if !mixed.contains(&true) {
         return Ok(Transformed::no(LogicalPlan::Union(union)));
     }
-    let padded = |arm| with_columns(arm, |n, column| wanted[n].map(|to| lengthened(column, to)));
-    let inputs = union.inputs.iter().map(padded).collect::<Result<Vec<_>>>()?;
+    let marked = |arm| with_columns(arm, |n, column| mixed[n].then(|| cast_to(column, &BPCHAR)));
+    let inputs = union.inputs.iter().map(marked).collect::<Result<Vec<_>>>()?;
     Ok(Transformed::yes(LogicalPlan::Union(Union::try_new_with_loose_types(inputs)?)))
 }
 
-/// A `character` of more characters.
-fn lengthened(expr: Expr, n: u32) -> Expr {
-    let body: Body = Arc::new(move |arrays| {
-        let texts = cast(&arrays[0], &DataType::Utf8View)?;
-        let texts = texts.as_string_view().iter().map(|t| t.map(|t| padded_text(t, n)));
-        Ok(Arc::new(texts.collect::<StringViewArray>()) as ArrayRef)
-    });
-    Kernel::call(&format!("bpchar ({n})"), SqlType::Char(n).field_ref(""), vec![expr], body)
-}
-
 fn padded_text(text: &str, n: u32) -> String {
+    let text = text.trim_end_matches(' ');
     let missing = (n as usize).saturating_sub(text.chars().count());
     format!("{text}{}", " ".repeat(missing))
 }
@@ -431,16 +474,16 @@ fn padded_text(text: &str, n: u32) -> String {
 fn in_subquery(query: InSubquery, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let InSubquery { expr, mut subquery, negated } = query;
     let inner = subquery.subquery.schema().clone();
-    let theirs = match inner.fields().first().map(|f| SqlType::of_field(f)) {
-        Some(SqlType::Char(n)) => Some(n),
-        Some(_) if hides_padding(&subquery.subquery, 0) => Some(ANY_LENGTH),
-        _ => None,
+    let theirs = match hides_padding(&subquery.subquery, 0) {
+        true => Some(BPCHAR),
+        false => inner.fields().first().map(|f| SqlType::of_field(f)),
     };
-    if length(&expr, schema) == theirs && theirs != Some(ANY_LENGTH) {
+    let of_char = matches!(theirs, Some(SqlType::Char(_)));
+    if is_compared_whole(type_of(&expr, schema), theirs) {
         return Ok(Transformed::no(Expr::InSubquery(InSubquery { expr, subquery, negated })));
     }
     // Beside a `character` the blanks of a `character varying` do not count either.
-    if theirs.is_some() || matches!(column_type(&subquery.subquery, 0), Some(SqlType::Varchar(_))) {
+    if of_char || matches!(column_type(&subquery.subquery, 0), Some(SqlType::Varchar(_))) {
         let column = Expr::Column(Column::from(inner.qualified_field(0)));
         let plan = LogicalPlanBuilder::from(subquery.subquery.as_ref().clone())
             .project(vec![trimmed(column).alias(inner.field(0).name())])?
@@ -475,7 +518,7 @@ fn takes_any(name: &str) -> bool {
 fn trim_all<'a>(args: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
     let mut changed = false;
     for arg in args {
-        if length(arg, schema).is_some() {
+        if is_char(arg, schema) {
             *arg = trimmed(std::mem::take(arg));
             changed = true;
         }
@@ -488,19 +531,18 @@ fn binary_expr(mut binary: BinaryExpr, schema: &DFSchema) -> Transformed<Expr> {
     if !compares && binary.op != Operator::StringConcat {
         return Transformed::no(Expr::BinaryExpr(binary));
     }
-    let (left, right) = (length(&binary.left, schema), length(&binary.right, schema));
-    if left.is_none() && right.is_none() {
+    if !is_char(&binary.left, schema) && !is_char(&binary.right, schema) {
         return Transformed::no(Expr::BinaryExpr(binary));
     }
-    let equality = matches!(binary.op, Operator::Eq | Operator::NotEq) && left.or(right) != Some(ANY_LENGTH);
-    match (left, right) {
-        (Some(a), Some(b)) if compares && a == b && a != ANY_LENGTH => {
+    let equality = matches!(binary.op, Operator::Eq | Operator::NotEq);
+    match (fixed_length(&binary.left, schema), fixed_length(&binary.right, schema)) {
+        (Some(a), Some(b)) if compares && a == b => {
             return Transformed::no(Expr::BinaryExpr(binary));
         }
-        (Some(n), None) if equality && literal(&binary.right).is_some() => {
+        (Some(n), None) if equality && is_given(&binary.right, schema) => {
             *binary.right = padded(std::mem::take(&mut binary.right), n);
         }
-        (None, Some(n)) if equality && literal(&binary.left).is_some() => {
+        (None, Some(n)) if equality && is_given(&binary.left, schema) => {
             *binary.left = padded(std::mem::take(&mut binary.left), n);
         }
         _ => {
@@ -509,7 +551,7 @@ fn binary_expr(mut binary: BinaryExpr, schema: &DFSchema) -> Transformed<Expr> {
                 let inner = std::mem::take(side.as_mut());
                 **side = if compares {
                     unblank(inner, schema)
-                } else if length(&inner, schema).is_some() {
+                } else if is_char(&inner, schema) {
                     bare(inner, schema)
                 } else {
                     inner
@@ -535,13 +577,25 @@ fn bare(expr: Expr, schema: &DFSchema) -> Expr {
     if let Some(text) = literal(&expr) {
         return Expr::Literal(ScalarValue::Utf8(Some(text.trim_end_matches(' ').to_string())), None);
     }
-    if length(&expr, schema).is_some() { trimmed(expr) } else { expr }
+    if is_char(&expr, schema) { trimmed(expr) } else { expr }
 }
 
-/// A literal as long as the values of the column.
+/// Whether it is a literal without a type, or a parameter that is a `bpchar`.
+fn is_given(expr: &Expr, schema: &DFSchema) -> bool {
+    literal(expr).is_some() || (matches!(expr, Expr::Placeholder(_)) && type_of(expr, schema) == Some(BPCHAR))
+}
+
+/// What [`is_given`], as long as the values of a column. What is longer stays.
 fn padded(expr: Expr, n: u32) -> Expr {
-    let Some(text) = literal(&expr) else { return expr };
-    Expr::Literal(ScalarValue::Utf8(Some(padded_text(text.trim_end_matches(' '), n))), None)
+    if let Some(text) = literal(&expr) {
+        return Expr::Literal(ScalarValue::Utf8(Some(padded_text(text, n))), None);
+    }
+    let body: Body = Arc::new(move |arrays| {
+        let texts = cast(&arrays[0], &DataType::Utf8View)?;
+        let texts = texts.as_string_view().iter().map(|t| t.map(|t| padded_text(t, n)));
+        Ok(Arc::new(texts.collect::<StringViewArray>()) as ArrayRef)
+    });
+    Kernel::call(&format!("padded to {n}"), SqlType::Char(Some(n)).field_ref(""), vec![expr], body)
 }
 
 /// The value as text.

@@ -17,7 +17,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::kernel::{Body, Kernel};
-use super::{QueryContext, meaning, plan_expr};
+use super::{QueryContext, beside, meaning, parts, plan_expr};
 use crate::codec::input::only_scalar;
 use crate::error::{from_datafusion, to_datafusion};
 
@@ -161,12 +161,19 @@ pub fn assignment_cast(expr: Expr, from: &SqlType, to: &SqlType, column: &str) -
     let field = Arc::new(to.field(column, true));
     let limit = match to {
         SqlType::Varchar(Some(n)) => Some((*n, false)),
-        SqlType::Char(n) => Some((*n, true)),
+        SqlType::Char(Some(n)) => Some((*n, true)),
         _ => None,
     };
     if let Some((n, pad)) = limit {
         let text = Expr::Cast(Cast { expr: Box::new(expr), field: Arc::new(SqlType::Text.field(column, true)) });
         return Ok(Kernel::call(&format!("assign {to}"), field, vec![text], fit(to.clone(), n, pad)));
+    }
+    if let SqlType::Array(item) = to
+        && matches!(item.base(), SqlType::Varchar(Some(_)) | SqlType::Char(Some(_)))
+    {
+        let (texts, ty) = (beside::cast_to(expr, &parts::uncut(to)), to.clone());
+        let body: Body = Arc::new(move |arrays| parts::fitted(&arrays[0], &ty));
+        return Ok(Kernel::call(&format!("assign {to}"), field, vec![texts], body));
     }
     if from == to && !matches!(to, SqlType::Numeric(_)) {
         return Ok(expr);

@@ -36,6 +36,7 @@ use futures::StreamExt;
 use sightline_storage::error::{Error, SqlState};
 
 use super::QueryContext;
+use super::intervals::is_interval;
 use super::membership::Membership;
 use super::outer::{Outer, bound, free};
 use crate::error::{from_datafusion, to_datafusion};
@@ -426,7 +427,9 @@ fn equality(expr: &Expr) -> bool {
     if !expr.contains_outer() {
         return true;
     }
-    if runs_aside(expr) {
+    // Intervals are compared by a function, later.
+    let interval = |e: &Expr| Ok(matches!(e, Expr::OuterReferenceColumn(field, _) if is_interval(field.data_type())));
+    if runs_aside(expr) || expr.exists(interval).unwrap_or(true) {
         return false;
     }
     match expr {

@@ -11,7 +11,7 @@ use datafusion::common::tree_node::{Transformed, TreeNode};
 use datafusion::common::{Column, DFSchema, Result};
 use datafusion::logical_expr::execution_props::ExecutionProps;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
-use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan, Projection, Unnest};
+use datafusion::logical_expr::{Aggregate, Expr, ExprSchemable, LogicalPlan, Projection, Unnest};
 use datafusion::physical_expr::create_physical_expr;
 use datafusion::physical_plan::PhysicalExpr;
 use sightline_storage::types::SqlType;
@@ -107,7 +107,9 @@ fn gathered(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     if types.iter().all(Option::is_none) {
         return Ok(Transformed::no(node));
     }
-    let columns = node.schema().columns();
+    let mut columns = node.schema().columns();
+    // It is gone once `grouping` has been computed of it.
+    columns.retain(|column| column.name != Aggregate::INTERNAL_GROUPING_ID);
     let types = std::iter::repeat_n(None, columns.len() - types.len()).chain(types).collect();
     with_types(node, columns, types)
 }

@@ -44,7 +44,7 @@ pub(super) fn widened(inner: Arc<AggregateUDF>) -> Arc<AggregateUDF> {
     Arc::new(AggregateUDF::new_from_impl(Widened { inner, signature }))
 }
 
-fn is_interval(ty: &DataType) -> bool {
+pub(super) fn is_interval(ty: &DataType) -> bool {
     matches!(ty, DataType::Interval(_))
 }
 

@@ -1,6 +1,7 @@
 //! Arrays and rows with elements that are equal though they look otherwise: `'{1.0}'` is `'{1.00}'`, `ARRAY['1 day']` is
 //! `ARRAY['24:00:00']`. They are compared, joined, grouped and sorted by bytes that tell the values apart
-//! ([`ordered_bytes`]); single values have passes of their own (`numeric`, `intervals`, `json`).
+//! ([`ordered_bytes`]); single values have passes of their own (`numeric`, `intervals`, `json`), but a `bpchar`, which `blanks`
+//! compares, is sorted and grouped so, too.
 //!
 //! A pass over a plan fresh from the planner, whose literals and numbers have their types.
 
@@ -55,9 +56,14 @@ pub(super) fn keyed_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     expr.transform_up(|e| rewrite(e, schema)).map(|t| t.data)
 }
 
-/// Whether it is an array or a row with elements that are equal though they look otherwise.
+/// Whether it is a `bpchar`, or an array or a row with elements that are equal though they look otherwise.
 pub(super) fn needed(field: &Field) -> bool {
-    is_nested(field) && !is_plain(field)
+    is_sorted_by_key(field) && !is_plain(field)
+}
+
+/// The values of a `character(n)` all have one length, and need no key.
+fn is_sorted_by_key(field: &Field) -> bool {
+    is_nested(field) || SqlType::of_field(field) == SqlType::Char(None)
 }
 
 /// Whether it is an array or a row: nothing below us orders structs within lists, or has windows by either.
@@ -114,7 +120,7 @@ fn by_key(expr: &mut Expr, schema: &DFSchema, needed: fn(&Field) -> bool, key: f
 fn order(by: &mut [SortExpr], schema: &DFSchema, key: fn(Expr, &FieldRef) -> Expr) -> bool {
     let mut changed = false;
     for sort in by {
-        changed |= by_key(&mut sort.expr, schema, is_nested, key);
+        changed |= by_key(&mut sort.expr, schema, is_sorted_by_key, key);
     }
     changed
 }
@@ -122,7 +128,7 @@ fn order(by: &mut [SortExpr], schema: &DFSchema, key: fn(Expr, &FieldRef) -> Exp
 /// A key of an aggregate or of DISTINCT ON, where the passes of intervals and of `jsonb` do not look.
 fn by_value(key: &mut Expr, schema: &DFSchema) -> bool {
     let in_bytes =
-        |f: &Field| is_nested(f) || matches!(SqlType::of_field(f).plain(), SqlType::Interval | SqlType::Jsonb);
+        |f: &Field| is_sorted_by_key(f) || matches!(SqlType::of_field(f).plain(), SqlType::Interval | SqlType::Jsonb);
     by_key(key, schema, in_bytes, bytes) || by_key(key, schema, |f| f.data_type().is_floating(), one_zero)
 }
 
@@ -232,8 +238,8 @@ pub(super) fn between(mut between: Between, schema: &DFSchema) -> Transformed<Ex
 
 /// Whether it is `greatest` or `least` of such.
 pub(super) fn chooses(call: &ScalarFunction, schema: &DFSchema) -> bool {
-    let nested = |arg: &Expr| arg.to_field(schema).is_ok_and(|(_, field)| is_nested(&field));
-    matches!(call.name(), "greatest" | "least") && call.args.first().is_some_and(nested)
+    let keyed = |arg: &Expr| arg.to_field(schema).is_ok_and(|(_, field)| is_sorted_by_key(&field));
+    matches!(call.name(), "greatest" | "least") && call.args.first().is_some_and(keyed)
 }
 
 /// That call, by keys.

@@ -299,7 +299,7 @@ fn string_cast(
         }
         let limit = match ty {
             SqlType::Varchar(Some(n)) => Some((n, false)),
-            SqlType::Char(n) => Some((n, true)),
+            SqlType::Char(Some(n)) => Some((n, true)),
             _ => None,
         };
         if ty == SqlType::Name && !matches!(expr, Expr::Column(_)) {
@@ -318,7 +318,7 @@ fn string_cast(
     let out = Kernel::call(&format!("{source}_out"), field.clone(), vec![expr], text_out(source, format));
     let limit = match ty {
         SqlType::Varchar(Some(n)) => Some((n, false)),
-        SqlType::Char(n) => Some((n, true)),
+        SqlType::Char(Some(n)) => Some((n, true)),
         _ => None,
     };
     Ok(Transformed::yes(match limit {

@@ -56,7 +56,6 @@ mod numeric;
 mod operators;
 mod order;
 mod outer;
-mod padded;
 pub(crate) mod parts;
 mod pass;
 mod past;
@@ -71,6 +70,7 @@ mod rewrite;
 mod rules;
 mod run;
 mod sample;
+mod screens;
 mod sequences;
 mod series;
 mod shared;
@@ -556,10 +556,11 @@ fn meant(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<LogicalPlan> {
         .and_then(numbers::chosen)
         .and_then(records::tested)
         .and_then(json::typed)
+        .and_then(blanks::insignificant)
         .and_then(keys::keyed)
         .and_then(|plan| frames::framed(plan, ctx))
+        .and_then(sequences::behind_sorts)
         .map_err(from_datafusion)?;
-    let plan = blanks::insignificant(plan).and_then(sequences::behind_sorts).map_err(from_datafusion)?;
     // What becomes a function below is out of reach then, and LATERAL makes sets of its own.
     let plan = lateral::rewrite(ctx, repeated::forgotten(plan).map_err(from_datafusion)?)?;
     dependent::rewrite(ctx, repeated::forgotten(plan).map_err(from_datafusion)?)
@@ -700,9 +701,9 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
         .and_then(|e| intervals::resolved_in(e, schema, &style_now(ctx)))
         .and_then(|e| numbers::chosen_in(e, schema))
         .and_then(|e| json::typed_in(e, schema))
+        .and_then(|e| blanks::insignificant_in(e, schema))
         .and_then(|e| keys::keyed_in(e, schema))
         .map_err(from_datafusion)?;
-    let planned = blanks::insignificant_in(planned, schema).map_err(from_datafusion)?;
     let mut aggregate = false;
     TreeNode::apply(&planned, |e: &Expr| {
         aggregate |= matches!(e, Expr::AggregateFunction(_) | Expr::WindowFunction(_));

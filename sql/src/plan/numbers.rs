@@ -137,14 +137,13 @@ fn alternatives(mut expr: Expr, schema: &DFSchema) -> Expr {
     null_if(expr, schema)
 }
 
-/// `nullif` of integers has the width of the first: those of all widths are compared as they are.
+/// `nullif` of integers, or of floats, has the width of the first: those of all widths are compared as they are.
 fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
     if let Expr::ScalarFunction(call) = &expr
         && let ("nullif", [a, b]) = (call.name(), &call.args[..])
         && let (Ok(a), Ok(b)) = (a.get_type(schema), b.get_type(schema))
         && a != b
-        && a.is_signed_integer()
-        && b.is_signed_integer()
+        && ((a.is_signed_integer() && b.is_signed_integer()) || (a.is_floating() && b.is_floating()))
     {
         return cast(expr, a);
     }

@@ -140,7 +140,7 @@ impl<'a> Part<'a> {
 }
 
 /// The type without a length, to which a cast would cut what an assignment refuses.
-fn uncut(ty: &SqlType) -> SqlType {
+pub(super) fn uncut(ty: &SqlType) -> SqlType {
     match ty.base() {
         SqlType::Varchar(_) | SqlType::Char(_) => SqlType::Text,
         SqlType::Array(item) => SqlType::Array(Box::new(uncut(item))),
@@ -188,9 +188,9 @@ fn replaced(old: &ArrayRef, ty: &SqlType, way: &[&str], subscripts: &[ArrayRef],
 }
 
 /// Values of [`uncut`] as those of the type.
-fn fitted(new: &ArrayRef, ty: &SqlType) -> Computed {
+pub(super) fn fitted(new: &ArrayRef, ty: &SqlType) -> Computed {
     match (ty.base(), new.as_list_opt::<i32>()) {
-        (ty @ (SqlType::Varchar(Some(n)) | SqlType::Char(n)), _) => {
+        (ty @ (SqlType::Varchar(Some(n)) | SqlType::Char(Some(n))), _) => {
             fit(ty.clone(), *n, matches!(ty, SqlType::Char(_)))(std::slice::from_ref(new))
         }
         (SqlType::Array(item), Some(lists)) => {

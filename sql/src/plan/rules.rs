@@ -9,7 +9,7 @@ use arrow::datatypes::{DataType, Field};
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNode, TreeNodeRecursion};
 use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
-use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Limit, LogicalPlan, binary_expr, lit};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Limit, LogicalPlan, Operator, binary_expr, lit};
 use datafusion::optimizer::extract_equijoin_predicate::ExtractEquijoinPredicate;
 use datafusion::optimizer::{ApplyOrder, Optimizer, OptimizerConfig, OptimizerContext, OptimizerRule};
 use datafusion::physical_expr::{AcrossPartitions, PhysicalExpr};
@@ -59,7 +59,7 @@ pub(super) fn physical() -> Vec<Physical> {
                 let config = not_by_nested_keys(&plan, config)?;
                 not_by_several_extremes(rule, plan, &config)
             },
-            "EnsureRequirements" => |rule, plan, config| rule.optimize(super::padded::marked(plan)?, config),
+            "EnsureRequirements" => super::screens::screened,
             "ProjectionPushdown" => namesakes::not_past_filters,
             "SanityCheckPlan" => |rule, plan, config| rule.optimize(merged_in_order(all_groups(plan)?)?, config),
             "aggregate_statistics" => not_of_filters_or_sums,
@@ -90,13 +90,30 @@ pub(super) fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
         }
         LogicalPlan::Window(_) => super::windows::finished(super::waited::calls(node)?.data).map(Transformed::yes),
         LogicalPlan::Sort(_) => super::waited::calls(node),
-        LogicalPlan::Projection(_) | LogicalPlan::Filter(_) => super::waited::nested_calls(node),
+        LogicalPlan::Projection(_) => super::waited::nested_calls(node),
+        LogicalPlan::Filter(_) => node.map_expressions(not_of_itself)?.transform_data(super::waited::nested_calls),
         LogicalPlan::Limit(ref limit) if limit.fetch.is_none() => {
             Ok(next_to_sort(limit, &limit.input)?.map_or(Transformed::no(node), Transformed::yes))
         }
         other => Ok(Transformed::no(other)),
     });
     done.data()
+}
+
+/// Behind `upper(t) = t` each stands for the other without end, and a window by `t` does not find its order. `IS TRUE` hides the equality.
+fn not_of_itself(condition: Expr) -> Result<Transformed<Expr>> {
+    let is_in = |column: &Expr, other: &Expr| column.try_as_col().is_some_and(|c| other.column_refs().contains(c));
+    condition.transform_down(|part| {
+        Ok(match &part {
+            Expr::BinaryExpr(BinaryExpr { op: Operator::And, .. }) => Transformed::no(part),
+            Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right })
+                if is_in(left, right) || is_in(right, left) =>
+            {
+                Transformed::new(part.is_true(), true, TreeNodeRecursion::Jump)
+            }
+            _ => Transformed::new(part, false, TreeNodeRecursion::Jump),
+        })
+    })
 }
 
 /// LATERAL stays in a plan where nothing is left that names the other side, and has no operator.

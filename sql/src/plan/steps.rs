@@ -8,6 +8,7 @@ use datafusion::common::Result;
 use datafusion::logical_expr::{
     ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
+use sightline_functions::comparable::comparable;
 use sightline_functions::numeric::{NUMERIC, cast_array};
 use sightline_storage::types::SqlType;
 
@@ -27,6 +28,14 @@ struct Plain {
     signature: Signature,
 }
 
+/// Whether it is a `bpchar` or an array of them. The other term may have a text for it, so that it becomes one.
+fn is_bpchar(given: &Field) -> bool {
+    match SqlType::of_field(given) {
+        SqlType::Array(item) => *item == SqlType::Char(None),
+        other => other == SqlType::Char(None),
+    }
+}
+
 /// The plainest form of a type: a text without a length, a numeric without a scale.
 fn plain(given: &Field) -> Field {
     let field = |ty: DataType| Field::new(PLAIN, ty, true);
@@ -34,7 +43,8 @@ fn plain(given: &Field) -> Field {
         (DataType::Null, _) => field(DataType::Utf8View),
         (DataType::UInt64, _) => field(DataType::Int64),
         (DataType::Decimal128(..) | DataType::Decimal256(..), _) => field(NUMERIC),
-        (_, SqlType::Text | SqlType::Varchar(_) | SqlType::Unknown) => field(DataType::Utf8View),
+        (DataType::List(_), _) if is_bpchar(given) => field(SqlType::Array(Box::new(SqlType::Text)).arrow()),
+        (_, SqlType::Char(None) | SqlType::Text | SqlType::Varchar(_) | SqlType::Unknown) => field(DataType::Utf8View),
         _ => given.clone().with_name(PLAIN).with_nullable(true),
     }
 }
@@ -59,7 +69,9 @@ impl ScalarUDFImpl for Plain {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let constant = matches!(args.args[0], ColumnarValue::Scalar(_));
         let rows = if constant { 1 } else { args.number_rows };
-        let array = cast_array(&args.args[0].to_array(rows)?, args.return_field.data_type())?;
+        let (array, given) = (args.args[0].to_array(rows)?, &args.arg_fields[0]);
+        let array = if is_bpchar(given) { comparable(&array, given)? } else { array };
+        let array = cast_array(&array, args.return_field.data_type())?;
         Ok(if constant { ColumnarValue::Scalar(only_scalar(&array)?) } else { ColumnarValue::Array(array) })
     }
 }

@@ -19,6 +19,7 @@ pub(super) fn told(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
     }
     match column_type(plan, n) {
         Some(SqlType::Varchar(_)) if own == SqlType::Text => SqlType::Varchar(None),
+        Some(SqlType::Char(_)) if own == SqlType::Text => SqlType::Char(None),
         Some(SqlType::Text) if matches!(own, SqlType::Varchar(_)) => SqlType::Text,
         Some(ty) if (own == SqlType::Name || is_of_catalog(&ty)) && is_held_alike(&ty, &own) => ty,
         _ => own,

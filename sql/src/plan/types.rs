@@ -28,7 +28,7 @@ pub fn sql_type(ty: &ast::DataType) -> Result<SqlType> {
         T::Numeric(info) | T::Decimal(info) | T::Dec(info) => numeric(info)?,
         T::Text => SqlType::Text,
         T::Varchar(n) | T::CharacterVarying(n) | T::CharVarying(n) => SqlType::Varchar(length("varchar", n)?),
-        T::Char(n) | T::Character(n) => SqlType::Char(length("char", n)?.unwrap_or(1)),
+        T::Char(n) | T::Character(n) => SqlType::Char(length("char", n)?.or(Some(1))),
         T::Bytea => SqlType::Bytea,
         T::Date => SqlType::Date,
         T::Time(p, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => precise(SqlType::Time, *p, Precise::Time),
@@ -184,8 +184,8 @@ fn custom(name: &ast::ObjectName, modifiers: &[String]) -> Result<SqlType> {
         "numeric" | "decimal" => numeric(&written_precision(modifiers))?,
         "text" => SqlType::Text,
         "varchar" => SqlType::Varchar(length("varchar", &written_length(modifiers))?),
-        // Without a length it is a text of any length; `char` alone is one character.
-        "bpchar" => length("char", &written_length(modifiers))?.map_or(SqlType::Text, SqlType::Char),
+        // Without a length it has any; `char` alone is one character.
+        "bpchar" => SqlType::Char(length("char", &written_length(modifiers))?),
         "timestamptz" => precise(SqlType::TimestampTz, written_digits(modifiers), Precise::TimestampTz),
         "timestamp" => precise(SqlType::Timestamp, written_digits(modifiers), Precise::Timestamp),
         "date" => SqlType::Date,

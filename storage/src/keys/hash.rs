@@ -21,7 +21,7 @@ const DAY_NS: i128 = 86_400_000_000_000;
 #[derive(Clone, Debug)]
 pub struct KeyHasher {
     seed: u64,
-    /// For each column of the key whether it is `character(n)`, whose blanks at the end do not count.
+    /// For each column of the key whether it is a `character`, whose blanks at the end do not count.
     blanks: Vec<bool>,
     nulls_equal: bool,
 }

@@ -85,7 +85,9 @@ impl StatsBuilder {
 
 /// Whether Arrow's order of the type is PostgreSQL's, so that bounds can prune.
 pub(crate) fn has_order(ty: &SqlType) -> bool {
-    !matches!(ty.plain(), SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Interval | SqlType::Void)
+    use SqlType as T;
+    // To a `bpchar` 'a' and 'a ' are one value; in a `character(n)` all have the same length.
+    !matches!(ty.base().plain(), T::Json | T::Jsonb | T::Array(_) | T::Interval | T::Void | T::Char(None))
 }
 
 impl Bounds {

@@ -97,8 +97,8 @@ fn schema(ty: &SqlType) -> String {
 /// In characters, and in bytes.
 fn length(ty: &SqlType) -> (Option<i64>, Option<i64>) {
     match ty {
-        SqlType::Varchar(Some(n)) | SqlType::Char(n) => (Some(i64::from(*n)), Some(i64::from(*n) * 4)),
-        SqlType::Text | SqlType::Varchar(None) => (None, Some(1 << 30)),
+        SqlType::Varchar(Some(n)) | SqlType::Char(Some(n)) => (Some(i64::from(*n)), Some(i64::from(*n) * 4)),
+        SqlType::Text | SqlType::Varchar(None) | SqlType::Char(None) => (None, Some(1 << 30)),
         _ => (None, None),
     }
 }

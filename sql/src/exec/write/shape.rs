@@ -242,7 +242,8 @@ impl Shape {
                 continue;
             };
             let from = SqlType::of_field(field);
-            if from == column.ty && *field.data_type() == column.ty.arrow() {
+            // What is appended to an array has not been held against the length of its elements.
+            if from == column.ty && !matches!(from, SqlType::Array(_)) && *field.data_type() == column.ty.arrow() {
                 casts.push(None);
                 continue;
             }

@@ -72,10 +72,7 @@ fn without_modifiers(values: &mut ast::Values, column: usize) {
         SqlType::Precise(Precise::Timestamp(_)) => said(&SqlType::Precise(Precise::Timestamp(6))),
         SqlType::Precise(Precise::TimestampTz(_)) => said(&SqlType::Precise(Precise::TimestampTz(6))),
         SqlType::Precise(precise) => said(&precise.plain()),
-        SqlType::Char(_) => match longest(values, column, &types) {
-            Some(n) => said(&SqlType::Char(n)),
-            None => return,
-        },
+        SqlType::Char(_) => said(&SqlType::Char(None)),
         _ => return,
     };
     let alike = |t: &SqlType| std::mem::discriminant(t) == std::mem::discriminant(first);
@@ -140,19 +137,6 @@ fn has_subquery(cell: &Expr) -> bool {
         _ => ControlFlow::Continue(()),
     });
     found.is_break()
-}
-
-/// How long the values of a column of `character` may be, the literals among them.
-fn longest(values: &ast::Values, column: usize, types: &[SqlType]) -> Option<u32> {
-    let of_types = types.iter().map(|t| if let SqlType::Char(n) = t { *n } else { 0 });
-    let of_literals = values.rows.iter().filter_map(|row| match &row[column] {
-        Expr::Value(v) => match &v.value {
-            Value::SingleQuotedString(text) => u32::try_from(text.chars().count()).ok(),
-            _ => None,
-        },
-        _ => None,
-    });
-    of_types.chain(of_literals).max().filter(|n| *n > 0)
 }
 
 /// Marks the literals of a column whose type a cell tells that is no literal: an expression over columns, a call.

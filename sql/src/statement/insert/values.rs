@@ -208,7 +208,7 @@ pub(super) fn fits(value: &ScalarValue, ty: &SqlType) -> bool {
     }
     match (ty, value) {
         (SqlType::Varchar(Some(n)), ScalarValue::Utf8View(Some(text))) => text.chars().count() <= *n as usize,
-        (SqlType::Char(n), ScalarValue::Utf8View(Some(text))) => text.chars().count() == *n as usize,
+        (SqlType::Char(Some(n)), ScalarValue::Utf8View(Some(text))) => text.chars().count() == *n as usize,
         (SqlType::Json | SqlType::Jsonb, _) => value.is_null(),
         _ => true,
     }

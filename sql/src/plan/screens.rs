@@ -1,5 +1,9 @@
-//! A constant column is none any more once an outer join or a grouping set has padded it with NULLs. DataFusion 55 goes on believing
-//! it, and leaves out sorts by it; so it is not told. One of the [`rules`](super::rules).
+//! Operators that change no row, and stand where DataFusion 55 would misplace sorts. One of the [`rules`](super::rules).
+//!
+//! - A constant column is none any more once an outer join or a grouping set has padded it with NULLs. DataFusion goes on believing
+//!   it, and leaves out sorts by it; so it is not told.
+//! - It moves a sort below an OFFSET that has no LIMIT, which then skips other rows.
+//! - A sort that turns out needless once a sort below it is gone goes with its LIMIT; so that gets an operator of its own.
 
 use std::fmt;
 use std::sync::Arc;
@@ -12,17 +16,44 @@ use datafusion::physical_expr::{EquivalenceProperties, PhysicalExpr};
 use datafusion::physical_plan::aggregates::{AggregateExec, AggregateMode};
 use datafusion::physical_plan::filter_pushdown::{FilterDescription, FilterPushdownPhase};
 use datafusion::physical_plan::joins::{HashJoinExec, NestedLoopJoinExec, SortMergeJoinExec};
+use datafusion::physical_plan::limit::GlobalLimitExec;
+use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::{DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties};
 
-/// The plan with a [`Padded`] above each such input that has a constant.
-pub(super) fn marked(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+use super::rules::Physical;
+
+/// Applies the rule that places sorts.
+pub(super) fn screened(
+    rule: &Physical,
+    plan: Arc<dyn ExecutionPlan>,
+    config: &ConfigOptions,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let sorted = rule.optimize(with_screens(plan)?, config)?;
+    // Later rules join a limit above to the OFFSET.
+    let done = sorted.transform_up(|node| match node.downcast_ref::<Screen>() {
+        Some(screen) if screen.of == Screened::Offset => Ok(Transformed::yes(screen.input.clone())),
+        _ => Ok(Transformed::no(node)),
+    });
+    done.data()
+}
+
+/// The plan with a [`Screen`] above each such OFFSET, and each padded input that has a constant, and with such limits.
+fn with_screens(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     let done = plan.transform_up(|node| {
+        if node.downcast_ref::<GlobalLimitExec>().is_some_and(|limit| limit.fetch().is_none()) {
+            return Ok(Transformed::yes(Screen::above(node, Screened::Offset)));
+        }
+        if let Some(rows) = node.downcast_ref::<SortExec>().and_then(SortExec::fetch)
+            && node.children()[0].exists(|below| Ok(below.is::<SortExec>()))?
+        {
+            return Ok(Transformed::yes(Arc::new(GlobalLimitExec::new(node, 0, Some(rows))) as _));
+        }
         let mut sides = pads(&node).into_iter();
         node.map_children(|input| {
             Ok(
                 match sides.next() == Some(true) && !input.properties().equivalence_properties().constants().is_empty()
                 {
-                    true => Transformed::yes(Padded::above(input)),
+                    true => Transformed::yes(Screen::above(input, Screened::Padded)),
                     false => Transformed::no(input),
                 },
             )
@@ -42,30 +73,42 @@ fn pads(node: &Arc<dyn ExecutionPlan>) -> [bool; 2] {
     [JoinType::Right, JoinType::Left].map(|outer| join == Some(outer) || join == Some(JoinType::Full))
 }
 
-/// The rows of its input, of whose values nothing is known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Screened {
+    /// Nothing is known of the values.
+    Padded,
+    /// All is known that was, the order too.
+    Offset,
+}
+
+/// The rows of its input. It does not say that it keeps their order, so that no sort passes it.
 #[derive(Debug)]
-struct Padded {
+struct Screen {
+    of: Screened,
     input: Arc<dyn ExecutionPlan>,
     properties: Arc<PlanProperties>,
 }
 
-impl Padded {
-    fn above(input: Arc<dyn ExecutionPlan>) -> Arc<dyn ExecutionPlan> {
-        let properties =
-            PlanProperties::clone(input.properties()).with_eq_properties(EquivalenceProperties::new(input.schema()));
-        Arc::new(Padded { input, properties: Arc::new(properties) })
+impl Screen {
+    fn above(input: Arc<dyn ExecutionPlan>, of: Screened) -> Arc<dyn ExecutionPlan> {
+        let known = PlanProperties::clone(input.properties());
+        let properties = match of {
+            Screened::Padded => known.with_eq_properties(EquivalenceProperties::new(input.schema())),
+            Screened::Offset => known,
+        };
+        Arc::new(Screen { of, input, properties: Arc::new(properties) })
     }
 }
 
-impl DisplayAs for Padded {
+impl DisplayAs for Screen {
     fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl ExecutionPlan for Padded {
+impl ExecutionPlan for Screen {
     fn name(&self) -> &str {
-        "PaddedExec"
+        "ScreenExec"
     }
 
     fn properties(&self) -> &Arc<PlanProperties> {
@@ -88,7 +131,7 @@ impl ExecutionPlan for Padded {
     }
 
     fn with_new_children(self: Arc<Self>, children: Vec<Arc<dyn ExecutionPlan>>) -> Result<Arc<dyn ExecutionPlan>> {
-        Ok(Padded::above(children[0].clone()))
+        Ok(Screen::above(children[0].clone(), self.of))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
