@@ -397,8 +397,6 @@ def document(rows):
     _, *lines = text[start:end].splitlines()
     for row in rows:
         name, _, does = row.about.removeprefix("-- ").partition(": ")
-        causes = collections.Counter(short(cause) for cause, _ in row.differ)
-        differs = "; ".join(cause.replace("|", "\\|").replace("\n", " ") for cause, _ in causes.most_common(5))
-        lines.append(f"| {name} | {does} | {row.statements} | {row.share:.1f} % | {differs} |")
+        lines.append(f"| {name} | {does} | {row.statements} | {row.share:.1f} % |")
     lines = {line.strip("| ").split()[0]: line for line in lines}.values()
     DOCUMENT.write_text(text[: start + len(MARKS[0])] + "\n" + "\n".join(lines) + "\n" + text[end:])

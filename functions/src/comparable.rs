@@ -18,9 +18,10 @@ use arrow::datatypes::{
 use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, exec_err};
 
+use crate::PG_TYPE;
 use crate::json::write_keys;
 use crate::numeric::{NUMERIC, keys};
-use crate::{PG_TYPE, interval};
+use crate::time::interval;
 
 /// Whether values of the type are equal only if they look the same.
 pub fn is_plain(field: &Field) -> bool {

@@ -2,16 +2,15 @@
 //! a function, one folder a family; each family lists its functions, and [`register_all`] is their sum.
 //!
 //! What a function answers is PostgreSQL's answer, to the letter; what it refuses is a [`error::FunctionError`] with
-//! PostgreSQL's SQLSTATE. Functions that need the session or the catalog are in `sql/src/catalog/functions`.
+//! PostgreSQL's SQLSTATE. Functions that need the session or the catalog are in `sql/system/src/functions`.
 
 pub mod aggregate;
 pub mod anomaly;
 pub mod array;
-pub mod chart;
 pub mod comparable;
-pub mod encoding;
 pub mod error;
 mod explicit;
+pub mod input;
 pub mod json;
 pub mod math;
 pub mod numeric;
@@ -20,17 +19,19 @@ pub mod set;
 pub mod text;
 pub mod time;
 mod udf;
-pub use time::{civil, interval, shift, zone};
-pub use udf::{check_batch, share_memory};
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion_expr::{AggregateUDF, ScalarUDF};
+pub use sightline_chart as chart;
+pub use sightline_types::{civil, encoding, zone};
 
-use array::polymorphic::ArrayFunction;
-use udf::Function;
+use self::array::polymorphic::ArrayFunction;
+pub use self::time::{interval, shift};
+use self::udf::Function;
+pub use self::udf::{check_batch, share_memory};
 
 fn all() -> impl Iterator<Item = &'static Function> {
     [

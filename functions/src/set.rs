@@ -11,8 +11,8 @@ use arrow::datatypes::{DataType, Field, FieldRef, Fields};
 use datafusion_common::config::ConfigOptions;
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
+use sightline_types::function_error::FunctionError;
 
-use crate::error::FunctionError;
 use crate::udf::{Call, Type};
 
 /// What a set function answers for a batch of arguments.

@@ -16,11 +16,11 @@ use datafusion_common::{DataFusionError, Result, ScalarValue};
 use datafusion_expr::{
     ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
+use sightline_types::function_error::FunctionError;
+use sightline_types::zone::Zone;
 
 use crate::Documentation;
-use crate::error::FunctionError;
 use crate::numeric::{NUMERIC, left_open};
-use crate::time::zone::Zone;
 
 /// A type of an argument or of a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

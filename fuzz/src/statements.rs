@@ -1,6 +1,6 @@
 //! The target `statements`: a query string is split and parsed. An input is that string.
 
-use sightline_storage::error::SqlState;
+use sightline_types::error::SqlState;
 
 use crate::parser::insert::Heads;
 use crate::parser::split::split;

@@ -16,7 +16,7 @@ use crate::config::LogFormat;
 /// # Errors
 /// F0000 if `level` is no filter, XX000 if logging was started before.
 pub fn start(level: &str, format: LogFormat) -> Result<()> {
-    let filter = EnvFilter::try_new(level).map_err(|e| {
+    let filter = EnvFilter::try_new(expand_sql_targets(level)).map_err(|e| {
         Error::new(SqlState::new("F0000"), format!("invalid value for \"log_level\": \"{level}\""))
             .hint("It takes error, warn, info, debug or trace, or levels by module.")
             .source(e)
@@ -29,6 +29,32 @@ pub fn start(level: &str, format: LogFormat) -> Result<()> {
     started.map_err(|e| Error::internal(format!("cannot start logging: {e}")))?;
     log_panics();
     Ok(())
+}
+
+/// The crates that log below `sightline_sql`, each with the modules of `sightline_sql` whose code it holds.
+const SQL_CRATES: [(&str, &[&str]); 7] = [
+    ("sightline_context", &["database", "memory", "notify", "sequence"]),
+    ("sightline_files", &["files"]),
+    ("sightline_plan", &["plan"]),
+    ("sightline_scan", &["exec"]),
+    ("sightline_session", &["chart", "exec", "session", "statement"]),
+    ("sightline_system", &["catalog"]),
+    ("sightline_watch", &["trigger", "watch", "work"]),
+];
+
+/// Lets a directive for `sightline_sql`, or for one of its modules, apply to the crates that hold its code.
+fn expand_sql_targets(filter: &str) -> String {
+    let mut expanded = String::new();
+    for directive in filter.split(',') {
+        let (target, level) = directive.trim().split_once('=').unwrap_or((directive.trim(), "trace"));
+        let mut path = target.split("::");
+        if path.next() == Some("sightline_sql") {
+            let module = path.next();
+            let crates = SQL_CRATES.iter().filter(|(_, modules)| module.is_none_or(|name| modules.contains(&name)));
+            expanded.extend(crates.map(|(name, _)| format!("{name}={level},")));
+        }
+    }
+    expanded + filter
 }
 
 /// The span of one client connection. Its id, the process id that the client knows, follows at login.
@@ -60,4 +86,17 @@ fn log_panics() {
         let backtrace = std::backtrace::Backtrace::capture();
         tracing::error!(%location, %thread, %backtrace, "panic: {message}");
     }));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::expand_sql_targets;
+
+    #[test]
+    fn directives_for_sql_reach_its_crates() {
+        assert_eq!(expand_sql_targets("info"), "info");
+        let watch = "warn,sightline_sql::watch::outbox=debug";
+        assert_eq!(expand_sql_targets(watch), format!("sightline_watch=debug,{watch}"));
+        assert_eq!(expand_sql_targets("sightline_sql=off").matches("=off").count(), 8);
+    }
 }

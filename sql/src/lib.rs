@@ -1,34 +1,24 @@
-//! What is said: sessions, our statements, the catalog as relations, planning and execution on DataFusion.
+//! Sightline's SQL as one library: it assembles the crates in the folders beside `src`, and is what the server and other
+//! programs depend on. Start at [`database::Database`].
 
-mod advisory;
-mod analysis;
-pub mod answer;
-pub mod authorize;
-pub mod catalog;
-pub mod chart;
-pub mod codec;
-pub mod database;
-pub mod error;
-pub mod exec;
-pub mod files;
+// Proving that a delivery is `Send` goes through all futures of the query that draws its chart.
+#![recursion_limit = "256"]
+
+mod exports;
+mod node;
+mod system_catalog;
+
+use sightline_context::registry::{self, Registry};
+
+pub use self::exports::*;
+
+/// Everything that plugs into the registry. A new feature adds its line here.
+const FEATURES: &[fn(&mut Registry)] =
+    &[sightline_plan::register, sightline_system::register, sightline_watch::register];
+
+fn install_features() {
+    registry::install(FEATURES);
+}
+
 #[cfg(test)]
-mod fuzzed;
-pub mod input;
-mod memory;
-pub mod notify;
-pub mod parser;
-pub mod password;
-pub mod plan;
-mod sequence;
-pub mod session;
-pub mod settings;
-pub mod statement;
-mod tally;
-pub mod trigger;
-mod walk;
-pub mod watch;
-mod words;
-pub mod work;
-
-/// The encodings of clients.
-pub use sightline_functions::encoding;
+mod tests;

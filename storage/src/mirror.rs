@@ -4,6 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
+use sightline_types::random::SeededRandom;
+
 use crate::budget::Sizes;
 use crate::entry::Entry;
 use crate::error::{Error, Result};
@@ -28,7 +30,7 @@ pub(crate) struct Mirror {
     /// None after an error.
     store: Option<Store>,
     error: Option<Error>,
-    random: u64,
+    random: SeededRandom,
     seed: u64,
 }
 
@@ -37,7 +39,7 @@ impl Mirror {
     pub(crate) fn open(dir: &Path, seed: u64) -> Result<Mirror> {
         std::fs::create_dir_all(dir)?;
         let store = Store::open(dir, true, false, None, sizes())?;
-        Ok(Mirror { dir: dir.to_path_buf(), store: Some(store), error: None, random: seed, seed })
+        Ok(Mirror { dir: dir.to_path_buf(), store: Some(store), error: None, random: SeededRandom(seed), seed })
     }
 
     /// Applies the entry as well. Errors wait for [`check`](Mirror::check).
@@ -76,22 +78,13 @@ impl Mirror {
         let Some(store) = &mut self.store else { return Err(Error::internal("the mirror is closed")) };
         store.append(std::slice::from_ref(&read))?;
         store.apply(&read)?;
-        if self.next().is_multiple_of(REOPEN_ONE_IN) {
+        if self.random.below(REOPEN_ONE_IN) == 0 {
             self.store = None;
-            if self.next().is_multiple_of(REPLAY_ONE_IN) {
+            if self.random.below(REPLAY_ONE_IN) == 0 {
                 std::fs::remove_dir_all(self.dir.join("hot"))?;
             }
             self.store = Some(Store::open(&self.dir, true, false, None, sizes())?);
         }
         Ok(())
-    }
-
-    /// SplitMix64.
-    fn next(&mut self) -> u64 {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.random;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
     }
 }

@@ -23,7 +23,7 @@ from PIL import Image, ImageChops, ImageFilter
 from playwright.sync_api import expect, sync_playwright
 
 HERE = Path(__file__).resolve().parent
-FONT = HERE.parent.parent / "functions/src/chart/font/NotoSansCJKsc-subset.otf"
+FONT = HERE.parent.parent / "functions/chart/src/font/NotoSansCJKsc-subset.otf"
 ORIGIN = f"http://127.0.0.1:{sys.argv[2]}"
 WIDTH, HEIGHT = 560, 340
 db = psycopg.connect(autocommit=True)

@@ -24,7 +24,7 @@ from pathlib import Path
 PG_BIN = Path("/usr/lib/postgresql/15/bin")
 SOURCE = "postgresql-15_15.18.orig.tar.bz2"
 MIRROR = f"http://deb.debian.org/debian/pool/main/p/postgresql-15/{SOURCE}"
-# The files the project promises to follow (issue 3), in PostgreSQL's names.
+# The files the project promises to follow, in PostgreSQL's names.
 FILES = """select join aggregates groupingsets window with subselect union case limit int2 int4 int8 float4 float8 numeric
 text strings timestamptz date interval arrays json jsonb boolean copyselect portals prepare""".split()
 # A file on the server's own machine.

@@ -30,7 +30,7 @@ const END_OURS: &str = "end sightline-only";
 async fn main() -> Outcome<()> {
     let mut files: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
     if files.is_empty() {
-        find_scripts(&Path::new(env!("CARGO_MANIFEST_DIR")).join("slt"), &mut files)?;
+        find_scripts(&Path::new("tests").join("slt"), &mut files)?;
     }
     let oracle = Oracle::start().await?;
     let mut records = 0;

@@ -7,15 +7,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Which of our crates each may name. Arrows never turn back (ARCHITECTURE.md).
-const ARROWS: &[(&str, &[&str])] = &[
-    ("bench", &[]),
-    ("numeric", &[]),
-    ("functions", &["sightline-numeric"]),
-    ("storage", &["sightline-numeric"]),
-    ("sql", &["sightline-functions", "sightline-numeric", "sightline-storage"]),
-    ("server", &["sightline-sql", "sightline-storage"]),
-    ("tests", &["sightline-functions", "sightline-server", "sightline-sql", "sightline-storage"]),
+/// Each crate's folder, its name, and the crates directly below it. A crate may depend on those, and on whatever they
+/// may depend on (ARCHITECTURE.md).
+const ARROWS: &[(&str, &str, &[&str])] = &[
+    ("numeric", "numeric", &[]),
+    ("types", "types", &["numeric"]),
+    ("storage", "storage", &["types"]),
+    ("functions/chart", "chart", &["types"]),
+    ("functions", "functions", &["chart"]),
+    ("sql/syntax", "syntax", &["types"]),
+    ("sql/scan", "scan", &["functions", "storage"]),
+    ("sql/passes", "passes", &["functions", "syntax"]),
+    ("sql/context", "context", &["passes", "scan"]),
+    ("sql/analysis", "analysis", &["context"]),
+    ("sql/files", "files", &["context"]),
+    ("sql/system", "system", &["analysis"]),
+    ("sql/plan", "plan", &["analysis", "files"]),
+    ("sql/session", "session", &["plan", "system"]),
+    ("sql/watch", "watch", &["session"]),
+    ("sql", "sql", &["watch"]),
+    ("server", "server", &["sql"]),
+    ("tests", "tests", &["server"]),
 ];
 
 /// Crates of others that one of ours must not name: the reason it is a crate of its own.
@@ -26,9 +38,19 @@ const FOREIGN: &[(&str, &str)] = &[
     ("storage", "datafusion-common"),
     ("storage", "datafusion-expr"),
     ("storage", "sqlparser"),
-    ("sql", "axum"),
-    ("sql", "pgwire"),
+    ("functions/chart", "datafusion"),
+    ("functions/chart", "datafusion-common"),
+    ("sql/syntax", "datafusion"), // the fuzzer links it
+    ("types", "datafusion"),
 ];
+
+/// Crates of others that only one of ours may name.
+const CONFINED: &[(&str, &str)] =
+    &[("axum", "server"), ("pgwire", "server"), ("krilla", "functions/chart"), ("resvg", "functions/chart")];
+
+/// Above these a crate rebuilds slowly, and a folder cannot be skimmed.
+const CRATE_LINES_MAX: usize = 35_000;
+const FOLDER_FILES_MAX: usize = 45;
 
 /// Crates of which two versions would not understand each other's types.
 const ONLY_ONE: &[&str] = &["arrow", "datafusion", "object_store", "parquet", "sqlparser"];
@@ -40,11 +62,16 @@ const BANNED: &[&str] = &["aws-lc-sys", "native-tls", "openssl-sys"];
 const FILE_LINES_MAX: usize = 900;
 
 /// Folders that hold nothing of ours.
-const SKIPPED: &[&str] = &[".git", "__pycache__", "node_modules", "sightline-data", "target"];
+const SKIPPED: &[&str] = &[".git", "__pycache__", "dist", "node_modules", "sightline-data", "target"];
+
+fn repository() -> PathBuf {
+    let tests = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR").expect("./dev or cargo runs the tests"));
+    tests.parent().expect("tests is a folder of the repository").to_owned()
+}
 
 /// The repository's text files by their path from its root.
 fn files() -> BTreeMap<String, String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests is a folder of the repository");
+    let root = &repository();
     let mut found = BTreeMap::new();
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -75,7 +102,8 @@ fn with_extension<'a>(files: &'a BTreeMap<String, String>, extension: &str) -> V
 
 /// The members of the workspace with their manifests.
 fn members(files: &BTreeMap<String, String>) -> Vec<(&str, &str)> {
-    let of = |(folder, _): &(&'static str, _)| Some((*folder, files.get(&format!("{folder}/Cargo.toml"))?.as_str()));
+    let of =
+        |(folder, ..): &(&'static str, _, _)| Some((*folder, files.get(&format!("{folder}/Cargo.toml"))?.as_str()));
     ARROWS.iter().filter_map(of).collect()
 }
 
@@ -103,11 +131,16 @@ fn dependencies(manifest: &str) -> Vec<(String, String, String)> {
     found
 }
 
+fn is_below(lower: &str, direct: &[&str]) -> bool {
+    direct.contains(&lower) || ARROWS.iter().any(|(_, name, below)| direct.contains(name) && is_below(lower, below))
+}
+
 fn check_arrows(folder: &str, manifest: &str) -> Vec<String> {
-    let allowed = ARROWS.iter().find(|(name, _)| *name == folder).map_or(&[][..], |(_, allowed)| allowed);
+    let direct = ARROWS.iter().find(|(known, ..)| *known == folder).map_or(&[][..], |(.., below)| below);
     let bad = |name: &str| {
-        let turned_back = name.starts_with("sightline-") && !allowed.contains(&name);
-        turned_back || FOREIGN.contains(&(folder, name))
+        let turned_back = name.strip_prefix("sightline-").is_some_and(|ours| !is_below(ours, direct));
+        let confined = CONFINED.iter().any(|(confined, owner)| *confined == name && *owner != folder);
+        turned_back || confined || FOREIGN.contains(&(folder, name))
     };
     let named = dependencies(manifest).into_iter().map(|(_, name, _)| name).filter(|name| bad(name));
     named.map(|name| format!("{folder}/Cargo.toml: {folder} must not depend on {name}")).collect()
@@ -117,7 +150,9 @@ fn check_arrows(folder: &str, manifest: &str) -> Vec<String> {
 fn check_manifest(folder: &str, manifest: &str) -> Vec<String> {
     let mut complaints = Vec::new();
     for (_, name, rest) in dependencies(manifest) {
-        if !rest.contains("workspace = true") || rest.contains("version") || rest.contains("features") {
+        // Our own features change no dependency's, so they cause no second build.
+        let has_features = rest.contains("features") && !name.starts_with("sightline-");
+        if !rest.contains("workspace = true") || rest.contains("version") || has_features {
             complaints.push(format!("{folder}/Cargo.toml: {name} must be `{name}.workspace = true`"));
         }
     }
@@ -141,6 +176,10 @@ fn arrows_can_fail() {
     assert_eq!(check_arrows("storage", "[dev-dependencies]\nsightline-sql = { workspace = true }").len(), 1);
     assert_eq!(check_arrows("functions", "[dependencies.sightline-storage]\nworkspace = true").len(), 1);
     assert_eq!(check_arrows("sql", "[dependencies]\nsightline-server.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/plan", "[dependencies]\nsightline-system.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/session", "[dependencies]\nsightline-watch.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/watch", "[dependencies]\naxum.workspace = true").len(), 1);
+    assert_none(check_arrows("sql/watch", "[dependencies]\nsightline-numeric.workspace = true"));
     assert_none(check_arrows("functions", "[dependencies]\ndatafusion-expr.workspace = true\n# datafusion\n"));
 }
 
@@ -153,7 +192,7 @@ fn manifests_inherit_from_the_workspace() {
     assert!(files["LICENSE"].contains("Apache License"), "LICENSE holds that licence");
     for (path, _) in with_extension(&files, "toml").iter().filter(|(path, _)| path.ends_with("/Cargo.toml")) {
         let folder = path.trim_end_matches("/Cargo.toml");
-        let listed = root.contains(&format!("\"{folder}\"")) && ARROWS.iter().any(|(name, _)| *name == folder);
+        let listed = root.contains(&format!("\"{folder}\"")) && ARROWS.iter().any(|(known, ..)| *known == folder);
         assert!(
             listed || ["clients/sqlx", "fuzz", "storage/rocksdb"].contains(&folder),
             "{path} is no member of the workspace, or unknown to tidy"
@@ -320,6 +359,46 @@ fn sources_open_with_their_purpose_and_stay_short() {
     assert_none(with_extension(&files, "rs").into_iter().flat_map(|(path, text)| check_source(path, text)).collect());
 }
 
+/// Sizes of crates and folders, and unit tests in a crate that runs none.
+fn check_layout(files: &BTreeMap<String, String>) -> Vec<String> {
+    let (sources, mut complaints) = (with_extension(files, "rs"), Vec::new());
+    for (folder, manifest) in members(files) {
+        let own = sources.iter().filter(|(path, _)| path.starts_with(&format!("{folder}/src/")));
+        let lines: usize = own.clone().map(|(_, text)| text.lines().count()).sum();
+        if lines > CRATE_LINES_MAX {
+            complaints.push(format!("{folder}: {lines} lines; {CRATE_LINES_MAX} is the limit"));
+        }
+        if manifest.contains("doctest = false\ntest = false") {
+            let tested = own.filter(|(_, text)| text.contains("#[cfg(test)]"));
+            complaints.extend(tested.map(|(path, _)| format!("{path}: would never run; move it to sql/src/tests")));
+        }
+    }
+    let mut counts = BTreeMap::<_, usize>::new();
+    for (folder, _) in sources.iter().filter_map(|(path, _)| path.rsplit_once('/')) {
+        *counts.entry(folder).or_default() += 1;
+    }
+    counts.retain(|_, count| *count > FOLDER_FILES_MAX);
+    complaints.extend(counts.iter().map(|(folder, n)| format!("{folder}: {n} files; {FOLDER_FILES_MAX} is the limit")));
+    complaints
+}
+
+#[test]
+fn crates_and_folders_stay_small() {
+    assert_none(check_layout(&files()));
+}
+
+#[test]
+fn layout_can_fail() {
+    let check = |manifest: &str, count: usize, text: &str| {
+        let sources = (0..count).map(|n| (format!("sql/src/{n}.rs"), text.to_owned()));
+        check_layout(&sources.chain([("sql/Cargo.toml".to_owned(), manifest.to_owned())]).collect()).len()
+    };
+    assert_eq!(check("", FOLDER_FILES_MAX, "#[cfg(test)]\n"), 0);
+    assert_eq!(check("", FOLDER_FILES_MAX + 1, ""), 1);
+    assert_eq!(check("", 1, &"\n".repeat(CRATE_LINES_MAX + 1)), 1);
+    assert_eq!(check("doctest = false\ntest = false", 1, "#[cfg(test)]\n"), 1);
+}
+
 #[test]
 fn no_source_is_an_orphan() {
     let files = files();
@@ -382,7 +461,11 @@ fn check_no_client(path: &str, text: &str) -> Vec<String> {
 #[test]
 fn no_client_is_known_by_name_or_by_its_queries() {
     let files = files();
-    let product = |path: &str| (path.starts_with("sql/") || path.starts_with("server/")) && !path.ends_with("tests.rs");
+    let product = |path: &str| {
+        (["sql/", "server/", "types/src/codec/"].iter().any(|folder| path.starts_with(folder)))
+            && !path.ends_with("tests.rs")
+            && !path.contains("/tests/")
+    };
     let sources = with_extension(&files, "rs").into_iter().filter(|(path, _)| product(path)).collect::<Vec<_>>();
     assert!(!sources.is_empty());
     assert_none(sources.into_iter().flat_map(|(path, text)| check_no_client(path, text)).collect());
@@ -478,7 +561,7 @@ fn normal(path: &Path) -> PathBuf {
 #[test]
 fn links_lead_somewhere() {
     let files = files();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("tests is a folder of the repository");
+    let root = &repository();
     let read = |path: &Path| files.get(path.to_str()?).cloned();
     let check = |(path, text)| check_links(path, text, |target| root.join(target).exists(), read);
     assert_none(with_extension(&files, "md").into_iter().flat_map(check).collect());

@@ -10,10 +10,10 @@ use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
+use sightline_types::function_error::FunctionError;
 
 use super::collected::{Collected, sort_options, state_fields};
 use crate::array::polymorphic::{common, unknown};
-use crate::error::FunctionError;
 use crate::udf::shown;
 
 /// All of them, under the names that the planner gives calls with WITHIN GROUP.

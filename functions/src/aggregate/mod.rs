@@ -18,12 +18,12 @@ use std::sync::Arc;
 use arrow::datatypes::DataType;
 use datafusion_expr::AggregateUDF;
 
-pub use array_agg::array_agg_of_arrays;
-pub use extreme::extreme_of_floats;
-pub use interval::interval_aggregate;
-pub use single_value::single_value;
-pub use sum_in_order::sum_in_order;
-pub use sum_real::sum_real;
+pub use self::array_agg::array_agg_of_arrays;
+pub use self::extreme::extreme_of_floats;
+pub use self::interval::interval_aggregate;
+pub use self::single_value::single_value;
+pub use self::sum_in_order::sum_in_order;
+pub use self::sum_real::sum_real;
 
 /// The types that an aggregate of ours wants of arguments of these types, where the planner has to cast numerics.
 pub fn targets(function: &AggregateUDF, given: &[DataType]) -> Option<Vec<DataType>> {

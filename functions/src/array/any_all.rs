@@ -12,11 +12,12 @@ use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::expr::InList;
 use datafusion_expr::simplify::{ExprSimplifyResult, SimplifyContext};
 use datafusion_expr::{ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
+use sightline_types::function_error::FunctionError;
 
+use self::Comparison::{Eq as Equal, Greater, GreaterEq, ILike, Less, LessEq, Like, NotEq, NotILike, NotLike, Regex};
 use super::elements::Elements;
 use super::polymorphic::{base, common, item, list_of, unknown, with_base};
 use crate::comparable::{comparable_values, is_plain};
-use crate::error::FunctionError;
 use crate::numeric::left_open;
 use crate::text::regex_matches;
 use crate::udf::shown;
@@ -36,8 +37,6 @@ enum Comparison {
     NotILike,
     Regex { insensitive: bool, negated: bool },
 }
-
-use Comparison::{Eq as Equal, Greater, GreaterEq, ILike, Less, LessEq, Like, NotEq, NotILike, NotLike, Regex};
 
 const fn regex(insensitive: bool, negated: bool) -> Comparison {
     Regex { insensitive, negated }

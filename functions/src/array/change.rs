@@ -8,10 +8,11 @@ use arrow::buffer::{NullBuffer, OffsetBuffer};
 use arrow::compute::SortOptions;
 use arrow::datatypes::{DataType, Int32Type};
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
 use super::elements::{Elements, comparator, offset};
 use super::polymorphic::{ArrayFunction, base, list_and_element, lists};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::Call;
 
 pub(super) const APPEND: ArrayFunction = ArrayFunction {

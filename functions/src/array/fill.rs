@@ -8,10 +8,11 @@ use arrow::buffer::{NullBuffer, OffsetBuffer};
 use arrow::compute::take;
 use arrow::datatypes::{DataType, Field, Int32Type};
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
 use super::elements::offset;
 use super::polymorphic::{ArrayFunction, item, list_of};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, check_batch};
 
 pub(super) const FILL: ArrayFunction = function("array_fill", |types| nested(types, 1), |call| fill(call, 1));

@@ -19,8 +19,8 @@ mod threshold;
 
 use arrow::datatypes::DataType;
 use datafusion_expr::ScalarUDF;
-use polymorphic::ArrayFunction;
 
+use self::polymorphic::ArrayFunction;
 use crate::udf::Function;
 
 /// The types that the arguments of a call are to have, if it is one of these functions.

@@ -8,11 +8,12 @@ use arrow::array::{Array, ArrayRef, BooleanArray, Int32Array, Int32Builder, List
 use arrow::compute::SortOptions;
 use arrow::datatypes::{DataType, Int32Type};
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
 use super::change::equals;
 use super::elements::{Elements, comparator};
 use super::polymorphic::{ArrayFunction, base, list_and_element, list_of, lists};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::numeric::NUMERIC;
 use crate::udf::{Call, shown};
 

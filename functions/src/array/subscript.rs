@@ -5,10 +5,11 @@ use arrow::array::{ArrayRef, UInt32Array};
 use arrow::compute::take;
 use arrow::datatypes::{DataType, Int32Type};
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
 use super::elements::{Elements, offset};
 use super::polymorphic::{ArrayFunction, base, item};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, shown};
 
 /// PostgreSQL's limit on dimensions.

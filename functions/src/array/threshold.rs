@@ -7,10 +7,11 @@ use arrow::array::{Array, ArrayRef, Int32Array};
 use arrow::compute::SortOptions;
 use arrow::datatypes::DataType;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
 use super::elements::{Elements, comparator};
 use super::polymorphic::{ArrayFunction, list_and_element};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, no_such_function};
 
 pub(super) const FUNCTION: ArrayFunction = ArrayFunction {

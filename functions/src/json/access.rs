@@ -6,10 +6,10 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, GenericListArray, StringViewArray};
 use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
+use sightline_types::json::lexer;
+use sightline_types::json::value::Value;
 
-use super::lexer;
 use super::scan::{self, Kind};
-use super::value::Value;
 use crate::error::refuse;
 use crate::udf::Call;
 

@@ -7,11 +7,12 @@ use arrow::array::{Array, ArrayRef, AsArray, StringViewBuilder};
 use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::value::{Value, key_order};
 
 use super::change::{from_start, parsed, place};
 use super::scan;
-use super::value::{Value, key_order};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::check_batch;
 
 /// The values with `new` at the end of a path of subscripts.

@@ -6,12 +6,13 @@ use std::borrow::Cow;
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::lexer::{self, Lexer, Token};
+use sightline_types::json::value::{Value, key_order, normalize, write_text};
 
 use super::access::Texts;
-use super::lexer::{self, Lexer, Token};
 use super::scan;
-use super::value::{Value, key_order, normalize, write_text};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::Call;
 
 fn fault<T>(code: &'static str, message: impl Into<String>) -> lexer::Result<T> {
@@ -448,6 +449,7 @@ fn object_of<'a, T: AsRef<str> + 'a>(
 
 /// The text of `jsonb` of what another function made as `json`.
 pub(super) fn normalized(array: &ArrayRef) -> Result<ArrayRef> {
-    let one = |text: Option<&str>| text.map(super::value::normalized).transpose().map_err(|e| (*e).into());
+    let one =
+        |text: Option<&str>| text.map(sightline_types::json::value::normalized).transpose().map_err(|e| (*e).into());
     Ok(std::sync::Arc::new(array.as_string_view().iter().map(one).collect::<Result<arrow::array::StringViewArray>>()?))
 }

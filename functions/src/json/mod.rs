@@ -1,46 +1,26 @@
 //! `json` and `jsonb`: reading, taking apart and changing values (<https://www.postgresql.org/docs/15/functions-json.html>).
 //!
 //! Both are held as text: `json` as it came, `jsonb` in the one form that PostgreSQL shows. So a part of a value is a
-//! slice of its text, and only what compares or changes values takes them apart ([`value::Value`]).
+//! slice of its text, and only what compares or changes values takes them apart (`value::Value`).
 
 mod access;
-mod arithmetic;
 mod assign;
 mod change;
-mod compare;
-mod lexer;
-mod number;
 pub(crate) mod path;
 mod scan;
 mod sets;
-mod value;
-
-pub use self::assign::with_member;
-pub(crate) use self::sets::SETS;
-pub use self::value::write_text;
 
 use std::borrow::Cow;
 
-use crate::error::FunctionError;
-use crate::udf::{Form, Function, Returns, Type};
+use sightline_types::function_error::FunctionError;
+pub use sightline_types::json::value::write_text;
+pub use sightline_types::json::{check, normalized};
+use sightline_types::json::{lexer, number, value};
 
-use Type::{Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};
-
-/// Checks that a text is JSON.
-///
-/// # Errors
-/// 22P02, 54001.
-pub fn check(text: &str) -> Result<(), Box<FunctionError>> {
-    lexer::check(text)
-}
-
-/// The text as `jsonb` keeps it.
-///
-/// # Errors
-/// As [`check`]; 22P05 for `\u0000`, 22003 for a number beyond `numeric`.
-pub fn normalized(text: &str) -> Result<String, Box<FunctionError>> {
-    value::normalized(text)
-}
+pub use self::assign::with_member;
+pub(crate) use self::sets::SETS;
+use crate::udf::Type::{self, Bool, Int4, Json, Jsonb, Text, TextArray, TextArrays};
+use crate::udf::{Form, Function, Returns};
 
 /// A key without quotes, and a value as written.
 pub type Member<'a> = (Cow<'a, str>, &'a str);

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::lexer::{Lexer, Result, Token, unescape};
+use sightline_types::json::lexer::{Lexer, Result, Token, unescape};
 
 /// What a text holds at its top.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

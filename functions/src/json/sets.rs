@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use arrow::array::{Array, StringViewBuilder};
 use datafusion_common::Result;
+use sightline_types::json::lexer;
 
-use super::lexer;
 use super::scan::{self, Items, Kind, Members};
 use crate::error::refuse;
 use crate::set::{SetFunction, SetRows};

@@ -23,15 +23,14 @@ use arrow::datatypes::{
 use datafusion_common::{Result, internal_err};
 use sightline_numeric::{Decimal, Numeric, bytes};
 
-pub use cast::{cast_array, from_numeric, to_decimal, to_numeric};
-pub(crate) use convert::left_open;
-pub use convert::{is_ours, targets};
-pub use operator::{Operator, operate, spread};
-pub use series::series;
-pub use sum::numeric_sum;
-pub use sum_bigint::bigint_sum;
-pub use sum_decimal::decimal_sum;
-
+pub use self::cast::{cast_array, from_numeric, to_decimal, to_numeric};
+pub(crate) use self::convert::left_open;
+pub use self::convert::{is_ours, targets};
+pub use self::operator::{Operator, operate, spread};
+pub use self::series::series;
+pub use self::sum::numeric_sum;
+pub use self::sum_bigint::bigint_sum;
+pub use self::sum_decimal::decimal_sum;
 use crate::error::refused;
 use crate::udf::Call;
 

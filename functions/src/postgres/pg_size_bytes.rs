@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::Int64Type;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
-use crate::error::FunctionError;
 use crate::udf::{Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(

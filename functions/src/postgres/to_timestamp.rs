@@ -6,10 +6,11 @@ use std::sync::Arc;
 use arrow::array::ArrayRef;
 use arrow::datatypes::{Date32Type, Float64Type, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, civil_from_days, day_of_iso_week, days_from_civil, days_in_month};
+use sightline_types::function_error::FunctionError;
 
 use super::template::{self, DAYS, Field, MONTHS, Piece, ROMAN_MONTHS};
-use crate::error::{FunctionError, refuse};
-use crate::time::civil::{DAY_US, civil_from_days, day_of_iso_week, days_from_civil, days_in_month};
+use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const TO_DATE: Function = Function::new(

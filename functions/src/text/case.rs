@@ -1,9 +1,8 @@
 //! `upper`, `lower`, `initcap`: character by character, as C's `towupper` does, so that `ß` stays what it is
 //! (<https://www.postgresql.org/docs/15/functions-string.html>).
 
-use datafusion_common::Result;
-
 use arrow::array::ArrayRef;
+use datafusion_common::Result;
 
 use crate::udf::{Call, Form, Function, Type};
 

@@ -2,8 +2,8 @@
 //! (<https://www.postgresql.org/docs/15/functions-binarystring.html>).
 
 use datafusion_common::Result;
+use sightline_types::encoding::{Encoding, Named};
 
-use crate::encoding::{Encoding, Named};
 use crate::error::refuse;
 use crate::udf::{Form, Function, Type};
 

@@ -8,8 +8,9 @@ use arrow::array::{ArrayRef, AsArray, BinaryBuilder};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const ENCODE: Function = Function::new(

@@ -2,8 +2,8 @@
 //! LIKE, a regular expression for SIMILAR TO. The planner puts them into such expressions.
 
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
-use crate::error::FunctionError;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const LIKE_ESCAPE: Function = Function::new(

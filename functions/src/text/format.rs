@@ -5,10 +5,12 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, StringViewArray};
 use arrow::datatypes::DataType;
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
+use sightline_types::keywords::quote_ident;
 
 use super::concat::elements;
-use super::quote::{quote_ident, quote_literal};
-use crate::error::{FunctionError, refuse};
+use super::quote::quote_literal;
+use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Returns, Type, check_text};
 
 pub(super) const FUNCTION: Function = Function::new(

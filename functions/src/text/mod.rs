@@ -1,5 +1,6 @@
 //! Strings.
 
+mod anchored_regex;
 mod backtrack;
 mod bytes;
 mod case;
@@ -9,10 +10,8 @@ mod convert;
 mod encode;
 mod escape;
 mod format;
-mod front;
 mod hash;
 mod hashtext;
-mod keywords;
 mod length;
 mod like_bytes;
 mod normalize;
@@ -34,11 +33,10 @@ mod translate;
 mod trim;
 mod unistr;
 
-use crate::udf::Function;
-
 pub(crate) use self::format::shown;
 pub use self::regexp::matching;
 pub(crate) use self::regexp::regex_matches;
+use crate::udf::Function;
 
 pub(crate) const FUNCTIONS: &[Function] = &[
     bytes::GET_BIT,

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::AsArray;
-use arrow::array::{ArrayRef, BooleanArray, ListBuilder, StringViewBuilder};
+use arrow::array::{ArrayRef, AsArray, BooleanArray, ListBuilder, StringViewBuilder};
 use datafusion_common::Result;
 
 use crate::error::refuse;

@@ -1,5 +1,6 @@
 //! Regular expressions as PostgreSQL writes them, made for the `regex` crate. What differs: `\m`, `\M`, `\y`, `\Y`, `\Z`
-//! and the words of errors. What has back references or looks around goes to [`super::backtrack`]. Of alternatives the first that matches is taken, where PostgreSQL takes the longest.
+//! and the words of errors. What has back references or looks around goes to [`crate::text::backtrack`].
+//! Of alternatives the first that matches is taken, where PostgreSQL takes the longest.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -7,9 +8,9 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use regex::{Regex, RegexBuilder};
+use sightline_types::function_error::FunctionError;
 
 use super::backtrack::{Fault, Program};
-use crate::error::FunctionError;
 
 /// Compiled expressions kept at a time: each may take megabytes.
 const KEPT_MAX: usize = 32;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, StringViewArray};
 use datafusion_common::Result;
+pub use sightline_types::keywords::quote_ident;
 
 use super::format::shown;
-pub use super::keywords::quote_ident;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const QUOTE_IDENT: Function = Function::new(
@@ -49,8 +49,9 @@ fn quote_nullable(call: &Call) -> Result<ArrayRef> {
 
 #[cfg(test)]
 mod tests {
-    use super::{quote_ident, quote_literal};
-    use crate::text::keywords::RESERVED;
+    use super::quote_literal;
+    use sightline_types::keywords::RESERVED;
+    use sightline_types::keywords::quote_ident;
 
     #[test]
     fn identifiers_are_quoted_when_needed() {

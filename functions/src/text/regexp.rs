@@ -9,10 +9,11 @@ use arrow::array::{ArrayRef, AsArray, BooleanArray, ListBuilder, StringViewBuild
 use arrow::datatypes::Int32Type;
 use datafusion_common::Result;
 use regex::{CaptureLocations, Regex};
+use sightline_types::function_error::FunctionError;
 
-use super::front::Front;
+use super::anchored_regex::Front;
 use super::pattern::{Found, Pattern, Patterns, compile};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type, check_text};
 
 const T: Type = Type::Text;

@@ -1,8 +1,9 @@
 //! `unistr(text)`: Unicode escapes as characters.
 
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, PrimitiveArray};
 use arrow::datatypes::{Int32Type, IntervalMonthDayNano, IntervalMonthDayNanoType, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, civil_from_days, days_in_month};
+use sightline_types::zone::{Zone, is_infinite};
 
-use super::civil::{DAY_US, civil_from_days, days_in_month};
-use super::zone::{Zone, is_infinite};
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use arrow::array::PrimitiveArray;
 use arrow::datatypes::{IntervalMonthDayNanoType, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::civil::DAY_US;
+use sightline_types::zone::is_infinite;
 
-use super::civil::DAY_US;
 use super::shift::in_range;
-use super::zone::is_infinite;
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 

@@ -10,10 +10,10 @@ use arrow::datatypes::{
 };
 use datafusion_common::{Result, internal_err};
 use sightline_numeric::Numeric;
+use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
+use sightline_types::zone::is_infinite;
 
-use super::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
 use super::unit::{Unit, unsupported};
-use super::zone::is_infinite;
 use crate::error::{refuse, refused};
 use crate::numeric::map;
 use crate::udf::{Call, Form, Function, Type};
@@ -371,8 +371,9 @@ mod tests {
     use datafusion_common::ScalarValue;
     use datafusion_expr::{ColumnarValue, ScalarFunctionArgs};
 
-    use super::super::unit::Unit;
-    use super::{EXTRACT_WHOLE, Function, Part, era, of_local};
+    use super::{EXTRACT_WHOLE, Part, era, of_local};
+    use crate::time::unit::Unit;
+    use crate::udf::Function;
 
     #[test]
     fn fields_in_bulk_are_those_of_each() {

@@ -7,11 +7,11 @@ use arrow::datatypes::{
     IntervalMonthDayNano, IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType,
 };
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil};
+use sightline_types::function_error::FunctionError;
+use sightline_types::zone::{Zone, is_infinite};
 
-use super::civil::{DAY_US, civil_from_days, days_from_civil};
 use super::unit::{Unit, unsupported};
-use super::zone::{Zone, is_infinite};
-use crate::error::FunctionError;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(
@@ -195,8 +195,8 @@ fn of_interval(unit: Unit, i: IntervalMonthDayNano) -> Option<IntervalMonthDayNa
 
 #[cfg(test)]
 mod tests {
-    use super::super::unit::Unit;
     use super::truncated;
+    use crate::time::unit::Unit;
 
     #[test]
     fn times_are_cut() {

@@ -2,8 +2,8 @@
 
 use arrow::datatypes::IntervalMonthDayNano;
 use datafusion_common::Result;
+use sightline_types::civil::DAY_US;
 
-use super::civil::DAY_US;
 use crate::error::refuse;
 
 /// The sum, or with `minus` the difference, part by part; none if a part overflows.

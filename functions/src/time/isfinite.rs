@@ -5,8 +5,8 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, BooleanArray};
 use arrow::datatypes::{Date32Type, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::zone::is_infinite;
 
-use super::zone::is_infinite;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(

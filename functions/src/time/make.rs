@@ -8,10 +8,11 @@ use arrow::datatypes::{
     TimestampMicrosecondType,
 };
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, days_from_civil, days_in_month};
+use sightline_types::function_error::FunctionError;
+use sightline_types::zone::{Zone, parse_offset};
 
-use super::civil::{DAY_US, days_from_civil, days_in_month};
-use super::zone::{Zone, parse_offset};
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 
 const NUMBERS: &[Type] = &[Type::Int4, Type::Int4, Type::Int4, Type::Int4, Type::Int4, Type::Int4, Type::Float8];

@@ -1,7 +1,6 @@
 //! Times, dates and intervals.
 
 mod age;
-pub mod civil;
 mod date_bin;
 pub mod date_part;
 mod date_trunc;
@@ -14,7 +13,8 @@ pub mod shift;
 mod time_bucket;
 mod timezone;
 mod unit;
-pub mod zone;
+
+pub use sightline_types::{civil, zone};
 
 use crate::udf::Function;
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray};
 use arrow::datatypes::{IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::civil::DAY_US;
 
-use super::civil::DAY_US;
 use super::shift::shift;
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};

@@ -1,9 +1,8 @@
 //! A timestamp moved by an interval.
 
 use arrow::datatypes::IntervalMonthDayNano;
-
-use super::civil::{DAY_US, civil_from_days, days_from_civil, days_in_month};
-use super::zone::{Zone, is_infinite};
+use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil, days_in_month};
+use sightline_types::zone::{Zone, is_infinite};
 
 /// From 24 November 4714 BC to where 64 bits of microseconds since 1970 end, in days.
 const DAYS: std::ops::Range<i64> = -2_440_588..106_751_990;

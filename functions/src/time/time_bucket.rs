@@ -8,10 +8,10 @@ use arrow::datatypes::{
     DataType, Date32Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, TimestampMicrosecondType,
 };
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil};
+use sightline_types::zone::is_infinite;
 
-use super::civil::{DAY_US, civil_from_days, days_from_civil};
 use super::shift::{in_range, shift};
-use super::zone::is_infinite;
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use arrow::array::ArrayRef;
 use arrow::datatypes::{IntervalMonthDayNanoType, TimestampMicrosecondType};
 use datafusion_common::Result;
+use sightline_types::zone::Zone;
 
 use super::interval::text;
-use super::zone::Zone;
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
 

@@ -1,6 +1,6 @@
 //! The units of `extract`, `date_part` and `date_trunc`.
 
-use crate::error::FunctionError;
+use sightline_types::function_error::FunctionError;
 
 /// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,8 +4,8 @@ mod choices;
 pub(crate) mod copy;
 pub(crate) mod protocol;
 
-#[path = "../../../server/src/pg/hello.rs"]
-mod hello;
+#[path = "../../../server/src/pg/startup_packet.rs"]
+mod startup_packet;
 #[path = "../../../server/src/pg/message.rs"]
 mod message;
 #[path = "../../../server/src/pg/sasl.rs"]

@@ -17,7 +17,7 @@ use tokio::io::sink;
 use super::choices;
 use crate::pg::message::{self, Frontend};
 use crate::pg::wire::{Reader, Writer};
-use crate::pg::{hello, sasl};
+use crate::pg::{sasl, startup_packet};
 
 /// Panics if the input shows a fault of ours.
 pub(crate) fn check(input: &[u8]) {
@@ -41,11 +41,11 @@ pub(crate) fn check(input: &[u8]) {
 
 fn log_in(data: &[u8]) -> Result<()> {
     let (mut reader, mut writer) = (reader(data, 0), Writer::new(sink()));
-    let Some(packet) = at_once(hello::first_packet(&mut reader, &mut writer))? else { return Ok(()) };
-    let said = hello::parse(&packet)?;
-    hello::negotiate(&mut writer, &said)?;
+    let Some(packet) = at_once(startup_packet::first_packet(&mut reader, &mut writer))? else { return Ok(()) };
+    let said = startup_packet::parse(&packet)?;
+    startup_packet::negotiate(&mut writer, &said)?;
     for (_, text) in said.parameters.iter().filter(|(name, _)| name == "options") {
-        hello::options(text)?;
+        startup_packet::options(text)?;
     }
     let proved = at_once(sasl::prove(&mut reader, &mut writer, &Verifier::nobody(&[0; 32], "ann"), false))?;
     assert!(!proved, "let in without the password");

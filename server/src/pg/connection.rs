@@ -18,9 +18,9 @@ use sightline_storage::error::{Error, SqlState};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument, Span, debug, info};
 
-use super::again::Answered;
 use super::error::{Severity, idle_timeout, notice, response, shutdown};
 use super::message::{Frontend, decode};
+use super::retry::Answered;
 use super::wire::{Broken, Reader, Writer, framed};
 use crate::logging;
 use crate::metrics::TenantStatements;

@@ -8,10 +8,10 @@ use sightline_sql::answer::{Answer, RowsTag};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
-use super::again::Answered;
 use super::connection::{Connection, Parsed, Step, Stop, attend};
 use super::message::{Bind, Frontend, Target};
 use super::portal::bound;
+use super::retry::Answered;
 use super::rows::{Cursor, description};
 
 impl Connection {

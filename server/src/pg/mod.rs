@@ -11,18 +11,18 @@
 
 pub mod listen;
 
-mod again;
 mod connection;
 mod copy;
 mod error;
 mod extended;
 #[cfg(test)]
 mod fuzzed;
-mod hello;
 mod message;
 mod portal;
 mod query;
+mod retry;
 mod rows;
 mod sasl;
 mod startup;
+mod startup_packet;
 mod wire;

@@ -82,7 +82,7 @@ fn cells(batch: &arrow::array::RecordBatch, columns: &[Column], formats: &[bool]
         return Err(Error::internal(message));
     }
     let cells = |((array, column), binary): ((&ArrayRef, &Column), &bool)| {
-        let told = column.told_type().0;
+        let told = column.reported_type().0;
         if *binary && is_text(&column.ty) && told != column.ty.oid() && column.table != 0 {
             return Cells::new(&binary_form(array, told)?, &SqlType::Bytea);
         }
@@ -127,7 +127,7 @@ fn write_row(
 /// RowDescription; `formats` tells which columns are binary.
 pub(super) fn description(columns: &[Column], formats: &[bool]) -> RowDescription {
     let field = |(c, binary): (&Column, &bool)| {
-        let (oid, len, typmod) = c.told_type();
+        let (oid, len, typmod) = c.reported_type();
         FieldDescription::new(c.name.clone(), c.table as i32, c.number, oid, len, typmod, i16::from(*binary))
     };
     RowDescription::new(columns.iter().zip(formats).map(field).collect())

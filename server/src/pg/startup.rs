@@ -21,9 +21,9 @@ use tracing::{debug, info};
 
 use super::connection::{Connection, Link};
 use super::error::{Severity, response};
-use super::hello::{ENCRYPTION_REQUESTS_MAX, first_packet, negotiate, options, parse};
 use super::listen::PgOptions;
 use super::sasl;
+use super::startup_packet::{ENCRYPTION_REQUESTS_MAX, first_packet, negotiate, options, parse};
 use super::wire::{Reader, Writer};
 use crate::authenticate::{Demand, wrong_password};
 use crate::logging;

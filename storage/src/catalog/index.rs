@@ -5,9 +5,11 @@
 //! (<https://www.postgresql.org/docs/15/catalog-pg-index.html>); both have one name. Names of indexes are names of relations of
 //! the schema; names of constraints are unique in their table.
 
+use sightline_types::ids::{ColumnId, IndexId, TableId};
+pub use sightline_types::object_kind::ForeignKeyAction;
+use sightline_types::sql_type::SqlType;
+
 use super::TableDef;
-use crate::ids::{ColumnId, IndexId, TableId};
-use crate::types::SqlType;
 
 /// The most key columns of an index, those of INCLUDE counted in: PostgreSQL's `INDEX_MAX_KEYS`.
 pub const INDEX_COLUMNS_MAX: usize = 32;
@@ -93,17 +95,6 @@ pub struct ForeignKeyDef {
     /// False for NOT VALID until VALIDATE CONSTRAINT.
     pub validated: bool,
     pub comment: Option<String>,
-}
-
-/// What becomes of a referencing row.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum ForeignKeyAction {
-    #[default]
-    NoAction,
-    Restrict,
-    Cascade,
-    SetNull,
-    SetDefault,
 }
 
 impl IndexDef {

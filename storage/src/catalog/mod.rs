@@ -1,7 +1,7 @@
 //! The catalog: definitions only, as immutable values behind an `Arc`. The state of jobs and all rows are elsewhere.
 //!
 //! [`MetaCatalog`] is the meta group's: tenants and operator roles. [`TenantCatalog`] is one tenant's: schemas, tables,
-//! views, sequences, types, roles, and what was granted of them. Both change only in [`apply`](crate::apply); a reader holds an `Arc` of the one it started with.
+//! views, sequences, types, roles, and what was granted of them. Both change only in `apply`; a reader holds an `Arc` of the one it started with.
 
 pub mod access;
 pub mod index;

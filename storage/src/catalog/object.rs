@@ -4,9 +4,10 @@
 //! All have one definition. What only one kind says is SQL text here, as the query of a view is. What became of runs is beside the
 //! catalog ([`jobs`](crate::jobs), [`records`](crate::records)): a run changes no definition.
 
-use super::access::Grantable;
+use sightline_types::ids::{ObjectId, RoleId, SchemaId, TableId};
+pub use sightline_types::object_kind::ObjectKind;
+
 use super::trigger::Trigger;
-use crate::ids::{ObjectId, RoleId, SchemaId, TableId};
 
 /// One object. A segment or materialized view is a table as well: both have one OID, and the object follows the table's name, schema,
 /// owner and comment.
@@ -54,68 +55,6 @@ impl ObjectDef {
     /// The name of a hidden table that belongs to it, and goes with it.
     pub fn hidden_name(&self, purpose: &str) -> String {
         format!("{purpose} {}", self.id)
-    }
-}
-
-/// What an object is. Each kind has its own names in a schema.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum ObjectKind {
-    #[default]
-    Schedule,
-    Alert,
-    Probe,
-    Segment,
-    MaterializedView,
-    Entity,
-    Channel,
-    Template,
-    Secret,
-    Chart,
-    Dashboard,
-}
-
-impl ObjectKind {
-    /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 11] = {
-        use ObjectKind::*;
-        [Schedule, Alert, Probe, Segment, MaterializedView, Entity, Channel, Template, Secret, Chart, Dashboard]
-    };
-
-    /// What messages call it; SQL has the same words.
-    pub const fn noun(self) -> &'static str {
-        match self {
-            ObjectKind::Schedule => "schedule",
-            ObjectKind::Alert => "alert",
-            ObjectKind::Probe => "probe",
-            ObjectKind::Segment => "segment",
-            ObjectKind::MaterializedView => "materialized view",
-            ObjectKind::Entity => "entity",
-            ObjectKind::Channel => "channel",
-            ObjectKind::Template => "template",
-            ObjectKind::Secret => "secret",
-            ObjectKind::Chart => "chart",
-            ObjectKind::Dashboard => "dashboard",
-        }
-    }
-
-    /// Whether it has a trigger, and runs.
-    pub const fn runs(self) -> bool {
-        self.is_relation() || matches!(self, ObjectKind::Schedule | ObjectKind::Alert | ObjectKind::Probe)
-    }
-
-    /// Whether it is a table as well.
-    pub const fn is_relation(self) -> bool {
-        matches!(self, ObjectKind::Segment | ObjectKind::MaterializedView)
-    }
-
-    /// Which privileges there are on it.
-    pub const fn grantable(self) -> Grantable {
-        match (self.is_relation(), self.runs()) {
-            (true, _) => Grantable::Refreshed,
-            (false, true) => Grantable::Job,
-            (false, false) if matches!(self, ObjectKind::Chart | ObjectKind::Dashboard) => Grantable::Picture,
-            (false, false) => Grantable::Resource,
-        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! When something is due by itself: all objects that run have the same trigger.
 //!
-//! Plain data. Which moments a trigger means hangs on time zones, and is worked out in `sql/src/trigger`.
+//! Plain data. Which moments a trigger means hangs on time zones, and is worked out in `sql/watch/src/trigger`.
 
-use crate::ids::ObjectId;
+use sightline_types::ids::ObjectId;
+pub use sightline_types::object_kind::Required;
 
 /// A trigger. Its zone is the name of an IANA zone, fixed when the object is made: never that of the server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,16 +52,6 @@ pub enum Span {
     Elapsed(i64),
     Days(u32),
     Months(u32),
-}
-
-/// What must have become of the others for something to run behind them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Required {
-    #[default]
-    Success,
-    Failure,
-    /// Whatever.
-    Completion,
 }
 
 impl Trigger {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, Int64Array, RecordBatch, StringViewArray};
 use arrow::datatypes::Int64Type;
+use sightline_types::random::SeededRandom as Random;
 use tempfile::TempDir;
 
 use super::{Engine, Options, TenantSnapshot};
@@ -698,19 +699,6 @@ async fn a_full_disk_refuses_writes_and_takes_them_again_when_there_is_room() {
     let resumed = propose(&engine, insert(&mut random)).await;
     assert!(resumed.is_ok(), "{resumed:?}");
     engine.close().await.unwrap();
-}
-
-/// SplitMix64.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % n
-    }
 }
 
 /// Random operations on random tables; returns what cannot be wrong: how many rows each table has.

@@ -9,7 +9,6 @@
 //! 6. [`cache`] keeps what was read on the local disk.
 
 pub mod cache;
-pub mod fault;
 pub(crate) mod place;
 mod stale;
 pub mod traffic;
@@ -24,6 +23,8 @@ use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
 use self::traffic::{Counting, Traffic};
+pub use sightline_types::foreign::s3_failure as fault;
+
 use crate::error::{Error, Result, SqlState};
 use crate::secret::Secret;
 

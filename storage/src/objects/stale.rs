@@ -9,6 +9,8 @@ use object_store::aws::AwsAuthorizer;
 use object_store::client::{HttpClient, HttpConnector, HttpRequest, HttpRequestBody};
 use object_store::multipart::MultipartStore;
 use object_store::path::Path as ObjectPath;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Deserialize;
 
 use super::Bucket;
 use super::traffic::Counting;
@@ -16,6 +18,9 @@ use crate::error::{Error, Result, SqlState};
 
 /// Answers read, each of up to 1000 uploads: more is left to the next start.
 const ROUNDS_MAX: usize = 20;
+
+/// What S3's signature wants escaped in a query: all but the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Ends all uploads of objects below `folder/`, which nobody may be writing to. Returns how many there were.
 ///
@@ -59,7 +64,7 @@ async fn list(bucket: &Bucket, client: &HttpClient, prefix: &str) -> Result<Vec<
         (None, false) => format!("https://{name}.s3.{region}.amazonaws.com"),
     };
     let mut request = HttpRequest::new(HttpRequestBody::empty());
-    let uri = format!("{address}?prefix={}&uploads=", encoded(prefix));
+    let uri = format!("{address}?prefix={}&uploads=", utf8_percent_encode(prefix, RESERVED));
     *request.uri_mut() = uri.parse().map_err(|_| unlisted(format!("{uri} is no URI")))?;
     let credential = bucket.s3.credentials().get_credential().await?;
     AwsAuthorizer::new(&credential, "s3", region).authorize(&mut request, None);
@@ -70,24 +75,39 @@ async fn list(bucket: &Bucket, client: &HttpClient, prefix: &str) -> Result<Vec<
     if !status.is_success() {
         return Err(unlisted(status.to_string()));
     }
-    let uploads = text.split("<Upload>").skip(1).filter_map(|upload| {
-        let value = |name: &str| {
-            let after = upload.split_once(&format!("<{name}>"))?.1;
-            after.split_once(&format!("</{name}>")).map(|(value, _)| unescaped(value))
-        };
-        Some((value("Key")?, value("UploadId")?))
-    });
-    Ok(uploads.collect())
+    parse_uploads(&text).map_err(|e| unlisted(e.to_string()))
 }
 
-/// As a value of a query string.
-fn encoded(text: &str) -> String {
-    let plain = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'.' | b'_' | b'~');
-    text.bytes().map(|b| if plain(b) { char::from(b).to_string() } else { format!("%{b:02X}") }).collect()
+/// The part of a `ListMultipartUploadsResult` that is needed.
+#[derive(Deserialize)]
+struct Listing {
+    #[serde(default, rename = "Upload")]
+    uploads: Vec<Upload>,
 }
 
-fn unescaped(text: &str) -> String {
-    [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&#34;", "\""), ("&#39;", "'"), ("&amp;", "&")]
-        .iter()
-        .fold(text.to_string(), |text, (escape, letter)| text.replace(escape, letter))
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Upload {
+    key: Option<String>,
+    upload_id: Option<String>,
+}
+
+fn parse_uploads(xml: &str) -> Result<Vec<(String, String)>, quick_xml::DeError> {
+    let Listing { uploads } = quick_xml::de::from_str(xml)?;
+    Ok(uploads.into_iter().filter_map(|upload| upload.key.zip(upload.upload_id)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse_uploads;
+
+    #[test]
+    fn listings_are_parsed_with_escapes() {
+        let xml = "<?xml version=\"1.0\"?><ListMultipartUploadsResult xmlns=\"urn:s3\"><Bucket>b</Bucket>\
+            <Upload><Key>cold/a&amp;b&#x4e2d;</Key><UploadId>1</UploadId><Owner><ID>x</ID></Owner></Upload>\
+            <Upload><Key>no id</Key></Upload></ListMultipartUploadsResult>";
+        assert_eq!(parse_uploads(xml).unwrap(), [("cold/a&b中".to_string(), "1".to_string())]);
+        assert_eq!(parse_uploads("<ListMultipartUploadsResult/>").unwrap(), []);
+        assert!(parse_uploads("<ListMultipartUploadsResult><Upload>").is_err());
+    }
 }

@@ -16,6 +16,7 @@ use bytes::Bytes;
 use object_store::ObjectStoreExt;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReaderBuilder};
 use parquet::file::metadata::PageIndexPolicy;
+use sightline_types::random::SeededRandom as Random;
 
 use super::*;
 use crate::catalog::{ColumnDef, PartitionExpr, TableDef};
@@ -76,18 +77,6 @@ fn stored(def: &TableDef, columns: Vec<ArrayRef>, first: u64) -> RecordBatch {
     let mut columns = rows.columns().to_vec();
     columns.push(Arc::new(UInt64Array::from_iter_values((0..rows.num_rows() as u64).map(|i| first + i))));
     RecordBatch::try_new(stored_schema(def, true), columns).unwrap()
-}
-
-/// A small generator of pseudo-random numbers (SplitMix64): tests are the same on each run.
-struct Random(u64);
-
-impl Random {
-    fn below(&mut self, n: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let z = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % n
-    }
 }
 
 fn pairs() -> TableDef {

@@ -2,7 +2,7 @@
 //!
 //! A libtest-mimic binary, so that each script is a test of its own name. A test that needs a server process starts this
 //! binary again as `it --serve DIR` ([`server`]): DataFusion is linked once. `SIGHTLINE_TEST_SIZE=soak` makes rounds and
-//! sizes large. `it --clients [DRIVER…]` prints the table of drivers (`./dev clients`). Run some by name: `cargo test --test it -- slt::wire`, or scripts by path: `-- tests/slt/types/date.slt`.
+//! sizes large. `it --clients [DRIVER…]` prints the table of drivers (`./dev clients`). Run some by name: `./dev it slt::wire`, or scripts by path: `./dev slt tests/slt/types/date.slt`.
 
 mod activity;
 mod advisory;
@@ -18,13 +18,13 @@ mod clients;
 mod copy;
 mod crash;
 mod docs;
-mod driver;
 mod encodings;
 mod faults;
 mod files;
 #[path = "../format.rs"]
 mod format;
 mod grants;
+mod harness;
 mod histories;
 mod history;
 mod jobs;
@@ -39,25 +39,23 @@ mod pg_client;
 mod plans;
 mod point;
 mod protocol;
-mod proxy;
 mod races;
 mod read_files;
 mod reading;
 mod refresh;
 mod sequences;
-mod server;
 mod slt;
-mod support;
 mod sync;
 mod tenants;
 mod upload;
 mod upserts;
-mod weed;
 mod wire;
 
 use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Trial};
+
+use self::harness::{driver, proxy, seaweedfs, server, support};
 
 fn main() -> ExitCode {
     let mut arguments: Vec<String> = std::env::args().collect();
@@ -77,6 +75,7 @@ fn main() -> ExitCode {
     }
     let conclusion = libtest_mimic::run(&Arguments::from_iter(arguments), trials());
     server::stop_shared();
+    support::print_slowest();
     conclusion.exit_code()
 }
 

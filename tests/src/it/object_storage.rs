@@ -11,9 +11,9 @@ use libtest_mimic::Trial;
 use crate::files::{ask, script};
 use crate::pg_client::Client;
 use crate::proxy::{FINE, Fault, GONE, Proxy, Rule};
+use crate::seaweedfs::{ACCESS_KEY, SECRET_KEY, Weed, http};
 use crate::server::Server;
 use crate::support::{Chance, Outcome, ensure, ensure_eq, explained, seed, sized, trial};
-use crate::weed::{ACCESS_KEY, SECRET_KEY, Weed, http};
 
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {

@@ -1,5 +1,6 @@
 //! Files as relations: `read_csv`, `read_json` and their kin, what they find out by themselves, and what they refuse.
 
+use crate::support::runs_long;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
@@ -27,7 +28,9 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("read_files::parquet", parquet));
     trials.push(trial("read_files::xlsx", xlsx));
     trials.push(trial("read_files::by_privilege_only", privilege));
-    trials.push(trial("read_files::bombs_and_long_lines", bombs));
+    if runs_long("read_files::bombs_and_long_lines") {
+        trials.push(trial("read_files::bombs_and_long_lines", bombs));
+    }
 }
 
 /// The files of others as they are, one statement each.

@@ -1,4 +1,4 @@
-//! The SQL scripts of `tests/slt`, each run through the wire and on a mirrored log; in the long form also in process.
+//! The SQL scripts of `tests/slt`, each run through the wire; those about writes also on a mirrored log. A soak runs all in all ways.
 //!
 //! * `slt::local`: a session of `sql` over a fresh store, no wire between. What it finds the mirror finds, too, so that it
 //!   runs with `SIGHTLINE_TEST_SIZE=soak` only, or when it is named.
@@ -29,7 +29,10 @@ use sqllogictest::{AsyncDB, DBOutput, DefaultColumnType, MakeConnection, Runner,
 use crate::format;
 use crate::pg_client::{self, Client};
 use crate::server::{self, DATABASE, USER};
-use crate::support::{Outcome, repository, seed, soak, trial};
+use crate::support::{Outcome, repository, runs_long, seed, soak, trial};
+
+/// Scripts that are about queries and not about what is stored: the mirror runs them in a soak, or when they are named.
+const ABOUT_READS: [&str; 6] = ["catalog/", "errors/", "explain/", "functions/", "select/", "types/"];
 
 /// One trial a script and way.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
@@ -45,7 +48,10 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
             trials.push(trial(format!("slt::local::{name}"), move || run_local(local)));
         }
         trials.push(trial(format!("slt::wire::{name}"), move || run_wire(wire)));
-        trials.push(trial(format!("slt::mirror::{name}"), move || run_mirror(mirror)));
+        let mirrored = format!("slt::mirror::{name}");
+        if !ABOUT_READS.iter().any(|folder| name.starts_with(folder)) || runs_long(&mirrored) {
+            trials.push(trial(mirrored, move || run_mirror(mirror)));
+        }
     }
 }
 

@@ -4,9 +4,8 @@
 use std::cmp::Ordering;
 
 use chrono::{DateTime, NaiveDate};
-
-use crate::error::FunctionError;
-use crate::time::zone::Zone;
+use sightline_types::function_error::FunctionError;
+use sightline_types::zone::Zone;
 
 const SECOND_US: i64 = 1_000_000;
 const DAY_US: i64 = 86_400 * SECOND_US;

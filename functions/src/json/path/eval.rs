@@ -6,12 +6,13 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::number::Decimal;
+use sightline_types::json::value::Value;
+use sightline_types::zone::Zone;
+
 use super::datetime::Moment;
 use super::parse::{Arithmetic, Comparison, Head, Method, Node, Path, Step};
-use crate::error::FunctionError;
-use crate::json::number::Decimal;
-use crate::json::value::Value;
-use crate::time::zone::Zone;
 
 /// Something found.
 #[derive(Clone, Debug)]
@@ -50,7 +51,7 @@ pub(crate) enum Fault {
     Other(Box<FunctionError>),
 }
 
-type Result<T> = std::result::Result<T, Fault>;
+pub(super) type Result<T> = std::result::Result<T, Fault>;
 
 /// Whether a path found anything.
 type Found = bool;
@@ -490,7 +491,7 @@ impl<'a> Evaluation<'a> {
                 (Value::Null, Value::Null) => Ordering::Equal,
                 (Value::Null, _) | (_, Value::Null) => return Ok(Some(op == Comparison::NotEqual)),
                 (Value::Bool(l), Value::Bool(r)) => l.cmp(r),
-                (Value::Number(l), Value::Number(r)) => crate::json::number::compare(l, r),
+                (Value::Number(l), Value::Number(r)) => sightline_types::json::number::compare(l, r),
                 (Value::Text(l), Value::Text(r)) => l.as_bytes().cmp(r.as_bytes()),
                 _ => return Ok(None),
             },

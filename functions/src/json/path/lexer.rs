@@ -1,8 +1,8 @@
 //! The words of a `jsonpath` (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-SQLJSON-PATH>).
 
-use crate::error::FunctionError;
-use crate::json::lexer::Result;
-use crate::json::number::Decimal;
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::lexer::Result;
+use sightline_types::json::number::Decimal;
 
 /// A word.
 #[derive(Clone, Debug, PartialEq)]

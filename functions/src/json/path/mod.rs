@@ -11,16 +11,15 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, BooleanArray, StringViewArray};
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::value::Value;
 
 use self::eval::{Evaluation, Fault, Item};
 use self::parse::{Path, parse};
 use super::sets::Rows;
-use super::value::Value;
-use crate::error::FunctionError;
 use crate::set::{SetFunction, SetRows};
-use crate::udf::{Call, Form, Function, Type};
-
-use Type::{Bool, Jsonb, Text};
+use crate::udf::Type::{self, Bool, Jsonb, Text};
+use crate::udf::{Call, Form, Function};
 
 const ARGUMENTS: [&[Type]; 3] = [&[Jsonb, Text], &[Jsonb, Text, Jsonb], &[Jsonb, Text, Jsonb, Bool]];
 

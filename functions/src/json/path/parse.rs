@@ -1,10 +1,10 @@
 //! A `jsonpath` as a tree.
 
-use crate::text::pattern::Pattern;
+use sightline_types::function_error::FunctionError;
+use sightline_types::json::lexer::{Result, check_depth};
 
 use super::lexer::{Word, fault, words};
-use crate::error::FunctionError;
-use crate::json::lexer::{Result, check_depth};
+use crate::text::pattern::Pattern;
 
 /// How deep a path may nest: a guard of the stack.
 const DEPTH_MAX: usize = 128;

@@ -2,10 +2,10 @@
 
 use arrow::datatypes::IntervalMonthDayNano;
 use datafusion_common::Result;
+use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
 
-use super::super::template::{Case, DAYS, Field, MONTHS, Piece, ROMAN_MONTHS};
 use super::number::ordinal;
-use crate::time::civil::{DAY_US, civil_from_days, days_from_civil, iso_week};
+use crate::postgres::template::{Case, DAYS, Field, MONTHS, Piece, ROMAN_MONTHS};
 
 /// A time taken apart.
 pub(super) struct Time {
@@ -116,9 +116,12 @@ fn name(text: &str, field: &Field) -> String {
 fn of_date(time: &Time) -> Result<i64> {
     match time.date {
         Some(date) => Ok(date),
-        None => Err(crate::error::FunctionError::new("22007", "invalid format specification for an interval value")
-            .hint("Intervals are not tied to specific calendar dates.")
-            .into()),
+        None => Err(sightline_types::function_error::FunctionError::new(
+            "22007",
+            "invalid format specification for an interval value",
+        )
+        .hint("Intervals are not tied to specific calendar dates.")
+        .into()),
     }
 }
 

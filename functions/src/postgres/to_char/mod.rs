@@ -2,8 +2,6 @@
 
 mod datetime;
 mod number;
-#[cfg(test)]
-mod tests;
 
 use arrow::array::{ArrayRef, AsArray, PrimitiveArray};
 use arrow::datatypes::{
@@ -11,10 +9,10 @@ use arrow::datatypes::{
     TimestampMicrosecondType,
 };
 use datafusion_common::Result;
+use sightline_types::zone::is_infinite;
 
 use super::template::{self, Piece};
 use crate::numeric::Numbers;
-use crate::time::zone::is_infinite;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const FUNCTION: Function = Function::new(
@@ -121,3 +119,6 @@ fn numeric(call: &Call) -> Result<ArrayRef> {
         number::to_char(&input, formats.value(row)).map(Some)
     })
 }
+
+#[cfg(test)]
+mod tests;

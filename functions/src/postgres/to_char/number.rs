@@ -2,8 +2,9 @@
 //! can be read side by side. The locale is C: a point, commas, a blank for currency.
 
 use datafusion_common::Result;
+use sightline_types::function_error::FunctionError;
 
-use crate::error::{FunctionError, refuse};
+use crate::error::refuse;
 
 /// What is printed.
 pub(super) enum Input<'a> {

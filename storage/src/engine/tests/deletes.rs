@@ -235,7 +235,7 @@ async fn run(seed: u64) {
         true => Node::mirrored(seed).await,
         false => (directory(), Node::new().await),
     };
-    let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut random = Random(seed);
     // Of the past of one nothing is kept: the clock stands still, so its history ends before it begins.
     let forgetful = History { length_us: -1_000_000_000, ..History::default() };
     let plain = Op::CreateTable(TableDef { history: forgetful, ..table_def("plain") });

@@ -51,7 +51,7 @@ async fn run(seed: u64) {
         true => Node::mirrored(seed).await,
         false => (directory(), Node::new().await),
     };
-    let mut random = Random(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1);
+    let mut random = Random(seed);
     let table = node.table("t").await;
     let mut states = Vec::new();
     for _ in 0..60 {

@@ -1,0 +1,160 @@
+//! Which categories are shown, and in which order.
+
+use std::collections::HashMap;
+
+use sightline_types::chart_words::Channel;
+
+use super::Data;
+use crate::number::Unit;
+use crate::spec::Kind;
+use crate::{Thinning, distinct};
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Order {
+    /// That of the rows.
+    Seen,
+    /// The largest first.
+    Value,
+    /// Numbers and times ascending, texts by [`natural`].
+    Natural,
+}
+
+/// What becomes of those that are too many.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Rest {
+    Other,
+    Dropped,
+}
+
+pub(super) struct Rule {
+    pub order: Order,
+    /// "Other" counts as one.
+    pub most: usize,
+    pub rest: Rest,
+    /// These come first, whether rows have them or not.
+    pub first: Vec<Option<String>>,
+}
+
+struct Category {
+    label: String,
+    value: f64,
+    total: f64,
+}
+
+impl Data {
+    /// Makes the values of these channels the places of their categories, and answers the labels.
+    pub(super) fn categories(&mut self, channels: &[Channel], rule: &Rule) -> Vec<String> {
+        let all = (0..self.rows.len()).flat_map(|n| channels.iter().map(move |channel| (n, *channel)));
+        let mapped = Vec::from_iter(
+            all.filter(|(n, of)| self.spec.layers[*n].has(*of) && !(*of == Channel::Color && self.is_shaded(*n))),
+        );
+        if mapped.is_empty() {
+            return Vec::new();
+        }
+        let (found, said) = self.numbered(&mapped, &rule.first);
+        let order = chosen(&found, said, rule);
+        let (count, kept) = (found.len(), order.len());
+        let mut places = vec![kept as f64; count];
+        order.iter().enumerate().for_each(|(place, n)| places[*n] = place as f64);
+        for (n, channel) in mapped {
+            self.rows[n].iter_mut().for_each(|row| row[channel] = places[row[channel] as usize]);
+            self.rows[n].retain(|row| rule.rest == Rest::Other || row[channel] < kept as f64);
+        }
+        let mut labels = Vec::from_iter(order.into_iter().map(|n| found[n].label.clone()));
+        if kept < count {
+            let rest = if rule.rest == Rest::Other { "the others are added up" } else { "the others are left out" };
+            let channel = self.spec.shown(channels[0]);
+            self.warn(format!("{channel} has {count} categories: {kept} are shown, {rest}"));
+        }
+        if kept < count && rule.rest == Rest::Other {
+            labels.push(self.other(count - kept));
+            self.other_x = self.other_x.or((channels[0] == Channel::X).then_some(kept as f64));
+        }
+        labels
+    }
+
+    /// Numbers the categories as they are met, behind those that were said; answers how many those are.
+    fn numbered(&mut self, mapped: &[(usize, Channel)], first: &[Option<String>]) -> (Vec<Category>, usize) {
+        let (mut found, mut numbers) = (Vec::new(), HashMap::new());
+        let mut number = |found: &mut Vec<Category>, label: &String, value: f64| {
+            *numbers.entry(label.clone()).or_insert_with(|| {
+                found.push(Category { label: label.clone(), value, total: 0.0 });
+                found.len() - 1
+            })
+        };
+        let said = first.iter().flatten().map(|label| number(&mut found, label, 0.0) + 1).max().unwrap_or(0);
+        for &(n, channel) in mapped {
+            let (mark, kind) = (self.spec.layers[n].mark, self.spec.layers[n].kind(channel));
+            let values = distinct(self.rows[n].iter().map(|row| row[channel]));
+            let said = [(Channel::X, self.spec.x.unit), (Channel::Y, self.spec.y.unit)]
+                .into_iter()
+                .find(|(of, unit)| *of == channel && *unit != Unit::Auto);
+            let usual = if kind == Some(Kind::Duration) { Unit::Seconds } else { Unit::Plain };
+            let (read, null) =
+                (self.reader(n, channel, said.map_or(usual, |(_, unit)| unit)), self.locale.pick("(null)", "（空）"));
+            let labels = Vec::from_iter(
+                values.iter().map(move |value| if value.is_nan() { null.to_string() } else { read(*value) }),
+            );
+            let mut known = vec![None; values.len()];
+            for row in &mut self.rows[n] {
+                let at = values.partition_point(|value| value.total_cmp(&row[channel]).is_lt());
+                let own = *known[at].get_or_insert_with(|| number(&mut found, &labels[at], values[at]));
+                let amount = row[mark.value()];
+                let counts = amount.is_nan() || !matches!(Thinning::of(mark), Thinning::Sum | Thinning::M4);
+                found[own].total += if self.spec.layers[n].right {
+                    0.0
+                } else if counts {
+                    row.weight
+                } else {
+                    amount
+                };
+                row[channel] = own as f64;
+            }
+        }
+        (found, said)
+    }
+}
+
+/// The numbers of those that are shown by themselves, in their order.
+fn chosen(found: &[Category], said: usize, rule: &Rule) -> Vec<usize> {
+    let mut order = Vec::from_iter(0..found.len());
+    if found.len() > rule.most {
+        if rule.order != Order::Seen {
+            order[said..].sort_by(|a, b| found[*b].total.abs().total_cmp(&found[*a].total.abs()));
+        }
+        order.truncate(rule.most - usize::from(rule.rest == Rest::Other));
+    }
+    let said = said.min(order.len());
+    let days = found.iter().all(|category| calendar_place(&category.label).is_some());
+    match rule.order {
+        Order::Seen => {}
+        Order::Natural if days => order[said..].sort_by_key(|n| calendar_place(&found[*n].label)),
+        Order::Natural => order[said..].sort_by(|a, b| found[*a].value.total_cmp(&found[*b].value)),
+        Order::Value => order[said..].sort_by(|a, b| found[*b].total.total_cmp(&found[*a].total)),
+    }
+    order
+}
+
+/// Whether a text names a stretch of time: `2025-03`, `2025年`, `3月`, `Q1`, `Mon`.
+pub(super) fn is_period(label: &str) -> bool {
+    let (number, rest) = label.split_at(label.bytes().take_while(u8::is_ascii_digit).count());
+    number.len() == 4 && ("1900".."2200").contains(&number)
+        || !number.is_empty() && rest.starts_with(['月', '日', '时', ':'])
+        || matches!(label.as_bytes(), [b'Q', b'1'..=b'4'])
+        || calendar_place(label).is_some()
+}
+
+/// The number of a day of the week, or of a month.
+fn calendar_place(label: &str) -> Option<usize> {
+    let label = label.trim();
+    let day = label.parse().ok().map(|day: chrono::Weekday| day as usize);
+    let chinese = label.strip_prefix('周').or(label.strip_prefix("星期")).and_then(|day| "一二三四五六日天".find(day));
+    day.or(chinese).or(label.parse().ok().map(|month: chrono::Month| month as usize))
+}
+
+/// What a text is sorted by, so that `host2` comes before `host10`: each number has its length in front.
+pub(super) fn natural(label: &str) -> Vec<u8> {
+    let runs = label.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
+    let front = |run: &[u8]| run[0].is_ascii_digit().then_some([b'0', run.len().min(255) as u8]);
+    runs.flat_map(|run| front(run).into_iter().flatten().chain(run.iter().copied())).collect()
+}

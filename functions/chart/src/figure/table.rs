@@ -1,0 +1,98 @@
+//! Rows as a table, each number with a bar beside it. Each column is a layer.
+
+use sightline_types::chart_words::Channel::Y;
+
+use crate::data::Data;
+use crate::number::Unit;
+use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
+use crate::{font, largest, options};
+
+/// Between two columns.
+const GAP: f64 = 16.0;
+
+pub(crate) struct Column {
+    pub name: String,
+    pub cells: Vec<String>,
+    /// Of amounts: each by the largest, from -1 to 1.
+    pub shares: Option<Vec<f64>>,
+}
+
+/// The columns with at most so many rows, and a line that says how many more there are.
+pub(crate) fn columns(data: &Data, facet: usize, most: usize) -> (Vec<Column>, Option<String>) {
+    let column = |n: usize| {
+        let field = data.spec.layers[n].field(Y)?;
+        // The first column names the rows, also if it has numbers.
+        let measures = field.kind.is_amount() && (n > 0 || data.rows.len() == 1);
+        let values = Vec::from_iter(data.of_facet(n, facet).iter().take(most).map(|row| row[Y]));
+        let (read, size) = (
+            data.reader(n, Y, if measures { data.spec.y.unit } else { Unit::Plain }),
+            largest(values.iter().map(|v| v.abs())),
+        );
+        let shares =
+            measures.then(|| values.iter().map(|value| if value.abs() > 0.0 { value / size } else { 0.0 }).collect());
+        Some(Column { name: options::text(&field.name), cells: values.into_iter().map(read).collect(), shares })
+    };
+    let count = if data.facets.len() == 1 { data.read as usize } else { data.of_facet(0, facet).len() };
+    let more = count.saturating_sub(most.min(data.rows[0].len()));
+    let line = (more > 0).then(|| data.locale.pick(format!("… and {more} more rows"), format!("…另有 {more} 行")));
+    ((0..data.rows.len()).filter_map(column).collect(), line)
+}
+
+pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
+    let (theme, em, count) = (&data.theme, data.theme.em, data.of_facet(0, facet).len());
+    let step = (cell.height() / (count + 1) as f64).clamp(1.7 * em, 3.0 * em);
+    let fit = ((cell.height() / step + 1e-6) as usize).saturating_sub(1);
+    let shown = if count > fit { fit.saturating_sub(1) } else { count };
+    let (columns, more) = columns(data, facet, shown);
+    let (y, pen) = (|row: usize| cell.top + (row as f64 + 0.5) * step, |color, anchor| Pen::new(em, color, anchor));
+    let widths = widths(&columns, em, cell.width());
+    let spare = cell.width() + GAP - widths.iter().map(|width| width + GAP).sum::<f64>();
+    let bar = spare / columns.iter().filter(|column| column.shares.is_some()).count().max(1) as f64;
+    for row in 0..=shown {
+        scene.hairline(
+            (cell.left, y(row) + step / 2.0),
+            (cell.right, y(row) + step / 2.0),
+            if row == 0 { theme.other } else { theme.grid },
+        );
+    }
+    let mut left = cell.left;
+    for (column, width) in columns.iter().zip(&widths) {
+        let (x, anchor) = if column.shares.is_some() { (left + width, Anchor::End) } else { (left, Anchor::Start) };
+        for (row, text) in [&column.name].into_iter().chain(&column.cells).enumerate() {
+            scene.text_within((x, y(row)), text, *width, pen(if row == 0 { theme.muted } else { theme.text }, anchor));
+        }
+        left += width + GAP;
+        let Some(shares) = column.shares.as_ref().filter(|_| bar > 16.0) else { continue };
+        let (below, above) = (largest(shares.iter().map(|share| -share)), largest(shares.iter().copied()));
+        let unit = (bar - 8.0) / (below + above).max(1.0);
+        for (row, share) in shares.iter().enumerate() {
+            let paint = Paint::fill(if *share < 0.0 { theme.bad } else { theme.color(0) }).faded(0.8);
+            scene.rect(Rect::sized((x + 8.0 + below * unit, y(row + 1) - em / 2.0), share * unit, em), paint);
+        }
+        left += bar;
+    }
+    if more.is_some() || widths.len() < columns.len() {
+        scene.text((cell.left, y(shown + 1)), &more.unwrap_or_default(), pen(theme.muted, Anchor::Start));
+        scene.warnings.push(format!("the table has room for only {shown} rows and {} columns", widths.len()));
+    }
+}
+
+/// Of as many columns as have room; the widest texts are cut first, and numbers never.
+fn widths(columns: &[Column], em: f64, room: f64) -> Vec<f64> {
+    let measured = |column: &Column| {
+        (largest(column.cells.iter().map(|text| font::width(text, em))), font::width(&column.name, em))
+    };
+    let natural = Vec::from_iter(columns.iter().map(|column| (measured(column), column.shares.is_some())));
+    let within = |most: f64| {
+        natural
+            .iter()
+            .map(move |((cells, name), whole)| name.min(most).max(if *whole { *cells } else { cells.min(most) }))
+    };
+    let fits = |most: &f64| within(*most).map(|width| width + GAP).sum::<f64>() <= room + GAP;
+    let mut left = room + GAP;
+    let has_room = |width: &f64| {
+        left -= width + GAP;
+        left >= 0.0
+    };
+    within((5..40).rev().map(|n| f64::from(n) * em).find(fits).unwrap_or(5.0 * em)).take_while(has_room).collect()
+}

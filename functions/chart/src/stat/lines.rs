@@ -1,0 +1,191 @@
+//! Lines, steps, bands and areas; and the same line as it was some time before.
+
+use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, Y};
+
+use super::{Maker, Shape};
+use crate::data::{Data, Series};
+use crate::distinct;
+use crate::number::Unit;
+use crate::scene::{Paint, Point};
+use crate::sketch::Row;
+use crate::spec::{Dash, Layer, Mark, Position};
+
+/// A distance so many times the usual is a gap. A weekend between working days is none.
+const GAP_STEPS: f64 = 4.5;
+/// Of a stack of areas no more places are drawn than this.
+const STACK_PLACES_MAX: usize = 20_000;
+
+impl Maker<'_> {
+    pub(super) fn lines(&mut self) {
+        let runs = Vec::from_iter(self.data.runs(self.layer));
+        // The first series lies on top.
+        for run in runs.into_iter().rev() {
+            for band in self.stretches(run, &[Low, High]) {
+                let paint = Paint::fill(self.color(&run[0])).faded(self.layer().style.opacity.unwrap_or(0.18));
+                self.add(&run[0], Shape::Area(points(band, Low), points(band, High)), paint);
+            }
+            for stretch in self.stretches(run, &[Y]) {
+                let mut points = points(stretch, Y);
+                if self.layer().mark == Mark::Step {
+                    let corners = points.windows(2).flat_map(|pair| [pair[0], (pair[1].0, pair[0].1)]);
+                    points = corners.chain(points.last().copied()).collect();
+                }
+                self.curve(&run[0], points, run.len());
+            }
+        }
+    }
+
+    pub(super) fn curve(&mut self, row: &Row, points: Vec<Point>, count: usize) {
+        let series = &self.data.series[row[Color] as usize];
+        let width = if count > 150 { 1.5 } else { 2.0 } * self.data.theme.em / 12.0;
+        let paint =
+            if series.listed { Paint::line(series.color, width) } else { Paint::line(series.color, 1.0).faded(0.6) };
+        self.add(row, Shape::Curve(points), self.layer().style.over(paint.dashed(series.dash)));
+    }
+
+    /// The parts of a series between its gaps: where it lacks one of these, or has no rows for long.
+    fn stretches<'r>(&mut self, run: &'r [Row], needed: &[Channel]) -> Vec<&'r [Row]> {
+        if !needed.iter().all(|of| self.layer().has(*of)) {
+            return Vec::new();
+        }
+        let mut steps = Vec::from_iter(run.windows(2).map(|pair| pair[1][X] - pair[0][X]).filter(|step| *step > 0.0));
+        if steps.len() + 1 < run.len() {
+            self.warnings
+                .push("a line has several values for one x: aggregate them, or tell them apart by color".to_string());
+        }
+        // A step holds until the next, however late that comes.
+        let regular =
+            steps.len() >= 8 && self.layer().mark != Mark::Step && self.data.x.transform == Default::default();
+        let rank = steps.len().saturating_sub(1) * 9 / 10;
+        let usual = if regular { *steps.select_nth_unstable_by(rank, f64::total_cmp).1 } else { f64::INFINITY };
+        let cell = self.data.grids[self.layer].map_or((0.0, 0.0), |[across, _]| across.around(run[0][X]));
+        let longest = (GAP_STEPS * usual).max(cell.1 - cell.0);
+        let valued = run.split(|row| needed.iter().any(|of| row[*of].is_nan()));
+        let stretches = Vec::from_iter(valued.flat_map(|rows| rows.chunk_by(|a, b| b[X] - a[X] <= longest)));
+        if stretches.len() > 1 {
+            self.warnings.push("a line has gaps, where values are missing".to_string());
+        }
+        stretches
+    }
+
+    pub(super) fn areas(&mut self) {
+        let (data, layer) = (self.data, self.layer());
+        let stacks = |other: &Layer| other.is_stacked_area() && other.right == layer.right;
+        let all =
+            Vec::from_iter((0..data.rows.len()).filter(|n| stacks(&data.spec.layers[*n])).flat_map(|n| data.runs(n)));
+        for run in data.runs(self.layer) {
+            let together = Vec::from_iter(all.iter().copied().filter(|other| other[0].by(&run[0], &[Facet]).is_eq()));
+            if stacks(layer) && (together.len() > 1 || layer.position == Position::Fill) {
+                self.stacked(run, &together);
+                continue;
+            }
+            for stretch in self.stretches(run, &[Y]) {
+                let floor = vec![(stretch[0][X], 0.0), (stretch[stretch.len() - 1][X], 0.0)];
+                self.add(&run[0], Shape::Area(floor, points(stretch, Y)), self.fill(&run[0], 0.25));
+                self.curve(&run[0], points(stretch, Y), run.len());
+            }
+        }
+    }
+
+    fn stacked(&mut self, run: &[Row], together: &[&[Row]]) {
+        let places = distinct(together.iter().flat_map(|run| *run).map(|row| row[X]));
+        // Series that are measured at the same times have nothing where they have no row; others have something in between.
+        let apart = together.iter().all(|run| 3 * run.len() < 2 * places.len());
+        if run.windows(2).any(|pair| pair[0][X] == pair[1][X]) {
+            self.warnings.push("rows of a stacked area that have one x are added up".to_string());
+        }
+        let (mut lower, mut upper) = (Vec::new(), Vec::new());
+        for &x in places.iter().step_by(places.len().div_ceil(STACK_PLACES_MAX)) {
+            let total = || together.iter().map(|run| height(run, x, apart).abs()).sum::<f64>().max(f64::MIN_POSITIVE);
+            let whole = if self.layer().position == Position::Fill { total() } else { 1.0 };
+            let (from, to) = self.stack(&run[0], x, height(run, x, apart) / whole);
+            lower.push((x, from));
+            upper.push((x, to));
+        }
+        self.add(&run[0], Shape::Area(lower, upper), self.fill(&run[0], 0.88));
+    }
+}
+
+fn points(rows: &[Row], channel: Channel) -> Vec<Point> {
+    rows.iter().map(|row| (row[X], row[channel])).collect()
+}
+
+/// What a series has at x.
+fn height(run: &[Row], x: f64, interpolated: bool) -> f64 {
+    let (before, rest) = run.split_at(run.partition_point(|row| row[X] < x));
+    let height = match (before.last(), rest.first()) {
+        (Some(a), Some(b)) if interpolated && b[X] > x => a[Y] + (b[Y] - a[Y]) * ((x - a[X]) / (b[X] - a[X])),
+        _ => rest.iter().take_while(|row| row[X] == x).map(|row| row[Y]).filter(|y| !y.is_nan()).sum(),
+    };
+    if height.is_nan() { 0.0 } else { height }
+}
+
+/// `compare`: a layer more, with the rows of the first one so much later.
+pub(super) fn add_past(data: &mut Data) {
+    let Some(step) = data.spec.compare else { return };
+    let (first, count, name) = (data.spec.layers[0].clone(), data.series.len(), step.earlier(data.locale));
+    let several = first.has(Color);
+    if !(matches!(first.mark, Mark::Line | Mark::Step) || matches!(first.mark, Mark::Area | Mark::Bar) && count == 1) {
+        return data.warn("compare is drawn for lines, and for one series of bars or of an area: it is left out");
+    }
+    let end = data.rows[0].iter().map(|row| row[X]).fold(f64::MIN, f64::max);
+    let mut past = data.rows[0].clone();
+    for row in &mut past {
+        (row[X], row[Color]) =
+            (data.x.calendar.shifted(row[X], step), if several { row[Color] + 1.0 } else { 0.0 } + count as f64);
+    }
+    past.retain(|row| row[X] <= end);
+    past.sort_by(|a, b| a.by(b, &[Facet, Color, X]));
+    // The last days of a long month are all the last of a short one.
+    past.dedup_by(|a, b| a.by(b, &[Facet, Color, X]).is_eq());
+    if past.is_empty() {
+        return data.warn("compare finds no rows that are so much earlier");
+    }
+    if let [run] = Vec::from_iter(data.runs(0))[..]
+        && let Some(before) = earlier(data, run).filter(|_| data.spec.subtitle.is_empty())
+    {
+        let (last, versus) = (run[run.len() - 1][Y], data.locale.pick("vs ", "较"));
+        data.spec.subtitle = format!("{}  {} {versus}{name}", data.y.short(last), change(data, before[Y], last));
+    }
+    let own = |series: &Series| Series {
+        name: format!("{}, {name}", series.name),
+        dash: Dash::Dashed,
+        listed: false,
+        ..series.clone()
+    };
+    let each = Vec::from_iter(data.series.iter().map(own));
+    data.series.push(Series { name, color: data.theme.other, dash: Dash::Dashed, mark: Mark::Line, listed: true });
+    data.series.extend(each);
+    let mark = if first.mark == Mark::Step { Mark::Step } else { Mark::Line };
+    let fields = first.fields.into_iter().filter(|(of, _)| !matches!(of, Low | High)).collect();
+    data.spec.layers.push(Layer { mark, fields, right: first.right, past: true, ..Layer::default() });
+    data.grids.push(data.grids[0]);
+    data.rows.push(past);
+}
+
+/// The row that the last of a series is held against: the one that `compare` means, or else the one before it. None where
+/// that row may be thinned away, or is one of several.
+pub(crate) fn earlier<'a>(data: &Data, run: &'a [Row]) -> Option<&'a Row> {
+    let (last, others) = run.split_last().filter(|(last, _)| !last[Y].is_nan())?;
+    if data.grids[0].is_some() || run.windows(2).any(|pair| pair[0][X] == pair[1][X]) {
+        return None;
+    }
+    let then = data.spec.compare.map_or(last[X], |step| data.x.calendar.shifted(last[X], step.times(-1)));
+    others.iter().rfind(|row| row[X] <= then && !row[Y].is_nan())
+}
+
+/// `▲ 12%`; of nothing no share can be told, and the difference is.
+pub(crate) fn change(data: &Data, before: f64, now: f64) -> String {
+    let (sign, share) = (
+        if now > before {
+            "▲ "
+        } else if now < before {
+            "▼ "
+        } else {
+            "±"
+        },
+        ((now - before) / before).abs(),
+    );
+    let size = if share < 1e4 { Unit::Percent.short(share, data.locale) } else { data.y.short((now - before).abs()) };
+    format!("{sign}{size}")
+}

@@ -1,0 +1,45 @@
+//! Which roles a role is a member of, and through them of which others
+//! (<https://www.postgresql.org/docs/15/role-membership.html>).
+
+use std::sync::Arc;
+
+use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog};
+use sightline_types::ids::RoleId;
+
+/// PostgreSQL's predefined role whose members may read all tables.
+pub(crate) const READ_ALL_DATA: RoleId = RoleId(6181);
+/// PostgreSQL's predefined role whose members may change all tables.
+pub(crate) const WRITE_ALL_DATA: RoleId = RoleId(6182);
+
+/// Whether it is a predefined role that is about a tenant's data, and not about the server.
+pub(crate) fn is_of_data(role: RoleId) -> bool {
+    role == READ_ALL_DATA || role == WRITE_ALL_DATA
+}
+
+/// The role itself and all that it is a member of; with `inherited` only those whose privileges it has without SET ROLE.
+pub fn roles_of(meta: &MetaCatalog, catalog: &TenantCatalog, role: &RoleDef, inherited: bool) -> Arc<[RoleId]> {
+    let mut all = vec![role.id];
+    let mut next = 0;
+    while let Some(id) = all.get(next).copied() {
+        next += 1;
+        let known = if id == role.id { Some(role) } else { find(meta, catalog, id) };
+        let Some(known) = known.filter(|r| r.inherit || !inherited) else { continue };
+        for of in &known.member_of {
+            if !all.contains(of) {
+                all.push(*of);
+            }
+        }
+    }
+    all.into()
+}
+
+/// Whether a role is a member of another one, or is that itself.
+pub fn is_member(meta: &MetaCatalog, catalog: &TenantCatalog, member: RoleId, role: RoleId) -> bool {
+    find(meta, catalog, member).is_some_and(|member| roles_of(meta, catalog, member, false).contains(&role))
+}
+
+/// A role that the tenant knows.
+fn find<'a>(meta: &'a MetaCatalog, catalog: &'a TenantCatalog, id: RoleId) -> Option<&'a RoleDef> {
+    let roles = if id.is_operator() { &meta.roles } else { &catalog.roles };
+    roles.values().chain(crate::catalog::objects::predefined_roles()).find(|r| r.id == id).map(Arc::as_ref)
+}

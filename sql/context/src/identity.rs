@@ -1,0 +1,58 @@
+//! Who a session is, and what a client sends when it connects.
+
+use std::sync::Arc;
+
+use sightline_storage::catalog::access::Access;
+use sightline_types::ids::{RoleId, TenantId};
+use sightline_types::privileges::Privileges;
+
+/// What a client says when it connects.
+#[derive(Clone, Debug, Default)]
+pub struct Startup {
+    pub user: String,
+    /// The tenant; `postgres` stands for the default one.
+    pub database: String,
+    /// What the node says its sessions begin with; tenant, role and client may say else.
+    pub defaults: Vec<(String, String)>,
+    /// The other startup parameters and `options=-c k=v`, applied as SET would.
+    pub parameters: Vec<(String, String)>,
+    /// The client's address, for the log and pg_stat_activity.
+    pub peer: Option<std::net::SocketAddr>,
+}
+
+/// Who speaks, as a type that every check takes. Only [`Database::connect`](crate::database::Database::connect) makes one.
+#[derive(Clone, Debug)]
+pub struct Identity {
+    pub tenant: TenantId,
+    pub tenant_name: String,
+    pub role: RoleId,
+    pub role_name: String,
+    /// Who connected, or whom SET SESSION AUTHORIZATION named: `session_user`. SET ROLE does not change it.
+    pub session_user: String,
+    /// The role and those whose privileges it inherits.
+    pub roles: Arc<[RoleId]>,
+    /// What was granted in the tenant.
+    pub access: Arc<Access>,
+    /// What it may do with the tenant itself: CREATE, TEMPORARY, CONNECT.
+    pub database: Privileges,
+    pub superuser: bool,
+    /// Owner of the tenant.
+    pub owner: bool,
+    /// May make tenants.
+    pub create_db: bool,
+    /// May make roles.
+    pub create_role: bool,
+    /// May read files of the server: `pg_read_server_files`, or a superuser.
+    pub read_files: bool,
+    /// May write files of the server: `pg_write_server_files`, or a superuser.
+    pub write_files: bool,
+    /// It is a refresh, which alone writes to segments and materialized views.
+    pub refreshes: bool,
+}
+
+impl Identity {
+    /// True if it is, or has the rights of, that role of that tenant, or that operator.
+    pub fn is(&self, tenant: TenantId, role: RoleId) -> bool {
+        self.roles.contains(&role) && (role.is_operator() || self.tenant == tenant)
+    }
+}

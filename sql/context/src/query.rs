@@ -1,0 +1,220 @@
+//! The context of one statement, and what a name in FROM can refer to.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use arrow::datatypes::SchemaRef;
+use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, ViewDef};
+use sightline_storage::command::Op;
+use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
+use sightline_syntax::words::{self, given_name};
+use sightline_types::error::Result;
+use sightline_types::ids::RoleId;
+
+use crate::catalog::by_oid::ByOid;
+use crate::database::{Database, identity_of};
+use crate::identity::Identity;
+use crate::memory::StatementMemory;
+use crate::resolve::TEMPORARY;
+use crate::sequence::SessionSequences;
+use crate::session_handle::SessionHandle;
+use crate::settings::Settings;
+use crate::transient_relation::{ALERT_ROWS, TransientRelation};
+
+/// All that a statement sees while it is planned and run: one snapshot, one identity, the settings as of its start.
+pub struct QueryContext {
+    pub database: Arc<Database>,
+    /// The tenant's state, a transaction's own writes included.
+    pub snapshot: Arc<TenantSnapshot>,
+    pub meta: Arc<MetaCatalog>,
+    pub identity: Identity,
+    pub settings: Arc<Settings>,
+    /// The session's process id.
+    pub pid: i32,
+    /// `now()`: the start of the transaction, microseconds since 1970.
+    pub now_us: i64,
+    /// Stop the statement.
+    pub limits: SessionHandle,
+    /// What it holds.
+    pub memory: Arc<StatementMemory>,
+    /// Bytes of rows that its transaction can keep beside those it has.
+    pub write_budget_bytes: u64,
+    /// What the session has drawn from sequences.
+    pub drawn: Arc<SessionSequences>,
+    /// The statement is long, so planning it may take a while.
+    pub long: bool,
+    /// Rows that the statement is writing, while they are held against the keys of their table.
+    pub written: Option<Arc<TableSnapshot>>,
+    /// Rows that the statement has at hand, which a query may name.
+    pub given: Vec<Arc<TransientRelation>>,
+    /// What earlier parts of the statement have done, and the state with it: rows that are written are held against its keys,
+    /// but nobody reads it.
+    pub done: Option<Arc<(Vec<Op>, Arc<TenantSnapshot>)>>,
+    /// A view that was read says `'today'` or the like, so a plan with it is good for this statement only.
+    pub timed: AtomicBool,
+    /// What the catalog's functions look up again and again.
+    pub by_oid: ByOid,
+}
+
+impl QueryContext {
+    /// NOTIFY by a function.
+    ///
+    /// # Errors
+    /// 22023 for what is no channel or payload; 54000 if the queue is full, which a COMMIT would find only later, and nobody if
+    /// the statement has committed already.
+    pub fn notify(&self, channel: &str, payload: &str) -> Result<()> {
+        self.limits.notify(channel, payload)?;
+        self.database.notifier.check_full(self.identity.tenant)
+    }
+
+    /// Whether there is a table with a primary key.
+    pub fn has_keys(&self) -> bool {
+        self.snapshot.catalog.tables.values().any(|t| t.primary_key().is_some())
+    }
+
+    /// The schemas that names without one are looked up in, in order; `"$user"` is put in.
+    pub fn search_path(&self) -> Vec<String> {
+        let user = &self.identity.role_name;
+        self.settings.search_path().into_iter().map(|s| if s == "$user" { user.clone() } else { s }).collect()
+    }
+
+    /// Where relations without a schema are looked up: [`search_path`](QueryContext::search_path), and in front of it the
+    /// session's temporary relations, if it has any and the path doesn't name them itself.
+    pub fn relation_path(&self) -> Vec<String> {
+        let mut path = self.search_path();
+        let has_any = self.snapshot.catalog.schemas.contains_key(&self.temporary_name());
+        if has_any && !path.iter().any(|s| s == TEMPORARY) {
+            path.insert(0, TEMPORARY.to_string());
+        }
+        path
+    }
+
+    /// The schema of the session's temporary relations, which may not exist.
+    pub fn temporary_name(&self) -> String {
+        format!("{TEMPORARY}_{}", self.pid)
+    }
+
+    /// Who a role of the tenant is, or an operator.
+    ///
+    /// # Errors
+    /// 42704 if there is no such role, 3D000 if the tenant is gone.
+    pub fn identity_of(&self, role: RoleId) -> Result<Identity> {
+        identity_of(&self.meta, &self.snapshot, role)
+    }
+
+    /// For a look at whether a view still plans, nothing more: with its `search_path`, and without regard to rights.
+    ///
+    /// # Errors
+    /// 22023 for a `search_path` that can't be set.
+    pub fn of_view(&self, view: &ViewDef) -> Result<QueryContext> {
+        let mut settings = (*self.settings).clone();
+        settings.set("search_path", Some(&view.search_path))?;
+        Ok(QueryContext {
+            database: self.database.clone(),
+            snapshot: self.snapshot.clone(),
+            meta: self.meta.clone(),
+            identity: Identity { superuser: true, read_files: true, ..self.identity.clone() },
+            settings: Arc::new(settings),
+            pid: self.pid,
+            now_us: self.now_us,
+            limits: self.limits.clone(),
+            memory: self.memory.clone(),
+            write_budget_bytes: self.write_budget_bytes,
+            drawn: self.drawn.clone(),
+            long: self.long,
+            written: None,
+            given: Vec::new(),
+            done: None,
+            timed: AtomicBool::new(false),
+            by_oid: ByOid::default(),
+        })
+    }
+
+    /// The columns of a table as queries see them.
+    pub fn schema_of(&self, table: &Arc<TableDef>) -> SchemaRef {
+        let seen = self.snapshot.tables.get(&table.id).filter(|seen| Arc::ptr_eq(&seen.def, table));
+        seen.map_or_else(|| table.arrow_schema(), |seen| seen.schema())
+    }
+
+    /// The same statement, looking at another state and at rows that it is writing.
+    pub fn with_snapshot(&self, snapshot: Arc<TenantSnapshot>, written: Option<Arc<TableSnapshot>>) -> QueryContext {
+        QueryContext {
+            database: self.database.clone(),
+            snapshot,
+            meta: self.meta.clone(),
+            identity: self.identity.clone(),
+            settings: self.settings.clone(),
+            pid: self.pid,
+            now_us: self.now_us,
+            limits: self.limits.clone(),
+            memory: self.memory.clone(),
+            write_budget_bytes: self.write_budget_bytes,
+            long: self.long,
+            drawn: self.drawn.clone(),
+            written,
+            given: self.given.clone(),
+            done: self.done.clone(),
+            timed: AtomicBool::new(false),
+            by_oid: ByOid::default(),
+        }
+    }
+
+    /// The same statement after a part of it has made these operations.
+    ///
+    /// # Errors
+    /// Those of applying them.
+    pub fn with_pending_ops(&self, ops: &[Op]) -> Result<QueryContext> {
+        let mut ctx = self.with_snapshot(self.snapshot.clone(), self.written.clone());
+        let (mut all, before) = match &self.done {
+            Some(done) => (done.0.clone(), done.1.clone()),
+            None => (Vec::new(), self.snapshot.clone()),
+        };
+        all.extend_from_slice(ops);
+        ctx.done = Some(Arc::new((all, Arc::new(before.with_ops(ops, self.now_us)?.0))));
+        Ok(ctx)
+    }
+
+    /// The same statement, looking at what it has done so far.
+    pub fn with_pending_snapshot(self: &Arc<QueryContext>) -> Arc<QueryContext> {
+        match &self.done {
+            Some(done) => Arc::new(self.with_snapshot(done.1.clone(), None)),
+            None => self.clone(),
+        }
+    }
+
+    /// The rows at hand that go by this name.
+    pub fn given_named(&self, name: &str) -> Option<Arc<TransientRelation>> {
+        if name == ALERT_ROWS { self.limits.alert_rows() } else { self.given.get(words::given_place(name)?).cloned() }
+    }
+
+    /// The same statement with rows at hand, and the name that they go by.
+    pub fn with_given(&self, given: Arc<TransientRelation>) -> (Arc<QueryContext>, String) {
+        let mut ctx = self.with_snapshot(self.snapshot.clone(), self.written.clone());
+        ctx.given.push(given);
+        let name = given_name(ctx.given.len() - 1);
+        (Arc::new(ctx), name)
+    }
+}
+
+impl std::fmt::Debug for QueryContext {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("QueryContext").field("identity", &self.identity).field("pid", &self.pid).finish_non_exhaustive()
+    }
+}
+
+/// What a name in FROM can be.
+#[derive(Clone, Debug)]
+pub enum Relation {
+    Table(Arc<TableDef>),
+    View(Arc<ViewDef>),
+    Sequence(Arc<SequenceDef>),
+    /// A relation of `pg_catalog`, `information_schema` or `sys`: schema and name.
+    System(&'static str, String),
+}
+
+/// Does work that takes a while, and that nothing can interrupt, so that the other tasks of this thread go on elsewhere.
+pub fn run_blocking<T>(long: bool, work: impl FnOnce() -> T) -> T {
+    use tokio::runtime::{Handle, RuntimeFlavor};
+    let moves = || Handle::try_current().is_ok_and(|h| h.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if long && moves() { tokio::task::block_in_place(work) } else { work() }
+}

@@ -1,0 +1,149 @@
+//! What stops a statement: a cancel, `statement_timeout`, and the end of its session.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
+use tokio::time::Instant;
+
+use crate::answer::Notice;
+use crate::database::Registered;
+use crate::progress::{Progress, Shown as ShownProgress};
+use crate::transient_relation::TransientRelation;
+
+/// The most messages that functions of one statement keep for the client.
+pub const NOTICES_MAX: usize = 1000;
+
+/// The limits of whatever its session runs now. They are looked up each time: a portal that goes on later goes on under
+/// the cancel and the time of the Execute that asks for it.
+#[derive(Clone, Debug)]
+pub struct SessionHandle(pub Arc<Registered>);
+
+impl SessionHandle {
+    /// Says what `alert_rows()` answers from now on.
+    pub fn show_alert_rows(&self, rows: Option<TransientRelation>) {
+        *self.0.alert_rows.lock() = rows.map(Arc::new);
+    }
+
+    pub fn alert_rows(&self) -> Option<Arc<TransientRelation>> {
+        self.0.alert_rows.lock().clone()
+    }
+
+    /// The session's portals, by name.
+    pub fn cursors(&self) -> BTreeMap<String, CursorInfo> {
+        self.0.shown.lock().cursors.clone()
+    }
+
+    /// The session's prepared statements, by name.
+    pub fn prepared(&self) -> BTreeMap<String, PreparedStatementInfo> {
+        self.0.shown.lock().prepared.clone()
+    }
+
+    /// Where the client is.
+    pub fn peer(&self) -> Option<SocketAddr> {
+        self.0.info.peer
+    }
+
+    /// Shows how far a COPY is, until what this answers is dropped.
+    pub fn show_progress(&self, progress: Progress) -> ShownProgress {
+        ShownProgress::new(&self.0, progress)
+    }
+
+    /// Keeps a message for the client, beside the answer of what runs now. It is lost if there are very many.
+    pub fn push_notice(&self, notice: Notice) {
+        let mut notices = self.0.notices.lock();
+        if notices.len() < NOTICES_MAX {
+            notices.push(notice);
+        }
+    }
+
+    /// NOTIFY by a function: sent when the transaction has committed.
+    ///
+    /// # Errors
+    /// 22023, 54000.
+    pub fn notify(&self, channel: &str, payload: &str) -> Result<()> {
+        self.0.voice.said.lock().notify(channel, payload)
+    }
+
+    /// Waits for `work`, until cancel or timeout.
+    ///
+    /// # Errors
+    /// 57014; 57P01 if the session is to end.
+    pub async fn race<T>(&self, work: impl Future<Output = T>) -> Result<T> {
+        self.check()?;
+        let (cancel, deadline) = {
+            let running = self.0.running.lock();
+            (running.cancel.clone(), running.deadline)
+        };
+        let late = async {
+            match deadline {
+                Some(deadline) => tokio::time::sleep_until(deadline).await,
+                None => std::future::pending().await,
+            }
+        };
+        tokio::select! {
+            // The work last: when it gives way it has used up the task's budget, and nothing after it would be polled.
+            biased;
+            () = cancel.cancelled() => Err(self.stopped()),
+            () = late => Err(timed_out()),
+            done = work => Ok(done),
+        }
+    }
+
+    /// Fails if the statement has been stopped.
+    ///
+    /// # Errors
+    /// 57014; 57P01 if the session is to end.
+    pub fn check(&self) -> Result<()> {
+        let running = self.0.running.lock();
+        if running.cancel.is_cancelled() || self.0.end.is_cancelled() {
+            return Err(self.stopped());
+        }
+        if running.deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+            return Err(timed_out());
+        }
+        Ok(())
+    }
+
+    fn stopped(&self) -> Error {
+        if self.0.end.is_cancelled() {
+            return Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command");
+        }
+        Error::new(SqlState::QUERY_CANCELED, "canceling statement due to user request")
+    }
+}
+
+fn timed_out() -> Error {
+    Error::new(SqlState::QUERY_CANCELED, "canceling statement due to statement timeout")
+}
+
+/// What `pg_cursors` shows of a portal.
+#[derive(Clone, Debug)]
+pub struct CursorInfo {
+    pub statement: Arc<str>,
+    pub hold: bool,
+    pub binary: bool,
+    pub scroll: bool,
+    pub created_us: i64,
+}
+
+/// A statement kept under a name.
+#[derive(Clone, Debug)]
+pub struct PreparedStatementInfo {
+    /// The session's `Prepared`, a type of the layer above.
+    pub prepared: Arc<dyn Any + Send + Sync>,
+    /// The types of its parameters.
+    pub parameters: Vec<SqlType>,
+    /// The query string it came in.
+    pub source: Arc<str>,
+    /// By PREPARE, not by the protocol's Parse.
+    pub from_sql: bool,
+    /// When, microseconds since 1970.
+    pub prepared_us: i64,
+    /// How often it was executed.
+    pub runs: i64,
+}

@@ -1,0 +1,150 @@
+//! Keeps filters from being pushed to another column of the same name.
+//!
+//! - Bug: DataFusion 55 looks up a filter's column in a child's schema by name (`FilterRemapper`). In a join, `x.a` and
+//!   `y.a` are both `a`, so a filter on `y.a` from a join or top-k sort above removes rows by `x.a` instead.
+//! - Example: `SELECT x.a, y.a FROM t x JOIN t y ON x.a = y.b ORDER BY y.a LIMIT 3`.
+//! - Remedy: while the rule runs, a [`FilterBarrierExec`] sits wherever a name is ambiguous and stops filters that use
+//!   it. No projection passes the barrier either, which [`not_past_filters`] uses against projection pushdown bugs.
+//! - Removal test: `tests/slt/select/optimizer.slt`, "A filter stays with its column" and "is computed after WHERE".
+//! - Upstream (filters only): <https://github.com/apache/datafusion/issues/25244> (joins) and
+//!   <https://github.com/apache/datafusion/issues/25296>, fixed by <https://github.com/apache/datafusion/pull/25259>.
+
+use std::collections::HashSet;
+use std::fmt;
+use std::sync::Arc;
+
+use datafusion::common::config::ConfigOptions;
+use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNodeRecursion};
+use datafusion::common::{JoinType, Result};
+use datafusion::execution::{SendableRecordBatchStream, TaskContext};
+use datafusion::physical_expr::PhysicalExpr;
+use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_plan::filter::FilterExec;
+use datafusion::physical_plan::filter_pushdown::{ChildFilterDescription, FilterDescription, FilterPushdownPhase};
+use datafusion::physical_plan::joins::HashJoinExec;
+use datafusion::physical_plan::projection::{ProjectionExec, update_expr};
+use datafusion::physical_plan::{DisplayAs, DisplayFormatType, ExecutionPlan, PlanProperties};
+
+use super::Physical;
+use crate::walk::Walk;
+
+/// Applies one of DataFusion's rules that push filters down.
+pub(super) fn gated(
+    rule: &Physical,
+    plan: Arc<dyn ExecutionPlan>,
+    config: &ConfigOptions,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let gated = plan.transform_up(|node| {
+        let names = misleading(&node);
+        Ok(if names.is_empty() {
+            Transformed::no(node)
+        } else {
+            Transformed::yes(Arc::new(FilterBarrierExec { input: node, names }) as _)
+        })
+    });
+    ungated(rule.optimize(gated?.data, config)?)
+}
+
+/// Applies the rule that pushes projections down. It would compute `x, 10 / x` before `WHERE x <> 0`; and it takes a column above a filter
+/// that picks columns for the one of that name and place below.
+pub(super) fn not_past_filters(
+    rule: &Physical,
+    plan: Arc<dyn ExecutionPlan>,
+    config: &ConfigOptions,
+) -> Result<Arc<dyn ExecutionPlan>> {
+    let gated = plan.transform_up(|node| {
+        let above = node.downcast_ref::<ProjectionExec>().map(ProjectionExec::expr);
+        node.clone().map_children(|input| {
+            let Some(filter) = input.downcast_ref::<FilterExec>() else { return Ok(Transformed::no(input)) };
+            // One that lacks a column of the condition cannot pass; it only tells the filter which columns are wanted.
+            Ok(match above.filter(|_| filter.projection().is_none()) {
+                Some(exprs) if update_expr(filter.predicate(), exprs, false)?.is_none() => Transformed::no(input),
+                _ => Transformed::yes(Arc::new(FilterBarrierExec { input, names: Vec::new() }) as _),
+            })
+        })
+    });
+    ungated(rule.optimize(gated?.data, config)?)
+}
+
+fn ungated(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let ungated = plan.transform_up(|node| {
+        Ok(match node.downcast_ref::<FilterBarrierExec>() {
+            Some(gate) => Transformed::yes(gate.input.clone()),
+            None => Transformed::no(node),
+        })
+    });
+    ungated.data()
+}
+
+/// Names that several columns of a node have; and keys of a semi join, whose filters go to both sides, if the other side has
+/// something else of that name.
+fn misleading(node: &Arc<dyn ExecutionPlan>) -> Vec<String> {
+    let (schema, mut seen) = (node.schema(), HashSet::new());
+    let mut names =
+        schema.fields().iter().map(|f| f.name()).filter(|name| !seen.insert(*name)).cloned().collect::<Vec<_>>();
+    let Some(join) = node.downcast_ref::<HashJoinExec>() else { return names };
+    for (left, right) in join.on() {
+        let (own, other, side) = match join.join_type() {
+            JoinType::LeftSemi => (left, right, join.right()),
+            JoinType::RightSemi => (right, left, join.left()),
+            _ => break,
+        };
+        let [own, other] = [own, other].map(|key| key.downcast_ref::<Column>().map(Column::name));
+        names
+            .extend(own.filter(|name| own != other && side.schema().fields().find(name).is_some()).map(str::to_string));
+    }
+    names
+}
+
+#[derive(Debug)]
+struct FilterBarrierExec {
+    input: Arc<dyn ExecutionPlan>,
+    names: Vec<String>,
+}
+
+impl DisplayAs for FilterBarrierExec {
+    fn fmt_as(&self, _: DisplayFormatType, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl ExecutionPlan for FilterBarrierExec {
+    fn name(&self) -> &str {
+        "Gate"
+    }
+
+    fn properties(&self) -> &Arc<PlanProperties> {
+        self.input.properties()
+    }
+
+    fn children(&self) -> Vec<&Arc<dyn ExecutionPlan>> {
+        vec![&self.input]
+    }
+
+    fn apply_expressions(
+        &self,
+        _: &mut dyn FnMut(&Arc<dyn PhysicalExpr>) -> Result<TreeNodeRecursion>,
+    ) -> Result<TreeNodeRecursion> {
+        Ok(TreeNodeRecursion::Continue)
+    }
+
+    fn with_new_children(self: Arc<Self>, children: Vec<Arc<dyn ExecutionPlan>>) -> Result<Arc<dyn ExecutionPlan>> {
+        Ok(Arc::new(FilterBarrierExec { input: children[0].clone(), names: self.names.clone() }))
+    }
+
+    fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {
+        self.input.execute(partition, context)
+    }
+
+    fn gather_filters_for_pushdown(
+        &self,
+        _: FilterPushdownPhase,
+        filters: Vec<Arc<dyn PhysicalExpr>>,
+        _: &ConfigOptions,
+    ) -> Result<FilterDescription> {
+        let schema = self.input.schema();
+        let plain = (0..schema.fields().len()).filter(|n| !self.names.contains(schema.field(*n).name())).collect();
+        let child = ChildFilterDescription::from_child_with_allowed_indices(&filters, plain, &self.input)?;
+        Ok(FilterDescription::new().with_child(child))
+    }
+}

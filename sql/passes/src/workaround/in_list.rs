@@ -1,0 +1,83 @@
+//! Works around DataFusion 55 treating the list of `x IN (…)` as a set of non-NULL constants.
+//!
+//! - Bug: it evaluates a CASE in the list once instead of per row, and merges two lists by how their items are written.
+//! - Examples: `2 IN (3, CASE WHEN b THEN 1 ELSE k END, 5, 6)`; `i IN (1, 2) AND i IN (3, 4)`, which becomes false
+//!   even when `i` is NULL.
+//! - Remedy: turn non-constant items into separate comparisons, and hide one of two lists in an identity function.
+//! - Removal test: `tests/slt/select/optimizer.slt`, the `IN` records under "Expressions." and "Lists in other words."
+//! - Upstream: <https://github.com/apache/datafusion/issues/24246> covers the lost NULL of merged lists, with a fix in
+//!   <https://github.com/apache/datafusion/pull/24258>. For non-constant items, no upstream issue is known.
+
+use datafusion::common::Result;
+use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::logical_expr::expr::InList;
+use datafusion::logical_expr::{BinaryExpr, Expr, Operator};
+use sightline_functions::error::to_datafusion;
+use sightline_syntax::parser::too_deep;
+use sightline_types::sql_type::SqlType;
+
+use crate::inline_udf::Kernel;
+use crate::walk::Walk;
+
+/// Each comparison has a copy of what is looked for, which may be such a list again: so many nodes may be copied.
+const COPIED_MAX: usize = 8192;
+
+/// Items that are no constants become comparisons of their own, which `meant` gives their meaning.
+pub(crate) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr>) -> Result<Transformed<Expr>> {
+    let others = list.list.extract_if(.., |item| !is_constant(item)).collect::<Vec<_>>();
+    if others.is_empty() {
+        return Ok(Transformed::no(Expr::InList(list)));
+    }
+    let mut copied = 0;
+    list.expr.apply(|_| {
+        copied += others.len();
+        if copied > COPIED_MAX { Err(to_datafusion(too_deep())) } else { Ok(TreeNodeRecursion::Continue) }
+    })?;
+    let compared = others.into_iter().map(|item| meant(list.expr.as_ref().clone().eq(item)));
+    let (mut all, negated) = (compared.collect::<Result<Vec<_>>>()?, std::mem::take(&mut list.negated));
+    all.extend((!list.list.is_empty()).then_some(Expr::InList(list)));
+    let any = any(&mut all);
+    Ok(Transformed::yes(if negated { !any } else { any }))
+}
+
+/// Of two lists that have nothing in common would be made a constant, also for a NULL. Their union does no harm.
+pub(crate) fn apart(mut both: BinaryExpr) -> Transformed<Expr> {
+    let and = both.op == Operator::And;
+    let cut = matches!((sought(&both.left), sought(&both.right)), (Some(a), Some(b)) if a.0 == b.0 && (a.1, b.1) != (and, and));
+    if cut {
+        *both.right = Kernel::same(SqlType::Boolean.field_ref(""), std::mem::take(&mut *both.right));
+    }
+    Transformed::new_transformed(Expr::BinaryExpr(both), cut)
+}
+
+/// What is looked for in a list, or in what becomes one; and whether that is denied.
+fn sought(condition: &Expr) -> Option<(&Expr, bool)> {
+    match condition {
+        Expr::InList(list) => Some((&list.expr, list.negated)),
+        Expr::Not(inner) => sought(inner).map(|(value, denied)| (value, !denied)),
+        Expr::ScalarFunction(call) if call.name().starts_with("any_") || call.name().starts_with("all_") => {
+            Some((call.args.first()?, call.name().starts_with("all_")))
+        }
+        Expr::BinaryExpr(BinaryExpr { op, right: last, .. }) if op.is_logic_operator() => match (op, last.as_ref()) {
+            (Operator::Or, Expr::BinaryExpr(BinaryExpr { left, op: Operator::Eq, right }))
+            | (Operator::And, Expr::BinaryExpr(BinaryExpr { left, op: Operator::NotEq, right })) => {
+                Some((if is_constant(left) { right } else { left }, *op == Operator::And))
+            }
+            (_, other) => sought(other),
+        },
+        _ => None,
+    }
+}
+
+fn is_constant(item: &Expr) -> bool {
+    let varies = |e: &Expr| Ok(matches!(e, Expr::Column(_) | Expr::OuterReferenceColumn(..) | Expr::ScalarSubquery(_)));
+    item.exists(varies).is_ok_and(|found| !found)
+}
+
+/// As a bush, since a chain would be as deep as the list is long.
+fn any(conditions: &mut [Expr]) -> Expr {
+    match conditions.split_at_mut(conditions.len() / 2) {
+        ([], one) => std::mem::take(&mut one[0]),
+        (left, right) => any(left).or(any(right)),
+    }
+}

@@ -1,0 +1,4 @@
+//! The caches of plans and results.
+
+pub mod plans;
+pub(crate) mod results;

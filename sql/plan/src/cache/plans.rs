@@ -1,0 +1,326 @@
+//! Plans of queries that come again: prepared statements, and texts that clients such as dashboards send over and over.
+//!
+//! 1. A text that is parsed again gives the same [`Statement`] (`statement_cache`), and each statement
+//!    has its [`PlanCache`].
+//! 2. Planned for the second time, a query's plan is optimised, with `$1` … still inside, and kept.
+//! 3. From then on only the tables are put in, which are those of the statement's own snapshot, and the parameters.
+//!
+//! What a plan hangs on is in its [`Key`]: tenant, role and what both may, by the catalogs that say so; types of parameters,
+//! `search_path`, and the settings that casts read. Where `now()` stands in a plan it is put in anew, and the plan optimised
+//! again. What holds on to the statement that it was made for is not kept ([`look`]): functions of the session and of the
+//! catalog (`current_user`, `current_setting` …), relations of the system, files, sequences, and literals such as `'today'`.
+
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use arrow::datatypes::SchemaRef;
+use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::common::{Result, internal_datafusion_err};
+use datafusion::datasource::{provider_as_source, source_as_provider};
+use datafusion::execution::session_state::SessionState;
+use datafusion::logical_expr::expr::Placeholder;
+use datafusion::logical_expr::{
+    Expr, LogicalPlan, TableProviderFilterPushDown, TableScan, TableSource, Volatility, WindowFunctionDefinition,
+};
+use datafusion::sql::sqlparser::ast::{self, Visitor};
+use parking_lot::Mutex;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::error::from_datafusion;
+use sightline_context::query::{QueryContext, run_blocking};
+use sightline_passes::walk::{Walk, WalkNested};
+use sightline_scan::table::Table;
+use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
+use sightline_syntax::parser::Statement;
+use sightline_syntax::walk;
+use sightline_types::column::Column;
+use sightline_types::error;
+use sightline_types::ids::{RoleId, TableId, TenantId};
+use sightline_types::sql_type::SqlType;
+
+use crate::function::transaction_time;
+use crate::{Planned, PlannerRuntime, execute};
+
+/// Plans that a statement may have: one for each tenant, role and the like that it comes from.
+const PLANS_MAX: usize = 8;
+/// Words in a literal that stand for the time of the statement.
+const TIMES: [&str; 4] = ["now", "today", "tomorrow", "yesterday"];
+
+/// The plans of one statement.
+#[derive(Debug, Default)]
+pub struct PlanCache {
+    /// It has been planned before.
+    known: AtomicBool,
+    plans: Mutex<Vec<Arc<CachedPlan>>>,
+}
+
+/// What a plan hangs on besides the text.
+#[derive(Debug)]
+struct Key {
+    tenant: TenantId,
+    role: RoleId,
+    declared: Vec<Option<SqlType>>,
+    settings: Arc<str>,
+    meta: Weak<MetaCatalog>,
+    catalog: Weak<TenantCatalog>,
+}
+
+#[derive(Debug)]
+pub(crate) struct CachedPlan {
+    key: Key,
+    /// None if the plan cannot be kept.
+    made: Option<Made>,
+}
+
+#[derive(Debug)]
+struct Made {
+    /// Tables are [`Absent`].
+    plan: LogicalPlan,
+    number: u64,
+    /// It has `now()` in it, or one of its kin: then it is not optimised.
+    timed: bool,
+    columns: Arc<[Column]>,
+    parameters: Vec<SqlType>,
+}
+
+/// Stands for a table in a plan that is kept, as the table would pin its snapshot.
+#[derive(Debug)]
+struct Absent {
+    table: TableId,
+    schema: SchemaRef,
+}
+
+impl TableSource for Absent {
+    fn schema(&self) -> SchemaRef {
+        self.schema.clone()
+    }
+
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        Ok(vec![TableProviderFilterPushDown::Inexact; filters.len()])
+    }
+}
+
+impl PlanCache {
+    /// That of a statement.
+    pub fn of(statement: &Statement) -> &PlanCache {
+        statement.plans.get()
+    }
+
+    /// Whether a plan is cached.
+    pub fn is_cached(&self) -> bool {
+        self.plans.lock().iter().any(|kept| kept.made.is_some())
+    }
+
+    /// Its first plan is to be kept already.
+    pub fn expect_again(&self) {
+        self.known.store(true, Ordering::Relaxed);
+    }
+
+    /// The plan of the statement's query: a kept one, or what `plan` answers.
+    ///
+    /// # Errors
+    /// Those of `plan`.
+    pub fn planned(
+        &self,
+        ctx: &Arc<QueryContext>,
+        query: &ast::Query,
+        declared: &[Option<SqlType>],
+        plan: impl FnOnce() -> error::Result<Planned>,
+    ) -> error::Result<Planned> {
+        // Temporary relations are the session's own, and rows at hand the statement's.
+        let own = ctx.snapshot.catalog.schemas.contains_key(&ctx.temporary_name());
+        if own || ctx.written.is_some() || !ctx.given.is_empty() || ctx.done.is_some() {
+            return plan();
+        }
+        let found = self.plans.lock().iter().find(|kept| kept.key.is_of(ctx, declared)).cloned();
+        if let Some(kept) = found {
+            return match &kept.made {
+                Some(made) => made.planned(ctx),
+                None => plan(),
+            };
+        }
+        let holders = Arc::strong_count(ctx);
+        let planned = plan()?;
+        if !self.known.swap(true, Ordering::Relaxed) {
+            return Ok(planned);
+        }
+        // Whatever has the context needs this statement.
+        let free = Arc::strong_count(ctx) == holders && !ctx.timed.load(Ordering::Relaxed) && !has_time(query);
+        let made = if free { Made::new(ctx, &planned) } else { None };
+        let kept = Arc::new(CachedPlan { key: Key::new(ctx, declared), made });
+        let mut plans = self.plans.lock();
+        plans.retain(|kept| kept.key.may_come());
+        if plans.len() >= PLANS_MAX {
+            plans.remove(0);
+        }
+        plans.push(kept.clone());
+        drop(plans);
+        match &kept.made {
+            Some(made) => made.planned(ctx),
+            None => Ok(planned),
+        }
+    }
+}
+
+impl Key {
+    fn new(ctx: &QueryContext, declared: &[Option<SqlType>]) -> Key {
+        Key {
+            tenant: ctx.identity.tenant,
+            role: ctx.identity.role,
+            declared: declared.to_vec(),
+            settings: ctx.settings.planning().clone(),
+            meta: Arc::downgrade(&ctx.meta),
+            catalog: Arc::downgrade(&ctx.snapshot.catalog),
+        }
+    }
+
+    fn is_of(&self, ctx: &QueryContext, declared: &[Option<SqlType>]) -> bool {
+        self.tenant == ctx.identity.tenant
+            && self.role == ctx.identity.role
+            && std::ptr::eq(self.catalog.as_ptr(), Arc::as_ptr(&ctx.snapshot.catalog))
+            && std::ptr::eq(self.meta.as_ptr(), Arc::as_ptr(&ctx.meta))
+            && self.settings == *ctx.settings.planning()
+            && self.declared == declared
+    }
+
+    /// False once one of the catalogs has changed.
+    fn may_come(&self) -> bool {
+        self.meta.strong_count() > 0 && self.catalog.strong_count() > 0
+    }
+}
+
+impl Made {
+    /// None if the plan cannot be used by another statement, or not be optimised without its parameters.
+    fn new(ctx: &Arc<QueryContext>, planned: &Planned) -> Option<Made> {
+        static NEXT: AtomicU64 = AtomicU64::new(1);
+        let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
+        let timed = look(&planned.plan, &ready.state)?;
+        if execute::is_shown_otherwise(&planned.plan) || !has_typed_parameters(planned) {
+            return None;
+        }
+        let plan = match timed {
+            true => planned.plan.clone(),
+            false => run_blocking(ctx.long, || ready.state.optimize(&planned.plan)).ok()?,
+        };
+        let plan = with_sources(plan, &mut |scan: &TableScan| {
+            let provider = source_as_provider(&scan.source)?;
+            let table = provider.downcast_ref::<Table>().map(|t| t.snapshot().def.id);
+            let table = table.ok_or_else(|| internal_datafusion_err!("no table of a user"))?;
+            Ok(Arc::new(Absent { table, schema: scan.source.schema() }))
+        });
+        Some(Made {
+            plan: plan.ok()?,
+            number: NEXT.fetch_add(1, Ordering::Relaxed),
+            timed,
+            columns: planned.columns.clone(),
+            parameters: planned.parameters.clone(),
+        })
+    }
+
+    /// The plan with the tables that the statement sees.
+    fn planned(&self, ctx: &Arc<QueryContext>) -> error::Result<Planned> {
+        let plan = with_sources(self.plan.clone(), &mut |scan: &TableScan| {
+            let table = scan.source.downcast_ref::<Absent>().and_then(|t| ctx.snapshot.tables.get(&t.table));
+            let table = table.ok_or_else(|| internal_datafusion_err!("a plan without its table"))?;
+            let table = ctx.database.table(table.clone(), ctx.identity.tenant, &ctx.memory);
+            Ok(provider_as_source(table))
+        });
+        let plan = match self.timed {
+            true => plan.and_then(|plan| transaction_time::with_time(plan, ctx)),
+            false => plan,
+        };
+        Ok(Planned {
+            plan: plan.map_err(from_datafusion)?,
+            columns: self.columns.clone(),
+            parameters: self.parameters.clone(),
+            allowed: authorize(&ctx.identity, Action::OwnSession)?,
+            optimized: (!self.timed).then_some(self.number),
+        })
+    }
+}
+
+/// Whether another statement could use the plan; and if so, whether the time is in it.
+fn look(plan: &LogicalPlan, state: &SessionState) -> Option<bool> {
+    let (mut kept, mut timed) = (true, false);
+    let looked = plan.apply_nested(|node| {
+        kept &= match node {
+            LogicalPlan::TableScan(scan) => {
+                source_as_provider(&scan.source).is_ok_and(|p| p.downcast_ref::<Table>().is_some_and(Table::is_plain))
+            }
+            LogicalPlan::RecursiveQuery(_) => false,
+            _ => true,
+        };
+        node.apply_expressions(|expr| {
+            expr.apply(|e| {
+                match e {
+                    Expr::ScalarFunction(call) => {
+                        kept &= call.func.signature().volatility != Volatility::Volatile;
+                        timed |= transaction_time::is_time(&call.func);
+                    }
+                    // One of ours is made for the statement.
+                    Expr::WindowFunction(call) => {
+                        if let WindowFunctionDefinition::WindowUDF(function) = &call.fun {
+                            kept &= state.window_functions().values().any(|known| Arc::ptr_eq(known, function));
+                        }
+                    }
+                    _ => {}
+                }
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })?;
+        Ok(if kept { TreeNodeRecursion::Continue } else { TreeNodeRecursion::Stop })
+    });
+    looked.ok().filter(|_| kept).map(|_| timed)
+}
+
+/// Whether each parameter stands in the plan with the very type that its value will have: an optimised plan casts no more.
+fn has_typed_parameters(planned: &Planned) -> bool {
+    let typed = |placeholder: &Placeholder| {
+        let number = placeholder.id.trim_start_matches('$').parse::<usize>().ok();
+        let ty = number.and_then(|n| planned.parameters.get(n.checked_sub(1)?)).map(SqlType::arrow);
+        ty.is_some() && ty.as_ref() == placeholder.field.as_ref().map(|f| f.data_type())
+    };
+    let mut all = true;
+    let looked = planned.plan.apply_nested(|node| {
+        node.apply_expressions(|expr| {
+            expr.apply(|e| {
+                all &= if let Expr::Placeholder(placeholder) = e { typed(placeholder) } else { true };
+                Ok(TreeNodeRecursion::Continue)
+            })
+        })
+    });
+    looked.is_ok() && all
+}
+
+/// The plan with another source in each scan.
+fn with_sources(
+    plan: LogicalPlan,
+    source: &mut impl FnMut(&TableScan) -> Result<Arc<dyn TableSource>>,
+) -> Result<LogicalPlan> {
+    let changed = plan.transform_up_nested(|node| match node {
+        LogicalPlan::TableScan(mut scan) => {
+            scan.source = source(&scan)?;
+            Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
+        }
+        other => Ok(Transformed::no(other)),
+    });
+    changed.map(|t| t.data)
+}
+
+/// Whether a literal of the query may stand for the time of the statement, as `'yesterday'` does.
+pub fn has_time(query: &ast::Query) -> bool {
+    struct Literals;
+    impl Visitor for Literals {
+        type Break = ();
+
+        fn pre_visit_value(&mut self, value: &ast::ValueWithSpan) -> ControlFlow<()> {
+            let text = value.value.clone().into_string().unwrap_or_default();
+            let mut words = text.split(|c: char| !c.is_ascii_alphabetic());
+            match words.any(|word| TIMES.iter().any(|time| word.eq_ignore_ascii_case(time))) {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        }
+    }
+    walk::tree(query, &mut Literals).is_break()
+}

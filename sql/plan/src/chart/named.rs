@@ -1,0 +1,118 @@
+//! `chart('name', region => 'east')`: a chart of CREATE CHART. As a view it reads with the rights of its owner, for who has SELECT
+//! on it. So the caller may give values to its parameters and say how it is to look, but nothing that could name a column.
+//!
+//! DataFusion's planner tells those who know the catalog nothing but the name of a relation: the call is written into that name.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+
+use datafusion::common::DFSchema;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::split_name;
+use sightline_context::chart_call::{self, Call, Source};
+use sightline_context::identity::Identity;
+use sightline_context::object::chart::cast_argument;
+use sightline_context::object::{Object, find_in};
+use sightline_context::query::QueryContext;
+use sightline_storage::catalog::{ObjectDef, ViewDef};
+use sightline_syntax::{parser, walk};
+use sightline_types::error::Result;
+use sightline_types::ids::ViewId;
+use sightline_types::object_kind::ObjectKind;
+use sqlparser::ast::{Expr, Query, TableFactor, Value};
+
+use crate::plan_expr;
+
+/// What the name of such a relation begins with.
+pub(crate) const MARK: &str = "\u{1}chart ";
+/// The argument that names a dashboard by which the caller may see the chart.
+pub const DASHBOARD: &str = "dashboard";
+
+/// Makes a call ready to be planned: its parameters get types. Answers the OID of the chart that it names, if it does.
+///
+/// # Errors
+/// 42883, 42704.
+pub fn prepare(ctx: &QueryContext, path: &[String], factor: &mut TableFactor) -> Result<Option<u32>> {
+    let Some(mut call) = Call::of(factor)? else { return Ok(None) };
+    let chart = match &call.source {
+        Source::Name(name) if !name.starts_with(MARK) => {
+            Some(Object::load(&find(ctx, path, ObjectKind::Chart, name)?)?)
+        }
+        Source::Name(_) | Source::Query(_) => None,
+    };
+    for (name, value) in &mut call.arguments {
+        if matches!(value, Expr::Value(value) if matches!(value.value, Value::Placeholder(_))) {
+            let parameter = chart.iter().flat_map(Object::parameters).find(|parameter| parameter.name == *name);
+            *value = cast_argument(value.clone(), parameter.map_or("text", |parameter| &parameter.ty))?;
+        }
+    }
+    if chart.is_some() {
+        let mut printed = call.clone().selected("*")?;
+        // sqlparser prints a plain literal that has a quote behind a backslash as one that ends there.
+        let _: ControlFlow<()> = walk::expressions_mut(&mut printed, |expr| {
+            chart_call::string(expr).into_iter().for_each(|text| *expr = chart_call::text(&text));
+            ControlFlow::Continue(())
+        });
+        call.source = Source::Name(format!("{MARK}{printed}"));
+    }
+    *factor = match factor {
+        TableFactor::Function { lateral: true, .. } => TableFactor::Derived {
+            lateral: true,
+            alias: Some(call.alias.clone()),
+            subquery: Box::new(call.selected("*")?),
+            sample: None,
+        },
+        _ => call.factor(),
+    };
+    Ok(chart.map(|chart| chart.def.id.0))
+}
+
+/// The view that a call stands for, and its query. Anybody can write such a name: all is checked here.
+///
+/// # Errors
+/// 42704, 42501, 22023.
+pub(crate) fn view(
+    ctx: &Arc<QueryContext>,
+    path: &[String],
+    reader: &Identity,
+    call: &str,
+) -> Result<(ViewDef, Query)> {
+    let Some(Call { source: Source::Name(name), mut arguments, lines, alias: _ }) =
+        Call::alone_in(&parser::query(call)?)?
+    else {
+        return Err(chart_call::usage("chart"));
+    };
+    let def = find(ctx, path, ObjectKind::Chart, &name)?;
+    let by =
+        arguments.extract_if(.., |(name, _)| name == DASHBOARD).last().and_then(|(_, name)| chart_call::string(&name));
+    match by
+        .map(|name| find(ctx, path, ObjectKind::Dashboard, &name))
+        .transpose()?
+        .filter(|by| by.named.contains(&def.id.0))
+    {
+        Some(by) => authorize(reader, Action::UseObject(&by))
+            .and(authorize(&ctx.identity_of(by.owner)?, Action::UseObject(&def))),
+        None => authorize(reader, Action::UseObject(&def)),
+    }?;
+    for (_, value) in arguments.iter().filter(|(_, value)| chart_call::constant(value).is_none()) {
+        plan_expr(ctx, value, &DFSchema::empty())?;
+    }
+    let view = ViewDef {
+        id: ViewId(def.id.0),
+        schema: def.schema,
+        name: def.name.clone(),
+        owner: def.owner,
+        query: String::new(),
+        search_path: def.search_path.clone(),
+        columns: Vec::new(),
+        depends_on: def.reads.clone(),
+        comment: None,
+        column_comments: Vec::new(),
+    };
+    Ok((view, Object::load(&def)?.bound(arguments, lines)?))
+}
+
+fn find(ctx: &QueryContext, path: &[String], kind: ObjectKind, name: &str) -> Result<Arc<ObjectDef>> {
+    let found = split_name(name).and_then(|name| find_in(ctx, path, kind, &name)).map(|mut all| all.remove(0));
+    found.map_err(|e| if name.to_lowercase().contains("select ") { chart_call::usage("chart") } else { e })
+}

@@ -1,0 +1,285 @@
+//! Runs a plan and streams its rows, under cancel and deadline.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, RecordBatch};
+use arrow::compute::{CastOptions, cast, cast_with_options};
+use arrow::datatypes::{DataType, FieldRef, Schema};
+use datafusion::common::ParamValues;
+use datafusion::common::metadata::ScalarAndMetadata;
+use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::datasource::source_as_provider;
+use datafusion::execution::session_state::SessionState;
+use datafusion::logical_expr::expr_rewriter::unnormalize_cols;
+use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder};
+use datafusion::physical_plan::{ExecutionPlan, SendableRecordBatchStream, execute_stream};
+use datafusion::scalar::ScalarValue;
+use futures::{StreamExt, TryStreamExt};
+use sightline_context::answer::RowStream;
+use sightline_context::error::from_datafusion;
+use sightline_context::query::QueryContext;
+use sightline_context::session_handle::SessionHandle;
+use sightline_passes::optimize::cooperative::add_yield_points;
+use sightline_passes::walk::WalkNested;
+use sightline_scan::table::Table;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result};
+use sightline_types::sql_type::SqlType;
+
+use crate::relation::as_of::PastTable;
+use crate::runtime::{self, Parallelism};
+use crate::{Planned, PlannerRuntime};
+
+/// Runs a plan: optimises, makes it physical, and streams. Rows come as `columns` say (see `Answer::Rows`).
+///
+/// # Errors
+/// 57014 once the statement is cancelled or `statement_timeout` is over, also from the stream.
+pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarValue>) -> Result<RowStream> {
+    let results = &PlannerRuntime::of(&ctx.database).results;
+    let known = planned.optimized.map(|number| results.find(number, &planned.plan, &parameters));
+    let gathering = match known {
+        Some(Ok(rows)) => return Ok(rows),
+        Some(Err(gathering)) => gathering,
+        None => None,
+    };
+    let Planned { plan, columns, optimized, allowed: _, parameters: _ } = planned;
+    let running = physical(ctx, plan, &columns, optimized.is_some(), parameters);
+    let (physical, task) = ctx.limits.race(running).await??;
+    let rows = execute_stream(physical, task).map_err(from_datafusion)?;
+    let rows = stream(rows, columns, ctx.limits.clone());
+    Ok(match gathering {
+        Some(gathering) => results.gathered(gathering, rows),
+        None => rows,
+    })
+}
+
+/// The optimised plan, and the physical one as DataFusion displays it, for EXPLAIN; with `analyze` it has been run, and
+/// has its metrics.
+///
+/// # Errors
+/// As [`run`].
+pub async fn explain(
+    ctx: &Arc<QueryContext>,
+    planned: Planned,
+    parameters: Vec<ScalarValue>,
+    analyze: bool,
+) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>)> {
+    let kept = planned.optimized.is_some();
+    let running = optimized(ctx, planned.plan, &planned.columns, kept, parameters);
+    let (optimized, physical, task) = ctx.limits.race(running).await??;
+    if analyze {
+        let mut rows = execute_stream(add_yield_points(physical.clone()).map_err(from_datafusion)?, task)
+            .map_err(from_datafusion)?;
+        while ctx.limits.race(rows.try_next()).await?.map_err(from_datafusion)?.is_some() {}
+    }
+    Ok((optimized, physical))
+}
+
+/// The optimised plan and the physical one; with `kept` it is optimised but for the values of its parameters.
+async fn optimized(
+    ctx: &Arc<QueryContext>,
+    plan: LogicalPlan,
+    columns: &[Column],
+    kept: bool,
+    parameters: Vec<ScalarValue>,
+) -> Result<(LogicalPlan, Arc<dyn ExecutionPlan>, Arc<datafusion::execution::TaskContext>)> {
+    let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
+    let optimized = match (kept, parameters.is_empty()) {
+        (false, _) => {
+            let plan = with_parameters(shown_names(ctx, plan, columns)?, parameters)?;
+            sightline_context::query::run_blocking(ctx.long, || ready.state.optimize(&plan)).map_err(from_datafusion)?
+        }
+        (true, true) => plan,
+        (true, false) => {
+            let plan = with_parameters(plan, parameters)?;
+            ready.simplifier.optimize(plan, &ready.state, |_, _| {}).map_err(from_datafusion)?
+        }
+    };
+    let optimized = crate::subquery::limit_expr::computed(ctx, optimized).await?;
+    let parallelism = match ctx.settings.get("force_parallel_mode") {
+        Some("regress") => Parallelism::Regress,
+        Some("on") => Parallelism::Parallel,
+        _ if is_small(ctx, &optimized, &ready.state) => Parallelism::Serial,
+        _ => Parallelism::Parallel,
+    };
+    let ready = PlannerRuntime::of(&ctx.database).ready(&ctx.settings, parallelism);
+    let physical =
+        ready.state.query_planner().create_physical_plan(&optimized, &ready.state).await.map_err(from_datafusion)?;
+    let task = ready.task(&ctx.memory, PlannerRuntime::of(&ctx.database).runtime())?;
+    Ok((optimized, physical, task))
+}
+
+async fn physical(
+    ctx: &Arc<QueryContext>,
+    plan: LogicalPlan,
+    columns: &[Column],
+    kept: bool,
+    parameters: Vec<ScalarValue>,
+) -> Result<(Arc<dyn ExecutionPlan>, Arc<datafusion::execution::TaskContext>)> {
+    let (_, physical, task) = Box::pin(optimized(ctx, plan, columns, kept, parameters)).await?;
+    Ok((add_yield_points(physical).map_err(from_datafusion)?, task))
+}
+
+fn with_parameters(plan: LogicalPlan, parameters: Vec<ScalarValue>) -> Result<LogicalPlan> {
+    if parameters.is_empty() {
+        return Ok(plan);
+    }
+    let values = parameters.into_iter().map(|value| ScalarAndMetadata { value, metadata: None }).collect();
+    crate::subquery::materialized_cte::with_parameters(plan, &ParamValues::List(values)).map_err(from_datafusion)
+}
+
+/// Columns of a `reg*` type leave as names, vectors as their items. `told` are the columns that the client was told of.
+fn shown_names(ctx: &Arc<QueryContext>, plan: LogicalPlan, told: &[Column]) -> Result<LogicalPlan> {
+    // Rows of a subquery are told to nobody: the query around it goes on with their numbers.
+    if told.is_empty() || !is_shown_otherwise(&plan) && told.iter().all(|c| printer(&c.ty).is_none()) {
+        return Ok(plan);
+    }
+    let type_of = |n: usize, field: &FieldRef| match told.get(n).map(|c| &c.ty) {
+        Some(ty) if printer(ty).is_some() || *ty == SqlType::Oid => ty.clone(),
+        _ => SqlType::of_field(field),
+    };
+    let schema = plan.schema().clone();
+    let origins = crate::output_columns::origins(ctx, &plan);
+    let exprs = schema
+        .columns()
+        .into_iter()
+        .zip(schema.fields())
+        .enumerate()
+        .map(|(n, (column, field))| match printed_by(origins.get(n).copied().flatten(), &type_of(n, field)) {
+            Some(name) => match sightline_context::registry::bind_function(ctx, &name) {
+                Some(function) => Ok(function.call(vec![Expr::Column(column)]).alias(field.name())),
+                None => Err(Error::internal(format!("function {name} is missing"))),
+            },
+            None => Ok(Expr::Column(column)),
+        })
+        .collect::<Result<Vec<_>>>()?;
+    LogicalPlanBuilder::from(plan).project(exprs).and_then(|b| b.build()).map_err(from_datafusion)
+}
+
+/// Whether a column may leave in another form than it is held in, which a function of the session makes.
+pub(crate) fn is_shown_otherwise(plan: &LogicalPlan) -> bool {
+    let mut types = plan.schema().fields().iter().map(|f| SqlType::of_field(f));
+    types.any(|ty| printer(&ty).is_some() || is_numbers(&ty))
+}
+
+/// What an `int2vector` or `oidvector` is held as.
+fn is_numbers(ty: &SqlType) -> bool {
+    matches!(ty, SqlType::Array(item) if matches!(**item, SqlType::SmallInt | SqlType::Oid))
+}
+
+/// The function that prints a column, which is of the catalog if `origin` says so.
+fn printed_by(origin: Option<(u32, i16)>, ty: &SqlType) -> Option<String> {
+    let vector = origin.is_some_and(|(table, number)| sightline_context::catalog::is_vector(table, number));
+    if vector && is_numbers(ty) { Some("vector_out".to_string()) } else { printer(ty) }
+}
+
+/// The function that prints a type whose values are numbers and leave as names.
+pub(crate) fn printer(ty: &SqlType) -> Option<String> {
+    match ty {
+        SqlType::Reg(kind) => Some(format!("{}_out", kind.name())),
+        SqlType::Array(item) => match **item {
+            SqlType::Reg(kind) => Some(format!("{}[]_out", kind.name())),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Whether the plan reads so few rows that one partition is faster.
+fn is_small(ctx: &QueryContext, plan: &LogicalPlan, state: &SessionState) -> bool {
+    let given = ctx.given.iter().map(|g| g.rows()).sum::<u64>();
+    read_rows(plan, state, &mut HashSet::new()).is_ok_and(|rows| rows + given < runtime::SMALL_ROWS as u64)
+}
+
+/// How many rows its tables have; a query that is read several times counts once.
+fn read_rows(plan: &LogicalPlan, state: &SessionState, seen: &mut HashSet<usize>) -> datafusion::common::Result<u64> {
+    let mut rows = 0_u64;
+    plan.apply_nested(|node| {
+        if let LogicalPlan::TableScan(scan) = node
+            && let Ok(provider) = source_as_provider(&scan.source)
+        {
+            if let Some(table) = (provider.as_ref() as &dyn std::any::Any).downcast_ref::<Table>() {
+                let all = table.snapshot().rows();
+                // To look at zone maps takes a while, too.
+                let many = all >= runtime::SMALL_ROWS as u64 && !scan.filters.is_empty();
+                rows += match many {
+                    true => table.rows_left(state, &unnormalize_cols(scan.filters.iter().cloned()))?,
+                    false => all,
+                };
+            } else if let Some(table) = provider.downcast_ref::<PastTable>() {
+                rows += table.rows();
+            } else if let Some(inner) = crate::subquery::materialized_cte::inside(provider.as_ref())
+                && seen.insert(std::ptr::from_ref(inner) as usize)
+            {
+                rows += read_rows(inner, state, seen)?;
+            }
+        }
+        Ok(TreeNodeRecursion::Continue)
+    })?;
+    Ok(rows)
+}
+
+fn stream(rows: SendableRecordBatchStream, columns: Arc<[Column]>, limits: SessionHandle) -> RowStream {
+    Box::pin(futures::stream::unfold(Some((rows, limits)), move |state| {
+        let columns = columns.clone();
+        async move {
+            let (mut rows, limits) = state?;
+            let next = match limits.race(rows.next()).await {
+                Ok(Some(Ok(batch))) => conform(&batch, &columns),
+                Ok(Some(Err(e))) => Err(from_datafusion(e)),
+                Ok(None) => return None,
+                Err(e) => Err(e),
+            };
+            let rest = next.is_ok().then_some((rows, limits));
+            Some((next, rest))
+        }
+    }))
+}
+
+/// The batch in its columns' own Arrow types.
+pub fn conform(batch: &RecordBatch, columns: &[Column]) -> Result<RecordBatch> {
+    let arrays =
+        batch.columns().iter().zip(columns).map(|(a, c)| conform_array(a, &c.ty)).collect::<Result<Vec<_>>>()?;
+    let fields = arrays
+        .iter()
+        .zip(columns)
+        .map(|(a, c)| c.ty.field(&c.name, true).with_data_type(a.data_type().clone()))
+        .collect::<Vec<_>>();
+    let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
+    Ok(RecordBatch::try_new_with_options(Arc::new(Schema::new(fields)), arrays, &options)?)
+}
+
+fn conform_array(array: &ArrayRef, ty: &SqlType) -> Result<ArrayRef> {
+    if let DataType::Dictionary(_, values) = array.data_type() {
+        return conform_array(&cast(array, values)?, ty);
+    }
+    let wanted = ty.arrow();
+    let keep = match ty {
+        SqlType::Numeric(_) => array.data_type().is_decimal() || *array.data_type() == wanted,
+        SqlType::Reg(_) | SqlType::Void => true,
+        // Rows are shown as they are, by what their fields say.
+        SqlType::Composite(_) | SqlType::Text if matches!(array.data_type(), DataType::Struct(_)) => true,
+        SqlType::Array(_) if printer(ty).is_some() => true,
+        _ => *array.data_type() == wanted,
+    };
+    if keep {
+        return Ok(array.clone());
+    }
+    if let (DataType::List(_), Some(item)) =
+        (array.data_type(), sightline_passes::coerce::element_types::item_field(&wanted))
+        && let Some(body) =
+            sightline_passes::datatype::numeric::cast_body(array.data_type(), &ty.field("", true).into())
+        && *item.data_type() == sightline_functions::numeric::NUMERIC
+    {
+        return body(std::slice::from_ref(array)).map_err(from_datafusion);
+    }
+    let strict = CastOptions { safe: false, ..CastOptions::default() };
+    Ok(cast_with_options(array, &wanted, &strict)?)
+}
+
+/// Runs a plan inside another statement: rows as DataFusion makes them, under the other's limits.
+pub(crate) async fn raw(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<SendableRecordBatchStream> {
+    let (physical, task) = physical(ctx, plan, &[], false, vec![]).await?;
+    execute_stream(physical, task).map_err(from_datafusion)
+}

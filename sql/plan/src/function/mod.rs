@@ -1,0 +1,6 @@
+//! Functions that act on the session or the transaction.
+
+pub(crate) mod advisory_lock;
+pub(crate) mod sequences;
+pub(crate) mod sleep;
+pub(crate) mod transaction_time;

@@ -1,0 +1,388 @@
+//! From a parsed query to a plan that runs: names, PostgreSQL's meaning, DataFusion's planner and optimizer.
+//!
+//! A query passes through here as follows:
+//!
+//! 1. [`rewrite`] says in DataFusion's terms what PostgreSQL means: column names, `integer` literals, `reg*` casts.
+//! 2. DataFusion's planner makes a logical plan; [`provider`] tells it what names stand for, in one snapshot of one
+//!    tenant; `type_names` the types, `numeric_promotion` those of numbers.
+//! 3. The plans of queries that come again are `plans`, and so may be their `results`.
+//! 4. `run()` puts parameters in, optimises (`cast_semantics` is an analyzer rule of ours among DataFusion's: PostgreSQL's
+//!    text forms, rounding and overflow), makes the plan physical and streams it under cancel and deadline.
+
+pub mod assignment_cast;
+pub mod cache;
+pub mod chart;
+mod datatype;
+pub mod error_position;
+pub mod execute;
+mod function;
+mod output_columns;
+mod pipeline;
+mod provider;
+pub mod relation;
+mod rewrite;
+pub mod runtime;
+mod subquery;
+mod window;
+
+use std::collections::HashMap;
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use arrow::datatypes::{DataType, FieldRef};
+use datafusion::common::DFSchema;
+use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::execution::session_state::SessionState;
+use datafusion::logical_expr::utils::merge_schema;
+use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
+use datafusion::sql::planner::{ParserOptions, PlannerContext, SqlToRel};
+use datafusion::sql::sqlparser::ast;
+use sightline_analysis::ResolvedNames;
+use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::error::from_datafusion;
+use sightline_context::identity::Identity;
+use sightline_context::query::{QueryContext, run_blocking};
+use sightline_context::registry::{self, FunctionFamily, NodeState, Registry};
+use sightline_context::user_types;
+use sightline_passes::coerce::{common_type, result_types};
+use sightline_passes::planner_bypass;
+use sightline_passes::walk::{Walk, WalkNested};
+use sightline_storage::catalog::ViewDef;
+use sightline_storage::catalog::table::COLUMNS_MAX;
+use sightline_syntax::{column_names, walk};
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ObjectId;
+use sightline_types::sql_type::SqlType;
+
+pub use self::assignment_cast::{assignable, assignment_cast, compile, evaluate, unassignable};
+pub use self::cache::plans::{PlanCache, has_time};
+pub use self::datatype::domains::{DomainChecks, VALUE, column_default};
+pub use self::error_position::attach_position;
+pub use self::execute::{conform, explain, run};
+use self::function::{advisory_lock, sequences, sleep};
+use self::relation::join_using;
+pub use self::rewrite::from_functions::table_alias;
+pub use self::runtime::PlannerRuntime;
+use self::subquery::materialized_cte;
+pub use self::subquery::materialized_cte::shared_plans;
+
+/// A planned query.
+#[derive(Clone, Debug)]
+pub struct Planned {
+    /// Placeholders `$1` … still inside.
+    pub plan: LogicalPlan,
+    pub columns: Arc<[Column]>,
+    pub parameters: Vec<SqlType>,
+    /// What it reads may be read.
+    pub allowed: Allowed,
+    /// For a plan that is kept, and optimised already: its number.
+    pub optimized: Option<u64>,
+}
+
+fn parser_options() -> ParserOptions {
+    ParserOptions::new()
+        .with_parse_float_as_decimal(true)
+        .with_map_string_types_to_utf8view(true)
+        .with_support_varchar_with_length(true)
+}
+
+/// Plans a query (SELECT, VALUES, WITH …). `declared` are parameter types the client gave.
+///
+/// # Errors
+/// All that PostgreSQL's analysis finds: 42P01, 42703, 42883, 42803 …; 0A000 for what DataFusion can't plan.
+pub fn plan_query(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
+    run_blocking(ctx.long, || plan_here(ctx, query, declared))
+}
+
+fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
+    let mut query = query.clone();
+    let path = ctx.relation_path();
+    registry::expand_macros(ctx, &path, &mut query)?;
+    user_types::resolve(ctx, &path, &mut query);
+    let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
+        true => sightline_analysis::meanings(ctx, &query, declared),
+        false => ResolvedNames::default(),
+    };
+    rewrite::name_ctids(ctx, &path, &mut query);
+    let learned = rewrite::rewrite(&mut query, &meanings);
+    let count = learned.count.max(declared.len());
+    let known = |n: usize| declared.get(n).cloned().flatten().or_else(|| learned.parameters.get(&(n + 1)).cloned());
+    let fields = (0..count).map(|n| known(n).map(|t| t.field_ref(""))).collect::<Vec<_>>();
+    learned.check()?;
+    let plan = to_plan(ctx, query.clone(), fields, &NameScope::session(ctx))?;
+    let found = found_parameters(&plan)?;
+    if found.iter().any(|(n, _)| known(*n).is_none()) {
+        let told = |n: usize| known(n).or_else(|| found.iter().find(|(m, _)| *m == n).map(|(_, t)| t.clone()));
+        let declared = (0..count).map(told).collect::<Vec<_>>();
+        return plan_rewritten(ctx, query, &declared);
+    }
+    finish_plan(ctx, plan, count, known)
+}
+
+/// Plans a query that [`rewrite`] has been over, with more known of its parameters.
+fn plan_rewritten(ctx: &Arc<QueryContext>, query: ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
+    let fields = declared.iter().map(|t| t.as_ref().map(|t| t.field_ref(""))).collect();
+    let plan = to_plan(ctx, query, fields, &NameScope::session(ctx))?;
+    finish_plan(ctx, plan, declared.len(), |n| declared.get(n).cloned().flatten())
+}
+
+/// Parameters that `x = ANY ($1)` makes an array of x's type, and those that `coalesce($1, 5)` and its kin give the type of
+/// what they stand among, by number from 0.
+fn found_parameters(plan: &LogicalPlan) -> Result<Vec<(usize, SqlType)>> {
+    let mut found = Vec::new();
+    let parts = materialized_cte::parts(plan).map_err(from_datafusion)?;
+    let looked = parts.iter().try_for_each(|part| {
+        part.apply_nested(|node| {
+            let schema = merge_schema(&node.inputs());
+            node.apply_expressions(|expr| {
+                expr.apply(|e| {
+                    if let Expr::ScalarFunction(call) = e
+                        && let [item, Expr::Placeholder(array)] = call.args.as_slice()
+                        && (call.func.name().starts_with("any_") || call.func.name().starts_with("all_"))
+                        && let Ok(n) = array.id.trim_start_matches('$').parse::<usize>()
+                        && let Ok((_, field)) = item.to_field(&schema)
+                    {
+                        let item = match SqlType::of_field(&field) {
+                            // Of any length, and with blanks that do not count beside it.
+                            SqlType::Char(_) => SqlType::Varchar(None),
+                            other => other,
+                        };
+                        found.push((n - 1, SqlType::Array(Box::new(item))));
+                    }
+                    found.extend(common_type::parameters(e, &schema));
+                    Ok(TreeNodeRecursion::Continue)
+                })
+            })
+        })
+        .map(drop)
+    });
+    looked.map_err(from_datafusion)?;
+    Ok(found)
+}
+
+/// The most columns of a result: two of the widest tables side by side (PostgreSQL's limit is 1664).
+const TARGETS_MAX: usize = 2 * COLUMNS_MAX;
+
+fn finish_plan(
+    ctx: &Arc<QueryContext>,
+    plan: LogicalPlan,
+    count: usize,
+    known: impl Fn(usize) -> Option<SqlType>,
+) -> Result<Planned> {
+    if plan.schema().fields().len() > TARGETS_MAX {
+        let message = format!("target lists can have at most {TARGETS_MAX} entries");
+        return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
+    }
+    let parameters = parameter_types(&plan, count, known)?;
+    let fresh = plan.clone();
+    let plan = analyzed(ctx, plan, count > 0)?;
+    let columns = output_columns(ctx, &plan, &fresh);
+    // Each relation was checked when its name was looked up.
+    let allowed = authorize(&ctx.identity, Action::OwnSession)?;
+    Ok(Planned { plan, columns, parameters, allowed, optimized: None })
+}
+
+/// The plan with types coerced, so that its columns have the types they will have. Parameters without a type yet can
+/// stand in the way: then the types are those of the bare plan.
+fn analyzed(ctx: &Arc<QueryContext>, plan: LogicalPlan, parameters: bool) -> Result<LogicalPlan> {
+    let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
+    let analyzer = ready.state.analyzer();
+    match analyzer.execute_and_check(plan.clone(), ready.state.config_options(), |_, _| {}) {
+        Ok(plan) => Ok(plan),
+        Err(_) if parameters => Ok(plan),
+        Err(e) => Err(from_datafusion(e)),
+    }
+}
+
+/// How a query looks names up, and in whose name it reads.
+struct NameScope {
+    /// How many views deep.
+    depth: usize,
+    pub(crate) search_path: Vec<String>,
+    reader: Identity,
+}
+
+impl NameScope {
+    fn session(ctx: &QueryContext) -> NameScope {
+        NameScope { depth: 0, search_path: ctx.relation_path(), reader: ctx.identity.clone() }
+    }
+
+    fn view(ctx: &QueryContext, view: &ViewDef, depth: usize) -> Result<NameScope> {
+        Ok(NameScope { depth, search_path: view.search_path.clone(), reader: ctx.identity_of(view.owner)? })
+    }
+
+    fn provider<'a>(&self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
+        let NameScope { depth, search_path, reader } = self;
+        provider::Provider {
+            ctx,
+            state,
+            depth: *depth,
+            search_path: search_path.clone(),
+            reader: reader.clone(),
+            parameters: Vec::new(),
+        }
+    }
+}
+
+fn to_plan(
+    ctx: &Arc<QueryContext>,
+    query: ast::Query,
+    parameters: Vec<Option<FieldRef>>,
+    reading: &NameScope,
+) -> Result<LogicalPlan> {
+    let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
+    let provider = provider::Provider { parameters: parameters.clone(), ..reading.provider(ctx, &ready.state) };
+    let planner = SqlToRel::new_with_options(&provider, parser_options());
+    let mut context = PlannerContext::new().with_prepare_param_data_types(parameters);
+    let asked = join_using::asked(&query);
+    let statement = ast::Statement::Query(Box::new(planner_bypass::marked(query)));
+    let plan = planner.sql_statement_to_plan_with_context(statement, &mut context).map_err(from_datafusion)?;
+    join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
+    let plan = materialized_cte::resolved(plan, &ctx.limits, &|plan| {
+        join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
+        let parameters = !plan.get_parameter_names().map_err(from_datafusion)?.is_empty();
+        analyzed(ctx, pipeline::apply_pg_semantics(ctx, plan)?, parameters)
+    });
+    pipeline::apply_pg_semantics(ctx, plan.map_err(from_datafusion)?)
+}
+
+/// Whether the tenant has types of its own, for which a plan is looked through.
+fn has_types(ctx: &QueryContext) -> bool {
+    !ctx.snapshot.catalog.types.is_empty()
+}
+
+/// The session's style, which knows what time it is.
+pub fn style_now(ctx: &QueryContext) -> sightline_types::codec::Style {
+    sightline_types::codec::Style { now_us: Some(ctx.now_us), ..ctx.settings.style().clone() }
+}
+
+/// The plan of a view's query, its columns under the view's names.
+fn plan_view(ctx: &Arc<QueryContext>, view: &Arc<ViewDef>, depth: usize) -> Result<LogicalPlan> {
+    let query = sightline_syntax::parser::query(&view.query)?;
+    // That of an object names only the object.
+    if ctx.snapshot.catalog.object(ObjectId(view.id.0)).is_none() {
+        sightline_context::catalog::object_view::check_unhidden(ctx, view, &query)?;
+    }
+    let plan = plan_as_owner(ctx, view, query, Vec::new(), depth)?;
+    let exprs = plan
+        .schema()
+        .columns()
+        .into_iter()
+        .zip(&view.columns)
+        .map(|(column, (name, _))| Expr::Column(column).alias(name))
+        .collect::<Vec<_>>();
+    datafusion::logical_expr::LogicalPlanBuilder::from(plan)
+        .project(exprs)
+        .and_then(|b| b.build())
+        .map_err(from_datafusion)
+}
+
+/// The plan of a query with the names and the rights of a view.
+fn plan_as_owner(
+    ctx: &Arc<QueryContext>,
+    view: &ViewDef,
+    mut query: ast::Query,
+    parameters: Vec<Option<FieldRef>>,
+    depth: usize,
+) -> Result<LogicalPlan> {
+    if has_time(&query) {
+        ctx.timed.store(true, Ordering::Relaxed);
+    }
+    registry::expand_macros(ctx, &view.search_path, &mut query)?;
+    user_types::resolve(ctx, &view.search_path, &mut query);
+    let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
+        true => sightline_analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),
+        false => ResolvedNames::default(),
+    };
+    rewrite::name_ctids(ctx, &view.search_path, &mut query);
+    let learned = rewrite::rewrite_view(&mut query, &view.name, &meanings);
+    learned.check()?;
+    to_plan(ctx, query, parameters, &NameScope::view(ctx, view, depth)?)
+}
+
+fn parameter_types(plan: &LogicalPlan, count: usize, known: impl Fn(usize) -> Option<SqlType>) -> Result<Vec<SqlType>> {
+    let mut found = HashMap::new();
+    for part in materialized_cte::parts(plan).map_err(from_datafusion)? {
+        for (name, field) in part.get_parameter_fields().map_err(from_datafusion)? {
+            let known: &mut Option<FieldRef> = found.entry(name).or_default();
+            *known = known.take().or(field);
+        }
+    }
+    let of = |n: usize| {
+        known(n).unwrap_or_else(|| match found.get(&format!("${}", n + 1)) {
+            Some(Some(field)) if *field.data_type() != DataType::Null => SqlType::of_field(field),
+            _ => SqlType::Text,
+        })
+    };
+    Ok((0..count).map(of).collect())
+}
+
+/// The columns a client sees. `fresh` is the plan before its types were coerced.
+fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -> Arc<[Column]> {
+    let schema = plan.schema();
+    let origins = output_columns::origins(ctx, plan);
+    schema
+        .fields()
+        .iter()
+        .enumerate()
+        .map(|(n, field)| {
+            let origin = origins.get(n).copied().flatten().or_else(|| output_columns::disguised(fresh, n));
+            let (table, number) = origin.unwrap_or((0, 0));
+            let ty = match sightline_context::catalog::is_vector(table, number) {
+                true => SqlType::Text,
+                false => result_types::result_type(fresh, n, SqlType::of_field(field)),
+            };
+            Column { name: column_names::unhide(field.name()).to_string(), ty, table, number }
+        })
+        .collect()
+}
+
+/// Plans one expression over the columns of `schema`, e.g. a DEFAULT (empty schema) or a CHECK.
+///
+/// # Errors
+/// As [`plan_query`]; 0A000 for a subquery, 42803 for an aggregate.
+pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -> Result<Expr> {
+    let mut expr = expr.clone();
+    user_types::resolve(ctx, &ctx.relation_path(), &mut expr);
+    rewrite::rewrite_expr(&mut expr).check()?;
+    let mut subquery = false;
+    let _: ControlFlow<()> = walk::expressions(&expr, |e| {
+        subquery |= matches!(e, ast::Expr::Subquery(_) | ast::Expr::Exists { .. } | ast::Expr::InSubquery { .. });
+        ControlFlow::Continue(())
+    });
+    if subquery {
+        return Err(Error::unsupported("cannot use subquery in this expression"));
+    }
+    let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
+    // Defaults and checks are stored SQL, as views are.
+    let provider = NameScope { depth: 1, ..NameScope::session(ctx) }.provider(ctx, &ready.state);
+    let planner = SqlToRel::new_with_options(&provider, parser_options());
+    let planned = planner.sql_to_expr(expr, schema, &mut PlannerContext::new()).map_err(from_datafusion)?;
+    let planned = pipeline::apply_pg_semantics_to_expr(ctx, planned, schema)?;
+    let mut aggregate = false;
+    Walk::apply(&planned, |e: &Expr| {
+        aggregate |= matches!(e, Expr::AggregateFunction(_) | Expr::WindowFunction(_));
+        Ok(TreeNodeRecursion::Continue)
+    })
+    .map_err(from_datafusion)?;
+    if aggregate {
+        return Err(Error::new(SqlState::GROUPING_ERROR, "aggregate functions are not allowed in this expression"));
+    }
+    Ok(planned)
+}
+
+/// Registers the planner's state and the functions that it implements itself.
+pub fn register(registry: &mut Registry) {
+    registry.add(NodeState::new(PlannerRuntime::new));
+    registry.add(FunctionFamily {
+        argument_type: |name, _| sleep::argument(name),
+        ..FunctionFamily::new(sleep::NAMES, sleep::function)
+    });
+    registry.add(FunctionFamily {
+        argument_type: advisory_lock::argument,
+        ..FunctionFamily::new(advisory_lock::NAMES, advisory_lock::function)
+    });
+    registry.add(FunctionFamily::new(sequences::NAMES, sequences::function));
+}

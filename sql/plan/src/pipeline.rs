@@ -1,0 +1,109 @@
+//! The passes that give DataFusion's logical plan PostgreSQL's semantics, in the order in which they run.
+//!
+//! One list drives both whole plans and lone expressions (defaults, checks). At level `trace` each finished pass is
+//! logged by name, without the plan, whose literals may be secret.
+
+use std::sync::Arc;
+
+use datafusion::common::{DFSchema, Result};
+use datafusion::logical_expr::{Expr, LogicalPlan};
+use sightline_context::error::from_datafusion;
+use sightline_context::query::QueryContext;
+use sightline_functions::error::to_datafusion;
+use sightline_passes::coerce::{common_type, element_types, numeric_promotion, unknown_literals};
+use sightline_passes::datatype::{bpchar, comparison_keys, enums, intervals, json};
+use sightline_passes::lower::{distinct_on, grouping_sets, set_operations, subquery_order};
+use sightline_passes::workaround::unnest_dependencies;
+use tracing::trace;
+
+use crate::datatype::{reg_types, row_values};
+use crate::function::sequences;
+use crate::relation::join_using;
+use crate::subquery::{correlated, lateral};
+use crate::{has_types, style_now, window};
+
+type PlanRule = fn(&Arc<QueryContext>, LogicalPlan) -> Result<LogicalPlan>;
+type ExprRule = fn(&QueryContext, Expr, &DFSchema) -> Result<Expr>;
+
+/// One named step.
+struct Pass {
+    name: &'static str,
+    plan: PlanRule,
+    /// The same step for a lone expression, if it concerns expressions.
+    expr: Option<ExprRule>,
+    applies: fn(&QueryContext) -> bool,
+}
+
+impl Pass {
+    const fn new(name: &'static str, plan: PlanRule) -> Pass {
+        Pass { name, plan, expr: None, applies: |_| true }
+    }
+
+    const fn with_expr(self, expr: ExprRule) -> Pass {
+        Pass { expr: Some(expr), ..self }
+    }
+
+    const fn only_if(self, applies: fn(&QueryContext) -> bool) -> Pass {
+        Pass { applies, ..self }
+    }
+}
+
+const PASSES: &[Pass] = &[
+    Pass::new("merge_using_columns", |_, plan| join_using::merge_using_columns(plan)),
+    Pass::new("project_grouping_sets", |_, plan| grouping_sets::project_grouping_sets(plan)),
+    Pass::new("project_distinct_on", |_, plan| distinct_on::project_distinct_on(plan)),
+    Pass::new("inherit_subquery_order", |_, plan| subquery_order::inherit_subquery_order(plan)),
+    Pass::new("annotate_element_types", |_, plan| element_types::annotate_element_types(plan)),
+    Pass::new("resolve_reg_types", reg_types::resolve_reg_types),
+    Pass::new("resolve_enums", |_, plan| enums::resolve_enums(plan).and_then(element_types::annotate_element_types))
+        .with_expr(|_, expr, schema| enums::resolve_enums_in(expr, schema))
+        .only_if(has_types),
+    Pass::new("check_common_types", |_, plan| common_type::check(&plan).map(|()| plan))
+        .with_expr(|_, expr, schema| common_type::check_in(&expr, schema).map(|()| expr)),
+    // Runs after the enum pass, which must see literals while they are still untyped.
+    Pass::new("coerce_unknown_literals", |_, plan| unknown_literals::coerce_unknown_literals(plan))
+        .with_expr(|_, expr, schema| unknown_literals::coerce_unknown_literals_in(expr, schema)),
+    Pass::new("resolve_common_types", |_, plan| common_type::resolve_common_types(plan))
+        .with_expr(|_, expr, schema| common_type::resolve_common_types_in(expr, schema)),
+    Pass::new("count_set_duplicates", |_, plan| set_operations::count_set_duplicates(plan)),
+    Pass::new("resolve_intervals", |ctx, plan| intervals::resolve_intervals(plan, &style_now(ctx)))
+        .with_expr(|ctx, expr, schema| intervals::resolve_intervals_in(expr, schema, &style_now(ctx))),
+    Pass::new("promote_numbers", |_, plan| numeric_promotion::promote_numbers(plan))
+        .with_expr(|_, expr, schema| numeric_promotion::promote_numbers_in(expr, schema)),
+    Pass::new("rewrite_row_null_tests", |_, plan| row_values::rewrite_row_null_tests(plan)),
+    Pass::new("resolve_json_types", |_, plan| json::resolve_json_types(plan))
+        .with_expr(|_, expr, schema| json::resolve_json_types_in(expr, schema)),
+    Pass::new("trim_bpchar", |_, plan| bpchar::trim_bpchar(plan))
+        .with_expr(|_, expr, schema| bpchar::trim_bpchar_in(expr, schema)),
+    Pass::new("add_comparison_keys", |_, plan| comparison_keys::add_comparison_keys(plan))
+        .with_expr(|_, expr, schema| comparison_keys::add_comparison_keys_in(expr, schema)),
+    Pass::new("lower_window_frames", |ctx, plan| window::lower_window_frames(plan, ctx)),
+    Pass::new("draw_sequences_after_sorts", |_, plan| sequences::draw_sequences_after_sorts(plan)),
+    // Runs before subqueries become functions, which hides their plans, and again because LATERAL adds unnests.
+    Pass::new("clear_unnest_dependencies", |_, plan| unnest_dependencies::clear_unnest_dependencies(plan)),
+    Pass::new("lower_lateral_joins", |ctx, plan| lateral::rewrite(ctx, plan).map_err(to_datafusion)),
+    Pass::new("clear_unnest_dependencies", |_, plan| unnest_dependencies::clear_unnest_dependencies(plan)),
+    Pass::new("lower_correlated_subqueries", |ctx, plan| correlated::rewrite(ctx, plan).map_err(to_datafusion)),
+];
+
+/// Runs all passes over a plan that comes from DataFusion's SQL planner.
+pub(crate) fn apply_pg_semantics(
+    ctx: &Arc<QueryContext>,
+    mut plan: LogicalPlan,
+) -> sightline_types::error::Result<LogicalPlan> {
+    for pass in PASSES.iter().filter(|pass| (pass.applies)(ctx)) {
+        plan = (pass.plan)(ctx, plan).map_err(from_datafusion)?;
+        trace!(pass = pass.name, "ran");
+    }
+    Ok(plan)
+}
+
+/// Runs the passes that concern expressions over one that reads the columns of `schema`.
+pub(crate) fn apply_pg_semantics_to_expr(
+    ctx: &QueryContext,
+    expr: Expr,
+    schema: &DFSchema,
+) -> sightline_types::error::Result<Expr> {
+    let mut rules = PASSES.iter().filter(|pass| (pass.applies)(ctx)).filter_map(|pass| pass.expr);
+    rules.try_fold(expr, |expr, rule| rule(ctx, expr, schema)).map_err(from_datafusion)
+}

@@ -1,0 +1,263 @@
+//! What DataFusion's planner asks for: relations, functions, types, all seen from one statement of one tenant.
+
+use std::sync::Arc;
+
+use arrow::array::ArrayRef;
+use arrow::datatypes::{DataType, FieldRef, SchemaRef};
+use datafusion::catalog::TableFunctionArgs;
+use datafusion::common::config::ConfigOptions;
+use datafusion::common::{Column, DFSchema, Result, TableReference, plan_err};
+use datafusion::datasource::cte_worktable::CteWorkTable;
+use datafusion::datasource::provider_as_source;
+use datafusion::execution::session_state::SessionState;
+use datafusion::logical_expr::planner::{ContextProvider, ExprPlanner, RelationPlanner, TypePlanner};
+use datafusion::logical_expr::simplify::SimplifyContext;
+use datafusion::logical_expr::{
+    AggregateUDF, Expr, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, ScalarUDF, TableSource, WindowUDF,
+};
+use datafusion::optimizer::simplify_expressions::ExprSimplifier;
+use sightline_context::authorize::privileges::unreadable;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::identity::Identity;
+use sightline_context::query::{QueryContext, Relation};
+use sightline_context::resolve;
+use sightline_functions::error;
+use sightline_passes::datatype::type_planner::PgTypePlanner;
+use sightline_passes::datatype::{enum_functions, json};
+use sightline_passes::inline_udf::Kernel;
+use sightline_storage::catalog::ViewDef;
+use sightline_types::ids::ColumnId;
+use sightline_types::privileges::denied;
+
+use crate::chart::named;
+use crate::datatype::{composites, domains, json_populate, row_values};
+use crate::function::{sequences, transaction_time};
+
+/// Views inside views deeper than this are an error: a view can't contain itself, but its text may be replaced.
+const VIEW_DEPTH_MAX: usize = 64;
+
+/// One statement's view of names.
+pub(crate) struct Provider<'a> {
+    pub ctx: &'a Arc<QueryContext>,
+    pub state: &'a SessionState,
+    /// How many views deep.
+    pub depth: usize,
+    /// Where names without a schema are looked up: the session's `search_path`, or that of the view being planned.
+    pub search_path: Vec<String>,
+    /// In whose name relations are read: the session's role, or the owner of the view being planned.
+    pub reader: Identity,
+    /// Those of the statement, which it may hand to a chart.
+    pub parameters: Vec<Option<FieldRef>>,
+}
+
+impl Provider<'_> {
+    /// The relation of this name, if it may be read: whatever a plan reads comes through here.
+    fn relation(&self, name: &TableReference) -> sightline_types::error::Result<Relation> {
+        let parts = match name {
+            TableReference::Bare { table } => vec![table.to_string()],
+            TableReference::Partial { schema, table } => vec![schema.to_string(), table.to_string()],
+            TableReference::Full { catalog, schema, table } => {
+                vec![catalog.to_string(), schema.to_string(), table.to_string()]
+            }
+        };
+        let relation = match self.depth {
+            0 => resolve::find_relation(self.ctx, &self.search_path, &parts),
+            _ => resolve::find_known(self.ctx, &self.search_path, &parts),
+        };
+        let relation = relation.or_else(|e| resolve::or_object(self.ctx, &self.search_path, &parts, e))?;
+        if !resolve::is_ours(name.table()) {
+            authorize(&self.reader, Action::Read(&relation))?;
+        }
+        Ok(relation)
+    }
+
+    fn view(&self, view: &Arc<ViewDef>) -> sightline_types::error::Result<LogicalPlan> {
+        crate::plan_view(self.ctx, view, self.deeper(view)?)
+    }
+
+    fn chart(&self, call: &str) -> sightline_types::error::Result<LogicalPlan> {
+        let (view, query) = named::view(self.ctx, &self.search_path, &self.reader, call)?;
+        sightline_context::catalog::object_view::check_unhidden(self.ctx, &view, &query)?;
+        crate::plan_as_owner(self.ctx, &view, query, self.parameters.clone(), self.deeper(&view)?)
+    }
+
+    fn deeper(&self, view: &ViewDef) -> sightline_types::error::Result<usize> {
+        if self.depth >= VIEW_DEPTH_MAX {
+            return Err(sightline_types::error::Error::new(
+                sightline_types::error::SqlState::STATEMENT_TOO_COMPLEX,
+                format!("views are nested too deeply at \"{}\"", view.name),
+            ));
+        }
+        Ok(self.depth + 1)
+    }
+}
+
+impl ContextProvider for Provider<'_> {
+    fn get_table_source(&self, name: TableReference) -> Result<Arc<dyn TableSource>> {
+        let to_df = error::to_datafusion;
+        if let Some(call) = sightline_files::Call::of_relation(name.table()).filter(|_| name.schema().is_none()) {
+            // The beginnings of the files are read here.
+            let table = sightline_context::query::run_blocking(true, || sightline_files::open(self.ctx, &call))
+                .map_err(to_df)?;
+            return Ok(provider_as_source(table));
+        }
+        if let Some(call) = name.table().strip_prefix(named::MARK) {
+            return Ok(provider_as_source(Arc::new(datafusion::datasource::ViewTable::new(
+                self.chart(call).map_err(to_df)?,
+                None,
+            ))));
+        }
+        if let Some((table, column)) = crate::relation::ctid::asked(&name) {
+            return crate::relation::ctid::added(self.ctx, &self.get_table_source(table)?, column);
+        }
+        if let Some(given) = self.ctx.given_named(name.table()) {
+            return Ok(provider_as_source(given.provider()?));
+        }
+        let relation = self.relation(&name).map_err(to_df)?;
+        let refused = match resolve::is_ours(name.table()) {
+            true => Vec::new(),
+            false => unreadable(&self.reader, &relation),
+        };
+        match relation {
+            Relation::Table(def)
+                if !sightline_context::catalog::provider::is_populated(self.ctx, &def)
+                    && !resolve::is_ours(name.table()) =>
+            {
+                Ok(provider_as_source(sightline_context::catalog::provider::unpopulated(self.ctx, &def)))
+            }
+            Relation::Table(def) => {
+                let written = self.ctx.written.as_ref().filter(|_| resolve::is_written(name.table()));
+                let Some(snapshot) = written.or_else(|| self.ctx.snapshot.tables.get(&def.id)) else {
+                    return plan_err!("table {} has no snapshot", def.name);
+                };
+                let tenant = self.ctx.identity.tenant;
+                let table = self.ctx.database.table(snapshot.clone(), tenant, &self.ctx.memory);
+                // Asked for with the places of its rows.
+                let places = def.columns.len() > snapshot.def.columns.len();
+                let table = if places { table.with_places() } else { table };
+                Ok(provider_as_source(if refused.is_empty() { table } else { table.without(refused) }))
+            }
+            Relation::View(view) => {
+                let plan = guarded(self.view(&view).map_err(to_df)?, &view, &refused)?;
+                let renamed = LogicalPlanBuilder::from(plan).build()?;
+                Ok(provider_as_source(Arc::new(datafusion::datasource::ViewTable::new(renamed, None))))
+            }
+            Relation::Sequence(def) => {
+                Ok(provider_as_source(Arc::new(sequences::SequenceRelation { ctx: self.ctx.clone(), def })))
+            }
+            Relation::System(schema, table) => {
+                match sightline_context::catalog::system_table(self.ctx, schema, &table)? {
+                    Some(provider) => Ok(provider_as_source(provider)),
+                    None => plan_err!("relation {schema}.{table} is not built"),
+                }
+            }
+        }
+    }
+
+    fn get_table_function_source(&self, name: &str, args: Vec<Expr>) -> Result<Arc<dyn TableSource>> {
+        let Some(function) = self.state.table_functions().get(name).cloned() else {
+            return Err(error::to_datafusion(error::undefined_function(name)));
+        };
+        let simplifier = ExprSimplifier::new(
+            SimplifyContext::builder().with_config_options(Arc::clone(self.state.config_options())).build(),
+        );
+        let schema = DFSchema::empty();
+        let args = args
+            .into_iter()
+            .map(|arg| simplifier.coerce(arg, &schema).and_then(|e| simplifier.simplify(e)))
+            .collect::<Result<Vec<_>>>()?;
+        let provider = function.create_table_provider_with_args(TableFunctionArgs::new(&args, self.state))?;
+        Ok(provider_as_source(provider))
+    }
+
+    fn create_cte_work_table(&self, name: &str, schema: SchemaRef) -> Result<Arc<dyn TableSource>> {
+        Ok(provider_as_source(Arc::new(CteWorkTable::new(name, schema))))
+    }
+
+    fn get_expr_planners(&self) -> &[Arc<dyn ExprPlanner>] {
+        self.state.expr_planners()
+    }
+
+    fn get_relation_planners(&self) -> &[Arc<dyn RelationPlanner>] {
+        self.state.relation_planners()
+    }
+
+    fn get_type_planner(&self) -> Option<Arc<dyn TypePlanner>> {
+        Some(Arc::new(PgTypePlanner))
+    }
+
+    fn get_function_meta(&self, name: &str) -> Option<Arc<ScalarUDF>> {
+        if self.depth > 0 && sightline_context::authorize::ISSUERS.contains(&name) {
+            return None;
+        }
+        transaction_time::session_function(self.ctx, name)
+            .or_else(|| enum_functions::find(name))
+            .or_else(|| domains::function(self.ctx, name))
+            .or_else(|| sightline_passes::coerce::recursive_cte_types::function(name))
+            .or_else(|| composites::function(self.ctx, name))
+            .or_else(|| row_values::function(self.ctx, &self.search_path, name))
+            .or_else(|| json::subscripts(name))
+            .or_else(|| json_populate::function(self.ctx, name))
+            .or_else(|| crate::datatype::subscript_assignment::function(name))
+            .or_else(|| sightline_context::registry::bind_function(self.ctx, name))
+            .or_else(|| self.state.scalar_functions().get(name).cloned())
+    }
+
+    fn get_higher_order_meta(&self, name: &str) -> Option<Arc<HigherOrderUDF>> {
+        self.state.higher_order_functions().get(name).cloned()
+    }
+
+    fn get_aggregate_meta(&self, name: &str) -> Option<Arc<AggregateUDF>> {
+        let found =
+            self.state.aggregate_functions().get(name).cloned().map(sightline_passes::datatype::intervals::widened);
+        if crate::has_types(self.ctx) { found.map(sightline_passes::datatype::enums::keeping) } else { found }
+    }
+
+    fn get_window_meta(&self, name: &str) -> Option<Arc<WindowUDF>> {
+        self.state.window_functions().get(name).cloned()
+    }
+
+    fn get_variable_type(&self, _variable_names: &[String]) -> Option<DataType> {
+        None
+    }
+
+    fn options(&self) -> &ConfigOptions {
+        self.state.config_options()
+    }
+
+    fn udf_names(&self) -> Vec<String> {
+        self.state.scalar_functions().keys().cloned().collect()
+    }
+
+    fn higher_order_function_names(&self) -> Vec<String> {
+        self.state.higher_order_functions().keys().cloned().collect()
+    }
+
+    fn udaf_names(&self) -> Vec<String> {
+        self.state.aggregate_functions().keys().cloned().collect()
+    }
+
+    fn udwf_names(&self) -> Vec<String> {
+        self.state.window_functions().keys().cloned().collect()
+    }
+}
+
+/// The view's columns, of which those that may not be read fail once a query needs them.
+fn guarded(plan: LogicalPlan, view: &ViewDef, refused: &[ColumnId]) -> Result<LogicalPlan> {
+    if refused.is_empty() {
+        return Ok(plan);
+    }
+    let fields = plan.schema().iter().map(|(relation, field)| (relation.cloned(), field.clone()));
+    let guarded = |(number, (relation, field)): (u16, (Option<TableReference>, FieldRef))| {
+        let name = field.name().clone();
+        let column = Expr::Column(Column::new(relation, &name));
+        if !refused.contains(&ColumnId(number)) {
+            return column;
+        }
+        let view = view.name.clone();
+        let refuse = move |_: &[ArrayRef]| -> Result<ArrayRef> { Err(error::to_datafusion(denied("view", &view))) };
+        Kernel::call(&format!("unreadable {name}"), field, vec![column], Arc::new(refuse)).alias(name)
+    };
+    let exprs = (1..).zip(fields).map(guarded).collect::<Vec<_>>();
+    LogicalPlanBuilder::from(plan).project(exprs)?.build()
+}

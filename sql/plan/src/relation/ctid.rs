@@ -1,0 +1,149 @@
+//! The system column `ctid`: a row's `_row`, which no flush or compaction changes, in the text form of PostgreSQL's `tid`.
+//!
+//! Blocks and offsets have a fixed number of digits, so that the texts have the order in which the rows came. Rows that the
+//! transaction itself brings get their `_row` at its end: until then they are counted apart, behind all others.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use arrow::array::{ArrayRef, AsArray, StringViewArray};
+use arrow::datatypes::{Int64Type, Schema, SchemaRef};
+use async_trait::async_trait;
+use datafusion::catalog::{Session, TableProvider};
+use datafusion::common::{DFSchema, Result, TableReference, plan_err};
+use datafusion::datasource::{provider_as_source, source_as_provider};
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryPool};
+use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType, ident};
+use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_plan::projection::ProjectionExec;
+use sightline_context::query::QueryContext;
+use sightline_functions::error::to_datafusion;
+use sightline_passes::inline_udf::Kernel;
+use sightline_scan::Place;
+use sightline_scan::table::Table;
+use sightline_storage::table::PartStore;
+use sightline_storage::table::read::row_numbers;
+use sightline_types::sql_type::SqlType;
+
+/// What the column's name begins with in a plan. A table is asked for with it by that name behind its own.
+pub(crate) const COLUMN: &str = "\u{2}ctid of ";
+
+const FIRST_BLOCK: u64 = 1_000_000_000;
+/// Each transaction counts from another of the blocks from here to twice as far, so that what it was told names no row of the next.
+const FIRST_OWN_BLOCK: u64 = 2_000_000_000;
+const FIRST_OFFSET: u64 = 10_000;
+const BLOCK_ROWS: u64 = 50_000;
+
+/// The table and the column that such a name asks for.
+pub(crate) fn asked(name: &TableReference) -> Option<(TableReference, &str)> {
+    let (own, column) = name.table().split_at(name.table().find(COLUMN)?);
+    Some((
+        name.schema().map_or_else(|| TableReference::bare(own), |schema| TableReference::partial(schema, own)),
+        column,
+    ))
+}
+
+/// A table with the column behind its others.
+pub(crate) fn added(ctx: &QueryContext, source: &Arc<dyn TableSource>, column: &str) -> Result<Arc<dyn TableSource>> {
+    let provider = source_as_provider(source)?;
+    let Some(table) = provider.downcast_ref::<Table>() else { return plan_err!("this relation has no ctid") };
+    // A plan that is kept would hold on to the snapshot.
+    ctx.timed.store(true, Ordering::Relaxed);
+    let mut fields = table.schema().fields().to_vec();
+    fields.push(SqlType::Text.field_ref(column));
+    let schema = Arc::new(Schema::new(fields));
+    let own_block = FIRST_OWN_BLOCK + ctx.now_us.cast_unsigned() % FIRST_OWN_BLOCK;
+    Ok(provider_as_source(Arc::new(Identified {
+        table: table.with_places(),
+        schema,
+        own_block,
+        memory: ctx.memory.pool(),
+    })))
+}
+
+#[derive(Debug)]
+struct Identified {
+    table: Arc<Table>,
+    schema: SchemaRef,
+    own_block: u64,
+    memory: Arc<dyn MemoryPool>,
+}
+
+impl Identified {
+    /// The column, computed of the places of the rows.
+    async fn column(&self) -> Result<Expr> {
+        let (snapshot, store) = (self.table.snapshot().clone(), PartStore::new(self.table.objects().clone()));
+        let reservation = MemoryConsumer::new("numbers of rows").register(&self.memory);
+        let mut stored = vec![Vec::new(); snapshot.parts.len()];
+        for (part, numbers) in snapshot.parts.iter().zip(&mut stored) {
+            if part.meta.row_base.is_none() && part.rows() > 0 {
+                reservation.try_grow(part.meta.rows as usize * size_of::<u64>())?;
+                *numbers = row_numbers(&store, &part.meta).await.map_err(to_datafusion)?;
+            }
+        }
+        let own_block = self.own_block;
+        let body = move |places: &[ArrayRef]| -> Result<ArrayRef> {
+            let _held = &reservation;
+            let of = |(part, position): (Option<i64>, Option<i64>)| {
+                let position = position?.cast_unsigned();
+                let row = match usize::try_from(part?) {
+                    Err(_) => position,
+                    Ok(part) => match snapshot.parts.get(part)?.meta.row_base {
+                        Some(base) => base + position,
+                        None => *stored[part].get(position as usize)?,
+                    },
+                };
+                Some(text(row, snapshot.first_own_row(), own_block))
+            };
+            let places = places[0].as_primitive::<Int64Type>().iter().zip(places[1].as_primitive::<Int64Type>());
+            Ok(Arc::new(places.map(of).collect::<StringViewArray>()))
+        };
+        let places = vec![ident(Place::PART), ident(Place::POSITION)];
+        Ok(Kernel::call("ctid", SqlType::Text.field_ref("ctid"), places, Arc::new(body)))
+    }
+}
+
+fn text(row: u64, first_own: u64, own_block: u64) -> String {
+    let (block, n) = row.checked_sub(first_own).map_or((FIRST_BLOCK, row), |own| (own_block, own));
+    format!("({},{})", block + n / BLOCK_ROWS, FIRST_OFFSET + n % BLOCK_ROWS)
+}
+
+#[async_trait]
+impl TableProvider for Identified {
+    fn schema(&self) -> SchemaRef {
+        self.schema.clone()
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    async fn scan(
+        &self,
+        state: &dyn Session,
+        projection: Option<&Vec<usize>>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        let (width, last) = (self.table.snapshot().def.columns.len(), self.schema.fields().len() - 1);
+        let wanted = projection.cloned().unwrap_or_else(|| (0..=last).collect());
+        let read = wanted.iter().copied().filter(|n| *n < width).chain([width, width + 1]).collect();
+        let rows = self.table.scan(state, Some(&read), filters, limit).await?;
+        let schema = DFSchema::try_from(rows.schema())?;
+        let mut columns = Vec::with_capacity(wanted.len());
+        for n in wanted {
+            let name = self.schema.field(n).name();
+            let value = if n == last { self.column().await? } else { ident(name) };
+            columns.push((state.create_physical_expr(value, &schema)?, name.clone()));
+        }
+        Ok(Arc::new(ProjectionExec::try_new(columns, rows)?))
+    }
+
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        let of = |filter: &&Expr| match filter.column_refs().iter().any(|c| c.name.starts_with(COLUMN)) {
+            true => TableProviderFilterPushDown::Unsupported,
+            false => TableProviderFilterPushDown::Inexact,
+        };
+        Ok(filters.iter().map(of).collect())
+    }
+}

@@ -1,0 +1,8 @@
+//! Subqueries and WITH queries that DataFusion cannot plan, or would run more than once.
+
+pub(crate) mod correlated;
+mod in_subquery;
+pub(crate) mod lateral;
+pub(crate) mod limit_expr;
+pub(crate) mod materialized_cte;
+mod select_list;

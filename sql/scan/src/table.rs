@@ -1,0 +1,207 @@
+//! A user's table as DataFusion sees it: the rows of one snapshot, which the value pins as long as it lives.
+
+use std::sync::Arc;
+
+use arrow::datatypes::SchemaRef;
+use async_trait::async_trait;
+use datafusion::catalog::{ScanArgs, ScanResult, Session, TableProvider};
+use datafusion::common::stats::Precision;
+use datafusion::common::{DFSchema, Result, Statistics};
+use datafusion::execution::memory_pool::MemoryPool;
+use datafusion::logical_expr::utils::conjunction;
+use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
+use datafusion::physical_expr::PhysicalExpr;
+use datafusion::physical_plan::ExecutionPlan;
+use object_store::ObjectStore;
+use sightline_functions::error::to_datafusion;
+use sightline_storage::catalog::TableDef;
+use sightline_storage::column_cache::ColumnCache;
+use sightline_storage::engine::Engine;
+use sightline_storage::snapshot::TableSnapshot;
+use sightline_types::error::Error;
+use sightline_types::ids::{ColumnId, TenantId};
+use sightline_types::privileges::denied;
+
+use crate::ZoneCache;
+
+/// What all tables of a node share. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct TableOptions {
+    /// Zone maps of hot chunks.
+    pub zones: Arc<ZoneCache>,
+    /// Decoded columns of parts, if they are kept.
+    pub columns: Option<Arc<ColumnCache>>,
+    /// Counts what scans read; none for plans that nobody runs in a statement.
+    pub memory: Option<Arc<dyn MemoryPool>>,
+    /// Knows what tables were.
+    pub engine: Option<Arc<Engine>>,
+}
+
+/// One table as of one snapshot.
+#[derive(Clone, Debug)]
+pub struct Table {
+    snapshot: Arc<TableSnapshot>,
+    tenant: TenantId,
+    schema: SchemaRef,
+    objects: Arc<dyn ObjectStore>,
+    options: TableOptions,
+    /// Columns that the statement may not read.
+    refused: Vec<ColumnId>,
+}
+
+impl Table {
+    /// The rows of `snapshot`. `objects` has its parts, and must be registered with the runtime of the plans
+    /// ([`register_objects`](crate::register_objects)).
+    pub fn new(
+        snapshot: Arc<TableSnapshot>,
+        tenant: TenantId,
+        objects: Arc<dyn ObjectStore>,
+        options: TableOptions,
+    ) -> Arc<Table> {
+        let schema = snapshot.def.arrow_schema();
+        Arc::new(Table { snapshot, tenant, schema, objects, options, refused: Vec::new() })
+    }
+
+    /// The same rows with their places, in two hidden columns.
+    pub fn with_places(&self) -> Arc<Table> {
+        let (snapshot, schema) = (self.snapshot.clone(), crate::with_places(&self.snapshot.schema()));
+        Arc::new(Table {
+            snapshot,
+            tenant: self.tenant,
+            schema,
+            objects: self.objects.clone(),
+            options: self.options.clone(),
+            refused: self.refused.clone(),
+        })
+    }
+
+    /// The same rows, of which some columns may not be read: a scan that needs one fails.
+    pub fn without(&self, refused: Vec<ColumnId>) -> Arc<Table> {
+        Arc::new(Table { refused, ..self.clone() })
+    }
+
+    /// Whether it is read as it is: no places were asked for, and no column is refused.
+    pub fn is_plain(&self) -> bool {
+        self.refused.is_empty() && self.schema.fields().len() == self.snapshot.def.columns.len()
+    }
+
+    /// The rows that it had at a time, in microseconds since 1970, in the columns of `def`.
+    ///
+    /// # Errors
+    /// Those of [`Engine::as_of`].
+    pub async fn as_of(&self, def: &Arc<TableDef>, at_us: i64) -> sightline_types::error::Result<Arc<Table>> {
+        let Some(engine) = &self.options.engine else { return Err(Error::internal("the table has no past")) };
+        let snapshot = engine.as_of(self.tenant, def, at_us).await?;
+        let table = Table::new(snapshot, self.tenant, self.objects.clone(), self.options.clone());
+        Ok(if self.refused.is_empty() { table } else { table.without(self.refused.clone()) })
+    }
+
+    /// The snapshot it shows.
+    pub fn snapshot(&self) -> &Arc<TableSnapshot> {
+        &self.snapshot
+    }
+
+    /// Where its parts are.
+    pub fn objects(&self) -> &Arc<dyn ObjectStore> {
+        &self.objects
+    }
+
+    /// Whose table it is.
+    pub fn tenant(&self) -> TenantId {
+        self.tenant
+    }
+
+    fn predicate(&self, filters: &[Expr], state: &dyn Session) -> Result<Option<Arc<dyn PhysicalExpr>>> {
+        let Some(predicate) = conjunction(filters.iter().cloned()) else { return Ok(None) };
+        let schema = DFSchema::try_from(self.schema.clone())?;
+        state.create_physical_expr(predicate, &schema).map(Some)
+    }
+
+    fn plan(
+        &self,
+        state: &dyn Session,
+        projection: Option<&[usize]>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        self.may_read(projection, filters)?;
+        crate::plan(self.request(state, projection, filters, limit)?, state)
+    }
+
+    /// Refuses to read what was not granted: the projection says which columns a query needs.
+    fn may_read(&self, projection: Option<&[usize]>, filters: &[Expr]) -> Result<()> {
+        if self.refused.is_empty() {
+            return Ok(());
+        }
+        let def = &self.snapshot.def;
+        let refused = |name: &str| def.column(name).is_some_and(|c| self.refused.contains(&c.id));
+        let fields = self.schema.fields();
+        let read = match projection {
+            Some(projection) => projection.iter().any(|at| refused(fields[*at].name())),
+            None => fields.iter().any(|f| refused(f.name())),
+        };
+        let filtered = filters.iter().any(|f| f.column_refs().into_iter().any(|c| refused(&c.name)));
+        if read || filtered { Err(to_datafusion(denied("table", &def.name))) } else { Ok(()) }
+    }
+
+    /// How many rows a scan with these filters will look at, as far as zone maps tell.
+    pub fn rows_left(&self, state: &dyn Session, filters: &[Expr]) -> Result<u64> {
+        crate::rows_left(&self.request(state, None, filters, None)?)
+    }
+
+    fn request<'a>(
+        &'a self,
+        state: &dyn Session,
+        projection: Option<&'a [usize]>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<crate::Request<'a>> {
+        Ok(crate::Request {
+            snapshot: &self.snapshot,
+            schema: &self.schema,
+            objects: &self.objects,
+            zones: &self.options.zones,
+            columns: self.options.columns.as_ref(),
+            memory: self.options.memory.as_ref(),
+            projection,
+            predicate: self.predicate(filters, state)?,
+            limit,
+        })
+    }
+}
+
+#[async_trait]
+impl TableProvider for Table {
+    fn schema(&self) -> SchemaRef {
+        self.schema.clone()
+    }
+
+    fn table_type(&self) -> TableType {
+        TableType::Base
+    }
+
+    async fn scan(
+        &self,
+        state: &dyn Session,
+        projection: Option<&Vec<usize>>,
+        filters: &[Expr],
+        limit: Option<usize>,
+    ) -> Result<Arc<dyn ExecutionPlan>> {
+        self.plan(state, projection.map(Vec::as_slice), filters, limit)
+    }
+
+    async fn scan_with_args<'a>(&self, state: &dyn Session, args: ScanArgs<'a>) -> Result<ScanResult> {
+        let filters = args.filters().unwrap_or_default();
+        self.plan(state, args.projection(), filters, args.limit()).map(ScanResult::new)
+    }
+
+    /// Filters come down so that parts can be left out; rows are filtered above, or in the leaf after push-down.
+    fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
+        Ok(vec![TableProviderFilterPushDown::Inexact; filters.len()])
+    }
+
+    fn statistics(&self) -> Option<Statistics> {
+        let rows = usize::try_from(self.snapshot.rows()).ok()?;
+        Some(Statistics::new_unknown(&self.schema).with_num_rows(Precision::Exact(rows)))
+    }
+}

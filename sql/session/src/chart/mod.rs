@@ -1,0 +1,320 @@
+//! Charts and dashboards for who speaks no SQL: an address of HTTP, a mail. A request becomes `SELECT … FROM chart('name', …)`, one for
+//! each panel of a dashboard and all on one snapshot, so that it has the rights, limits and caches of any query.
+//!
+//! Who may ask without a password is in [`token`]; what a mail shows in `mail`.
+
+pub mod token;
+
+use std::sync::Arc;
+
+use arrow::array::{AsArray, RecordBatch};
+use arrow::datatypes::DataType;
+use futures::{StreamExt, TryStreamExt};
+use sightline_chart::font::is_ideograph;
+use sightline_chart::options::{Owner, is_of_chart};
+use sightline_chart::spec::{Format, Spec};
+use sightline_chart::write::dashboard::{self, GAP, Panel};
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::chart_call::{self, Call};
+use sightline_context::digest::{digest, identity};
+use sightline_context::duration::parse_duration_us;
+use sightline_context::error::from_datafusion;
+use sightline_context::object::{Object, find};
+use sightline_context::query::QueryContext;
+use sightline_plan::chart::{drawing, named};
+use sightline_plan::{PlanCache, Planned, plan_query, run};
+use sightline_storage::catalog::ObjectDef;
+use sightline_syntax::parser::object::{Name, Source, literal, written};
+use sightline_syntax::parser::{Body, Statement, visualise};
+use sightline_syntax::words::ident;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::function_error::from_function;
+use sightline_types::object_kind::ObjectKind;
+
+use crate::session::Session;
+
+/// What an address may say for short.
+const SHORT: [(&str, &str); 6] =
+    [("w", "width"), ("h", "height"), ("tz", "timezone"), ("zone", "timezone"), ("x0", "x_min"), ("x1", "x_max")];
+/// The argument by which a page asks for one chart of its dashboard.
+const PANEL: &str = "panel";
+/// A row of a dashboard is so many pixels high unless it says.
+const ROW_HEIGHT: u64 = 300;
+/// Panels whose queries run at a time.
+const PANELS_AT_ONCE: usize = 4;
+
+/// A chart or dashboard that is asked for.
+#[derive(Clone, Debug)]
+pub struct Request {
+    pub kind: ObjectKind,
+    pub name: Name,
+    pub format: Format,
+    /// Parameters and options.
+    pub arguments: Vec<(String, String)>,
+}
+
+/// What a request comes to.
+#[derive(Debug, Default)]
+pub struct Picture {
+    /// None if who asks has them already.
+    pub bytes: Option<Vec<u8>>,
+    /// It changes when they do, and may without.
+    pub etag: String,
+    pub alt_text: String,
+}
+
+impl Request {
+    /// That of `name.png` or `schema.name.png`, whose case counts. Without an ending a chart is a PNG, and a dashboard a page.
+    pub fn new(kind: ObjectKind, file: &str, mut arguments: Vec<(String, String)>) -> Request {
+        let said = file.rsplit_once('.').and_then(|(name, ending)| Some((name, Format::named(ending).ok()?)));
+        let (name, format) = said.unwrap_or((file, if kind == ObjectKind::Chart { Format::Png } else { Format::Html }));
+        for (key, _) in &mut arguments {
+            *key = SHORT.iter().find(|(short, _)| short == key).map_or(key.as_str(), |(_, long)| long).to_string();
+        }
+        Request { kind, name: name.splitn(2, '.').map(str::to_string).collect(), format, arguments }
+    }
+
+    /// That of `name.png?region=east`.
+    pub fn parse(kind: ObjectKind, wanted: &str) -> Request {
+        let (file, query) = wanted.split_once('?').unwrap_or((wanted, ""));
+        Request::new(kind, file, url::form_urlencoded::parse(query.as_bytes()).into_owned().collect())
+    }
+
+    /// What it names, if the role may see that.
+    pub fn object(&self, ctx: &QueryContext) -> Result<Arc<ObjectDef>> {
+        let dotted = |e| find(ctx, self.kind, &[self.name.join(".")]).map_err(|_| e);
+        let def = find(ctx, self.kind, &self.name).or_else(dotted)?;
+        authorize(&ctx.identity, Action::UseObject(&def)).map(|_| def)
+    }
+
+    fn argument(&self, name: &str) -> Option<&String> {
+        self.arguments.iter().rfind(|(key, _)| key == name).map(|(_, value)| value)
+    }
+}
+
+/// Whether a name means something else than a parameter in a call or an address.
+pub fn is_reserved(name: &str) -> bool {
+    is_of_chart(name)
+        || SHORT.iter().any(|(short, _)| *short == name)
+        || [PANEL, named::DASHBOARD, token::SIGNATURE].contains(&name)
+}
+
+impl Session {
+    /// As [`parse`](Session::parse); but a statement that ends in VISUALISE answers what `chart.output` says. `simple` tells
+    /// that it came by the simple protocol.
+    ///
+    /// # Errors
+    /// As `parse`.
+    pub fn parse_for_client(&self, sql: &str, simple: bool) -> Result<Vec<Arc<Statement>>> {
+        let shown = |statement: Arc<Statement>| {
+            let Body::Query(query) = &statement.body else { return Ok(statement) };
+            if !Call::alone_in(query)
+                .is_ok_and(|call| call.is_some_and(|call| call.alias.name.value == visualise::ALIAS))
+            {
+                return Ok(statement);
+            }
+            let terminal = simple && self.settings().get("application_name").is_some_and(|name| !name.is_empty());
+            let (columns, lines) = match self.settings().show("chart.output")? {
+                "image" => ("image", false),
+                output => ("*", output == "text" || output == "auto" && terminal),
+            };
+            let body = Body::Query(Box::new(chart_call::drawn(query, columns, lines, Vec::new())?));
+            Ok(Arc::new(Statement { body, ..Statement::clone(&statement) }))
+        };
+        self.parse(sql)?.into_iter().map(shown).collect()
+    }
+
+    /// Draws, unless the ETag would be one that `known` holds: then no row is read if the versions of the tables tell so. The
+    /// session only reads from now on, and has the time zone of the request, or else that in which the object was made.
+    ///
+    /// # Errors
+    /// 42704, 42501, 22023, and those of a chart's query; a dashboard shows those of its panels in their places.
+    pub async fn draw(&mut self, request: &Request, known: &str) -> Result<Picture> {
+        let ctx = self.context()?;
+        let def = request.object(&ctx)?;
+        let zone = literal(request.argument("timezone").unwrap_or(&def.time_zone));
+        Box::pin(self.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}"))).await?;
+        let board =
+            (def.kind == ObjectKind::Dashboard).then(|| Board::new(&ctx, &Object::load(&def)?, request)).transpose()?;
+        let queries = match (&board, request.argument(PANEL)) {
+            (None, _) => vec![query(&ctx, &def, request.format, request.arguments.clone())],
+            (Some(board), None) => board.queries.clone(),
+            (Some(board), Some(n)) => vec![
+                n.parse()
+                    .ok()
+                    .and_then(|n: usize| board.queries.get(n))
+                    .cloned()
+                    .ok_or_else(|| unknown(&def, PANEL, n))?,
+            ],
+        };
+        let statements = queries.iter().map(|sql| Ok(self.parse(sql)?.remove(0))).collect::<Result<Vec<_>>>()?;
+        self.begin_statement(&statements[0]);
+        let board = board.filter(|_| request.argument(PANEL).is_none());
+        let drawn = Box::pin(drawn(self.context()?, request, &statements, board, known)).await;
+        self.end_statement();
+        drawn
+    }
+}
+
+async fn drawn(
+    ctx: Arc<QueryContext>,
+    request: &Request,
+    statements: &[Arc<Statement>],
+    board: Option<Board>,
+    known: &str,
+) -> Result<Picture> {
+    let plans = Vec::from_iter(statements.iter().map(|statement| planned(&ctx, statement)));
+    let versions = plans.iter().map(|plan| plan.as_ref().ok()?.data_version()).collect::<Option<Vec<_>>>();
+    // Another start may be of another version, or have other fonts.
+    let asker = (
+        ctx.database.started_us,
+        ctx.identity.tenant.0,
+        ctx.identity.role.0,
+        ctx.snapshot.catalog.version,
+        &**ctx.settings.planning(),
+    );
+    let mut etag = versions.map(|versions| identity(&(asker, format!("{request:?}"), versions)));
+    if let Some(etag) = etag.take_if(|etag| known.contains(etag.as_str())) {
+        return Ok(Picture { etag, ..Picture::default() });
+    }
+    let running = Vec::from_iter(plans.into_iter().map(|plan| image(ctx.clone(), plan)));
+    let mut images = futures::stream::iter(running).buffered(PANELS_AT_ONCE).collect::<Vec<_>>().await;
+    ctx.limits.check()?;
+    // What has failed may not the next time.
+    etag = etag.filter(|_| images.iter().all(Result::is_ok));
+    let (bytes, alt_text) = match board {
+        Some(board) => board.drawn(&ctx, images).await?,
+        None => images.remove(0)?,
+    };
+    let etag = etag.unwrap_or_else(|| digest(&bytes));
+    Ok(Picture { bytes: Some(bytes).filter(|_| !known.contains(&etag)), etag, alt_text })
+}
+
+fn planned(ctx: &Arc<QueryContext>, statement: &Statement) -> Result<Planned> {
+    let Body::Query(query) = &statement.body else { return Err(Error::internal("a SELECT is read as something else")) };
+    PlanCache::of(statement).expect_again();
+    PlanCache::of(statement).planned(ctx, query, &[], || plan_query(ctx, query, &[]))
+}
+
+async fn image(ctx: Arc<QueryContext>, planned: Result<Planned>) -> Result<(Vec<u8>, String)> {
+    let row = only_row(&ctx, planned?).await?;
+    Ok((bytes(&row, 0)?, row.column(1).as_string_view().value(0).to_string()))
+}
+
+/// The row of a query that answers a picture.
+///
+/// # Errors
+/// 21000 for none, or several.
+pub(crate) async fn only_row(ctx: &Arc<QueryContext>, planned: Planned) -> Result<RecordBatch> {
+    let batches = run(ctx, planned, Vec::new()).await?.try_filter(|batch| std::future::ready(batch.num_rows() > 0));
+    match &batches.take(2).try_collect::<Vec<_>>().await?[..] {
+        [row] if row.num_rows() == 1 => Ok(row.clone()),
+        _ => Err(Error::new(
+            SqlState::CARDINALITY_VIOLATION,
+            "a query of pictures must answer exactly one row to be written as a file",
+        )),
+    }
+}
+
+/// What a column of `bytea` or text has in its first row.
+pub(crate) fn bytes(row: &RecordBatch, column: usize) -> Result<Vec<u8>> {
+    Ok(arrow::compute::cast(row.column(column), &DataType::BinaryView)?.as_binary_view().value(0).to_vec())
+}
+
+pub fn full_name(ctx: &QueryContext, def: &ObjectDef) -> Name {
+    ctx.snapshot.catalog.schema(def.schema).iter().map(|schema| &schema.name).chain([&def.name]).cloned().collect()
+}
+
+fn query(ctx: &QueryContext, chart: &ObjectDef, format: Format, arguments: Vec<(String, String)>) -> String {
+    let arguments =
+        String::from_iter(arguments.iter().map(|(name, value)| format!(", {} => {}", ident(name), literal(value))));
+    format!(
+        "SELECT image, alt_text FROM chart({}{arguments}, format => '{}')",
+        literal(&written(&full_name(ctx, chart))),
+        format.name()
+    )
+}
+
+fn unknown(dashboard: &ObjectDef, what: &str, name: &str) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("dashboard \"{}\" has no {what} \"{name}\"", dashboard.name))
+}
+
+/// A dashboard that is laid out: a query for each panel, row by row.
+struct Board {
+    spec: Spec,
+    rows: Vec<Vec<Panel>>,
+    queries: Vec<String>,
+    refresh_s: u64,
+}
+
+impl Board {
+    pub(crate) fn new(ctx: &QueryContext, object: &Object, request: &Request) -> Result<Board> {
+        let Some(Source::Rows(rows)) = &object.clauses.source else {
+            return Err(Error::internal("a dashboard has no rows"));
+        };
+        let pair = |name: &str, value: &dyn ToString| (name.to_string(), value.to_string());
+        let own = ["title", "theme", "locale"].into_iter().filter_map(|name| Some(pair(name, &object.option(name)?)));
+        let chinese =
+            object.option("title").map_or(object.def.name.contains(is_ideograph), |title| title.contains(is_ideograph));
+        let usual = [pair("title", &object.def.name)].into_iter().chain(chinese.then(|| pair("locale", &"zh")));
+        let said = Vec::from_iter(usual.chain(own).chain(request.arguments.clone()));
+        let (mut spec, alone) = (Spec::new(ctx.settings.zone()), request.argument(PANEL).is_some());
+        spec.width = dashboard::WIDTH;
+        let looks = said
+            .iter()
+            .filter(|(name, _)| is_of_chart(name))
+            .try_for_each(|(name, value)| spec.set(Owner::Chart, name, value));
+        let format = looks
+            .and(if alone { Ok(request.format) } else { dashboard::of_panels(request.format) })
+            .map_err(|e| from_function(&e))?;
+        spec.format = request.format;
+        let refresh_us = parse_duration_us(object.clauses.refresh.as_deref().unwrap_or("10 seconds"))?;
+        let mut board = Board {
+            spec,
+            rows: Vec::new(),
+            queries: Vec::new(),
+            refresh_s: refresh_us.unsigned_abs().div_ceil(1_000_000).min(86_400),
+        };
+        let mut unused = Vec::from_iter(said.iter().map(|(name, _)| name).filter(|name| !is_reserved(name)));
+        for row in rows {
+            let (room, mut panels) = (board.spec.width - GAP * (row.charts.len() + 1) as f64, Vec::new());
+            for ((chart, _), share) in row.charts.iter().zip(row.shares()) {
+                let chart = Object::by_oid(&ctx.snapshot.catalog, chart.oid)?;
+                let (width, height) = ((room * share).floor().max(100.0), row.height.unwrap_or(ROW_HEIGHT) as f64);
+                let is_parameter = |name: &str| chart.parameters().iter().any(|parameter| parameter.name == name);
+                let passes = |name: &str| {
+                    is_parameter(name)
+                        || is_of_chart(name) && name != "title" && (alone || !matches!(name, "width" | "height"))
+                };
+                let size =
+                    [pair("width", &width), pair("height", &height)].into_iter().filter(|_| format != Format::Text);
+                let by = pair(named::DASHBOARD, &written(&full_name(ctx, &object.def)));
+                board.queries.push(query(
+                    ctx,
+                    &chart.def,
+                    format,
+                    size.chain(said.iter().filter(|(name, _)| passes(name)).cloned()).chain([by]).collect(),
+                ));
+                unused.retain(|name| !is_parameter(name));
+                panels.push(Panel { width, height, drawn: Err(chart.def.name.clone()) });
+            }
+            board.rows.push(panels);
+        }
+        unused.first().map_or(Ok(board), |name| Err(unknown(&object.def, "parameter", name)))
+    }
+
+    async fn drawn(mut self, ctx: &QueryContext, images: Vec<Result<(Vec<u8>, String)>>) -> Result<(Vec<u8>, String)> {
+        let alt_text = Vec::from_iter(images.iter().flatten().map(|(_, alt_text)| alt_text.as_str())).join(" ");
+        self.spec.height = self.rows.iter().map(|row| row[0].height).sum();
+        let held = self.spec.pixel_bytes() + 4 * images.iter().flatten().map(|(bytes, _)| bytes.len()).sum::<usize>();
+        for (Panel { drawn, .. }, image) in self.rows.iter_mut().flatten().zip(images) {
+            let (Ok(name) | Err(name)) = &*drawn;
+            *drawn = image
+                .map(|(bytes, _)| String::from_utf8_lossy(&bytes).into_owned())
+                .map_err(|e| format!("{name}: {}", e.message()));
+        }
+        let (pool, work) =
+            (ctx.memory.pool(), move || Ok(dashboard::dashboard(&self.spec, &self.rows, self.refresh_s)?));
+        Ok((ctx.limits.race(drawing(&pool, held, work)).await?.map_err(from_datafusion)?, alt_text))
+    }
+}

@@ -1,0 +1,117 @@
+//! What lets somebody see charts in the name of a role without its password: a token for all of them, or a signed address for
+//! one, since an `<img>` sends no header. A pass is sealed by the node's key and stored nowhere. It ends at its time, or when the
+//! role gets another password; and it never allows more than the role may by then.
+
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use serde::{Deserialize, Serialize};
+use sightline_chart::spec::Format;
+use sightline_context::database::{Database, find_role, find_tenant};
+use sightline_context::digest::identity;
+use sightline_context::duration::parse_duration_us;
+use sightline_context::query::QueryContext;
+use sightline_storage::catalog::RoleDef;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TenantId;
+use sightline_types::object_kind::ObjectKind;
+
+use super::{PANEL, Request, full_name};
+
+/// The argument of an address that holds its pass.
+pub const SIGNATURE: &str = "signature";
+
+impl Request {
+    /// Whether a signature leaves this argument open: a page asks for its own pictures again, in other sizes and ranges.
+    fn is_free(&self, name: &str) -> bool {
+        self.format == Format::Html && [PANEL, "width", "x_min", "x_max"].contains(&name)
+    }
+}
+
+/// The name of the role; microseconds since 1970; and a digest of all else that it is bound to.
+#[derive(Serialize, Deserialize)]
+struct Pass(String, i64, String);
+
+fn binding(role: &RoleDef, request: Option<&Request>) -> String {
+    let address = request.map(|request| {
+        (
+            request.kind.noun(),
+            &request.name,
+            request.format.name(),
+            Vec::from_iter(request.arguments.iter().filter(|(name, _)| !request.is_free(name))),
+        )
+    });
+    identity(&(role.id.0, role.verifier.as_ref().map(|verifier| verifier.reveal()), address))
+}
+
+/// No secret that was sealed opens as a pass.
+fn purpose(tenant: TenantId) -> Vec<u8> {
+    format!("pass of tenant {}", tenant.0).into()
+}
+
+/// A pass of the current role, for one request or for all, that holds for so long.
+///
+/// # Errors
+/// 28000 for a role that cannot log in, 42501 for one that is only set; 22007.
+pub fn issue(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>) -> Result<String> {
+    let role = find_role(&ctx.meta, Some(&ctx.snapshot.catalog), &ctx.identity.role_name)?;
+    if !role.login {
+        return Err(Error::new(
+            SqlState::INVALID_AUTHORIZATION,
+            format!("role \"{}\" is not permitted to log in", role.name),
+        ));
+    }
+    // It would outlive the membership.
+    let user = find_role(&ctx.meta, Some(&ctx.snapshot.catalog), &ctx.identity.session_user)?;
+    if user.id != role.id && !user.superuser {
+        let text = format!("permission denied to sign for role \"{}\"", role.name);
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, text).hint("Use RESET ROLE, or log in as that role."));
+    }
+    let until = ctx.database.engine.clock().now_us().saturating_add(parse_duration_us(length.unwrap_or("7 days"))?);
+    let pass = serde_json::to_vec(&Pass(role.name.clone(), until, binding(&role, request))).expect("it has no map");
+    Ok(BASE64_URL_SAFE_NO_PAD.encode(ctx.database.options.secret_key.sealed(&purpose(ctx.identity.tenant), pass)?))
+}
+
+/// The path and query of the signed address of `name.png?region=east`.
+///
+/// # Errors
+/// 42704, 42501, 22023, and those of [`issue`].
+pub fn address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, length: Option<&str>) -> Result<String> {
+    let request = Request::parse(kind, wanted);
+    let request = Request { name: full_name(ctx, &*request.object(ctx)?), ..request };
+    if let Some((name, _)) = request.arguments.iter().find(|(name, _)| name != "width" && request.is_free(name)) {
+        return Err(Error::new(
+            SqlState::INVALID_PARAMETER_VALUE,
+            format!("the signature of a page cannot bind {name}"),
+        )
+        .hint("Sign a picture, or narrow the rows by a parameter of the chart."));
+    }
+    let (mut url, file) = (
+        url::Url::parse("http://host").expect("it is one"),
+        format!("{}.{}", request.name.join("."), request.format.name()),
+    );
+    url.path_segments_mut().expect("it has a host").extend([
+        &format!("{}s", kind.noun()),
+        &ctx.identity.tenant_name,
+        &file,
+    ]);
+    url.query_pairs_mut().extend_pairs(&request.arguments).append_pair(SIGNATURE, &issue(ctx, Some(&request), length)?);
+    Ok(url[url::Position::BeforePath..].to_string())
+}
+
+/// The name of the role that a token speaks for, or the signature of this request.
+///
+/// # Errors
+/// 28000, which does not tell what is wrong with it.
+pub fn find_bearer(database: &Database, tenant: &str, pass: &str, request: Option<&Request>) -> Result<String> {
+    let (meta, now_us) = (database.engine.meta(), database.engine.clock().now_us());
+    let bearer = || {
+        let snapshot = database.engine.snapshot(find_tenant(&meta, tenant)?.id).ok()?;
+        let opened =
+            database.options.secret_key.opened(&purpose(snapshot.tenant), BASE64_URL_SAFE_NO_PAD.decode(pass).ok()?)?;
+        let Pass(name, until, bound) = serde_json::from_slice(&opened).ok()?;
+        let role = find_role(&meta, Some(&snapshot.catalog), &name).ok()?;
+        (now_us < until.min(role.valid_until.unwrap_or(until)) && bound == binding(&role, request)).then_some(name)
+    };
+    let what = if request.is_some() { SIGNATURE } else { "token" };
+    bearer()
+        .ok_or_else(|| Error::new(SqlState::INVALID_AUTHORIZATION, format!("the {what} is not valid, or has expired")))
+}

@@ -1,0 +1,59 @@
+//! The extension points of sessions: statements about objects, and what runs before a change or a commit.
+
+use std::sync::Arc;
+
+use futures::future::BoxFuture;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{self, ExtensionPoint};
+use sightline_syntax::parser::object::ObjectStatement;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result};
+use sightline_types::object_kind::ObjectKind;
+
+use crate::answer::Answer;
+use crate::session::Session;
+use crate::session::transaction::Transaction;
+
+/// Runs the statements about some kinds of objects.
+pub struct ObjectStatements {
+    pub kinds: &'static [ObjectKind],
+    pub run: for<'a> fn(&'a mut Session, &'a ObjectStatement) -> BoxFuture<'a, Result<Answer>>,
+    /// The columns of a statement's result, if it returns rows.
+    pub columns: fn(&ObjectStatement) -> Option<Arc<[Column]>>,
+}
+
+impl ObjectStatements {
+    /// The handler of a kind of object.
+    ///
+    /// # Errors
+    /// 0A000 if no feature has registered one.
+    pub fn find(kind: ObjectKind) -> Result<&'static ObjectStatements> {
+        let found = registry::entries::<ObjectStatements>().iter().find(|handler| handler.kinds.contains(&kind));
+        found.ok_or_else(|| Error::unsupported(format!("this build has no objects of the kind {}", kind.noun())))
+    }
+}
+
+impl ExtensionPoint for ObjectStatements {}
+
+/// May refuse a change of relations. It gets their OIDs and a context that already shows the change.
+pub struct RelationChangeCheck(pub fn(&QueryContext, &[u32]) -> Result<()>);
+
+impl ExtensionPoint for RelationChangeCheck {}
+
+/// Adds operations to a transaction that is about to commit changes to static segments.
+pub struct StaticSegmentCommit(pub for<'a> fn(&'a QueryContext, &'a mut Transaction) -> BoxFuture<'a, Result<()>>);
+
+impl ExtensionPoint for StaticSegmentCommit {}
+
+/// Runs every [`RelationChangeCheck`].
+pub(crate) fn check_relation_change(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
+    registry::entries::<RelationChangeCheck>().iter().try_for_each(|check| (check.0)(ctx, oids))
+}
+
+/// Runs every [`StaticSegmentCommit`].
+pub(crate) async fn prepare_static_segments(ctx: &QueryContext, transaction: &mut Transaction) -> Result<()> {
+    for hook in registry::entries::<StaticSegmentCommit>() {
+        (hook.0)(ctx, transaction).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,730 @@
+//! One connection's user, tenant, settings and transaction.
+//!
+//! The life of a statement:
+//!
+//! 1. [`Session::parse`] makes statements of a query string ([`parser`](sightline_syntax::parser)).
+//! 2. [`Session::prepare`] finds the types of its parameters and columns, planning it in a snapshot.
+//! 3. [`Session::execute`] takes the transaction it belongs to, or makes one for it alone, and what that transaction sees:
+//!    an immutable snapshot with the transaction's own operations laid over it.
+//! 4. [`statement`] runs it: names are resolved, [`authorize`](sightline_context::authorize) gives its leave, a query becomes a
+//!    stream, a change becomes operations kept in the [`transaction`]. Cancel and `statement_timeout` stop it until here.
+//! 5. A transaction of one statement ends at once: its operations are proposed as one command, and when that returns they
+//!    are durable. If somebody else changed what they were worked out for, the statement runs again from step 3.
+//! 6. In a block, they wait for COMMIT; there a lost race is 40001.
+//! 7. The answer goes to the wire layer: rows still to be computed as they are read, or a command tag.
+
+mod block;
+mod commit;
+mod connect;
+mod context;
+mod end;
+mod locks;
+mod notices;
+mod notify;
+pub mod portal;
+mod prepare;
+pub(crate) mod scan;
+mod sequences;
+mod tally;
+pub mod temporary;
+pub mod transaction;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+
+use datafusion::execution::memory_pool::{MemoryPool, MemoryReservation};
+use datafusion::scalar::ScalarValue;
+use parking_lot::Mutex;
+use sightline_context::answer::Notice;
+use sightline_context::authorize::Allowed;
+use sightline_context::conflict_queue::Turn;
+use sightline_context::database::{Database, Registered, Requested, Running};
+use sightline_context::identity::Identity;
+use sightline_context::memory;
+use sightline_context::query::QueryContext;
+use sightline_context::sequence::SessionSequences;
+use sightline_context::session_handle::SessionHandle;
+use sightline_context::settings::{self, Acting, Actor, Settings};
+use sightline_context::statement_stats::Measured;
+use sightline_plan::{Planned, PlannerRuntime};
+use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
+use sightline_storage::command::Op;
+use sightline_syntax::parser::{Body, Statement, cut_name, utility};
+use sightline_system::Lookup;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TableId;
+use sightline_types::sql_type::SqlType;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use self::portal::Portal;
+pub(crate) use self::portal::{Declared, Opened};
+pub(crate) use self::prepare::{Described, check_unchanged};
+use self::transaction::{Committed, Transaction, serialization_failure};
+use crate::answer::Answer;
+use crate::exec::point::Known;
+use crate::statement;
+
+/// How often a statement that lost a race runs again.
+const TRIES_MAX: usize = 100;
+
+/// How long the plan of `prepare` may be run, microseconds: `now()` in it is that of its making.
+const FIRST_PLAN_US: i64 = 1_000_000;
+
+/// Characters of a statement that others see.
+const SHOWN_CHARS: usize = 1024;
+
+/// A statement with a longer text is planned aside, which costs more than the planning of a short one.
+const LONG_BYTES: usize = 512;
+
+/// A statement with its parameters' and columns' types known.
+#[derive(Clone, Debug)]
+pub struct Prepared {
+    pub statement: Arc<Statement>,
+    /// One a parameter, `$1` first.
+    pub parameters: Vec<SqlType>,
+    /// None if the statement answers no rows (NoData).
+    pub columns: Option<Arc<[Column]>>,
+    /// Whether it asks for one row by its key.
+    pub(crate) point: Known,
+    /// If it is a plain query of the system catalog.
+    pub(crate) lookup: Option<Arc<Lookup>>,
+}
+
+/// The plan that `prepare` made to find out a statement's types, good for its execution if that comes next and nothing has
+/// changed since.
+#[derive(Debug)]
+struct FirstPlan {
+    statement: Arc<Statement>,
+    ctx: Arc<QueryContext>,
+    planned: Planned,
+}
+
+/// One connection.
+pub struct Session {
+    pub database: Arc<Database>,
+    pub identity: Identity,
+    /// The catalogs that `identity` was looked up in, and who it was to be.
+    identity_as_of: Option<(Arc<MetaCatalog>, Arc<TenantCatalog>, Acting)>,
+    registered: Arc<Registered>,
+    pub settings: Arc<Settings>,
+    transaction: Option<Transaction>,
+    /// Statements run now belong together until `end_implicit`.
+    implicit: bool,
+    /// The running statement is made of others.
+    pub(crate) nested: bool,
+    /// The only statement of the implicit transaction so far, to run again if its commit loses a race.
+    repeatable: Repeatable,
+    /// Operations of a COPY that ended since the last statement.
+    inbox: Arc<Inbox>,
+    portals: BTreeMap<String, Portal>,
+    /// The turn of the running statement at the table that it changes.
+    turn: Option<Turn>,
+    /// How often the running statement lost a race.
+    losses: usize,
+    temporary: temporary::Temporary,
+    /// What it has drawn from sequences.
+    pub(crate) drawn: Arc<SessionSequences>,
+    first_plan: Option<FirstPlan>,
+    /// The memory of the statement that began last, while it holds any.
+    running_pool: Weak<dyn MemoryPool>,
+    /// The length of the statement at hand.
+    text_bytes: usize,
+    notices: Vec<Notice>,
+    /// The kind of the running statement, for messages.
+    command: &'static str,
+    reported: Vec<(&'static str, String)>,
+    /// The settings that these are of.
+    reported_of: Arc<Settings>,
+}
+
+enum Repeatable {
+    Nothing,
+    One(Prepared, Vec<ScalarValue>),
+    Many,
+}
+
+/// What a COPY hands over to the block that it ran in.
+#[derive(Debug, Default)]
+pub(crate) struct Inbox {
+    arrived: Mutex<Vec<PendingWrite>>,
+}
+
+/// Written rows that their transaction has yet to take.
+#[derive(Debug, Default)]
+pub struct PendingWrite {
+    pub ops: Vec<Op>,
+    /// What the operations count against the transaction's write budget.
+    pub bytes: u64,
+    /// The memory that holds their rows.
+    pub reservation: Option<MemoryReservation>,
+}
+
+impl Inbox {
+    pub(crate) fn put(&self, arrived: PendingWrite) {
+        self.arrived.lock().push(arrived);
+    }
+}
+
+impl Session {
+    pub fn open(
+        database: Arc<Database>,
+        identity: Identity,
+        registered: Arc<Registered>,
+        defaults: Vec<(String, String)>,
+        parameters: Vec<(String, String)>,
+    ) -> Result<Session> {
+        let mut settings = Settings::default();
+        settings.force("server_version", format!("15.18 (Sightline {})", database.options.version));
+        settings.force("max_connections", database.options.max_connections.to_string());
+        settings.force("memory_limit", settings::in_kilobytes(database.memory.budget().limit()));
+        // What the node, the tenant and the role say was checked when it was said.
+        settings.force("is_superuser", "on");
+        settings.force("session_authorization", identity.role_name.clone());
+        let none = Arc::new(Settings::default());
+        let mut session = Session {
+            database,
+            identity,
+            identity_as_of: None,
+            registered,
+            settings: none.clone(),
+            transaction: None,
+            implicit: false,
+            nested: false,
+            repeatable: Repeatable::Nothing,
+            inbox: Arc::default(),
+            portals: BTreeMap::new(),
+            turn: None,
+            losses: 0,
+            temporary: temporary::Temporary::default(),
+            drawn: Arc::default(),
+            first_plan: None,
+            running_pool: memory::none(),
+            text_bytes: 0,
+            notices: Vec::new(),
+            command: "",
+            reported: Vec::new(),
+            reported_of: none,
+        };
+        // From here on a failure drops the session, which takes it out of the register.
+        for (name, value) in defaults {
+            // A value that is wrong by now keeps nobody out.
+            if let Err(e) = settings::at_startup(&mut settings, &name, &value) {
+                session.notice(Notice::warning(e.code(), e.message()));
+            }
+        }
+        settings.force("is_superuser", if session.identity.superuser { "on" } else { "off" });
+        for (name, value) in parameters {
+            settings::at_startup(&mut settings, &name, &value)?;
+        }
+        settings.keep_as_initial();
+        session.reported = settings.reported();
+        session.settings = Arc::new(settings);
+        session.reported_of = session.settings.clone();
+        Ok(session)
+    }
+
+    /// What CancelRequest must present: process id and secret.
+    pub fn cancel_key(&self) -> (i32, [u8; 32]) {
+        (self.registered.pid, self.registered.secret)
+    }
+
+    /// Who connected, whatever SET ROLE says.
+    pub(crate) fn login(&self) -> Actor {
+        let info = &self.registered.info;
+        Actor { id: info.role, name: info.role_name.as_str().into(), superuser: info.superuser }
+    }
+
+    /// Cancelled when somebody ends the session.
+    pub fn end_token(&self) -> &CancellationToken {
+        &self.registered.end
+    }
+
+    /// Who speaks.
+    pub fn identity(&self) -> &Identity {
+        &self.identity
+    }
+
+    /// The settings as of now.
+    pub fn settings(&self) -> &Arc<Settings> {
+        &self.settings
+    }
+
+    /// The wire layer calls it when it waits for the client: what only the next statement could use is let go, as an idle
+    /// session must not pin a snapshot.
+    pub fn rest(&mut self) {
+        self.end_statement();
+        self.first_plan = None;
+        self.end_locks();
+        self.send_late();
+    }
+
+    /// Releases what a transaction has locked that is no more. A statement by itself takes its locks while its rows are read, when its
+    /// transaction has ended.
+    fn end_locks(&self) {
+        if self.transaction.is_none() {
+            self.database.advisory.end_transaction(self.registered.pid, 0);
+        }
+    }
+
+    /// `I` idle, `T` in a transaction block, `E` in a failed one.
+    pub fn transaction_status(&self) -> u8 {
+        match &self.transaction {
+            Some(t) if t.failed => b'E',
+            Some(t) if t.explicit => b'T',
+            _ => b'I',
+        }
+    }
+
+    /// Splits and parses a query string. An empty list is an empty query. A syntax error of any statement fails it all,
+    /// as in PostgreSQL.
+    ///
+    /// # Errors
+    /// 42601, 54001.
+    pub fn parse(&self, sql: &str) -> Result<Vec<Arc<Statement>>> {
+        PlannerRuntime::of(&self.database).texts.parse(sql)
+    }
+
+    /// The wire layer calls it when it takes a statement, before it is planned: a cancel from then on finds it.
+    pub fn begin_statement(&self, statement: &Statement) {
+        let now_us = self.database.engine.clock().now_us();
+        let measured = Measured::new(statement);
+        let mut running = self.registered.running.lock();
+        *running = Running {
+            cancel: CancellationToken::new(),
+            deadline: self.deadline(),
+            query: beginning(&statement.text).to_string(),
+            query_id: measured.id(),
+            measured: Some(measured),
+            started_us: now_us,
+            active: true,
+            changed_us: now_us,
+            ..std::mem::take(&mut *running)
+        };
+    }
+
+    /// A statement is over: what the session does until the next.
+    pub(crate) fn end_statement(&self) {
+        let now_us = self.database.engine.clock().now_us();
+        let name = self.settings.get("application_name").unwrap_or_default();
+        let mut running = self.registered.running.lock();
+        (running.active, running.streams) = (false, false);
+        running.resting = self.transaction_status();
+        running.changed_us = now_us;
+        running.block_us = self.transaction.as_ref().filter(|t| t.explicit).map_or(0, |t| t.started_us);
+        if *running.application_name != *name {
+            running.application_name = name.into();
+        }
+    }
+
+    /// The wire layer calls it when a portal goes on: a new cancel and a new time hold from now on.
+    pub fn resume_statement(&self) {
+        let mut running = self.registered.running.lock();
+        (running.cancel, running.deadline) = (CancellationToken::new(), self.deadline());
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        self.settings.statement_timeout().map(|t| Instant::now() + t)
+    }
+
+    fn is_active(&self) -> bool {
+        self.registered.running.lock().active
+    }
+
+    /// Runs it. With an error the transaction block, if any, has failed (status `E`).
+    ///
+    /// # Errors
+    /// Whatever the statement finds wrong; 25P02 in a failed block; 57014 if it was cancelled or took too long.
+    pub async fn execute(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+        self.text_bytes = prepared.statement.text.len();
+        if !self.is_active() {
+            self.begin_statement(&prepared.statement);
+        }
+        for name in &prepared.statement.long_names {
+            let text = format!("identifier \"{name}\" will be truncated to \"{}\"", cut_name(name));
+            self.notice(Notice::new(SqlState::new("42622"), text));
+        }
+        let answer = Box::pin(self.run(prepared, parameters)).await;
+        if answer.is_err() {
+            self.fail_transaction();
+        }
+        self.end_statement();
+        // It goes on until its rows are sent: the wire layer says when it waits for the next.
+        self.registered.running.lock().streams = matches!(
+            answer,
+            Ok(Answer::Rows { .. } | Answer::Fetched { .. } | Answer::CopyIn(_) | Answer::CopyOut { .. })
+        );
+        answer.map_err(|e| sightline_plan::attach_position(e, &prepared.statement).moved(prepared.statement.offset))
+    }
+
+    /// The wire layer calls it before the first of several statements of one message or pipeline: they are one implicit
+    /// transaction unless they control it themselves.
+    /// With `several` it is known that there is more than one.
+    pub fn begin_implicit(&mut self, several: bool) {
+        if !self.implicit {
+            self.implicit = true;
+            self.repeatable = if several { Repeatable::Many } else { Repeatable::Nothing };
+        }
+    }
+
+    /// Ends the implicit transaction: commits it, or with `failed` rolls it back.
+    ///
+    /// # Errors
+    /// Those of a commit, 40001 among them.
+    pub async fn end_implicit(&mut self, failed: bool) -> Result<()> {
+        self.end_pipeline(failed, false).await.map(drop)
+    }
+
+    /// As [`end_implicit`](Session::end_implicit). If it lost a race and had one statement only, that is run again, and its new
+    /// answer is told. One that answers rows may be run again only as long as they are `unsent`.
+    ///
+    /// # Errors
+    /// As for [`end_implicit`](Session::end_implicit).
+    pub async fn end_pipeline(&mut self, failed: bool, unsent: bool) -> Result<Option<Answer>> {
+        self.implicit = false;
+        let repeatable = std::mem::replace(&mut self.repeatable, Repeatable::Nothing);
+        if self.transaction.as_ref().is_none_or(|t| t.explicit) {
+            return Ok(None);
+        }
+        if failed {
+            self.roll_back().await;
+            return Ok(None);
+        }
+        match (self.commit().await?, repeatable) {
+            (Committed::Yes, _) => Ok(None),
+            (Committed::Lost, Repeatable::One(prepared, parameters))
+                if unsent || !returns(&prepared.statement.body) =>
+            {
+                self.losses = 1;
+                self.execute(&prepared, parameters).await.map(Some)
+            }
+            (Committed::Lost, _) => Err(serialization_failure()),
+        }
+    }
+
+    /// Releases the advisory locks of the session.
+    pub(crate) fn unlock_all(&self) {
+        self.database.advisory.unlock_all(self.registered.pid);
+    }
+
+    /// A fault found by the wire layer or in a row stream: fails the transaction block.
+    pub fn fail_transaction(&mut self) {
+        if let Some(t) = &mut self.transaction {
+            t.failed = t.explicit;
+            self.database.advisory.end_transaction(self.registered.pid, t.locks_mark());
+        } else {
+            drop(self.take_said());
+        }
+    }
+
+    /// The type that a user has made with this OID, or the array of it.
+    ///
+    /// # Errors
+    /// 3D000 if the tenant is gone.
+    pub fn user_type(&mut self, oid: u32) -> Result<Option<SqlType>> {
+        let snapshot = match &self.transaction {
+            Some(_) => self.write_context()?.snapshot.clone(),
+            None => self.database.engine.snapshot(self.identity.tenant)?,
+        };
+        Ok(snapshot.catalog.type_by_oid(oid))
+    }
+
+    /// Chooses the transaction and ends it if it is that of one statement.
+    async fn run(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+        self.collect_arrived().await?;
+        self.take_requested();
+        self.end_locks();
+        self.send_late();
+        let body = &prepared.statement.body;
+        self.command = body.command();
+        self.refuse_in_failed_block(body)?;
+        if let Body::Transaction(control) = body {
+            return Box::pin(self.control(control)).await;
+        }
+        if self.implicit {
+            self.repeatable = match std::mem::replace(&mut self.repeatable, Repeatable::Many) {
+                Repeatable::Nothing if self.transaction.is_none() && !answers_rows(body) => {
+                    Repeatable::One(prepared.clone(), parameters.clone())
+                }
+                _ => Repeatable::Many,
+            };
+        }
+        if self.transaction.is_some() || self.implicit {
+            Box::pin(self.settle()).await?;
+            return self.limited(prepared, parameters).await;
+        }
+        let notices = self.notices.len();
+        let before = std::mem::take(&mut self.losses);
+        for losses in before..TRIES_MAX {
+            self.losses = losses;
+            self.transaction();
+            let answer = match self.limited(prepared, parameters.clone()).await {
+                Ok(answer) => answer,
+                Err(e) => {
+                    self.losses = 0;
+                    self.roll_back().await;
+                    return Err(e);
+                }
+            };
+            let committed = self.commit().await;
+            self.losses = 0;
+            if committed? == Committed::Yes {
+                return Ok(answer);
+            }
+            self.notices.truncate(notices);
+        }
+        Err(serialization_failure())
+    }
+
+    /// Lets go the snapshot of a statement that has no more use for it.
+    pub(crate) fn unpin(&mut self) {
+        if let Some(transaction) = &mut self.transaction {
+            transaction.unpin();
+        }
+    }
+
+    /// Takes what a statement of the running transaction is to see.
+    pub(crate) async fn settle(&mut self) -> Result<()> {
+        let keep = self.keeps_snapshot();
+        let (database, tenant) = (self.database.clone(), self.identity.tenant);
+        self.transaction().settle(&database.engine, tenant, keep).await
+    }
+
+    /// Waits for who has locked a table, and for the statement's turn to change it, if it must. What it sees is to be asked for
+    /// afterwards.
+    ///
+    /// # Errors
+    /// 40P01, 55P03, 53200.
+    pub async fn take_turn(&mut self, table: TableId) -> Result<()> {
+        self.share_table(table).await?;
+        if self.in_explicit_block() || self.turn.is_some() {
+            return Ok(());
+        }
+        let (turns, tenant) = (self.database.turns.clone(), self.identity.tenant);
+        self.turn = turns.take(tenant, table, self.losses > 0).await;
+        Ok(())
+    }
+
+    /// Runs the statement under cancel and `statement_timeout`.
+    async fn limited(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+        let limits = self.limits();
+        let work = Box::pin(statement::run(self, prepared, parameters));
+        let done = limits.race(work).await;
+        self.nested = false;
+        done?
+    }
+
+    /// In a failed block everything but its end is refused.
+    fn refuse_in_failed_block(&self, body: &Body) -> Result<()> {
+        let failed = self.transaction.as_ref().is_some_and(|t| t.failed);
+        let ends = matches!(
+            body,
+            Body::Transaction(
+                utility::Transaction::Commit { .. }
+                    | utility::Transaction::Rollback { .. }
+                    | utility::Transaction::RollbackTo(_)
+            )
+        );
+        if failed && !ends {
+            let text = "current transaction is aborted, commands ignored until end of transaction block";
+            return Err(Error::new(SqlState::IN_FAILED_SQL_TRANSACTION, text));
+        }
+        Ok(())
+    }
+
+    /// What stops the running statement.
+    fn limits(&self) -> SessionHandle {
+        SessionHandle(self.registered.clone())
+    }
+
+    /// The running transaction, begun if there is none.
+    pub fn transaction(&mut self) -> &mut Transaction {
+        if self.transaction.is_none() {
+            self.take_defaults();
+        }
+        self.transaction
+            .get_or_insert_with(|| Transaction::new(self.database.engine.clock().now_us(), false, &self.settings))
+    }
+
+    /// A transaction begins with the modes that `default_transaction_*` say.
+    fn take_defaults(&mut self) {
+        if DEFAULTED.iter().all(|(current, default)| self.settings.get(current) == self.settings.get(default)) {
+            return;
+        }
+        let mut settings = (*self.settings).clone();
+        for (current, default) in DEFAULTED {
+            if let Some(value) = settings.get(default).map(str::to_string) {
+                settings.force(current, value);
+            }
+        }
+        self.settings = Arc::new(settings);
+    }
+
+    /// True inside BEGIN … COMMIT, and between statements of one message.
+    pub(crate) fn in_block(&self) -> bool {
+        self.implicit || self.nested || self.transaction.as_ref().is_some_and(|t| t.explicit)
+    }
+
+    /// True if other statements share its transaction: what changes more than the tenant is refused then.
+    pub(crate) fn shares_transaction(&self) -> bool {
+        self.nested || self.in_explicit_block() || (self.implicit && matches!(self.repeatable, Repeatable::Many))
+    }
+
+    /// True inside BEGIN … COMMIT.
+    pub(crate) fn in_explicit_block(&self) -> bool {
+        self.transaction.as_ref().is_some_and(|t| t.explicit)
+    }
+
+    /// Where a COPY of this block leaves its operations.
+    pub(crate) fn inbox(&self) -> Arc<Inbox> {
+        self.inbox.clone()
+    }
+
+    /// Makes the changes that `set_config` asked for; it has checked them.
+    fn take_requested(&mut self) {
+        let requested = std::mem::take(&mut *self.registered.settings.lock());
+        for Requested { name, value, local } in requested {
+            if local && self.transaction.is_none() {
+                continue;
+            }
+            if let Err(e) = self.change_settings(local, |s| s.set_text(&name, value.as_ref())) {
+                self.notice(Notice::warning(e.code(), e.message()));
+            }
+        }
+    }
+
+    /// Takes what COPYs have left into the transaction. If that fails outside a block, there is none afterwards.
+    async fn collect_arrived(&mut self) -> Result<()> {
+        let taken = self.take_arrived();
+        if taken.is_err() && !self.in_block() {
+            self.roll_back().await;
+        }
+        taken
+    }
+
+    fn take_arrived(&mut self) -> Result<()> {
+        let mut arrived = std::mem::take(&mut *self.inbox.arrived.lock()).into_iter();
+        while let Some(PendingWrite { ops, bytes, reservation }) = arrived.next() {
+            if let Err(e) = self.transaction().push(ops, bytes, reservation) {
+                // What was not taken stays where a rollback finds it.
+                self.inbox.arrived.lock().extend(arrived);
+                return Err(e);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the operations of a statement into its transaction.
+    ///
+    /// # Errors
+    /// 25006 in a read-only transaction; 53400.
+    pub fn apply(&mut self, allowed: Allowed, ops: Vec<Op>) -> Result<()> {
+        self.apply_rows(allowed, PendingWrite { ops, ..PendingWrite::default() })
+    }
+
+    /// As [`apply`](Session::apply), with the memory that the operations hold.
+    pub(crate) fn apply_rows(
+        &mut self,
+        _allowed: Allowed,
+        PendingWrite { ops, bytes, reservation }: PendingWrite,
+    ) -> Result<()> {
+        if !ops.is_empty() {
+            self.writable()?;
+        }
+        if ops.iter().any(changes_rows) && self.settings.get("transaction_isolation") == Some("serializable") {
+            let text = "SERIALIZABLE transactions that write are not supported";
+            return Err(Error::unsupported(text)
+                .hint("Use REPEATABLE READ: of two transactions that change a row the first to commit wins."));
+        }
+        self.transaction().push(ops, bytes, reservation)
+    }
+
+    /// Refuses to write in a read-only transaction.
+    ///
+    /// # Errors
+    /// 25006.
+    pub fn writable(&self) -> Result<()> {
+        if self.settings.is_on("transaction_read_only") { Err(read_only(self.command)) } else { Ok(()) }
+    }
+
+    /// Changes settings: for the session, or with `local` until the end of the transaction.
+    pub(crate) fn change_settings(&mut self, local: bool, change: impl Fn(&mut Settings) -> Result<()>) -> Result<()> {
+        let mut settings = (*self.settings).clone();
+        change(&mut settings)?;
+        self.settings = Arc::new(settings);
+        if let Some(transaction) = self.transaction.as_mut().filter(|_| !local) {
+            let mut kept = (*transaction.settings_kept).clone();
+            change(&mut kept)?;
+            transaction.settings_kept = Arc::new(kept);
+        }
+        Ok(())
+    }
+
+    /// The plan made by `prepare`, if it still holds.
+    pub(crate) fn first_plan(&mut self, prepared: &Prepared, ctx: &QueryContext) -> Option<Planned> {
+        let first = self.first_plan.take()?;
+        // Two prepared statements of one text share it, and may have parameters of other types.
+        let same = Arc::ptr_eq(&first.statement, &prepared.statement)
+            && first.planned.parameters == prepared.parameters
+            && Arc::ptr_eq(&first.ctx.snapshot, &ctx.snapshot)
+            && Arc::ptr_eq(&first.ctx.settings, &ctx.settings)
+            && Arc::ptr_eq(&first.ctx.meta, &ctx.meta)
+            && first.ctx.identity.role == ctx.identity.role
+            && ctx.now_us - first.ctx.now_us < FIRST_PLAN_US;
+        same.then_some(first.planned)
+    }
+}
+
+/// Settings of a transaction, and the setting that a new transaction takes each from.
+const DEFAULTED: [(&str, &str); 3] = [
+    ("transaction_isolation", "default_transaction_isolation"),
+    ("transaction_read_only", "default_transaction_read_only"),
+    ("transaction_deferrable", "default_transaction_deferrable"),
+];
+
+impl std::fmt::Debug for Session {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Session")
+            .field("pid", &self.registered.pid)
+            .field("identity", &self.identity)
+            .finish_non_exhaustive()
+    }
+}
+
+/// What others see of a statement's text.
+fn beginning(text: &str) -> &str {
+    let end = text.char_indices().nth(SHOWN_CHARS).map_or(text.len(), |(at, _)| at);
+    &text[..end]
+}
+
+/// True for what can't be run again because its rows are on their way.
+fn answers_rows(body: &Body) -> bool {
+    matches!(
+        body,
+        Body::Query(_) | Body::Copy(_) | Body::Execute { .. } | Body::Explain(_) | Body::Show(_) | Body::Fetch(_)
+    ) || matches!(body, Body::Object(statement) if statement.answers_rows())
+}
+
+/// True for a change that answers rows: they are worked out before anything is committed.
+fn returns(body: &Body) -> bool {
+    match body {
+        Body::Insert(insert) => insert.head().returning.is_some(),
+        Body::Change(change) => change.returning.is_some(),
+        Body::Merge(merge) => merge.returning.is_some(),
+        Body::Chain(chain) => returns(&chain.last) || matches!(chain.last, Body::Query(_)),
+        Body::Function(statement) => {
+            matches!(statement, sightline_syntax::parser::function::FunctionStatement::Call { .. })
+        }
+        _ => false,
+    }
+}
+
+/// Whether two snapshots could let each other's changes pass: what SERIALIZABLE promises not to happen.
+fn changes_rows(op: &Op) -> bool {
+    matches!(op, Op::Append { .. } | Op::AddParts { .. } | Op::Delete { .. })
+}
+
+fn read_only(command: &str) -> Error {
+    Error::new(SqlState::new("25006"), format!("cannot execute {command} in a read-only transaction"))
+}

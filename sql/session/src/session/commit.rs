@@ -1,0 +1,105 @@
+//! How a transaction ends: with all that belongs to it besides its operations.
+
+use sightline_types::error::{Result, SqlState};
+
+use super::transaction::{self, Committed, Transaction};
+use super::{PendingWrite, Session};
+use crate::hooks;
+
+impl Session {
+    /// Commits the running transaction, if there is one.
+    ///
+    /// # Errors
+    /// What an operation does wrong, 54000, and errors of the disk. Losing a race is no error.
+    pub(super) async fn commit(&mut self) -> Result<Committed> {
+        // What WITH HOLD keeps is read before tables are emptied ON COMMIT.
+        let mut ready = self.take_arrived();
+        if ready.is_ok() {
+            ready = self.hold_portals().await;
+        }
+        if ready.is_ok() && self.transaction.as_ref().is_some_and(Transaction::changes_static_segments) {
+            ready = Box::pin(self.version_segments()).await;
+        }
+        if let Err(e) = ready
+            .and_then(|()| self.temporary_at_commit())
+            .and_then(|()| self.sequences_at_commit())
+            .and_then(|()| self.check_said())
+        {
+            self.roll_back().await;
+            return Err(e);
+        }
+        if self.transaction.as_ref().is_some_and(Transaction::has_rows) {
+            let engine = self.database.engine.clone();
+            if let Err(e) = self.limits().race(engine.room()).await.flatten() {
+                self.roll_back().await;
+                return Err(e);
+            }
+        }
+        let asking = match self.transaction.as_ref().is_some_and(Transaction::is_counted) {
+            true => match self.write_context() {
+                Ok(ctx) => Some(ctx),
+                Err(e) => {
+                    self.roll_back().await;
+                    return Err(e);
+                }
+            },
+            false => None,
+        };
+        let turn = self.turn.take();
+        let Some(transaction) = self.transaction.take() else { return Ok(Committed::Yes) };
+        let (jobs, notifications, around) =
+            (transaction.has_jobs(), transaction.has_notifications(), transaction.goes_around);
+        let (kept, before) = (transaction.settings_kept.clone(), transaction.settings_before.clone());
+        let (database, said) = (self.database.clone(), self.take_said());
+        let order = database.notifier.order(self.identity.tenant, &said).await;
+        let committed = match transaction.commit(&database, self.identity.tenant, asking.as_ref()).await {
+            Err(e) if around && e.code() == SqlState::new("23505") => Ok(Committed::Lost),
+            committed => committed,
+        };
+        drop(turn);
+        self.end_locks();
+        let done = matches!(committed, Ok(Committed::Yes));
+        if jobs {
+            self.database.jobs_changed.notify_one();
+        }
+        if notifications {
+            self.database.outbox_changed.notify_one();
+        }
+        if done {
+            self.send(said);
+        }
+        drop(order);
+        self.settings = if done { kept } else { before };
+        self.drawn.end(done);
+        self.end_portals(done);
+        committed
+    }
+
+    async fn version_segments(&mut self) -> Result<()> {
+        self.transaction().holds_rows = true;
+        let ctx = self.write_context()?;
+        hooks::prepare_static_segments(&ctx, self.transaction()).await
+    }
+
+    /// Undoes the running transaction, if there is one.
+    pub(super) async fn roll_back(&mut self) {
+        self.turn = None;
+        let arrived = std::mem::take(&mut *self.inbox.arrived.lock());
+        for PendingWrite { ops, .. } in arrived {
+            transaction::discard_parts(&self.database.engine, &ops).await;
+        }
+        self.drop_transaction().await;
+        self.end_portals(false);
+    }
+
+    /// Rolls back what has done nothing that anybody holds on to.
+    pub(super) async fn drop_transaction(&mut self) {
+        if let Some(transaction) = self.transaction.take() {
+            self.settings = transaction.settings_before.clone();
+            self.drawn.end(false);
+            self.end_locks();
+            drop(self.take_said());
+            transaction.rollback(&self.database.engine).await;
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Opens sessions, for clients and for the node's own work.
+
+use std::sync::Arc;
+
+use sightline_context::database::{Admission, Database};
+use sightline_context::identity::Startup;
+use sightline_types::error::Result;
+use sightline_types::ids::{RoleId, TenantId};
+
+use super::Session;
+
+impl Session {
+    /// Opens a client's session.
+    ///
+    /// # Errors
+    /// Those of [`Database::admit_client`], and of its settings.
+    pub fn connect(database: &Arc<Database>, startup: Startup) -> Result<Session> {
+        let session = Session::open_admitted(database, database.admit_client(startup)?)?;
+        session.end_statement();
+        Ok(session)
+    }
+
+    /// Opens a session for the node's own work, in the name of a role.
+    ///
+    /// # Errors
+    /// 42704 if there is no such role, 3D000 if the tenant is gone, and those of the settings.
+    pub fn open_internal(
+        database: &Arc<Database>,
+        tenant: TenantId,
+        role: RoleId,
+        settings: Vec<(String, String)>,
+    ) -> Result<Session> {
+        Session::open_admitted(database, database.admit_internal(tenant, role, settings)?)
+    }
+
+    fn open_admitted(database: &Arc<Database>, admission: Admission) -> Result<Session> {
+        let Admission { identity, registered, defaults, settings } = admission;
+        Session::open(database.clone(), identity, registered, defaults, settings)
+    }
+}

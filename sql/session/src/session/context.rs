@@ -1,0 +1,149 @@
+//! What a statement of a session sees, and as whom: the state of its transaction, the role at hand, the settings.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use sightline_context::catalog::by_oid::ByOid;
+use sightline_context::database::identity_of;
+use sightline_context::memory::{Owner, StatementMemory};
+use sightline_context::query::QueryContext;
+use sightline_context::settings::Acting;
+use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
+use sightline_storage::engine::Engine;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TenantId;
+
+use super::transaction::Transaction;
+use super::{LONG_BYTES, Session};
+
+impl Session {
+    /// What a statement sees: made once it starts, and again after it has changed something.
+    ///
+    /// # Errors
+    /// 3D000 if the tenant is gone; 40001.
+    pub fn context(&mut self) -> Result<Arc<QueryContext>> {
+        self.context_of(|t, engine, tenant, keep| t.view(engine, tenant, keep))
+    }
+
+    /// As [`context`](Session::context), but rows that the transaction has written itself may be missing: for
+    /// statements that only write.
+    pub fn write_context(&mut self) -> Result<Arc<QueryContext>> {
+        self.context_of(|t, engine, tenant, keep| t.catalog_view(engine, tenant, keep))
+    }
+
+    /// As [`context`](Session::context), or with only `writes` as [`write_context`](Session::write_context), after a wait of the
+    /// statement: what it had is good if it would see the same.
+    ///
+    /// # Errors
+    /// As for [`context`](Session::context).
+    pub(crate) fn renewed(&mut self, ctx: Arc<QueryContext>, writes: bool) -> Result<Arc<QueryContext>> {
+        let (meta, snapshot) = match writes {
+            true => self.seen_by(|t, engine, tenant, keep| t.catalog_view(engine, tenant, keep))?,
+            false => self.seen()?,
+        };
+        let same = Arc::ptr_eq(&snapshot, &ctx.snapshot) && Arc::ptr_eq(&meta, &ctx.meta);
+        Ok(if same { ctx } else { self.context_with(meta, snapshot) })
+    }
+
+    fn context_of(
+        &mut self,
+        view: impl FnOnce(&mut Transaction, &Engine, TenantId, bool) -> Result<Arc<TenantSnapshot>>,
+    ) -> Result<Arc<QueryContext>> {
+        let (meta, snapshot) = self.seen_by(view)?;
+        Ok(self.context_with(meta, snapshot))
+    }
+
+    fn context_with(&mut self, meta: Arc<MetaCatalog>, snapshot: Arc<TenantSnapshot>) -> Arc<QueryContext> {
+        let (database, room) = (self.database.clone(), self.transaction().room());
+        let now_us = self.transaction().started_us;
+        let memory = self.statement_memory(&meta);
+        self.running_pool = Arc::downgrade(&memory.pool());
+        Arc::new(QueryContext {
+            meta,
+            database,
+            snapshot,
+            identity: self.identity.clone(),
+            settings: self.settings.clone(),
+            pid: self.registered.pid,
+            now_us,
+            limits: self.limits(),
+            memory,
+            write_budget_bytes: room,
+            drawn: self.drawn.clone(),
+            long: self.text_bytes > LONG_BYTES,
+            written: None,
+            given: Vec::new(),
+            done: None,
+            timed: AtomicBool::new(false),
+            by_oid: ByOid::default(),
+        })
+    }
+
+    /// What a statement sees, without all else that a plan needs.
+    ///
+    /// # Errors
+    /// As for [`context`](Session::context).
+    pub fn seen(&mut self) -> Result<(Arc<MetaCatalog>, Arc<TenantSnapshot>)> {
+        self.seen_by(|t, engine, tenant, keep| t.view(engine, tenant, keep))
+    }
+
+    fn seen_by(
+        &mut self,
+        view: impl FnOnce(&mut Transaction, &Engine, TenantId, bool) -> Result<Arc<TenantSnapshot>>,
+    ) -> Result<(Arc<MetaCatalog>, Arc<TenantSnapshot>)> {
+        let keep = self.keeps_snapshot();
+        let (database, tenant) = (self.database.clone(), self.identity.tenant);
+        let transaction = self.transaction();
+        transaction.used = true;
+        let snapshot = view(transaction, &database.engine, tenant, keep)?;
+        let meta = database.engine.meta();
+        self.refresh_identity(&meta, &snapshot)?;
+        Ok((meta, snapshot))
+    }
+
+    /// Whether all statements of a transaction see the same state.
+    pub(super) fn keeps_snapshot(&self) -> bool {
+        self.transaction.as_ref().is_some_and(|t| t.holds_rows)
+            || !matches!(self.settings.get("transaction_isolation"), Some("read committed" | "read uncommitted"))
+    }
+
+    /// Memory for a statement that begins now.
+    pub(super) fn statement_memory(&self, meta: &MetaCatalog) -> Arc<StatementMemory> {
+        let owner = Owner::statement(self.registered.pid, self.identity.tenant, meta, &self.settings);
+        self.database.memory.statement(owner)
+    }
+
+    /// Looks up again who the session's role is, if a role or a tenant has changed since.
+    ///
+    /// # Errors
+    /// 28000 if the role was dropped, 3D000 if the tenant was.
+    fn refresh_identity(&mut self, meta: &Arc<MetaCatalog>, snapshot: &TenantSnapshot) -> Result<()> {
+        let settings = self.settings.clone();
+        let acting = settings.acting();
+        let as_before = |(m, c, a): &(Arc<MetaCatalog>, Arc<TenantCatalog>, Acting)| {
+            Arc::ptr_eq(m, meta) && Arc::ptr_eq(c, &snapshot.catalog) && a == acting
+        };
+        if self.identity_as_of.as_ref().is_some_and(as_before) {
+            return Ok(());
+        }
+        let session = acting.session.as_ref().map_or(self.registered.info.role, |actor| actor.id);
+        let role = acting.role.as_ref().map_or(session, |actor| actor.id);
+        let known = |role| {
+            identity_of(meta, snapshot, role).map_err(|e| match e.code() {
+                SqlState::UNDEFINED_OBJECT => {
+                    let text = format!("role \"{}\" does not exist", self.identity.role_name);
+                    Error::new(SqlState::INVALID_AUTHORIZATION, text)
+                }
+                _ => e,
+            })
+        };
+        let mut identity = known(role)?;
+        if role != session {
+            identity.session_user = known(session)?.role_name;
+        }
+        self.identity = identity;
+        self.identity_as_of = Some((meta.clone(), snapshot.catalog.clone(), acting.clone()));
+        Ok(())
+    }
+}

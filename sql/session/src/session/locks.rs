@@ -1,0 +1,26 @@
+//! Tables that a transaction changes: others who want to lock one wait for its end.
+
+use sightline_context::advisory::{Key, LockScope, Request};
+use sightline_types::error::Result;
+use sightline_types::ids::TableId;
+
+use super::Session;
+
+impl Session {
+    /// Before a table is changed: waits if somebody has locked it, and in a block keeps others from doing so until its end. A
+    /// statement by itself is over soon.
+    ///
+    /// # Errors
+    /// 40P01 if it would wait for itself, 55P03 after `lock_timeout`, 53200.
+    pub(crate) async fn share_table(&mut self, table: TableId) -> Result<()> {
+        let (pid, tenant, key) = (self.registered.pid, self.identity.tenant, Key::Table(table.0));
+        let request = Request { pid, tenant, key, shared: true, lasts: LockScope::Transaction };
+        let database = self.database.clone();
+        let locks = &database.advisory;
+        if locks.holds(&request) || (!self.in_explicit_block() && !locks.is_taken(&request)) {
+            return Ok(());
+        }
+        let now_us = database.engine.clock().now_us();
+        locks.lock(request, self.settings.lock_timeout(), now_us).await
+    }
+}

@@ -1,0 +1,224 @@
+//! UPDATE and DELETE.
+//!
+//! 1. [`target`] makes a query of the statement: the places of the rows to change, and the values that they get.
+//! 2. The query runs like any other, on the snapshot that the statement sees, hot rows and parts alike.
+//! 3. What it finds becomes operations: rows to delete by their places, and for UPDATE the new rows, which go the way of
+//!    all rows that are written ([`TableWriter`]). A row that a join finds more than once is changed once.
+//!
+//! Nothing is locked, but rows that others have locked are waited for. If somebody else has changed one of the rows when the operations are proposed, the statement runs
+//! again on a new snapshot, or in a block its COMMIT fails with 40001.
+
+mod target;
+
+use std::sync::Arc;
+
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, RecordBatchOptions};
+use arrow::compute::filter_record_batch;
+use arrow::datatypes::Schema;
+use datafusion::scalar::ScalarValue;
+use datafusion::sql::sqlparser::ast::SelectItem;
+use futures::TryStreamExt;
+use sightline_analysis::check_change;
+use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::error::from_datafusion;
+use sightline_context::query::QueryContext;
+use sightline_plan::{Planned, plan_query, run as run_plan};
+use sightline_scan::Places;
+use sightline_storage::catalog::TableDef;
+use sightline_storage::command::Op;
+use sightline_syntax::parser::change::Change;
+use sightline_syntax::words::fold;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result};
+use sightline_types::sql_type::SqlType;
+
+pub(super) use self::target::{Target, all_of, valued};
+use super::made::{DmlResult, Parameters, learn, learned};
+use super::reads::Reads;
+use super::returning::{Bound, Returned, Returning};
+use super::{insert, lock, query, table};
+use crate::answer::Answer;
+use crate::exec::write::{TableWriter, Written};
+use crate::session::{Described, PendingWrite, Prepared, Session};
+
+/// The columns of the query in front of the values: the places.
+pub(super) const PLACES: usize = 2;
+
+pub(super) async fn run(
+    session: &mut Session,
+    prepared: &Prepared,
+    change: &Change,
+    parameters: Vec<ScalarValue>,
+) -> Result<Answer> {
+    session.writable()?;
+    let ctx = session.write_context()?;
+    let table = Target::find(&ctx, change)?.table.id;
+    session.take_turn(table).await?;
+    let inner = Box::pin(lock::resolved(session, prepared, change, &parameters)).await?;
+    let (change, given) = match &inner {
+        Some(resolved) => (&resolved.change, resolved.given.as_slice()),
+        None => (change, &[][..]),
+    };
+    if given.is_empty() && ctx.database.advisory.rows_of_others(ctx.identity.tenant, table.0, ctx.pid) > 0 {
+        Box::pin(lock::rows_to_change(session, prepared, change, &parameters)).await?;
+    }
+    let ctx = given.iter().fold(session.context()?, |ctx, given| ctx.with_given(given.clone()).0);
+    if prepared.parameters.is_empty() {
+        check_change(&ctx, &prepared.statement, change, &[])?;
+    }
+    let Some(cursor) = change.cursor() else {
+        let made = make(&ctx, change, (&prepared.parameters, parameters)).await?;
+        return made.answer(session, change.command()).await;
+    };
+    let target = Target::find(&ctx, change)?;
+    let current = session.current_row(&ctx, cursor, &target.table).await?;
+    let made = make(&ctx, &target.at(current.place), (&prepared.parameters, parameters)).await?;
+    let replaces = change.assignments.is_some() && made.written.rows > 0;
+    let answer = made.answer(session, change.command()).await?;
+    if replaces {
+        session.follow_row(cursor, current);
+    }
+    Ok(answer)
+}
+
+/// Finds the rows and makes the new ones.
+///
+/// # Errors
+/// Those of the query, and whatever is wrong with a new row.
+pub async fn make(ctx: &Arc<QueryContext>, change: &Change, (types, parameters): Parameters<'_>) -> Result<DmlResult> {
+    if change.cursor().is_some() {
+        return Err(Error::unsupported("WHERE CURRENT OF is not supported with WITH queries that write"));
+    }
+    let target = Target::find(ctx, change)?;
+    let query = target.query(ctx)?;
+    let allowed = leave(ctx, &target)?;
+    let planned = query::plan(ctx, &query, types)?;
+    match change.assignments {
+        Some(_) => {
+            let (written, returning) = update(ctx, &target, planned, parameters).await?;
+            DmlResult::new(ctx, allowed, written, returning).await
+        }
+        None => {
+            let (written, returned) = delete(ctx, &target, planned, parameters).await?;
+            Ok(DmlResult { allowed, written, returned })
+        }
+    }
+}
+
+/// Asks for the right to change the rows, and to read what the statement names of them.
+pub(super) fn leave(ctx: &QueryContext, target: &Target<'_>) -> Result<Allowed> {
+    let (table, change) = (&target.table, target.change);
+    let assignments = change.assignments.as_deref().unwrap_or_default();
+    let reads = Reads::new(table, fold(&target.ident())).set(assignments).beside(&change.from);
+    reads.within(&change.selection).returned(change.returning.as_deref()).check(&ctx.identity)?;
+    match change.assignments {
+        Some(_) => authorize(&ctx.identity, Action::UpdateColumns(table, &target.assigned()?)),
+        None => authorize(&ctx.identity, Action::Delete(table)),
+    }
+}
+
+/// The types of its parameters, and of its columns if it returns some.
+pub(crate) fn describe(ctx: &Arc<QueryContext>, change: &Change, declared: &[Option<SqlType>]) -> Result<Described> {
+    let change = &*lock::without_inner_locks(change);
+    let target = Target::find(ctx, change)?;
+    let planned = plan_query(ctx, &target.query(ctx)?, declared)?;
+    match (&change.returning, &change.assignments) {
+        (None, _) => Ok((planned.parameters, None)),
+        (Some(_), None) => Ok((planned.parameters, Some(planned.columns[PLACES..].into()))),
+        (Some(items), Some(_)) => {
+            let mut known = declared.to_vec();
+            learn(&mut known, planned.parameters.clone());
+            let returning = returning(ctx, &target, items, &planned, Bound::Types(&known))?;
+            learn(&mut known, returning.parameters()?);
+            Ok((learned(known), Some(returning.columns().clone())))
+        }
+    }
+}
+
+async fn delete(
+    ctx: &Arc<QueryContext>,
+    target: &Target<'_>,
+    planned: Planned,
+    parameters: Vec<ScalarValue>,
+) -> Result<(Written, Option<Returned>)> {
+    let columns: Arc<[Column]> = planned.columns[PLACES..].into();
+    let mut returned = target.change.returning.as_ref().map(|_| Returned::new(ctx, columns));
+    let mut places = target.places(ctx)?;
+    let mut rows = run_plan(ctx, planned, parameters).await?;
+    while let Some(batch) = rows.try_next().await? {
+        let new = places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
+        if let Some(returned) = &mut returned {
+            returned.push(values(&batch, &new)?)?;
+        }
+    }
+    let (rows, deletes, bytes) = deleted(&target.table, places)?;
+    Ok((Written { rows, arrived: PendingWrite { ops: deletes, bytes, reservation: None } }, returned))
+}
+
+async fn update(
+    ctx: &Arc<QueryContext>,
+    target: &Target<'_>,
+    planned: Planned,
+    parameters: Vec<ScalarValue>,
+) -> Result<(Written, Option<Returning>)> {
+    let table = &target.table;
+    let mut returning = match &target.change.returning {
+        Some(items) => Some(returning(ctx, target, items, &planned, Bound::Values(&planned.parameters, &parameters))?),
+        None => None,
+    };
+    let columns = insert::source_columns(&planned);
+    let width = table.columns.len();
+    let mut writer = TableWriter::new(ctx, table, (0..width).collect())?;
+    writer.replaces(target.assigned()?);
+    let mut places = target.places(ctx)?;
+    let mut rows = run_plan(ctx, planned, parameters).await?;
+    while let Some(batch) = rows.try_next().await? {
+        let new = places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
+        let values = values(&batch, &new)?;
+        let others = values.columns()[width..].to_vec();
+        let values = values.project(&(0..width).collect::<Vec<_>>())?;
+        let rows = writer.shaped(table::typed(values, &columns[PLACES..PLACES + width])?)?;
+        if let Some(returning) = &mut returning {
+            returning.take(&rows, &others)?;
+        }
+        writer.write_shaped(rows).await?;
+    }
+    let (rows, deletes, held) = deleted(&target.table, places)?;
+    let mut written = writer.finish_after(deletes).await?;
+    if written.rows != rows {
+        return Err(Error::internal(format!("{rows} rows were replaced by {}", written.rows)));
+    }
+    written.arrived.bytes += held;
+    Ok((written, returning))
+}
+
+/// RETURNING of an UPDATE: over the new rows, and what the query says of the other relations.
+fn returning(
+    ctx: &Arc<QueryContext>,
+    target: &Target<'_>,
+    items: &[SelectItem],
+    planned: &Planned,
+    parameters: Bound<'_>,
+) -> Result<Returning> {
+    let schema = planned.plan.schema();
+    let others = schema.iter().skip(PLACES + target.table.columns.len());
+    let others = others.map(|(qualifier, field)| (qualifier.cloned(), field.clone())).collect::<Vec<_>>();
+    Returning::plan(ctx, items, &target.table, target.name(), &others, parameters)
+}
+
+/// The rows that were not there before, without the places.
+fn values(batch: &RecordBatch, new: &BooleanArray) -> Result<RecordBatch> {
+    let columns: Vec<ArrayRef> = batch.columns()[PLACES..].to_vec();
+    let schema = Arc::new(Schema::new(batch.schema().fields()[PLACES..].to_vec()));
+    let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
+    let all = RecordBatch::try_new_with_options(schema, columns, &options)?;
+    if new.true_count() == new.len() { Ok(all) } else { Ok(filter_record_batch(&all, new)?) }
+}
+
+/// How many rows are deleted, by which operations, and their bytes.
+pub fn deleted(table: &TableDef, places: Places) -> Result<(u64, Vec<Op>, u64)> {
+    let rows = places.finish().map_err(from_datafusion)?;
+    let (count, bytes) = (rows.rows(), rows.bytes());
+    let delete = Op::Delete { table: table.id, rows };
+    Ok((count, if count > 0 { vec![delete] } else { Vec::new() }, bytes))
+}

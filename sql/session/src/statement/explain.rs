@@ -1,0 +1,124 @@
+//! EXPLAIN: the plan as DataFusion displays it, optimised and physical; with ANALYZE run, and its metrics shown.
+//! What programs read of it is in PostgreSQL's form: the [`cost`] in the first line, and FORMAT [`json`].
+
+mod cost;
+mod json;
+
+use std::sync::Arc;
+
+use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_plan::display::DisplayableExecutionPlan;
+use datafusion::scalar::ScalarValue;
+use datafusion::sql::sqlparser::ast;
+use sightline_context::query::QueryContext;
+use sightline_syntax::parser::Body;
+use sightline_syntax::parser::utility::Explain;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
+
+use self::cost::Cost;
+use super::change::Target;
+use super::set::{text_column, text_rows};
+use crate::answer::Answer;
+use crate::session::Session;
+
+/// The one column that EXPLAIN answers.
+pub(crate) fn columns(explain: &Explain) -> Arc<[Column]> {
+    let ty = if option(explain, "format") == Some("json") { SqlType::Json } else { SqlType::Text };
+    [Column { ty, ..text_column("QUERY PLAN") }].into()
+}
+
+/// What was last said of an option.
+fn option<'a>(explain: &'a Explain, name: &str) -> Option<&'a str> {
+    explain.options.iter().rfind(|(said, _)| said == name)?.1.as_deref()
+}
+
+pub(super) async fn run(
+    session: &mut Session,
+    explain: &Explain,
+    types: &[SqlType],
+    parameters: Vec<ScalarValue>,
+) -> Result<Answer> {
+    for (name, value) in &explain.options {
+        match (name.as_str(), value.as_deref()) {
+            ("costs" | "buffers" | "timing" | "summary" | "wal" | "settings" | "generic_plan", _) => {}
+            ("format", Some("text" | "json")) => {}
+            ("format", Some(format)) if !matches!(format, "xml" | "yaml") => {
+                let text = format!("unrecognized value for EXPLAIN option \"format\": \"{format}\"");
+                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text));
+            }
+            ("format", Some(format)) => {
+                return Err(Error::unsupported(format!("EXPLAIN format \"{format}\" is not supported"))
+                    .hint("Use TEXT or JSON."));
+            }
+            _ => {
+                let text = format!("unrecognized EXPLAIN option \"{name}\"");
+                return Err(Error::new(SqlState::SYNTAX_ERROR, text));
+            }
+        }
+    }
+    let executed = match &explain.statement.body {
+        Body::Execute { name, arguments } => Some(super::prepare::resolve(session, name, arguments)?),
+        _ => None,
+    };
+    let (body, types, parameters) = match &executed {
+        Some((prepared, values)) => (&prepared.statement.body, prepared.parameters.as_slice(), values.clone()),
+        None => (&explain.statement.body, types, parameters),
+    };
+    let ctx = session.context()?;
+    let (query, operation) = explained(&ctx, body, types)?;
+    let planned = super::query::plan(&ctx, &query, types)?;
+    if explain.analyze && !matches!(body, Body::Query(_)) {
+        return Err(Error::unsupported("EXPLAIN ANALYZE of a statement that writes is not supported")
+            .hint("EXPLAIN shows how its rows are read; EXPLAIN ANALYZE takes a query."));
+    }
+    let (optimized, physical) = sightline_plan::explain(&ctx, planned, parameters, explain.analyze).await?;
+    let cost = (!matches!(option(explain, "costs"), Some("false" | "off" | "0"))).then(|| Cost::of(physical.as_ref()));
+    if option(explain, "format") == Some("json") {
+        let rows = physical.metrics().and_then(|metrics| metrics.output_rows()).filter(|_| explain.analyze);
+        let text = json::document(&optimized, operation, explain.verbose, cost, rows);
+        return text_rows(columns(explain), vec![vec![text]], "EXPLAIN");
+    }
+    let mut lines = Vec::new();
+    let show = |plan: &dyn ExecutionPlan, indent: &str, lines: &mut Vec<String>| {
+        let shown = match explain.analyze {
+            true => DisplayableExecutionPlan::with_metrics(plan).indent(explain.verbose).to_string(),
+            false => DisplayableExecutionPlan::new(plan).indent(explain.verbose).to_string(),
+        };
+        lines.extend(shown.lines().map(|line| format!("{indent}{line}")));
+    };
+    show(physical.as_ref(), "", &mut lines);
+    if let Some((first, cost)) = lines.first_mut().zip(cost) {
+        first.push_str(&format!("  {cost}"));
+    }
+    for (name, shared) in sightline_plan::shared_plans(&physical) {
+        lines.push(format!("{name}:"));
+        show(shared.as_ref(), "  ", &mut lines);
+    }
+    if !explain.analyze {
+        lines.push("Logical plan:".to_string());
+        // What is named so that no user can name it is marked inside.
+        let shown = optimized.display_indent().to_string().replace("\u{1}read_", "read_").replace('\u{1}', ":");
+        lines.extend(shown.lines().map(|l| format!("  {l}")));
+    }
+    text_rows(columns(explain), vec![lines], "EXPLAIN")
+}
+
+/// The query inside, and what is done with its rows: a statement that writes is explained by what it reads.
+fn explained(ctx: &QueryContext, body: &Body, types: &[SqlType]) -> Result<(ast::Query, Option<&'static str>)> {
+    Ok(match body {
+        Body::Query(query) => (super::lock::without_locks(query), None),
+        Body::Declare(declare) => (super::lock::without_locks(&declare.query), None),
+        Body::CreateTable(table) if let Some(query) = &table.query => (ast::Query::clone(query), None),
+        Body::Insert(insert) => (super::insert::source(ctx, insert, types)?, Some("Insert")),
+        Body::Change(change) => {
+            let change = super::lock::without_inner_locks(change);
+            let target = Target::find(ctx, &change)?;
+            let query = target.query(ctx)?;
+            super::change::leave(ctx, &target)?;
+            (query, Some(if change.assignments.is_some() { "Update" } else { "Delete" }))
+        }
+        _ => return Err(Error::unsupported("this statement cannot be explained")),
+    })
+}

@@ -1,0 +1,28 @@
+//! CREATE EXTENSION: those that there are are built in, so it can only find one there.
+
+use sightline_context::answer::Notice;
+use sightline_syntax::parser::extension::CreateExtension;
+use sightline_system::is_extension;
+use sightline_types::error::{Error, Result, SqlState};
+
+use super::done;
+use crate::answer::Answer;
+use crate::session::Session;
+
+pub(super) fn create(session: &mut Session, create: &CreateExtension) -> Result<Answer> {
+    let name = &create.name;
+    // It has only functions, which are known anyway.
+    if name == "uuid-ossp" {
+        return Ok(done("CREATE EXTENSION"));
+    }
+    if !is_extension(name) {
+        return Err(Error::unsupported(format!("extension \"{name}\" is not available"))
+            .hint("See pg_available_extensions for those that are built in."));
+    }
+    let text = format!("extension \"{name}\" already exists");
+    if !create.if_not_exists {
+        return Err(Error::new(SqlState::DUPLICATE_OBJECT, text));
+    }
+    session.notice(Notice::new(SqlState::DUPLICATE_OBJECT, format!("{text}, skipping")));
+    Ok(done("CREATE EXTENSION"))
+}

@@ -1,0 +1,104 @@
+//! Access methods and operator classes, as far as definitions are held against them
+//! (<https://www.postgresql.org/docs/15/indexes-types.html>, <https://www.postgresql.org/docs/15/indexes-opclass.html>).
+
+use sightline_context::catalog::indexes::{CLASSES, For, kind};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
+
+/// What an access method can.
+#[derive(Debug)]
+pub(super) struct Method {
+    pub(super) name: &'static str,
+    pub(super) unique: bool,
+    pub(super) include: bool,
+    pub(super) several: bool,
+    /// ASC, DESC, NULLS FIRST and NULLS LAST.
+    pub(super) order: bool,
+}
+
+const METHODS: [Method; 6] = [
+    Method { name: "btree", unique: true, include: true, several: true, order: true },
+    Method { name: "hash", unique: false, include: false, several: false, order: false },
+    Method { name: "gist", unique: false, include: true, several: true, order: false },
+    Method { name: "gin", unique: false, include: false, several: true, order: false },
+    Method { name: "spgist", unique: false, include: true, several: false, order: false },
+    Method { name: "brin", unique: false, include: false, several: true, order: false },
+];
+
+/// The access method of this name.
+///
+/// # Errors
+/// 42704.
+pub(super) fn find(name: &str) -> Result<&'static Method> {
+    METHODS
+        .iter()
+        .find(|m| m.name == name)
+        .ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")))
+}
+
+/// Classes that are no type's default.
+const OTHERS: [(&str, &str, For); 10] = [
+    ("btree", "text_pattern_ops", For::Text),
+    ("btree", "varchar_pattern_ops", For::Text),
+    ("btree", "bpchar_pattern_ops", For::Bpchar),
+    ("hash", "text_pattern_ops", For::Text),
+    ("hash", "varchar_pattern_ops", For::Text),
+    ("hash", "bpchar_pattern_ops", For::Bpchar),
+    ("gin", "jsonb_path_ops", For::Jsonb),
+    ("brin", "int4_bloom_ops", For::Int4),
+    ("brin", "int8_bloom_ops", For::Int8),
+    ("brin", "text_bloom_ops", For::Text),
+];
+
+/// Whether the method has a default class for the type.
+fn has_default(method: &str, kind: For) -> bool {
+    match method {
+        "btree" | "hash" => kind != For::None,
+        "gin" => matches!(kind, For::Array | For::Jsonb),
+        "brin" => !matches!(kind, For::None | For::Bool | For::Jsonb | For::Array | For::Enum | For::Record),
+        "spgist" => kind == For::Text,
+        _ => false,
+    }
+}
+
+/// Refuses a type that the method has no operator class for, or for which the given one is not.
+///
+/// # Errors
+/// 42704, 42804.
+pub(crate) fn check_type(method: &str, ty: &SqlType, class: Option<&str>) -> Result<()> {
+    let kind = kind(ty);
+    let Some(class) = class else {
+        if has_default(method, kind) {
+            return Ok(());
+        }
+        let text = format!("data type {} has no default operator class for access method \"{method}\"", shown(ty));
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, text).hint(
+            "You must specify an operator class for the index or define a default operator class for the data type.",
+        ));
+    };
+    let bare = class.strip_prefix("pg_catalog.").unwrap_or(class);
+    let of = CLASSES.iter().find(|(name, of)| *name == bare && has_default(method, *of)).map(|(_, of)| *of);
+    let of = of.or_else(|| OTHERS.iter().find(|(m, name, _)| *m == method && *name == bare).map(|(_, _, of)| *of));
+    match of {
+        None => {
+            let text = format!("operator class \"{class}\" does not exist for access method \"{method}\"");
+            Err(Error::new(SqlState::UNDEFINED_OBJECT, text))
+        }
+        Some(of) if of == kind => Ok(()),
+        Some(_) => {
+            let text = format!("operator class \"{class}\" does not accept data type {}", shown(ty));
+            Err(Error::new(SqlState::DATATYPE_MISMATCH, text))
+        }
+    }
+}
+
+/// A type without its modifier.
+fn shown(ty: &SqlType) -> String {
+    match ty {
+        SqlType::Varchar(_) => "character varying".to_string(),
+        SqlType::Char(_) => "character".to_string(),
+        SqlType::Numeric(_) => "numeric".to_string(),
+        SqlType::Precise(precise) => precise.plain().to_string(),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,322 @@
+//! Which rows a query locks: those of the tables of its FROM, by their primary keys, which it answers behind its own columns.
+
+use std::sync::Arc;
+
+use arrow::array::ArrayRef;
+use datafusion::logical_expr::LogicalPlan;
+use datafusion::sql::sqlparser::ast::{
+    self, Expr, GroupByExpr, Ident, JoinOperator, LockClause, NonBlock, SelectItem, SetExpr, TableFactor,
+    TableWithJoins,
+};
+use sightline_context::advisory::{Key, LockScope, Request};
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::query::{QueryContext, Relation};
+use sightline_context::resolve::resolve_relation;
+use sightline_storage::catalog::TableDef;
+use sightline_storage::keys::KeyHasher;
+use sightline_syntax::parser::JOIN_ALIAS;
+use sightline_syntax::words::fold;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ColumnId;
+
+/// A table whose rows are locked by their primary key. Without one that can be told by a hash, all its rows have one lock.
+pub(super) struct Keyed {
+    pub(super) table: Arc<TableDef>,
+    /// The names of the key's columns.
+    pub(super) columns: Vec<String>,
+    hasher: Option<KeyHasher>,
+}
+
+impl Keyed {
+    pub(super) fn of(ctx: &QueryContext, table: &Arc<TableDef>) -> Keyed {
+        Keyed::by_key(ctx, table).unwrap_or_else(|| Keyed { table: table.clone(), columns: Vec::new(), hasher: None })
+    }
+
+    fn by_key(ctx: &QueryContext, table: &Arc<TableDef>) -> Option<Keyed> {
+        let index = table.primary_key()?;
+        let name = |id: &ColumnId| Some(table.column_by_id(*id)?.name.clone());
+        Some(Keyed {
+            table: table.clone(),
+            columns: index.key_columns()?.iter().map(name).collect::<Option<_>>()?,
+            hasher: Some(KeyHasher::new(ctx.identity.tenant, table, index)?),
+        })
+    }
+
+    /// What is to be locked for each row, by the columns of its key.
+    ///
+    /// # Errors
+    /// XX000 for columns of another key.
+    pub(super) fn requests(
+        &self,
+        ctx: &QueryContext,
+        keys: &[ArrayRef],
+        rows: usize,
+        shared: bool,
+    ) -> Result<Vec<Option<Request>>> {
+        let (pid, tenant, table) = (ctx.pid, ctx.identity.tenant, self.table.id.0);
+        let request = |hash| Request { pid, tenant, key: Key::Row(table, hash), shared, lasts: LockScope::Transaction };
+        let Some(hasher) = &self.hasher else { return Ok(vec![Some(request(0)); rows]) };
+        Ok(hasher.hashes(keys)?.into_iter().map(|hash| hash.map(request)).collect())
+    }
+}
+
+/// A table of FROM whose rows are locked, and how.
+pub(super) struct Locked {
+    pub(super) keyed: Keyed,
+    /// FOR SHARE.
+    pub(super) shared: bool,
+    pub(super) wait: Option<NonBlock>,
+    /// What it goes by in the query.
+    pub(super) name: Ident,
+}
+
+/// The query as one that locks nothing.
+pub(crate) fn without_locks(query: &ast::Query) -> ast::Query {
+    ast::Query { locks: Vec::new(), ..query.clone() }
+}
+
+/// Refuses what cannot be locked, also of a query that makes one row of several, or several of one.
+///
+/// # Errors
+/// As for [`locked`].
+pub(crate) fn check(ctx: &QueryContext, query: &ast::Query, plan: &LogicalPlan) -> Result<()> {
+    locked(ctx, query)?;
+    check_plan(query, plan)
+}
+
+fn check_plan(query: &ast::Query, plan: &LogicalPlan) -> Result<()> {
+    let refused = |what| Err(refused(query, &format!("is not allowed with {what}")));
+    match plan {
+        LogicalPlan::Aggregate(_) => refused("aggregate functions"),
+        LogicalPlan::Window(_) => refused("window functions"),
+        LogicalPlan::Unnest(_) => refused("set-returning functions in the target list"),
+        LogicalPlan::Projection(_) | LogicalPlan::Filter(_) | LogicalPlan::Sort(_) | LogicalPlan::Limit(_) => {
+            plan.inputs().into_iter().try_for_each(|input| check_plan(query, input))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn refused(query: &ast::Query, why: &str) -> Error {
+    Error::unsupported(format!("{} {why}", clause(query.locks.first())))
+}
+
+/// `FOR UPDATE`, or `FOR SHARE`.
+fn clause(lock: Option<&LockClause>) -> String {
+    format!("FOR {}", lock.map_or(ast::LockType::Update, |lock| lock.lock_type))
+}
+
+/// The tables whose rows a query locks.
+///
+/// # Errors
+/// With PostgreSQL's texts, 0A000 for what cannot be locked, 42P01 and 42601 for names behind OF; 42501.
+pub(super) fn locked(ctx: &QueryContext, query: &ast::Query) -> Result<Vec<Locked>> {
+    let mut sources = Vec::new();
+    for from in &plain_select(query)?.from {
+        add_sources(ctx, query, from, false, &mut sources)?;
+    }
+    let mut all: Vec<Locked> = Vec::new();
+    for lock in &query.locks {
+        if lock.nonblock == Some(NonBlock::SkipLocked) && query.fetch.as_ref().is_some_and(|fetch| fetch.with_ties) {
+            return Err(Error::new(
+                SqlState::SYNTAX_ERROR,
+                "SKIP LOCKED and WITH TIES options cannot be used together",
+            ));
+        }
+        let named = named(lock)?;
+        let is_meant = |source: &&Source| named.as_ref().is_none_or(|name| *name == fold(&source.name));
+        let mut meant = sources.iter().filter(is_meant).peekable();
+        if let Some(name) = named.as_ref().filter(|_| meant.peek().is_none()) {
+            let text = format!("relation \"{name}\" in {} clause not found in FROM clause", clause(Some(lock)));
+            return Err(Error::new(SqlState::UNDEFINED_TABLE, text));
+        }
+        for source in meant {
+            let Some(table) = source.table(lock, named.is_some())? else { continue };
+            let shared = lock.lock_type == ast::LockType::Share;
+            if let Some(known) = all.iter_mut().find(|l| l.name == source.name) {
+                known.shared &= shared;
+                known.wait = known.wait.or(lock.nonblock);
+                continue;
+            }
+            authorize(&ctx.identity, Action::UpdateColumns(table, &[]))?;
+            let keyed = Keyed::of(ctx, table);
+            all.push(Locked { keyed, shared, wait: lock.nonblock, name: source.name.clone() });
+        }
+    }
+    Ok(all)
+}
+
+/// The SELECT of a query that locks, if its rows are rows of tables.
+fn plain_select(query: &ast::Query) -> Result<&ast::Select> {
+    let refused = |what| Err(refused(query, what));
+    let select = match query.body.as_ref() {
+        SetExpr::Select(select) => select,
+        SetExpr::SetOperation { .. } => return refused("is not allowed with UNION/INTERSECT/EXCEPT"),
+        SetExpr::Values(_) => return refused("cannot be applied to VALUES"),
+        _ => return refused("behind a query in brackets is not supported"),
+    };
+    let grouped = !matches!(&select.group_by, GroupByExpr::Expressions(groups, _) if groups.is_empty());
+    match (select.distinct.is_some(), grouped, select.having.is_some()) {
+        (true, ..) => refused("is not allowed with DISTINCT clause"),
+        (_, true, _) => refused("is not allowed with GROUP BY clause"),
+        (.., true) => refused("is not allowed with HAVING clause"),
+        _ => Ok(select),
+    }
+}
+
+/// The name behind OF.
+fn named(lock: &LockClause) -> Result<Option<String>> {
+    let Some(name) = &lock.of else { return Ok(None) };
+    match name.0.as_slice() {
+        [part] => Ok(part.as_ident().map(fold)),
+        _ => {
+            let text = format!("{} must specify unqualified relation names", clause(Some(lock)));
+            Err(Error::new(SqlState::SYNTAX_ERROR, text))
+        }
+    }
+}
+
+/// A relation of FROM.
+struct Source {
+    name: Ident,
+    kind: Kind,
+    /// An outer join may have no row of it.
+    nullable: bool,
+}
+
+enum Kind {
+    Table(Arc<TableDef>),
+    /// A relation of the system.
+    System,
+    With,
+    Function,
+    Subquery,
+    /// A join with an alias, which hides its tables.
+    Join,
+    /// The alias of a USING.
+    Using,
+}
+
+impl Source {
+    /// The table to be locked; none for what has no rows that anybody changes.
+    fn table(&self, lock: &LockClause, named: bool) -> Result<Option<&Arc<TableDef>>> {
+        let refused = |why: &str| Err(Error::unsupported(format!("{} {why}", clause(Some(lock)))));
+        match &self.kind {
+            Kind::Table(_) if self.nullable => refused("cannot be applied to the nullable side of an outer join"),
+            Kind::Table(table) => Ok(Some(table)),
+            Kind::With if named => refused("cannot be applied to a WITH query"),
+            Kind::Function if named => refused("cannot be applied to a function"),
+            Kind::Join | Kind::Using if named => refused("cannot be applied to a join"),
+            Kind::Join => refused("of a join with an alias is not supported"),
+            Kind::System | Kind::With | Kind::Function | Kind::Using => Ok(None),
+            Kind::Subquery => refused("of a view or a subquery is not supported"),
+        }
+    }
+}
+
+fn add_sources(
+    ctx: &QueryContext,
+    query: &ast::Query,
+    from: &TableWithJoins,
+    nullable: bool,
+    sources: &mut Vec<Source>,
+) -> Result<()> {
+    let mut factors = vec![(&from.relation, nullable)];
+    for join in &from.joins {
+        let (left, right) = match join.join_operator {
+            JoinOperator::Left(_) | JoinOperator::LeftOuter(_) => (false, true),
+            JoinOperator::Right(_) | JoinOperator::RightOuter(_) => (true, false),
+            JoinOperator::FullOuter(_) => (true, true),
+            _ => (false, false),
+        };
+        factors.iter_mut().for_each(|(_, nullable)| *nullable |= left);
+        factors.push((&join.relation, nullable || right));
+        sources.extend(using_alias(&join.join_operator).map(|name| Source { name, kind: Kind::Using, nullable }));
+    }
+    for (factor, nullable) in factors {
+        if let TableFactor::NestedJoin { table_with_joins, alias: None } = factor {
+            add_sources(ctx, query, table_with_joins, nullable, sources)?;
+            continue;
+        }
+        let (name, kind) = source(ctx, query, factor)?;
+        sources.push(Source { name, kind, nullable });
+    }
+    Ok(())
+}
+
+fn using_alias(join: &JoinOperator) -> Option<Ident> {
+    use datafusion::sql::sqlparser::ast::JoinOperator as J;
+    let (J::Join(on)
+    | J::Inner(on)
+    | J::Left(on)
+    | J::LeftOuter(on)
+    | J::Right(on)
+    | J::RightOuter(on)
+    | J::FullOuter(on)) = join
+    else {
+        return None;
+    };
+    let ast::JoinConstraint::Using(names) = on else { return None };
+    Some(Ident::with_quote('"', names.last()?.0.last()?.as_ident()?.value.strip_prefix(JOIN_ALIAS)?))
+}
+
+/// What a relation goes by, and what it is.
+fn source(ctx: &QueryContext, query: &ast::Query, factor: &TableFactor) -> Result<(Ident, Kind)> {
+    let unnamed = || Ident::new("");
+    match factor {
+        TableFactor::Table { name, alias, args: None, .. } => {
+            let last = name.0.last().and_then(|part| part.as_ident()).cloned();
+            let shown = alias.as_ref().map(|a| a.name.clone()).or_else(|| last.clone()).unwrap_or_else(unnamed);
+            let with = query.with.iter().flat_map(|with| &with.cte_tables);
+            let is_with =
+                name.0.len() == 1 && with.map(|cte| fold(&cte.alias.name)).any(|n| last.as_ref().map(fold) == Some(n));
+            if is_with {
+                return Ok((shown, Kind::With));
+            }
+            let renames = alias.as_ref().is_some_and(|a| !a.columns.is_empty());
+            Ok((
+                shown,
+                match resolve_relation(ctx, name)? {
+                    Relation::Table(table) if !renames => Kind::Table(table),
+                    Relation::Table(_) | Relation::View(_) => Kind::Subquery,
+                    Relation::Sequence(_) | Relation::System(..) => Kind::System,
+                },
+            ))
+        }
+        TableFactor::Table { alias, .. }
+        | TableFactor::Function { alias, .. }
+        | TableFactor::TableFunction { alias, .. }
+        | TableFactor::UNNEST { alias, .. } => {
+            Ok((alias.as_ref().map_or_else(unnamed, |a| a.name.clone()), Kind::Function))
+        }
+        TableFactor::Derived { alias, .. } => {
+            Ok((alias.as_ref().map_or_else(unnamed, |a| a.name.clone()), Kind::Subquery))
+        }
+        TableFactor::NestedJoin { alias: Some(alias), .. } => Ok((alias.name.clone(), Kind::Join)),
+        _ => Ok((unnamed(), Kind::Subquery)),
+    }
+}
+
+/// The query with the keys of the locked rows behind its own columns.
+pub(super) fn with_keys(query: &ast::Query, locked: &[Locked]) -> ast::Query {
+    let mut query = without_locks(query);
+    if let SetExpr::Select(select) = query.body.as_mut() {
+        let keys = locked.iter().flat_map(|l| l.keyed.columns.iter().map(move |column| (l.name.clone(), column)));
+        select.projection.extend(keys.enumerate().map(|(n, (table, column))| SelectItem::ExprWithAlias {
+            expr: Expr::CompoundIdentifier(vec![table, Ident::with_quote('"', column)]),
+            // No name that a user would write.
+            alias: Ident::with_quote('"', format!("\u{2}key {n}")),
+        }));
+    }
+    query
+}
+
+/// How many rows of these tables others have locked.
+pub(super) fn of_others(ctx: &QueryContext, locked: &[Locked]) -> usize {
+    let locks = &ctx.database.advisory;
+    let rows = |l: &Locked| match locks.rows_of_others(ctx.identity.tenant, l.keyed.table.id.0, ctx.pid) {
+        1.. if l.keyed.hasher.is_none() => usize::MAX,
+        rows => rows,
+    };
+    locked.iter().map(rows).fold(0, usize::saturating_add)
+}

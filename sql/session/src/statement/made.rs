@@ -1,0 +1,88 @@
+//! What a statement that changes rows has made, before its transaction has it.
+
+use datafusion::scalar::ScalarValue;
+use sightline_context::authorize::Allowed;
+use sightline_context::query::QueryContext;
+use sightline_types::error::Result;
+use sightline_types::sql_type::SqlType;
+
+use super::done;
+use super::returning::{Returned, Returning};
+use crate::answer::Answer;
+use crate::exec::write::{OrphanPartsGuard, Written, abandon};
+use crate::session::{PendingWrite, Session};
+
+/// Operations, and rows to return.
+pub struct DmlResult {
+    pub allowed: Allowed,
+    pub written: Written,
+    pub(super) returned: Option<Returned>,
+}
+
+/// The types of a statement's parameters, and their values.
+pub(super) type Parameters<'a> = (&'a [SqlType], Vec<ScalarValue>);
+
+impl DmlResult {
+    /// Ends the list of rows to return.
+    ///
+    /// # Errors
+    /// Those of queries in the list; what was written is deleted then.
+    pub async fn new(
+        ctx: &QueryContext,
+        allowed: Allowed,
+        written: Written,
+        returning: Option<Returning>,
+    ) -> Result<DmlResult> {
+        let returned = match returning {
+            None => None,
+            Some(returning) => {
+                // Dropped with an error, or if the statement is stopped.
+                let unclaimed = OrphanPartsGuard::new(&ctx.database.engine, &written.arrived.ops);
+                let returned = returning.finish().await?;
+                unclaimed.claim();
+                Some(returned)
+            }
+        };
+        Ok(DmlResult { allowed, written, returned })
+    }
+
+    /// Hands over what was written, and answers how much or what it returns.
+    ///
+    /// # Errors
+    /// 25006, 53400.
+    pub(super) async fn answer(self, session: &mut Session, tag: &'static str) -> Result<Answer> {
+        let rows = self.written.rows;
+        finish(session, self.allowed, self.written).await?;
+        Ok(match self.returned {
+            Some(returned) => returned.answer(tag),
+            None => done(format!("{tag} {rows}")),
+        })
+    }
+}
+
+/// Hands what was written to the transaction.
+///
+/// # Errors
+/// As for [`DmlResult::answer`].
+pub(super) async fn finish(session: &mut Session, allowed: Allowed, written: Written) -> Result<()> {
+    let parts = written.arrived.ops.clone();
+    let taken = session.apply_rows(allowed, written.arrived);
+    if taken.is_err() {
+        let engine = session.database.engine.clone();
+        abandon(&engine, &Written { rows: 0, arrived: PendingWrite { ops: parts, bytes: 0, reservation: None } }).await;
+    }
+    taken
+}
+
+/// Learns types of parameters. A part of a statement that does not name one takes it for text: another may know better.
+pub(super) fn learn(known: &mut Vec<Option<SqlType>>, types: Vec<SqlType>) {
+    known.resize(known.len().max(types.len()), None);
+    for (known, ty) in known.iter_mut().zip(types).filter(|(_, ty)| *ty != SqlType::Text) {
+        known.get_or_insert(ty);
+    }
+}
+
+/// The types of all parameters: those that nobody knows are text.
+pub(super) fn learned(known: Vec<Option<SqlType>>) -> Vec<SqlType> {
+    known.into_iter().map(|ty| ty.unwrap_or(SqlType::Text)).collect()
+}

@@ -1,0 +1,172 @@
+//! Statements, one file a family. [`run`] chooses; each takes the session, asks [`authorize`](sightline_context::authorize), and
+//! answers rows, or hands operations to the session's transaction.
+
+pub(crate) mod chain;
+pub mod change;
+mod comment;
+pub mod copy;
+pub(crate) mod cursor;
+pub(crate) mod explain;
+mod extension;
+pub(crate) mod function;
+mod grant;
+mod index;
+pub mod insert;
+mod layout;
+mod load;
+pub(crate) mod lock;
+mod made;
+mod maintain;
+pub(crate) mod merge;
+pub mod names;
+mod notify;
+mod owned;
+pub mod plpgsql;
+mod prepare;
+mod query;
+mod reads;
+mod returning;
+mod role;
+mod schema;
+mod sequence;
+pub(crate) mod set;
+pub mod table;
+mod tenant;
+mod tuning;
+mod user_type;
+mod view;
+
+use datafusion::scalar::ScalarValue;
+use sightline_context::notify::Change;
+use sightline_syntax::parser::definition::Kind;
+use sightline_syntax::parser::{Body, utility};
+use sightline_types::error::{Error, Result, SqlState};
+
+use crate::answer::Answer;
+use crate::hooks::ObjectStatements;
+use crate::session::{Prepared, Session};
+
+/// Runs a statement that is not about the transaction itself. What is rare is boxed, here and on the way of a plain INSERT: a future is
+/// as large as its largest branch, and is copied for each statement.
+///
+/// # Errors
+/// Whatever it finds wrong.
+pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+    match &prepared.statement.body {
+        Body::Query(query) => query::run(session, prepared, query, parameters).await,
+        Body::Insert(insert) => insert::run(session, prepared, insert, parameters).await,
+        Body::Change(change) => Box::pin(change::run(session, prepared, change, parameters)).await,
+        Body::Chain(chain) => Box::pin(chain::run(session, prepared, chain, parameters)).await,
+        Body::Merge(merge) => Box::pin(merge::run(session, prepared, merge, parameters)).await,
+        Body::Copy(copy) => Box::pin(copy::run(session, prepared, copy)).await,
+        Body::Load(load) => Box::pin(load::run(session, load)).await,
+        Body::Truncate(truncate) => table::truncate(session, truncate),
+        Body::CreateTable(table) if table.execute.is_some() => Box::pin(prepare::create_as(session, table)).await,
+        Body::CreateTable(table) if table.query.is_some() => {
+            Box::pin(table::create_as(session, table, &prepared.parameters, parameters)).await
+        }
+        Body::CreateTable(table) => table::create(session, table),
+        Body::CreateView(view) => view::create(session, view),
+        Body::AlterTable(alter) => Box::pin(table::alter(session, alter)).await,
+        Body::CreateSequence(create) => sequence::create(session, &prepared.statement.text, create),
+        Body::AlterSequence(alter) => sequence::alter(session, &prepared.statement.text, alter),
+        Body::Rename(rename) if rename.kind == Kind::Sequence => sequence::rename(session, rename),
+        Body::Rename(rename) if rename.kind == Kind::Schema => schema::rename(session, rename),
+        Body::Rename(rename) if matches!(rename.kind, Kind::Type | Kind::Domain) => user_type::rename(session, rename),
+        Body::Rename(rename) => table::rename(session, rename),
+        Body::Drop(drop) if drop.kind == Kind::Schema => schema::drop(session, drop),
+        Body::Drop(drop) if matches!(drop.kind, Kind::Type | Kind::Domain) => user_type::drop(session, drop),
+        Body::Drop(drop) => table::drop(session, drop),
+        Body::CreateType(create) => user_type::create(session, create),
+        Body::AlterType(alter) => user_type::alter(session, alter),
+        Body::CreateDomain(create) => user_type::domain::create(session, create),
+        Body::AlterDomain(alter) => Box::pin(user_type::domain::alter(session, alter)).await,
+        Body::Index(statement) => Box::pin(index::run(session, statement)).await,
+        Body::Maintain(maintain) => Box::pin(maintain::run(session, &prepared.statement.text, maintain)).await,
+        Body::Schema(schema) => schema::create(session, schema),
+        Body::Comment(on) => Box::pin(comment::run(session, on)).await,
+        Body::Object(statement) => (ObjectStatements::find(statement.kind)?.run)(session, statement).await,
+        Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
+        Body::Role(role) => Box::pin(role::run(session, role)).await,
+        Body::Access(statement) => Box::pin(grant::run(session, statement)).await,
+        Body::Set(set) => set::set(session, set),
+        Body::Show(name) => set::show(session, name),
+        Body::Reset(name) => set::reset(session, name.as_deref()),
+        Body::Discard(discard) => self::discard(session, *discard),
+        Body::Extension(extension) => extension::create(session, extension),
+        Body::Lock(lock) => Box::pin(lock::table(session, lock)).await,
+        Body::Notify(notify) => notify::run(session, notify),
+        Body::Prepare { name, types, statement } => {
+            Box::pin(prepare::prepare(session, name, types, statement, &prepared.statement.source)).await
+        }
+        Body::Execute { name, arguments } => Box::pin(prepare::execute(session, name, arguments)).await,
+        Body::Deallocate(name) => prepare::deallocate(session, name.as_deref()),
+        Body::Do { language, code } => Box::pin(plpgsql::run(session, language.as_deref(), code)).await,
+        Body::Function(statement) => Box::pin(function::run(session, prepared, statement, parameters)).await,
+        Body::Explain(explain) => Box::pin(explain::run(session, explain, &prepared.parameters, parameters)).await,
+        Body::Declare(declare) => Box::pin(cursor::declare(session, prepared, declare, parameters)).await,
+        Body::Fetch(fetch) => Box::pin(cursor::fetch(session, fetch)).await,
+        Body::Close(name) => cursor::close(session, name.as_deref()),
+        Body::Nothing(tag) => Ok(done(*tag)),
+        Body::Unsupported(message, hint) => {
+            let error = Error::unsupported(message.clone());
+            Err(match hint {
+                Some(hint) => error.hint(*hint),
+                None => error,
+            })
+        }
+        Body::Transaction(_) => Err(Error::internal("transaction control reached a statement")),
+    }
+}
+
+/// The answer without rows.
+pub fn done(tag: impl Into<String>) -> Answer {
+    Answer::Done { tag: tag.into() }
+}
+
+fn discard(session: &mut Session, discard: utility::Discard) -> Result<Answer> {
+    match discard {
+        utility::Discard::All => {
+            no_block(session, "DISCARD ALL")?;
+            session.close_portals(true);
+            session.forget_all_prepared();
+            session.discard_temporary()?;
+            session.drawn.discard();
+            session.listen(Change::UnlistenAll)?;
+            session.unlock_all();
+            session.change_settings(false, |s| s.reset(None))?;
+            set::act_as_oneself(session)?;
+            Ok(done("DISCARD ALL"))
+        }
+        utility::Discard::Plans => Ok(done("DISCARD PLANS")),
+        utility::Discard::Sequences => {
+            session.drawn.discard();
+            Ok(done("DISCARD SEQUENCES"))
+        }
+        utility::Discard::Temporary => {
+            session.discard_temporary()?;
+            Ok(done("DISCARD TEMP"))
+        }
+    }
+}
+
+/// Refuses to change more than the tenant's own state inside of a block, or in a read-only transaction.
+///
+/// # Errors
+/// 25001, 25006.
+pub(crate) fn changes_node(session: &Session, what: &str) -> Result<()> {
+    no_block(session, what)?;
+    session.writable()
+}
+
+/// Refuses what can't be undone inside of a block.
+///
+/// # Errors
+/// 25001.
+pub(crate) fn no_block(session: &Session, what: &str) -> Result<()> {
+    if session.shares_transaction() {
+        let text = format!("{what} cannot run inside a transaction block");
+        return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, text));
+    }
+    Ok(())
+}

@@ -1,4 +1,0 @@
-//! Our physical operators: reading tables ([`scan`]), or one row of them ([`point`]), and writing them ([`mod@write`]).
-pub(crate) mod point;
-pub mod scan;
-pub mod write;

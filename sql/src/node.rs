@@ -1,0 +1,112 @@
+//! A node's SQL with all features: the shared state, and the entry points of the crates above it.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use sightline_context::database::{Database as SharedState, DatabaseOptions};
+use sightline_context::identity::Startup;
+use sightline_plan::PlannerRuntime;
+use sightline_session::chart::{Request, token};
+use sightline_session::session::{Session, temporary};
+use sightline_storage::command::Op;
+use sightline_storage::engine::{Engine, TenantSnapshot};
+use sightline_types::error::Result;
+use sightline_types::ids::{ObjectId, TenantId};
+use sightline_watch::outbox::{self, Delivery, Failure, Next};
+use sightline_watch::samples::{self, Sample};
+use sightline_watch::work::{self, Work, Worked};
+
+/// A node's SQL. It dereferences to the state that all sessions share: the engine, the options, the register of sessions.
+pub struct Database {
+    state: Arc<SharedState>,
+    /// What planning and execution share; its runtime owns the memory pool.
+    pub plan: Arc<PlannerRuntime>,
+}
+
+impl Database {
+    /// Sets up the memory pool, the caches and all features over the engine.
+    ///
+    /// # Errors
+    /// XX000 if the options do not fit together.
+    pub fn new(engine: Arc<Engine>, options: DatabaseOptions) -> Result<Arc<Database>> {
+        crate::install_features();
+        let state = SharedState::new(engine, options)?;
+        Ok(Arc::new(Database { plan: state.share_extension(), state }))
+    }
+
+    /// Opens a session: finds the tenant and role, checks LOGIN and CONNECT, counts the connection.
+    ///
+    /// # Errors
+    /// With PostgreSQL's texts, which clients match: 3D000, 28000, 42501 for CONNECT, 53300.
+    #[expect(clippy::unused_async, reason = "on a cluster the catalog will wait for its leader")]
+    pub async fn connect(self: &Arc<Self>, startup: Startup) -> Result<Session> {
+        Session::connect(&self.state, startup)
+    }
+
+    /// Drops the temporary relations that sessions left behind before the last stop.
+    pub async fn drop_leftovers(&self) {
+        temporary::drop_leftovers(&self.state).await;
+    }
+
+    /// The name of the role that a token, or the signature of a request, stands for.
+    ///
+    /// # Errors
+    /// 28000, without the reason.
+    pub fn bearer_of(&self, tenant: &str, pass: &str, request: Option<&Request>) -> Result<String> {
+        token::find_bearer(&self.state, tenant, pass, request)
+    }
+
+    /// Runs one attempt of a job. Dropping the future stops the work, and undoes it unless it is already durable.
+    ///
+    /// # Errors
+    /// Those of its statements; 40001 if it kept losing races, or its lease is over.
+    pub async fn work(self: &Arc<Self>, work: &Work) -> Result<Worked> {
+        work::run_work(&self.state, work).await
+    }
+
+    /// What a channel does next. An attempt is recorded before it is returned.
+    ///
+    /// # Errors
+    /// 3D000 or 42704 if the tenant or channel is gone; those of the disk.
+    pub async fn next_delivery(self: &Arc<Self>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
+        outbox::next_delivery(&self.state, tenant, channel).await
+    }
+
+    /// Records the outcome of an attempt: the receiver's status, or a failure.
+    ///
+    /// # Errors
+    /// As for [`next_delivery`](Database::next_delivery).
+    pub async fn delivered(&self, delivery: &Delivery, result: &Result<Option<u16>, Failure>) -> Result<()> {
+        outbox::record_delivery(&self.state, delivery, result).await
+    }
+
+    /// Proposes operations that were computed from a snapshot. Returns false if another writer was faster.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub async fn try_ops(&self, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
+        outbox::try_ops(&self.state, snapshot, ops).await
+    }
+
+    /// Appends rows to a tenant's `sys.metrics`.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub async fn note_samples(&self, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
+        samples::record_samples(&self.state, tenant, samples).await
+    }
+}
+
+impl Deref for Database {
+    type Target = Arc<SharedState>;
+
+    fn deref(&self) -> &Arc<SharedState> {
+        &self.state
+    }
+}
+
+impl std::fmt::Debug for Database {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.state.fmt(f)
+    }
+}

@@ -1,0 +1,12 @@
+//! Unit tests of the large crates. They are here so that those crates are compiled only once.
+
+mod analysis;
+mod catalog;
+mod key_names;
+mod merged_operations;
+mod overflow_check;
+mod plain_insert;
+mod printed_expressions;
+mod public_paths;
+mod reference;
+mod session;

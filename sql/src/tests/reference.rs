@@ -1,0 +1,93 @@
+//! Generates the reference pages of `docs/`, and fails when one is stale. `./dev docs` writes them.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use sightline_context::catalog::{pg_proc, relation};
+use sightline_context::registry::{self, FunctionFamily, SqlMacros, SystemRelation};
+
+const GENERATED: &str = "This page is generated from the code by `./dev docs`.";
+
+fn check_page(name: &str, text: &str) {
+    let path =
+        Path::new(&std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests")).join("../docs").join(name);
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        std::fs::write(&path, text).expect("writes the page");
+    }
+    assert!(std::fs::read_to_string(&path).is_ok_and(|old| old == text), "docs/{name} is stale: run ./dev docs");
+}
+
+#[test]
+fn settings_page_is_fresh() {
+    check_page("settings.md", &crate::settings::page::page());
+}
+
+#[test]
+fn sys_page_is_fresh() {
+    crate::install_features();
+    let mut sections = Vec::new();
+    for entry in registry::entries::<SystemRelation>() {
+        let oid = entry.shape.split('\t').next().and_then(|oid| oid.parse().ok()).expect("a shape starts with its OID");
+        let relation = relation::by_oid(oid).expect("it is in the catalog");
+        let rows = String::from_iter(relation.columns.iter().map(|c| format!("| `{}` | {} |\n", c.name, c.ty)));
+        let heading = format!("{}.{}", relation.schema, relation.name);
+        let text = format!("\n## {heading}\n\n{}\n\n| Column | Type |\n|---|---|\n{rows}", entry.description);
+        sections.push((relation.schema != "sys", heading, text));
+    }
+    sections.sort();
+    let link = |heading: &String| format!("[`{heading}`](#{})", heading.replace('.', ""));
+    let index = Vec::from_iter(sections.iter().map(|(_, heading, _)| link(heading))).join(",\n");
+    let body = String::from_iter(sections.into_iter().map(|(.., text)| text));
+    let intro = "The schemas `sys` and `cron` hold Sightline's own views. Query them like tables. `pg_catalog` and \
+                 `information_schema` have\nthe relations of PostgreSQL 15.";
+    check_page("sys.md", &format!("# System views\n\n{GENERATED}\n\n{intro}\n\n{index}\n{body}"));
+}
+
+#[test]
+fn functions_page_is_fresh() {
+    crate::install_features();
+    let mut listed = BTreeSet::new();
+    let mut page = format!(
+        "# Functions\n\n{GENERATED}\n\nA function that PostgreSQL 15 also has takes the same arguments; see \
+         [its manual](https://www.postgresql.org/docs/15/functions.html)\nand [Compatibility](compatibility.md).\n"
+    );
+
+    let in_sys = registry::entries::<FunctionFamily>().iter().filter(|family| family.in_sys);
+    let macros = registry::entries::<SqlMacros>().iter().flat_map(|macros| macros.names);
+    let own = in_sys.flat_map(|family| &family.names).chain(macros).copied();
+    page += "\n## Alerts, schedules, segments and charts\n\nThese are described in [Alerts](alerts.md), \
+             [Schedules](schedules.md), [Segments](segments.md) and [Dashboards](dashboards.md).\n\
+             See also [`chart`](charts.md), and [the functions that read files](files.md).\n\n";
+    page += &list_names(own.chain(sightline_functions::anomaly::names()), &mut listed);
+
+    page += "\n## Scalar functions\n\n| Forms | Description |\n|---|---|\n";
+    let mut documented = sightline_functions::documentation();
+    documented.sort_by_key(|function| function.name);
+    for function in documented.iter().filter(|function| is_callable(function.name)) {
+        listed.insert(function.name);
+        let forms = Vec::from_iter(function.syntax.iter().map(|form| format!("`{form}`"))).join("<br>");
+        page += &format!("| {} | {} |\n", forms.replace('|', "\\|"), function.description.replace('|', "\\|"));
+    }
+
+    let callable = pg_proc::callable();
+    for (kind, heading) in [("a", "Aggregate functions"), ("w", "Window functions"), ("f", "Other functions")] {
+        let of_kind = pg_proc::all().iter().filter(|function| callable.get(function.name.as_ref()) == Some(&kind));
+        let names = of_kind.map(|function| function.name.as_ref()).filter(|name| is_callable(name));
+        page += &format!("\n## {heading}\n\n{}", list_names(names, &mut listed));
+    }
+    page += "\nNames in the last three lists that PostgreSQL lacks come from \
+             [DataFusion](https://datafusion.apache.org/user-guide/sql/index.html).\n";
+    check_page("functions.md", &page);
+}
+
+/// False for the internal functions behind operators and casts.
+fn is_callable(name: &str) -> bool {
+    name.starts_with(|c: char| c.is_ascii_lowercase()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// A paragraph of the names that have not been listed yet.
+fn list_names<'a>(names: impl Iterator<Item = &'a str>, listed: &mut BTreeSet<&'a str>) -> String {
+    let new = BTreeSet::from_iter(names.filter(|name| listed.insert(name)));
+    let quoted = Vec::from_iter(new.iter().map(|name| format!("`{name}`")));
+    Vec::from_iter(quoted.chunks(6).map(|line| line.join(", "))).join(",\n") + "\n"
+}

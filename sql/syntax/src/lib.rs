@@ -1,0 +1,16 @@
+//! SQL text to syntax trees: our own statements, PostgreSQL's grammar where sqlparser differs, and helpers that only
+//! inspect trees. It knows no catalog and no DataFusion.
+
+pub mod column_names;
+pub mod file_call;
+pub mod fingerprint;
+pub mod inspect;
+pub mod parser;
+pub mod recursion;
+pub mod statement_cache;
+pub mod type_names;
+pub mod walk;
+pub mod words;
+
+#[cfg(test)]
+mod fuzzed;

@@ -1,0 +1,133 @@
+//! `FROM t FOR SYSTEM_TIME AS OF time`, which the library reads in no dialect of PostgreSQL: [`plain`] makes it arguments of the
+//! relation, which [`taken`] takes out of the tree again. Where no relation stands the words are left, and refused.
+
+use std::ops::ControlFlow;
+
+use sqlparser::ast::{
+    CastKind, DataType, Expr, FunctionArg, FunctionArgExpr, TableFactor, TableVersion, TimezoneInfo, Value, VisitMut,
+    VisitorMut,
+};
+use sqlparser::keywords::Keyword;
+use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
+
+use crate::parser::dialect::{Bounded, attempt};
+use crate::walk;
+
+/// The first argument, which no user can write.
+const MARK: &str = "\u{1}as of";
+const WORDS: [&str; 4] = ["FOR", "SYSTEM_TIME", "AS", "OF"];
+
+fn significant(token: &TokenWithSpan) -> bool {
+    !matches!(token.token, Token::Whitespace(_))
+}
+
+fn is(token: &TokenWithSpan, word: &str) -> bool {
+    matches!(&token.token, Token::Word(w) if w.quote_style.is_none() && w.value.eq_ignore_ascii_case(word))
+}
+
+/// The clause as arguments.
+pub(crate) fn plain(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    if !tokens.iter().any(|t| is(t, WORDS[1])) {
+        return tokens;
+    }
+    let dialect = Bounded::new(tokens.len());
+    let mut from = 0;
+    while let Some(at) = (from..tokens.len()).find(|n| is(&tokens[*n], WORDS[0])) {
+        from = at + 1;
+        let words = (at..tokens.len()).filter(|n| significant(&tokens[*n])).take(4).collect::<Vec<_>>();
+        let all = words.len() == 4 && words.iter().zip(WORDS).all(|(n, word)| is(&tokens[*n], word));
+        let Some(relation) = relation_end(&tokens[..at]).filter(|_| all) else { continue };
+        let Some(end) = expression_end(&dialect, &tokens, words[3] + 1) else { continue };
+        let span = tokens[at].span;
+        let made = |token| TokenWithSpan::new(token, span);
+        let mark = Word { value: MARK.to_string(), quote_style: Some('"'), keyword: Keyword::NoKeyword };
+        let time = tokens.drain(at..end).skip(words[3] + 1 - at).collect::<Vec<_>>();
+        let begun = [made(Token::LParen), made(Token::Word(mark)), made(Token::Comma)];
+        tokens.splice(relation..relation, begun.into_iter().chain(time).chain([made(Token::RParen)]));
+        from = relation + 1;
+    }
+    tokens
+}
+
+/// Where the relation's name ends that these tokens end in. An alias may follow it: a tree is printed so.
+fn relation_end(tokens: &[TokenWithSpan]) -> Option<usize> {
+    if behind_relation(tokens) {
+        return Some(tokens.len());
+    }
+    let mut back = (0..tokens.len()).rev().filter(|n| significant(&tokens[*n])).peekable();
+    if back.next_if(|n| tokens[*n].token == Token::RParen).is_some() {
+        back.find(|n| tokens[*n].token == Token::LParen)?;
+    }
+    let _alias = back.next_if(|n| matches!(tokens[*n].token, Token::Word(_)))?;
+    let _as = back.next_if(|n| is(&tokens[*n], "AS"));
+    let end = back.next()? + 1;
+    behind_relation(&tokens[..end]).then_some(end)
+}
+
+/// Whether these tokens end in the name of a relation.
+fn behind_relation(tokens: &[TokenWithSpan]) -> bool {
+    let mut back = tokens.iter().rev().filter(|t| significant(t));
+    loop {
+        if !back.next().is_some_and(|t| matches!(t.token, Token::Word(_))) {
+            return false;
+        }
+        match back.next() {
+            Some(t) if t.token == Token::Period => {}
+            Some(t) => {
+                let before = ["FROM", "JOIN", "ONLY", "USING"];
+                return matches!(t.token, Token::Comma | Token::LParen) || before.iter().any(|word| is(t, word));
+            }
+            None => return false,
+        }
+    }
+}
+
+/// Where the expression ends that begins at `start`; none if there is none.
+fn expression_end(dialect: &Bounded, tokens: &[TokenWithSpan], start: usize) -> Option<usize> {
+    let mut parser = dialect.parser(tokens[start..].to_vec());
+    attempt(|| parser.parse_expr()).ok()?;
+    Some(start + parser.get_current_index() + 1)
+}
+
+/// Makes the arguments the version of their relation, as `timestamptz`.
+pub(crate) fn taken(node: &mut impl VisitMut) {
+    let _: ControlFlow<()> = walk::tree_mut(node, &mut Pass);
+}
+
+struct Pass;
+
+impl VisitorMut for Pass {
+    type Break = ();
+
+    fn pre_visit_table_factor(&mut self, factor: &mut TableFactor) -> ControlFlow<()> {
+        if let TableFactor::Table { args, version, .. } = factor
+            && let Some(given) = args
+            && let [
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Identifier(mark))),
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(time)),
+            ] = given.args.as_mut_slice()
+            && mark.value == MARK
+        {
+            let time = std::mem::replace(time, Expr::value(Value::Null));
+            *version = Some(TableVersion::ForSystemTimeAsOf(as_time(time)));
+            *args = None;
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+fn as_time(time: Expr) -> Expr {
+    let data_type = DataType::Timestamp(None, TimezoneInfo::WithTimeZone);
+    if matches!(&time, Expr::Cast { data_type: given, .. } if *given == data_type) {
+        return time;
+    }
+    let simple = matches!(time, Expr::Value(_) | Expr::Function(_) | Expr::Cast { .. } | Expr::Nested(_));
+    Expr::Cast {
+        kind: CastKind::DoubleColon,
+        // The tree is printed where a view is kept.
+        expr: Box::new(if simple { time } else { Expr::Nested(Box::new(time)) }),
+        data_type,
+        array: false,
+        format: None,
+    }
+}

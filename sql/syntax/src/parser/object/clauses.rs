@@ -1,0 +1,413 @@
+//! The clauses of CREATE and of ALTER … SET. They stand in any order, each once; a query or a command without quotes comes last, since
+//! it would take the words behind it for its own.
+
+use sightline_types::alert::{Event, Fallback, Severity};
+use sightline_types::object_kind::ObjectKind;
+use sightline_types::secret::Secret;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::Token;
+
+use super::trigger::{TriggerClause, duration, trigger};
+use super::{Name, as_written, behind, expression, once, parts, query};
+use crate::parser::skip;
+use crate::parser::tokens::{expect, is_word, name, optional, plain_value, string, words};
+
+/// All that may be said of an object; each kind has some of it. Expressions and durations are texts as they were written.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Clauses {
+    /// Names for the columns of a materialized view.
+    pub columns: Option<Vec<String>>,
+    /// Those of a chart.
+    pub parameters: Option<Vec<Parameter>>,
+    /// REFRESH EVERY of a dashboard.
+    pub refresh: Option<String>,
+    /// What the mails of an alert show.
+    pub chart: Option<Reference>,
+    /// ON: the table of an entity; the entity or table of a segment.
+    pub on: Option<Reference>,
+    /// KEY, and KEYED BY of an alert.
+    pub key: Option<Vec<String>>,
+    pub mode: Option<Mode>,
+    pub trigger: Option<TriggerClause>,
+    /// TYPE of a channel or probe.
+    pub of_type: Option<String>,
+    /// Kinds of addresses of an entity, and their columns.
+    pub contact: Option<Vec<(String, String)>>,
+    /// The locale of a template; the column with that of an entity.
+    pub locale: Option<String>,
+    /// The column with the time zone of an entity.
+    pub zone: Option<String>,
+    pub format: Option<String>,
+    pub subject: Option<String>,
+    pub body: Option<String>,
+    /// WHEN of a schedule.
+    pub condition: Option<String>,
+    pub severity: Option<Severity>,
+    /// WHEN … THEN of an alert.
+    pub levels: Option<Vec<(String, Severity)>>,
+    /// FOR.
+    pub pending: Option<String>,
+    /// KEEP FIRING FOR.
+    pub keep: Option<String>,
+    pub on_no_data: Option<Fallback>,
+    pub on_error: Option<Fallback>,
+    pub labels: Option<Vec<(String, String)>>,
+    pub annotations: Option<Vec<(String, String)>>,
+    pub notify: Option<Vec<Route>>,
+    pub repeat: Option<String>,
+    /// GROUP BY and its WAIT.
+    pub group: Option<(Vec<String>, Option<String>)>,
+    /// INHIBITED BY and its EQUAL.
+    pub inhibited: Option<(Vec<Reference>, Vec<String>)>,
+    pub options: Vec<(String, OptionValue)>,
+    pub comment: Option<String>,
+    pub command: Option<Command>,
+    pub source: Option<Source>,
+}
+
+/// The name of another object or of a table.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Reference {
+    pub name: Name,
+    /// 0 until the name is looked up.
+    pub oid: u32,
+}
+
+/// A parameter of a chart.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Parameter {
+    pub name: String,
+    pub ty: String,
+    pub default: Option<String>,
+}
+
+/// Charts that stand side by side in a dashboard.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Row {
+    /// Each with its WIDTH in twelfths, if that is said.
+    pub charts: Vec<(Reference, Option<u64>)>,
+    /// In pixels.
+    pub height: Option<u64>,
+}
+
+impl Row {
+    pub fn said_width(&self) -> u64 {
+        self.charts.iter().filter_map(|(_, width)| *width).fold(0, u64::saturating_add)
+    }
+
+    /// How much of the row each chart has. Those without a WIDTH share what is left.
+    pub fn shares(&self) -> impl Iterator<Item = f64> {
+        let (said, others) =
+            (self.said_width() as f64, self.charts.iter().filter(|(_, width)| width.is_none()).count() as f64);
+        let whole = if others > 0.0 { super::ROW_WIDTH as f64 } else { said.max(1.0) };
+        self.charts.iter().map(move |(_, width)| width.map_or((whole - said) / others, |width| width as f64) / whole)
+    }
+}
+
+/// Where an alert's notifications go, and which.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Route {
+    pub channel: Reference,
+    pub template: Option<Reference>,
+    pub events: Option<Vec<Event>>,
+    pub min_severity: Option<Severity>,
+}
+
+/// The value of an option.
+#[derive(Clone, Debug, PartialEq)]
+pub enum OptionValue {
+    Text(String),
+    Secret(Reference),
+}
+
+/// DO.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Command {
+    pub text: String,
+    /// It stood in quotes, and may be several statements.
+    pub script: bool,
+}
+
+/// What an object is made of.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Source {
+    Query(String),
+    /// The rows of a segment's entity for which this is true.
+    Where(String),
+    /// What is inserted into the segment.
+    Static,
+    /// The value of a secret.
+    Value(Secret),
+    /// Those of a dashboard.
+    Rows(Vec<Row>),
+}
+
+/// How a segment or materialized view is to be refreshed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Mode {
+    #[default]
+    Auto,
+    Full,
+    Incremental,
+}
+
+impl Mode {
+    pub(super) const NAMES: [(&str, Mode); 3] =
+        [("AUTO", Mode::Auto), ("FULL", Mode::Full), ("INCREMENTAL", Mode::Incremental)];
+}
+
+type Reset = fn(&mut Clauses);
+
+/// The clauses that RESET takes away.
+const OPTIONAL: [(&str, Reset); 17] = [
+    ("CHART", |c| c.chart = None),
+    ("REFRESH EVERY", |c| c.refresh = None),
+    ("WHEN", |c| (c.condition, c.levels) = (None, None)),
+    ("KEYED BY", |c| c.key = None),
+    ("SEVERITY", |c| c.severity = None),
+    ("FOR", |c| c.pending = None),
+    ("KEEP FIRING FOR", |c| c.keep = None),
+    ("ON NO DATA", |c| c.on_no_data = None),
+    ("ON ERROR", |c| c.on_error = None),
+    ("LABELS", |c| c.labels = None),
+    ("ANNOTATIONS", |c| c.annotations = None),
+    ("NOTIFY", |c| c.notify = None),
+    ("REPEAT", |c| c.repeat = None),
+    ("GROUP BY", |c| c.group = None),
+    ("INHIBITED BY", |c| c.inhibited = None),
+    ("SUBJECT", |c| c.subject = None),
+    ("DO", |c| c.command = None),
+];
+
+impl Clauses {
+    /// These with others laid over them.
+    pub fn with(mut self, new: Clauses) -> Clauses {
+        self.options.retain(|(key, _)| new.options.iter().all(|(other, _)| key != other));
+        self.options.extend(new.options);
+        macro_rules! laid_over {
+            ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options } };
+        }
+        laid_over!(columns on key mode trigger of_type contact locale zone format subject body condition severity levels pending
+            keep on_no_data on_error labels annotations notify repeat group inhibited comment command source parameters refresh chart)
+    }
+
+    /// Takes away the clause that begins with these words.
+    pub fn reset(&mut self, words: &str) {
+        OPTIONAL.iter().filter(|(known, _)| *known == words).for_each(|(_, reset)| reset(self));
+    }
+
+    /// All that they name beside the trigger, always in one order, and what each must be. In place of an entity a table may stand.
+    pub fn references(&mut self) -> Vec<(ObjectKind, &mut Reference)> {
+        let mut all = Vec::from_iter(self.on.as_mut().map(|on| (ObjectKind::Entity, on)));
+        for route in self.notify.iter_mut().flatten() {
+            all.push((ObjectKind::Channel, &mut route.channel));
+            all.extend(route.template.as_mut().map(|template| (ObjectKind::Template, template)));
+        }
+        all.extend(self.inhibited.iter_mut().flat_map(|(by, _)| by).map(|alert| (ObjectKind::Alert, alert)));
+        for (_, value) in &mut self.options {
+            if let OptionValue::Secret(secret) = value {
+                all.push((ObjectKind::Secret, secret));
+            }
+        }
+        all.extend(self.chart.as_mut().map(|chart| (ObjectKind::Chart, chart)));
+        if let Some(Source::Rows(rows)) = &mut self.source {
+            all.extend(rows.iter_mut().flat_map(|row| &mut row.charts).map(|(chart, _)| (ObjectKind::Chart, chart)));
+        }
+        all
+    }
+}
+
+/// Reads the words of a clause that RESET takes away.
+pub(super) fn optional_clause(p: &mut Parser) -> Result<&'static str, ParserError> {
+    match OPTIONAL.iter().find(|(known, _)| phrase(p, known)) {
+        Some((known, _)) => Ok(known),
+        None => p.expected("a clause", p.peek_token()),
+    }
+}
+
+/// Reads as many clauses as follow.
+pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Clauses, ParserError> {
+    let mut all = Clauses::default();
+    if kind == ObjectKind::MaterializedView && p.peek_token_ref().token == Token::LParen {
+        all.columns = Some(list(p, name)?);
+    }
+    if kind == ObjectKind::Chart && p.peek_token_ref().token == Token::LParen {
+        all.parameters = Some(list(p, |p| parameter(p, text))?);
+    }
+    loop {
+        let first = p.peek_token();
+        match clause(p, kind, text, &mut all)? {
+            Some(true) => return p.expected("each clause once", first),
+            Some(false) => {}
+            None => return Ok(all),
+        }
+    }
+}
+
+/// Reads a clause if one follows, and answers whether it had been said before.
+fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Result<Option<bool>, ParserError> {
+    use sightline_types::object_kind::ObjectKind::{
+        Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Segment, Template,
+    };
+    if kind.runs()
+        && let Some(trigger) = trigger(p)?
+    {
+        return Ok(Some(set(&mut c.trigger, trigger)));
+    }
+    Ok(Some(match kind {
+        _ if p.peek_nth_token_ref(1).token == Token::LParen && phrase(p, "WITH") => {
+            !std::mem::replace(&mut c.options, options(p)?).is_empty()
+        }
+        _ if phrase(p, "COMMENT") => {
+            optional(p, &Token::Eq);
+            set(&mut c.comment, string(p)?)
+        }
+        Segment | MaterializedView if phrase(p, "REFRESH") => {
+            let mode = Mode::NAMES.iter().find(|(word, _)| phrase(p, word));
+            mode.is_some_and(|(_, mode)| set(&mut c.mode, *mode))
+        }
+        Alert | Segment | MaterializedView | Chart if phrase(p, "AS") => {
+            set(&mut c.source, Source::Query(query(p, text)?))
+        }
+        ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),
+        Dashboard if phrase(p, "AS") => set(&mut c.source, Source::Rows(p.parse_comma_separated(row)?)),
+        Dashboard if phrase(p, "REFRESH EVERY") => set(&mut c.refresh, duration(p)?),
+        Alert if phrase(p, "CHART") => set(&mut c.chart, reference(p)?),
+        Segment if phrase(p, "WHERE") => set(&mut c.source, Source::Where(expression(p, text)?)),
+        Segment if phrase(p, "STATIC") => set(&mut c.source, Source::Static),
+        Segment | Entity if phrase(p, "ON") => set(&mut c.on, reference(p)?),
+        Segment | Entity if phrase(p, "KEY") => set(&mut c.key, list(p, name)?),
+        Entity if phrase(p, "CONTACT") => set(&mut c.contact, pairs(p, name)?),
+        Entity if phrase(p, "LOCALE") => set(&mut c.locale, name(p)?),
+        Entity if phrase(p, "TIME ZONE") => set(&mut c.zone, name(p)?),
+        Channel | Probe if phrase(p, "TYPE") => set(&mut c.of_type, name(p)?),
+        Template if phrase(p, "FOR ALERT") => false,
+        Template if phrase(p, "LOCALE") => set(&mut c.locale, string(p)?),
+        Template if phrase(p, "FORMAT") => set(&mut c.format, name(p)?),
+        Template if phrase(p, "SUBJECT") => set(&mut c.subject, string(p)?),
+        Template if phrase(p, "BODY") => set(&mut c.body, string(p)?),
+        Schedule if phrase(p, "WHEN") => set(&mut c.condition, expression(p, text)?),
+        Schedule | Alert if phrase(p, "DO") => set(&mut c.command, command(p, text)?),
+        Alert if phrase(p, "WHEN") => {
+            let condition = expression(p, text)?;
+            expect(p, "THEN")?;
+            c.levels.get_or_insert_default().push((condition, named(p, &Severity::NAMES)?));
+            false
+        }
+        Alert if phrase(p, "KEYED BY") => set(&mut c.key, list(p, name)?),
+        Alert if phrase(p, "SEVERITY") => set(&mut c.severity, named(p, &Severity::NAMES)?),
+        Alert if phrase(p, "FOR") => set(&mut c.pending, duration(p)?),
+        Alert if phrase(p, "KEEP FIRING FOR") => set(&mut c.keep, duration(p)?),
+        Alert if phrase(p, "ON NO DATA") => set(&mut c.on_no_data, named(p, &Fallback::NAMES)?),
+        Alert if phrase(p, "ON ERROR") => set(&mut c.on_error, named(p, &Fallback::NAMES)?),
+        Alert if phrase(p, "LABELS") => set(&mut c.labels, pairs(p, plain_value)?),
+        Alert if phrase(p, "ANNOTATIONS") => set(&mut c.annotations, pairs(p, plain_value)?),
+        Alert if phrase(p, "NOTIFY") => set(&mut c.notify, p.parse_comma_separated(route)?),
+        Alert if phrase(p, "REPEAT EVERY") => set(&mut c.repeat, duration(p)?),
+        Alert if phrase(p, "GROUP BY") => set(&mut c.group, (list(p, name)?, behind(p, "WAIT", duration)?)),
+        Alert if phrase(p, "INHIBITED BY") => {
+            let by = p.parse_comma_separated(reference)?;
+            set(&mut c.inhibited, (by, behind(p, "EQUAL", |p| list(p, name))?.unwrap_or_default()))
+        }
+        _ => return Ok(None),
+    }))
+}
+
+/// Whether there was a value before.
+fn set<T>(place: &mut Option<T>, value: T) -> bool {
+    place.replace(value).is_some()
+}
+
+/// Consumes all of the words, or none.
+fn phrase(p: &mut Parser, phrase: &str) -> bool {
+    words(p, &phrase.split(' ').collect::<Vec<_>>())
+}
+
+fn named<T: Copy>(p: &mut Parser, names: &[(&str, T)]) -> Result<T, ParserError> {
+    match names.iter().find(|(word, _)| words(p, &[word])) {
+        Some((_, value)) => Ok(*value),
+        None => p.expected("another word", p.peek_token()),
+    }
+}
+
+fn list<T>(p: &mut Parser, item: impl FnMut(&mut Parser) -> Result<T, ParserError>) -> Result<Vec<T>, ParserError> {
+    p.expect_token(&Token::LParen)?;
+    let items = p.parse_comma_separated(item)?;
+    p.expect_token(&Token::RParen)?;
+    Ok(items)
+}
+
+fn pairs(
+    p: &mut Parser,
+    value: fn(&mut Parser) -> Result<String, ParserError>,
+) -> Result<Vec<(String, String)>, ParserError> {
+    list(p, |p| {
+        let key = name(p)?;
+        p.expect_token(&Token::Eq)?;
+        Ok((key, value(p)?))
+    })
+}
+
+/// `(key = value, key = SECRET name, key)`; the last is true.
+pub(super) fn options(p: &mut Parser) -> Result<Vec<(String, OptionValue)>, ParserError> {
+    list(p, |p| {
+        let key = name(p)?;
+        if !p.consume_token(&Token::Eq) {
+            return Ok((key, OptionValue::Text("true".to_string())));
+        }
+        if phrase(p, "SECRET") {
+            return Ok((key, OptionValue::Secret(reference(p)?)));
+        }
+        phrase(p, "INTERVAL");
+        Ok((key, OptionValue::Text(plain_value(p)?)))
+    })
+}
+
+fn reference(p: &mut Parser) -> Result<Reference, ParserError> {
+    Ok(Reference { name: parts(p)?, oid: 0 })
+}
+
+fn parameter(p: &mut Parser, text: &str) -> Result<Parameter, ParserError> {
+    let (name, ty) = (name(p)?, as_written(p, text, |p| p.parse_data_type().map(drop))?);
+    Ok(Parameter { name, ty, default: behind(p, "DEFAULT", |p| expression(p, text))? })
+}
+
+fn row(p: &mut Parser) -> Result<Row, ParserError> {
+    expect(p, "ROW")?;
+    let charts = list(p, |p| Ok((reference(p)?, behind(p, "WIDTH", |p| p.parse_literal_uint())?)))?;
+    Ok(Row { charts, height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
+}
+
+fn route(p: &mut Parser) -> Result<Route, ParserError> {
+    let mut route = Route { channel: reference(p)?, template: None, events: None, min_severity: None };
+    loop {
+        let seen = if phrase(p, "USING TEMPLATE") {
+            set(&mut route.template, reference(p)?)
+        } else if phrase(p, "MIN SEVERITY") {
+            set(&mut route.min_severity, named(p, &Severity::NAMES)?)
+        } else if is_word(p, 0, "ON") && p.peek_nth_token_ref(1).token == Token::LParen {
+            p.advance_token();
+            set(&mut route.events, list(p, |p| named(p, &Event::NAMES))?)
+        } else {
+            return Ok(route);
+        };
+        once(seen, p)?;
+    }
+}
+
+/// What follows DO: a string with several statements, or the rest of the text.
+fn command(p: &mut Parser, text: &str) -> Result<Command, ParserError> {
+    match p.peek_token_ref().token {
+        Token::DollarQuotedString(_) | Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) => {
+            Ok(Command { text: string(p)?, script: true })
+        }
+        Token::EOF => p.expected("a statement", p.peek_token()),
+        _ => {
+            let rest = |p: &mut Parser| {
+                skip(p);
+                Ok(())
+            };
+            Ok(Command { text: as_written(p, text, rest)?, script: false })
+        }
+    }
+}

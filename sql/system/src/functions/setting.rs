@@ -1,0 +1,41 @@
+//! `current_setting` and `set_config`.
+
+use sightline_context::catalog::rows::Value;
+use sightline_context::query::QueryContext;
+use sightline_types::error::{Error, Result, SqlState};
+
+use super::{Arg, Function, returns};
+
+pub(super) const FUNCTIONS: &[Function] = &[
+    Function::new("current_setting", &[Arg::Text, Arg::Bool], returns::text, current_setting).required(1),
+    Function::new("pg_settings_get_flags", &[Arg::Text], returns::texts, flags),
+    Function::new("set_config", &[Arg::Text, Arg::Text, Arg::Bool], returns::text, set_config).called_on_null(),
+];
+
+fn current_setting(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let name = args[0].text().unwrap_or_default();
+    if args.get(1).and_then(Value::bool) == Some(true) {
+        return Ok(ctx.settings.get(name).map(str::to_string).into());
+    }
+    ctx.settings.show(name).map(|v| v.to_string().into())
+}
+
+/// PostgreSQL marks settings for its own tests; here none is marked.
+fn flags(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let known = ctx.settings.get(args[0].text().unwrap_or_default()).is_some();
+    Ok(if known { Value::List(Vec::new()) } else { Value::Null })
+}
+
+/// Answers what SHOW will print; the session makes the change before its next statement.
+fn set_config(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let Some(name) = args[0].text() else {
+        return Err(Error::new(SqlState::new("22004"), "SET requires parameter name"));
+    };
+    // NULL is the default.
+    let value = args[1].text().map(str::to_string);
+    let mut settings = (*ctx.settings).clone();
+    settings.set_text(name, value.as_ref())?;
+    let shown = settings.show(name)?.to_string();
+    ctx.database.request_setting(ctx.pid, name, value, args[2].bool().unwrap_or_default());
+    Ok(shown.into())
+}

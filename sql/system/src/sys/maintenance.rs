@@ -1,0 +1,59 @@
+//! `sys.maintenance`: what the storage does to tables by itself, or because somebody asked for it, and what it did lately:
+//! rows that go to parts, parts that are written anew, rows and partitions that are dropped. A restart forgets it.
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::privileges::unreadable;
+use sightline_context::catalog::objects;
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::query::{self, QueryContext};
+use sightline_types::error::Result;
+
+pub(super) const SHAPE: &str = "15010\tsys\tmaintenance\tv\tkind:text table_oid:oid schema_name:name table_name:name \
+                                partition:text parts_in:int8 bytes_in:int8 parts_out:int8 bytes_out:int8 \
+                                rows_dropped:int8 started_at:timestamptz ended_at:timestamptz error:text";
+
+pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let mut rows = Rows::new(
+        relation,
+        [
+            "kind",
+            "table_oid",
+            "schema_name",
+            "table_name",
+            "partition",
+            "parts_in",
+            "bytes_in",
+            "parts_out",
+            "bytes_out",
+            "rows_dropped",
+            "started_at",
+            "ended_at",
+            "error",
+        ],
+    );
+    let number = |n: u64| Value::from(i64::try_from(n).unwrap_or(i64::MAX));
+    for run in ctx.database.engine.maintenance() {
+        // Of a table that is gone nobody could say whose it was.
+        let table = ctx.snapshot.catalog.table(run.table).filter(|_| run.tenant == ctx.identity.tenant);
+        let Some(table) = table else { continue };
+        // The value of a partition is one of the table.
+        let is_open = unreadable(&ctx.identity, &query::Relation::Table(table.clone())).is_empty();
+        rows.push([
+            run.kind.into(),
+            table.id.0.into(),
+            objects::schema_name(ctx, table.schema.0).map(str::to_string).into(),
+            (&table.name).into(),
+            if is_open { run.partition.into() } else { Value::Null },
+            number(run.parts_in),
+            number(run.bytes_in),
+            number(run.parts_out),
+            number(run.bytes_out),
+            number(run.rows_dropped),
+            run.started_at.into(),
+            run.ended_at.map_or(Value::Null, Value::from),
+            run.error.into(),
+        ]);
+    }
+    rows.finish()
+}

@@ -1,0 +1,182 @@
+//! Runs the query of an alert, and reads its rows as labels, values and a verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use futures::TryStreamExt;
+use sightline_context::digest::identity;
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_context::transient_relation::{ALERT_ROWS, TransientRelation};
+use sightline_plan::{Planned, plan_query, run};
+use sightline_syntax::parser;
+use sightline_types::alert::Severity;
+use sightline_types::codec::{Cells, Style};
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+
+use super::{Fields, own_labels};
+
+/// Without KEYED BY columns whose names begin so are the key, as in GreptimeDB.
+const LABEL: &str = "label_";
+
+/// The most bytes of all rows as text: instances are in memory, and written by each evaluation.
+const BYTES_MAX: usize = 4 << 20;
+/// Below this a double has a number to the cent.
+const EXACT_MAX: f64 = 1e13;
+
+/// What the query has answered.
+pub(crate) struct Observed {
+    /// The columns that tell rows apart, by name.
+    pub(super) key: Vec<String>,
+    /// By fingerprint.
+    pub(super) rows: BTreeMap<String, Row>,
+    columns: Vec<Column>,
+    /// Each row as it came, with its fingerprint.
+    raw: Vec<(String, RecordBatch)>,
+}
+
+/// What is known of one key.
+pub(super) struct Row {
+    pub(super) labels: Fields,
+    pub(super) values: Fields,
+    /// None if no WHEN is true.
+    pub(super) severity: Option<Severity>,
+}
+
+/// The query; with WHEN clauses it has one more column, the number of the first that is true.
+pub(crate) fn query(ctx: &QueryContext, alert: &Object) -> Result<String> {
+    let query = alert.query(&ctx.snapshot.catalog)?.unwrap_or_default();
+    let Some(levels) = &alert.clauses.levels else { return Ok(query) };
+    let arms = levels.iter().enumerate().map(|(n, (condition, _))| format!("WHEN ({condition}\n) THEN {n} "));
+    Ok(format!("SELECT *, CASE {}END AS \"\u{2}level\" FROM ({query}\n) AS alert", arms.collect::<String>()))
+}
+
+impl Observed {
+    /// Plans the query; there are no rows yet.
+    ///
+    /// # Errors
+    /// Those of planning; 42703 if KEYED BY names a column that it has not.
+    pub(crate) fn planned(ctx: &Arc<QueryContext>, alert: &Object) -> Result<(Observed, Planned)> {
+        let planned = plan_query(ctx, &parser::query(&query(ctx, alert)?)?, &[])?;
+        let columns = planned.columns[..planned.columns.len() - usize::from(alert.clauses.levels.is_some())].to_vec();
+        let names = || columns.iter().map(|column| &column.name);
+        let mut key =
+            alert.clauses.key.clone().unwrap_or_else(|| names().filter(|n| n.starts_with(LABEL)).cloned().collect());
+        key.sort_unstable();
+        if let Some(missing) = key.iter().find(|wanted| !names().any(|name| name == *wanted)) {
+            return Err(Error::new(
+                SqlState::UNDEFINED_COLUMN,
+                format!("column \"{missing}\" named in KEYED BY does not exist"),
+            )
+            .hint(format!("The query has {}.", names().cloned().collect::<Vec<_>>().join(", "))));
+        }
+        Ok((Observed { key, rows: BTreeMap::new(), columns, raw: Vec::new() }, planned))
+    }
+
+    /// Runs the query.
+    ///
+    /// # Errors
+    /// Its own; 21000 for two rows of one key, 54000 for too many: no row is passed over in silence.
+    pub(crate) async fn of(ctx: &Arc<QueryContext>, alert: &Object) -> Result<Observed> {
+        alert.check_reads(ctx, &query(ctx, alert)?)?;
+        let (mut observed, planned) = Observed::planned(ctx, alert)?;
+        let most: usize = alert.number("max_instances").unwrap_or_default();
+        // All rows are one instance: one is enough to know, unless DO is to see them.
+        let as_one = observed.key.is_empty() && alert.clauses.levels.is_none();
+        let (types, mut bytes) = (planned.columns.clone(), 0);
+        let mut batches = run(ctx, planned, Vec::new()).await?;
+        while let Some(batch) = batches.try_next().await? {
+            let cells = batch.columns().iter().zip(types.iter()).map(|(array, column)| Cells::new(array, &column.ty));
+            let cells = cells.collect::<Result<Vec<_>>>()?;
+            for at in 0..batch.num_rows() {
+                let texts = cells.iter().map(|cells| json(cells, at, ctx.settings.style())).collect::<Vec<_>>();
+                bytes += texts.iter().map(String::len).sum::<usize>();
+                if observed.raw.len() == most || bytes > BYTES_MAX {
+                    let text =
+                        format!("the query of the alert answers more than {most} rows or {} MB", BYTES_MAX >> 20);
+                    return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, text)
+                        .hint("Aggregate them, or raise max_instances."));
+                }
+                let (fingerprint, row) = observed.row(alert, &texts);
+                if !as_one && observed.rows.contains_key(&fingerprint) {
+                    let text = format!(
+                        "the query of the alert answers more than one row for {}",
+                        serde_json::Value::from(row.labels)
+                    );
+                    return Err(Error::new(SqlState::CARDINALITY_VIOLATION, text)
+                        .hint("Name the columns that tell them apart in KEYED BY."));
+                }
+                observed.raw.push((fingerprint.clone(), batch.slice(at, 1)));
+                observed.rows.entry(fingerprint).or_insert(row);
+                if as_one && alert.clauses.command.is_none() {
+                    return Ok(observed);
+                }
+            }
+        }
+        Ok(observed)
+    }
+
+    /// A row of these values in JSON, and its fingerprint, which hangs on the alert's OID and the key alone.
+    fn row(&self, alert: &Object, texts: &[String]) -> (String, Row) {
+        let severity = match &alert.clauses.levels {
+            Some(levels) => {
+                texts.last().and_then(|n| levels.get(n.parse::<usize>().ok()?)).map(|(_, severity)| *severity)
+            }
+            None => Some(alert.clauses.severity.unwrap_or_default()),
+        };
+        let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), severity }, BTreeMap::new());
+        for (Column { name, .. }, text) in self.columns.iter().zip(texts) {
+            // A number beyond a double stays a text; so does what is nested too deep to be read again inside of a record.
+            let flat = text.matches(['[', '{']).count() < 100 || text.starts_with('"');
+            // That holds for digits too: two keys of twenty must not look alike.
+            let rounded =
+                |value: &serde_json::Value| value.as_f64().is_some_and(|n| value.is_f64() && n.abs() >= EXACT_MAX);
+            let value = serde_json::from_str(text)
+                .ok()
+                .filter(|value| flat && !rounded(value))
+                .unwrap_or_else(|| text.as_str().into());
+            if self.key.contains(name) {
+                key.insert(name, text);
+                row.labels.insert(label(alert, name).to_string(), value);
+            } else {
+                row.values.insert(name.clone(), value);
+            }
+        }
+        (identity(&(alert.def.id.0, key)), row)
+    }
+
+    /// The names of the labels that its instances have.
+    pub(crate) fn labels(&self, alert: &Object) -> Vec<String> {
+        self.key
+            .iter()
+            .map(|name| label(alert, name).to_string())
+            .chain(own_labels(alert).into_iter().map(|(name, _)| name))
+            .collect()
+    }
+
+    /// How many rows were read.
+    pub(crate) fn count(&self) -> u64 {
+        self.raw.len() as u64
+    }
+
+    /// What `alert_rows()` answers: the rows of these instances.
+    pub(crate) fn given(&self, fingerprints: &BTreeSet<String>) -> Result<TransientRelation> {
+        let rows = self.raw.iter().filter(|(of, _)| fingerprints.contains(of)).map(|(_, row)| row.clone());
+        TransientRelation::of_query(ALERT_ROWS, &self.columns, rows.collect(), None)
+    }
+}
+
+fn label<'a>(alert: &Object, column: &'a str) -> &'a str {
+    column.strip_prefix(LABEL).filter(|_| alert.clauses.key.is_none()).unwrap_or(column)
+}
+
+fn json(cells: &Cells, row: usize, style: &Style) -> String {
+    if cells.is_null(row) {
+        return "null".to_string();
+    }
+    let mut text = Vec::new();
+    cells.write_json(row, style, &mut text);
+    String::from_utf8_lossy(&text).into_owned()
+}

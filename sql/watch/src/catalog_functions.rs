@@ -1,0 +1,94 @@
+//! What the statements of a schedule ask for: which run they are; and objects by their names.
+
+use std::sync::Arc;
+
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::names;
+use sightline_context::catalog::rows::Value;
+use sightline_context::object::{LAST_SUCCESS_AT, Object, RUN_ID, SCHEDULED_AT, find_all};
+use sightline_context::query::QueryContext;
+use sightline_session::chart::token;
+use sightline_storage::catalog::ObjectDef;
+use sightline_system::functions::{Arg, Function, returns};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
+
+use crate::record::state;
+use crate::refresh::Refreshed;
+use crate::statement::definition;
+
+pub(crate) const FUNCTIONS: &[Function] = &[
+    Function::new("scheduled_at", &[], returns::timestamptz, |ctx, _| Ok(setting(ctx, SCHEDULED_AT))),
+    Function::new("last_success_at", &[], returns::timestamptz, |ctx, _| Ok(setting(ctx, LAST_SUCCESS_AT))),
+    Function::new("current_run_id", &[], returns::int8, |ctx, _| Ok(setting(ctx, RUN_ID))),
+    Function::new("object_id", &[Arg::Text, Arg::Text], returns::oid, |ctx, args| Ok(named(ctx, args)?[0].id.0.into())),
+    Function::new("object_definition", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+        // What it runs is told to those only who see it in `sys`.
+        let shown = |def: &Arc<ObjectDef>| {
+            authorize(&ctx.identity, Action::SeeObject(def)).and_then(|_| Ok(definition(ctx, def)?.to_string()))
+        };
+        Ok(named(ctx, args)?.iter().map(shown).collect::<Result<Vec<_>>>()?.join(";\n").into())
+    }),
+    Function::new("segment_version", &[Arg::Named, Arg::Int], returns::int8, segment_version).required(1),
+    Function::new("chart_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+        address(ctx, ObjectKind::Chart, args)
+    })
+    .required(1),
+    Function::new("dashboard_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+        address(ctx, ObjectKind::Dashboard, args)
+    })
+    .required(1),
+    Function::new("chart_token", &[Arg::Text], returns::text, |ctx, args| {
+        Ok(token::issue(ctx, None, args.first().and_then(Value::text))?.into())
+    })
+    .required(0),
+];
+
+fn address(ctx: &QueryContext, kind: ObjectKind, args: &[Value]) -> Result<Value> {
+    Ok(token::address(ctx, kind, args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text))?.into())
+}
+
+/// The objects of a kind and a name.
+fn named(ctx: &QueryContext, args: &[Value]) -> Result<Vec<Arc<ObjectDef>>> {
+    let noun = args[0].text().unwrap_or_default();
+    let kind = ObjectKind::ALL.into_iter().find(|kind| kind.noun().eq_ignore_ascii_case(noun));
+    let kind = kind
+        .ok_or_else(|| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized object type \"{noun}\"")))?;
+    find_all(ctx, kind, &names::split(args[1].text().unwrap_or_default())?)
+}
+
+/// The present version of a segment; or the one that is given, if it can be read.
+fn segment_version(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let oid = args[0].text().map_or(Ok(args[0].oid().unwrap_or_default()), |name| names::regclass_in(ctx, name))?;
+    let def = ctx.snapshot.catalog.object(ObjectId(oid)).filter(|def| def.kind == ObjectKind::Segment);
+    let def = def.ok_or_else(|| {
+        Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a segment", names::regclass_out(ctx, oid)))
+    })?;
+    let refreshed: Refreshed = state(&ctx.snapshot, def.id)?.unwrap_or_default();
+    let Some(version) = args.get(1).and_then(Value::int) else { return Ok(refreshed.version.into()) };
+    let (oldest, name) = (refreshed.oldest_version(&Object::load(def)?, ctx.now_us), &def.name);
+    let known = format!("Segment \"{name}\" has versions {oldest} to {}.", refreshed.version);
+    if !(0..=refreshed.version).contains(&version) {
+        return Err(Error::new(
+            SqlState::INVALID_PARAMETER_VALUE,
+            format!("segment \"{name}\" has no version {version}"),
+        )
+        .detail(known));
+    }
+    if version < oldest {
+        Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, "snapshot too old").detail(known))
+    } else {
+        Ok(version.into())
+    }
+}
+
+/// A number that the session was given with its run; outside of one there is none.
+fn setting(ctx: &QueryContext, name: &str) -> Value {
+    ctx.settings.get(name).and_then(|value| value.parse::<i64>().ok()).into()
+}
+
+/// Whether it is one of [`FUNCTIONS`].
+pub(crate) fn is_object_function(name: &str) -> bool {
+    FUNCTIONS.iter().any(|function| function.name == name)
+}

@@ -1,0 +1,50 @@
+//! What objects do: alerts are evaluated ([`alert`]), segments and materialized views refreshed (`refresh`), notifications queued and
+//! worded ([`outbox`], [`template`]). Each answers operations for one transaction, so that state, history and outbox change together.
+//!
+//! How objects are defined is in `statement`; when they run, and all that touches a socket, is in `server/src/jobs`.
+
+pub mod alert;
+pub mod attachment;
+mod catalog_functions;
+mod functions;
+mod macros;
+pub mod outbox;
+mod record;
+mod refresh;
+pub mod samples;
+pub mod secret;
+mod segment_bitmap;
+mod statement;
+mod system;
+pub mod template;
+pub mod trigger;
+pub mod work;
+
+use sightline_context::registry::{FunctionFamily, NodeState, Registry, SqlMacros, TemplateCheck};
+use sightline_session::hooks::{ObjectStatements, RelationChangeCheck, StaticSegmentCommit};
+use sightline_types::object_kind::ObjectKind;
+
+/// Registers alerts, schedules, segments and the other objects: their statements, relations, functions and state.
+pub fn register(registry: &mut Registry) {
+    registry.add(ObjectStatements {
+        kinds: &ObjectKind::ALL,
+        run: |session, statement| Box::pin(statement::run(session, statement)),
+        columns: statement::columns,
+    });
+    registry.add(RelationChangeCheck(statement::check_readers));
+    registry
+        .add(StaticSegmentCommit(|ctx, transaction| Box::pin(statement::version_static_segments(ctx, transaction))));
+    system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
+    sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);
+    registry.add(FunctionFamily {
+        in_sys: true,
+        argument_type: |name, _| functions::argument(name),
+        rewrite_call: functions::fused,
+        ..FunctionFamily::new(functions::names(), functions::function)
+    });
+    registry.add(FunctionFamily::new([], segment_bitmap::function));
+    registry.add(TemplateCheck(template::check));
+    registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand });
+    registry.add(NodeState::new(|_| Ok(refresh::progress::Refreshes::default())));
+    registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
+}

@@ -1,0 +1,447 @@
+//! What channels have to deliver. A notification is queued by the transaction that gives rise to it, as a record of its channel, and
+//! becomes a row of the history when it is over.
+//!
+//! Who delivers asks [`Database::next_delivery`], sends, and tells [`Database::delivered`]. An attempt is durable before it is made, so
+//! a crash between the two sends it again, with the same id and the same words: at least once. Notifications of one alert and group
+//! keep their order; those of others do not wait for them.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use serde::{Deserialize, Serialize};
+use sightline_context::catalog::history;
+use sightline_context::catalog::rows::Value;
+use sightline_context::database::Database;
+use sightline_context::digest::identity;
+use sightline_context::object::Object;
+use sightline_session::session::Session;
+use sightline_storage::command::{Command, Op, Outcome};
+use sightline_storage::records::{RecordKey, RecordKind};
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::alert::{Event, Severity};
+use sightline_types::error::Result;
+use sightline_types::ids::{ObjectId, TenantId};
+use tracing::warn;
+
+use crate::alert::silence::Suppressors;
+use crate::alert::{Fields, owe};
+use crate::attachment::{Figure, draw_attachment};
+use crate::record::{decoded, put, put_state, remove, state};
+use crate::secret::Endpoint;
+use crate::template::{Message, language, word};
+
+/// A channel holds no more bytes than this, which is some 20,000 usual notifications; what comes then fails at once.
+const QUEUED_BYTES_MAX: usize = 16 << 20;
+/// The wait after the first failed attempt, and the longest; microseconds.
+const BACKOFF_US: i64 = 1_000_000;
+const BACKOFF_US_MAX: i64 = 300_000_000;
+
+/// Something to be told, and how telling it has gone so far. Times are microseconds since 1970.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Notification {
+    pub(crate) id: String,
+    /// OID and name of the alert; of the channel for a test.
+    pub(crate) object: u32,
+    pub(crate) name: String,
+    /// None for a test, which has a message instead.
+    pub(crate) event: Option<Event>,
+    pub(crate) message: Option<String>,
+    /// In place of the usual one.
+    pub(crate) subject: Option<String>,
+    pub(crate) figure: Option<Figure>,
+    /// The time of the evaluation, and the zone that times are shown in.
+    pub(crate) at: i64,
+    pub(crate) zone: String,
+    pub(crate) group: Fields,
+    pub(crate) annotations: Fields,
+    pub(crate) instances: Vec<Reported>,
+    pub(crate) template: Option<u32>,
+    pub(crate) created_at: i64,
+    /// Others of its group join it until its first attempt.
+    pub(crate) gathers: bool,
+    pub(crate) attempts: u32,
+    /// How many attempts have certainly not arrived.
+    pub(crate) refusals: u32,
+    /// As [`Delivery::reached`].
+    pub(crate) reached: usize,
+    /// None while an attempt goes on.
+    pub(crate) next_attempt_at: Option<i64>,
+    pub(crate) provider_status: Option<u16>,
+    pub(crate) error: Option<String>,
+}
+
+/// An instance as a notification tells of it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Reported {
+    pub(crate) fingerprint: String,
+    pub(crate) episode_id: String,
+    pub(crate) severity: Severity,
+    pub(crate) since: i64,
+    pub(crate) labels: Fields,
+    pub(crate) values: Fields,
+    pub(crate) reason: Option<String>,
+}
+
+/// How a channel has last fared: its record.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct ChannelStatus {
+    pub(crate) last_ok_at: Option<i64>,
+    pub(crate) last_error: Option<String>,
+}
+
+/// What a channel is to do next.
+#[derive(Debug)]
+pub enum Next {
+    Send(Box<Delivery>),
+    /// Nothing before this time, in microseconds since 1970, unless more is queued.
+    Wait(i64),
+    /// Its queue is empty.
+    Idle,
+}
+
+/// An attempt that is to be made.
+#[derive(Debug)]
+pub struct Delivery {
+    pub channel: Endpoint,
+    pub message: Message,
+    /// How many recipients of a gateway are done with, by earlier attempts and by this one so far.
+    pub reached: AtomicUsize,
+    tenant: TenantId,
+    key: RecordKey,
+    figure: Option<Figure>,
+}
+
+/// Why an attempt has failed.
+#[derive(Debug, Default)]
+pub struct Failure {
+    pub error: String,
+    /// The status of HTTP or SMTP.
+    pub status: Option<u16>,
+    /// Another attempt would fail as well.
+    pub permanent: bool,
+    /// It may have arrived all the same.
+    pub unsure: bool,
+    /// How long the other side wants to be left alone, microseconds.
+    pub retry_after_us: Option<i64>,
+}
+
+impl Notification {
+    /// One that is made now, and waits so long for others.
+    pub(crate) fn due(now_us: i64, wait_us: i64) -> Notification {
+        Notification {
+            created_at: now_us,
+            gathers: wait_us > 0,
+            next_attempt_at: Some(now_us.saturating_add(wait_us)),
+            ..Notification::default()
+        }
+    }
+
+    /// Its status while it is queued.
+    pub(crate) fn status(&self) -> &'static str {
+        match (self.next_attempt_at, self.attempts) {
+            (None, _) => "sending",
+            (Some(_), 0) => "queued",
+            (Some(_), _) => "retrying",
+        }
+    }
+
+    pub(crate) fn event_name(&self) -> &'static str {
+        self.event.map_or("test", Event::name)
+    }
+
+    /// Its row of `sys.notifications`.
+    pub(crate) fn row(
+        &self,
+        channel: &str,
+        status: &'static str,
+        suppressed_by: Option<&str>,
+        delivered_at: Option<i64>,
+    ) -> Vec<Value> {
+        vec![
+            (&self.id).into(),
+            if self.event.is_some() { "alert" } else { "channel" }.into(),
+            self.object.into(),
+            (&self.name).into(),
+            Value::json(&self.group),
+            self.event_name().into(),
+            channel.to_string().into(),
+            status.into(),
+            suppressed_by.map(str::to_string).into(),
+            self.attempts.into(),
+            self.created_at.into(),
+            self.next_attempt_at.filter(|_| status == self.status()).into(),
+            delivered_at.into(),
+            self.provider_status.into(),
+            self.error.clone().into(),
+            Value::json(&self.instances),
+        ]
+    }
+
+    /// Time, lane and id: the queue is in order, and what must wait for what is known without reading it.
+    fn key(&self, channel: ObjectId) -> RecordKey {
+        let name = format!("{:020} {} {}", self.at, identity(&(self.object, &self.group, self.template)), self.id);
+        RecordKey { kind: RecordKind::Notification, object: channel, name }
+    }
+
+    fn episodes(&self) -> HashSet<&str> {
+        self.instances.iter().map(|instance| instance.episode_id.as_str()).collect()
+    }
+
+    /// It doubles with each attempt, and is cut by up to a half, so that those who failed together do not come back together.
+    fn backoff_us(&self) -> i64 {
+        let full = (BACKOFF_US << self.attempts.saturating_sub(1).min(20)).min(BACKOFF_US_MAX);
+        let chance = i64::from_str_radix(&identity(&(&self.id, self.attempts))[..12], 16).unwrap_or_default();
+        full - chance % (full / 2)
+    }
+}
+
+fn lane(key: &RecordKey) -> Option<&str> {
+    key.name.split(' ').nth(1)
+}
+
+/// Changes of one channel's queue, on their way to be operations.
+pub(crate) struct Outbox<'a> {
+    pub(crate) channel: Object,
+    snapshot: &'a TenantSnapshot,
+    ops: Vec<Op>,
+    ended: Vec<Vec<Value>>,
+    /// What was queued before, once that is counted.
+    bytes: Option<usize>,
+}
+
+impl<'a> Outbox<'a> {
+    pub(crate) fn of(snapshot: &'a TenantSnapshot, channel: u32) -> Result<Outbox<'a>> {
+        Ok(Outbox {
+            channel: Object::by_oid(&snapshot.catalog, channel)?,
+            snapshot,
+            ops: Vec::new(),
+            ended: Vec::new(),
+            bytes: None,
+        })
+    }
+
+    pub(crate) fn queue(&mut self, notification: Notification) {
+        let queued = self.snapshot.records.of(RecordKind::Notification, self.channel.def.id);
+        if *self.bytes.get_or_insert_with(|| queued.map(|(_, record)| record.value.len()).sum()) < QUEUED_BYTES_MAX {
+            return self.keep(&notification);
+        }
+        let refused = Notification { error: Some("the queue of the channel is full".to_string()), ..notification };
+        self.ended.push(refused.row(&self.channel.def.name, "failed", None, None));
+    }
+
+    pub(crate) fn suppress(&mut self, notification: &Notification, by: &str) {
+        self.ended.push(notification.row(&self.channel.def.name, "suppressed", Some(by), None));
+    }
+
+    pub(crate) fn finish(mut self) -> Result<Vec<Op>> {
+        self.ops.extend(history::NOTIFICATIONS.append(self.snapshot, self.ended)?);
+        Ok(self.ops)
+    }
+
+    fn keep(&mut self, notification: &Notification) {
+        self.ops.push(put(self.snapshot, notification.key(self.channel.def.id), notification));
+    }
+
+    fn end(&mut self, notification: &Notification, status: &'static str, delivered_at: Option<i64>) {
+        self.ops.push(remove(self.snapshot, &notification.key(self.channel.def.id)));
+        self.ended.push(notification.row(&self.channel.def.name, status, None, delivered_at));
+    }
+
+    /// Notes what came of an attempt.
+    fn attempted(
+        &mut self,
+        mut notification: Notification,
+        result: &Result<Option<u16>, Failure>,
+        now_us: i64,
+    ) -> Result<()> {
+        let mut fared: ChannelStatus = state(self.snapshot, self.channel.def.id)?.unwrap_or_default();
+        notification.error = result.as_ref().err().map(|failure| failure.error.clone());
+        fared.last_error.clone_from(&notification.error);
+        match result {
+            Ok(status) => {
+                (notification.provider_status, fared.last_ok_at) = (*status, Some(now_us));
+                self.end(&notification, "delivered", Some(now_us));
+            }
+            Err(Failure { error, status, permanent, unsure, retry_after_us }) => {
+                let again_at = now_us.saturating_add(notification.backoff_us().max(retry_after_us.unwrap_or_default()));
+                let over = *permanent || again_at - notification.created_at > self.channel.duration_us("give_up_after");
+                warn!(tenant = %self.snapshot.tenant, channel = self.channel.def.name, id = notification.id, error, over, "delivery failed");
+                (notification.provider_status, notification.next_attempt_at) = (*status, Some(again_at));
+                notification.refusals += u32::from(!unsure);
+                if over { self.end(&notification, "failed", None) } else { self.keep(&notification) }
+            }
+        }
+        self.ops.push(put_state(self.snapshot, self.channel.def.id, &fared));
+        Ok(())
+    }
+
+    /// The oldest notification that is due and waits for no other, or else when there is one.
+    fn first_due(&self, now_us: i64) -> Result<Result<Notification, Option<i64>>> {
+        let (mut lanes, mut soonest) = (HashSet::new(), None::<i64>);
+        let queued = self.snapshot.records.of(RecordKind::Notification, self.channel.def.id);
+        for (_, record) in queued.filter(|(key, _)| lanes.insert(lane(key))) {
+            let notification: Notification = decoded(record)?;
+            match notification.next_attempt_at.filter(|at| *at > now_us) {
+                Some(at) => soonest = Some(soonest.map_or(at, |soonest| soonest.min(at))),
+                None => return Ok(Ok(notification)),
+            }
+        }
+        Ok(Err(soonest))
+    }
+
+    /// Lets those behind a notification join it, or take it back. Answers it unless nothing is left to tell.
+    fn condensed(&mut self, mut first: Notification) -> Result<Option<Notification>> {
+        let key = first.key(self.channel.def.id);
+        let queued = self.snapshot.records.of(RecordKind::Notification, key.object);
+        for (_, record) in queued.filter(|(other, _)| **other != key && lane(other) == lane(&key)) {
+            let next: Notification = decoded(record)?;
+            // Only what was held up: who can be reached is told even of a short episode.
+            let unsent = first.refusals == first.attempts && (first.attempts > 0 || first.gathers);
+            if unsent
+                && (first.event, next.event) == (Some(Event::Firing), Some(Event::Resolved))
+                && first.episodes() == next.episodes()
+            {
+                self.end(&first, "superseded", None);
+                self.end(&next, "superseded", None);
+                return Ok(None);
+            }
+            if !first.gathers || first.attempts > 0 || first.event != next.event {
+                break;
+            }
+            self.end(&next, "superseded", None);
+            let newer = next.episodes();
+            first.instances.retain(|instance| !newer.contains(instance.episode_id.as_str()));
+            first.instances.extend(next.instances);
+        }
+        Ok(Some(first))
+    }
+}
+
+/// What a channel is to do next; an attempt is recorded by the time that it is answered.
+///
+/// # Errors
+/// 3D000, 42704 if tenant or channel are gone; those of the disk.
+pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
+    loop {
+        let (snapshot, now_us) = (database.engine.snapshot(tenant)?, database.engine.clock().now_us());
+        let mut outbox = Outbox::of(&snapshot, channel.0)?;
+        let first = match outbox.first_due(now_us)? {
+            Ok(first) => first,
+            Err(soonest) => return Ok(soonest.map_or(Next::Idle, Next::Wait)),
+        };
+        let delivery = match outbox.condensed(first)? {
+            Some(notification) => attempt_of(database, &mut outbox, notification, now_us)?,
+            None => None,
+        };
+        if let (true, Some(mut delivery)) = (try_ops(database, &snapshot, outbox.finish()?).await?, delivery) {
+            Box::pin(illustrate(database, &mut delivery)).await;
+            return Ok(Next::Send(Box::new(delivery)));
+        }
+    }
+}
+
+/// Notes what came of an attempt: the status that the other side has answered, or a failure.
+///
+/// # Errors
+/// As for [`next_delivery`].
+pub async fn record_delivery(
+    database: &Database,
+    delivery: &Delivery,
+    result: &Result<Option<u16>, Failure>,
+) -> Result<()> {
+    loop {
+        let snapshot = database.engine.snapshot(delivery.tenant)?;
+        let Some(record) = snapshot.records.get(&delivery.key) else { return Ok(()) };
+        let mut outbox = Outbox::of(&snapshot, delivery.key.object.0)?;
+        let notification = Notification { reached: delivery.reached.load(Ordering::Relaxed), ..decoded(record)? };
+        outbox.attempted(notification, result, database.engine.clock().now_us())?;
+        if try_ops(database, &snapshot, outbox.finish()?).await? {
+            return Ok(());
+        }
+    }
+}
+
+/// Draws the chart of a mail, in the language of its channel. If that fails the mail says so.
+async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
+    let Some(mut figure) = delivery.figure.take() else { return };
+    let chinese = language(delivery.channel.object.option("locale").unwrap_or_default()) == "zh";
+    figure.arguments.splice(..0, chinese.then(|| ("locale".to_string(), "zh".to_string())));
+    match draw_attachment(database, delivery.tenant, figure).await {
+        Ok(chart) => delivery.message.chart = Some(chart),
+        Err(error) => {
+            warn!(tenant = %delivery.tenant, id = delivery.message.id, %error, "a mail goes without its chart");
+            let words = if chinese { "图表无法绘制：" } else { "The chart could not be drawn: " };
+            delivery.message.text += &format!("\n\n{words}{}", error.message());
+        }
+    }
+}
+
+fn attempt_of(
+    database: &Arc<Database>,
+    outbox: &mut Outbox<'_>,
+    mut notification: Notification,
+    now_us: i64,
+) -> Result<Option<Delivery>> {
+    let (snapshot, tenant) = (outbox.snapshot, outbox.snapshot.tenant);
+    if let Some(by) = suppressor(database, snapshot, &notification)? {
+        outbox.ops.extend([remove(snapshot, &notification.key(outbox.channel.def.id)), owe(snapshot, &notification)?]);
+        outbox.suppress(&notification, &by);
+        return Ok(None);
+    }
+    (notification.attempts, notification.next_attempt_at) = (notification.attempts + 1, None);
+    let tenant_name = database.engine.meta().tenant(tenant).map(|def| def.name.clone()).unwrap_or_default();
+    let message = word(&snapshot.catalog, &outbox.channel, &tenant_name, &notification);
+    let (error, permanent) =
+        match (message, Endpoint::open(&database.options.secret_key, snapshot, outbox.channel.clone())) {
+            (Ok(message), Ok(channel)) => {
+                outbox.keep(&notification);
+                return Ok(Some(Delivery {
+                    key: notification.key(channel.object.def.id),
+                    channel,
+                    message,
+                    reached: notification.reached.into(),
+                    figure: notification.figure,
+                    tenant,
+                }));
+            }
+            (Err(error), _) => (error, true),
+            // The right key may come back.
+            (_, Err(error)) => (error, false),
+        };
+    let failure = Failure { error: error.message().to_string(), permanent, ..Failure::default() };
+    outbox.attempted(notification, &Err(failure), now_us).map(|()| None)
+}
+
+/// By what, if all that it tells of was silenced or inhibited while it waited.
+fn suppressor(
+    database: &Arc<Database>,
+    snapshot: &TenantSnapshot,
+    notification: &Notification,
+) -> Result<Option<String>> {
+    let alarms = notification.event.is_some_and(|event| event != Event::Resolved);
+    let Some(def) = snapshot.catalog.object(ObjectId(notification.object)).filter(|_| alarms) else {
+        return Ok(None);
+    };
+    let alert = Object::load(def)?;
+    if !Suppressors::are_possible(snapshot, &alert) {
+        return Ok(None);
+    }
+    let ctx = Session::open_internal(database, snapshot.tenant, def.owner, Vec::new())?.context()?;
+    let suppressors = Suppressors::of(&ctx, &alert)?;
+    Ok(notification
+        .instances
+        .iter()
+        .map(|instance| suppressors.of_labels(&instance.labels))
+        .reduce(Option::and)
+        .flatten())
+}
+
+/// Proposes operations that were worked out for a snapshot; false if somebody else was faster.
+///
+/// # Errors
+/// Those of the log.
+pub async fn try_ops(database: &Database, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
+    let command = Command::new(Some(snapshot.tenant), database.engine.clock().now_us(), snapshot.index, ops);
+    Ok(matches!(database.engine.propose(command).await?, Outcome::Applied(_)))
+}

@@ -1,0 +1,170 @@
+//! Refreshes of materialized views ([`view`]) and segments ([`segment`]). Both are tables, and a refresh is operations on them in one
+//! transaction over one snapshot: readers see whole versions.
+//!
+//! An incremental refresh asks the storage for the rows that came and went since the last ([`Delta`]), runs queries over those alone,
+//! and replaces what they touch. Whether a query allows that is told by its [`incremental`]. Whenever the deltas cannot be had, or are most of
+//! the table, the refresh is a full one: the result is the same.
+
+pub(crate) mod incremental;
+pub(crate) mod progress;
+pub(crate) mod segment;
+mod steps;
+pub(crate) mod view;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use sightline_context::digest::identity;
+use sightline_context::object::{Object, as_owner};
+use sightline_context::query::QueryContext;
+use sightline_storage::snapshot::TableSnapshot;
+use sightline_syntax::parser::object::Source;
+use sightline_types::error::Result;
+use sightline_types::ids::{Index, TableId};
+use sightline_types::object_kind::ObjectKind;
+
+use self::incremental::Shape;
+use self::steps::Steps;
+use crate::record::{put_state, state};
+
+/// Changes are looked at by themselves if they are no more than so many rows, or than so small a part of the table.
+const DELTA_ROWS: u64 = 10_000;
+const DELTA_ONE_IN: u64 = 5;
+
+/// How far an object is refreshed: its record. Times are microseconds since 1970.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Refreshed {
+    pub(crate) at: i64,
+    /// Whether that refresh was incremental, and when the last was that was not.
+    pub(crate) incremental: bool,
+    full_at: i64,
+    /// The last entry of the log that it has seen, and its tables then by OID; none where that is no state to go on from.
+    pub(crate) index: u64,
+    sources: BTreeMap<u32, Mark>,
+    /// What it has run.
+    query: String,
+    /// A hash of the users' types then: the label of an enum changes without any row.
+    types: String,
+    /// Of a segment's members; 0 before there were any.
+    pub(crate) version: i64,
+    /// Some versions with their times, the oldest first: they tell which are still within the history.
+    milestones: Vec<(i64, i64)>,
+}
+
+/// A table as a refresh has seen it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Mark {
+    version: u32,
+    next_row: u64,
+    rows: u64,
+}
+
+/// The rows that came to a table and went from it since the last refresh.
+struct Delta {
+    table: TableId,
+    arrived: Arc<TableSnapshot>,
+    departed: Option<Arc<TableSnapshot>>,
+}
+
+/// What REFRESH may say.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Asked {
+    pub(crate) full: bool,
+    pub(crate) approve: bool,
+}
+
+/// Refreshes a segment or materialized view, in the name of its owner.
+///
+/// # Errors
+/// Those of its query; for a segment 23502 and 23505 for keys that are NULL or come twice, 55000 for more change than `max_change`.
+pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -> Result<Steps> {
+    let ctx = as_owner(ctx, &object.def)?;
+    let mut steps = Steps::new(&ctx, &object.def);
+    if object.clauses.source == Some(Source::Static) {
+        return Ok(steps);
+    }
+    let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
+    let before: Refreshed = state(&ctx.snapshot, object.def.id)?.unwrap_or_default();
+    object.check_reads(&ctx, &query)?;
+    view::check_columns(&ctx, object)?;
+    let shape = Shape::of(&ctx, object, &query)?;
+    let types = identity(&ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body)).collect::<Vec<_>>());
+    let fresh = types == before.types && ctx.now_us - before.full_at < object.duration_us("full_refresh_every");
+    let deltas = match !asked.full && fresh && before.query == query && !matches!(shape, Shape::Whole(_)) {
+        true => deltas(&ctx, object, &before).await?.filter(|all| all.iter().all(|delta| shape.follows(delta.table))),
+        false => None,
+    };
+    let mut after = Refreshed {
+        at: ctx.now_us,
+        incremental: deltas.is_some(),
+        full_at: if deltas.is_some() { before.full_at } else { ctx.now_us },
+        index: ctx.snapshot.logged().0,
+        sources: object
+            .def
+            .reads
+            .iter()
+            .filter_map(|oid| Some((*oid, Mark::of(ctx.snapshot.tables.get(&TableId(*oid))?)?)))
+            .collect(),
+        query,
+        types,
+        ..before.clone()
+    };
+    match (object.def.kind, deltas.as_deref()) {
+        (_, Some([])) => {}
+        (ObjectKind::Segment, deltas) => {
+            let segment = segment::Segment::of(&ctx, object)?;
+            Box::pin(segment.refresh(&mut steps, &shape, deltas, (&before, &mut after), asked)).await?;
+        }
+        (_, Some([delta])) => Box::pin(view::amend(&mut steps, object, &after.query, &shape, delta)).await?,
+        _ => view::replace(&mut steps, object, &after.query).await?,
+    }
+    steps.note([put_state(&ctx.snapshot, object.def.id, &after)]);
+    Ok(steps)
+}
+
+/// Those of the tables that have changed; none if that is not known of one, or too much.
+async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Result<Option<Vec<Delta>>> {
+    let (engine, since) = (&ctx.database.engine, Index(before.index));
+    let mut deltas = Vec::new();
+    for oid in &object.def.reads {
+        let Some(table) = ctx.snapshot.tables.get(&TableId(*oid)) else { return Ok(None) };
+        let Some((then, now)) = before.sources.get(oid).zip(Mark::of(table)) else { return Ok(None) };
+        if *then == now {
+            continue;
+        }
+        let arrived = Arc::new(engine.arrived(table, since, then.next_row).await?);
+        let gone = (then.rows + arrived.rows()).saturating_sub(now.rows);
+        if then.version != now.version || arrived.rows() + gone > DELTA_ROWS.max(now.rows / DELTA_ONE_IN) {
+            return Ok(None);
+        }
+        let departed = if gone > 0 { engine.departed(&ctx.snapshot, table, since, then.next_row).await? } else { None };
+        if departed.as_ref().map_or(0, TableSnapshot::rows) != gone {
+            return Ok(None);
+        }
+        deltas.push(Delta { table: table.def.id, arrived, departed: departed.map(Arc::new) });
+    }
+    Ok(Some(deltas))
+}
+
+impl Mark {
+    /// None if the transaction has changed it itself: its rows get their numbers only at COMMIT.
+    fn of(table: &TableSnapshot) -> Option<Mark> {
+        (!table.is_uncommitted()).then(|| Mark {
+            version: table.def.version,
+            next_row: table.next_row(),
+            rows: table.rows(),
+        })
+    }
+}
+
+/// `prefix0`, `prefix1` …: SQL that we write calls columns by their places, so that no name of a user's is in the way.
+fn numbered(prefix: &str, places: impl IntoIterator<Item = usize>) -> Vec<String> {
+    places.into_iter().map(|place| format!("{prefix}{place}")).collect()
+}
+
+/// `a = x AND b = y`, with any operator; true for no columns.
+fn pairwise(left: &[String], operator: &str, right: &[String]) -> String {
+    let pairs = left.iter().zip(right).map(|(left, right)| format!("({left} {operator} {right})"));
+    pairs.reduce(|all, pair| format!("{all} AND {pair}")).unwrap_or_else(|| "true".to_string())
+}

@@ -1,0 +1,50 @@
+//! Secrets at rest: sealed by AES-256-GCM before they are proposed, so that neither the log nor the catalog holds one in the clear.
+
+use sightline_context::object::Object;
+use sightline_context::secret_key::SecretKey;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::parser::object::OptionValue;
+use sightline_types::error::Result;
+use sightline_types::ids::ObjectId;
+use sightline_types::secret::Secret;
+
+/// A channel or probe with the values of its secrets: all that is needed to reach the other side.
+#[derive(Debug)]
+pub struct Endpoint {
+    pub object: Object,
+    secrets: Vec<(String, Secret)>,
+}
+
+impl Endpoint {
+    /// Opens the secrets that its options name.
+    ///
+    /// # Errors
+    /// 55000 if the key is not theirs.
+    pub fn open(key: &SecretKey, snapshot: &TenantSnapshot, object: Object) -> Result<Endpoint> {
+        let mut secrets = Vec::new();
+        for (option, value) in &object.clauses.options {
+            if let OptionValue::Secret(named) = value
+                && let Some(secret) = snapshot.catalog.object(ObjectId(named.oid))
+            {
+                secrets.push((option.clone(), key.open(snapshot.tenant, secret)?));
+            }
+        }
+        Ok(Endpoint { object, secrets })
+    }
+
+    /// The value of an option, be it a secret or not.
+    pub fn reveal(&self, option: &str) -> Option<&str> {
+        let secret = self.secrets.iter().find(|(key, _)| key == option);
+        secret.map(|(_, value)| value.reveal()).or_else(|| self.object.option(option))
+    }
+
+    /// What the other side has said, fit to be shown: servers repeat what they were sent, or the token in it.
+    pub fn redact(&self, text: &str) -> String {
+        /// Shorter pieces of a secret are words such as `https` and `send`.
+        const TOKEN_BYTES_MIN: usize = 8;
+        let whole = self.secrets.iter().map(|(_, value)| value.reveal()).filter(|value| !value.is_empty());
+        let pieces = whole.clone().flat_map(|value| value.split(['/', '?', '&', '=', ' ', ':', '@']));
+        let hidden = whole.chain(pieces.filter(|piece| piece.len() >= TOKEN_BYTES_MIN));
+        hidden.fold(text.replace('\0', ""), |text, secret| text.replace(secret, "********"))
+    }
+}

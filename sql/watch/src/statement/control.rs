@@ -1,0 +1,156 @@
+//! PAUSE, RESUME and EXECUTE.
+
+use std::sync::Arc;
+
+use sightline_context::answer::Notice;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::rows::Value;
+use sightline_context::object::find;
+use sightline_context::object::options::unknown;
+use sightline_context::query::QueryContext;
+use sightline_session::session::Session;
+use sightline_storage::catalog::{ObjectDef, Paused};
+use sightline_storage::command::Op;
+use sightline_storage::jobs::{Cause, Decision, Job, Run, RunStatus, run_id};
+use sightline_syntax::parser::object::Name;
+use sightline_types::codec::datetime_input::parse_timestamptz;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
+
+use super::options;
+use crate::attachment::Figure;
+use crate::outbox::{Notification, Outbox};
+use crate::trigger::Times;
+
+/// Moments that a pause has passed over are counted so far.
+const COUNTED_MAX: u64 = 10_000;
+
+/// The objects of these names, or all of the kind that the session may pause.
+pub(super) fn named(ctx: &QueryContext, kind: ObjectKind, names: Option<&[Name]>) -> Result<Vec<Arc<ObjectDef>>> {
+    match names {
+        Some(names) => names.iter().map(|name| find(ctx, kind, name)).collect(),
+        None => {
+            let may =
+                |def: &&Arc<ObjectDef>| def.kind == kind && authorize(&ctx.identity, Action::UseObject(def)).is_ok();
+            Ok(ctx.snapshot.catalog.objects.values().filter(may).cloned().collect())
+        }
+    }
+}
+
+/// PAUSE or RESUME. Who pauses an object wants nothing of what is due meanwhile: it is counted, and not made up for.
+pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, pause: bool) -> Result<()> {
+    let allowed = authorize(&ctx.identity, Action::UseObject(old))?;
+    if pause {
+        if old.paused.is_none() {
+            let paused = Some(Paused { at: ctx.now_us, reason: None });
+            session.apply(allowed, vec![Op::PutObject(ObjectDef { paused, ..old.clone() })])?;
+        }
+        return Ok(());
+    }
+    if old.paused.is_none() {
+        return Ok(());
+    }
+    let def = ObjectDef { paused: None, since: ctx.now_us, ..old.clone() };
+    let mut ops = vec![Op::PutObject(def)];
+    let job = ctx.snapshot.jobs.get(&old.id.0).cloned().unwrap_or_default();
+    let times = Times::of(&old.trigger)?;
+    let from = job.decided.max(old.since);
+    let mut runs = Vec::new();
+    if let Some(last) = times.last(from, ctx.now_us) {
+        let count = times.count(from, ctx.now_us, COUNTED_MAX);
+        let run = Run::queued(job.next_number(), last, Cause::Due, old.version, ctx.now_us);
+        runs.push(job.pass_over(Run { count, ..run }, RunStatus::Skipped, "paused", ctx.now_us));
+    }
+    if !runs.is_empty() || job.failures > 0 {
+        ops.push(decision(ctx, old.id, &job, 0, runs));
+    }
+    session.apply(allowed, ops)
+}
+
+pub(super) fn decision(ctx: &QueryContext, id: ObjectId, job: &Job, failures: u32, runs: Vec<Run>) -> Op {
+    let (seen, epoch, decided) = (job.version, ctx.meta.boots, job.decided);
+    Op::DecideRuns(Decision { object: id.0, seen, epoch, decided, watched: job.watched, failures, runs })
+}
+
+/// EXECUTE: a run is queued with the statement's transaction, and begins when that is durable.
+pub(super) fn execute(
+    session: &mut Session,
+    ctx: &QueryContext,
+    def: &ObjectDef,
+    given: &[(String, Option<String>)],
+) -> Result<Value> {
+    let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
+    let (mut scheduled_at, mut overlap) = (ctx.now_us, def.options.on_overlap);
+    for (key, value) in given {
+        let value = value.as_deref().unwrap_or_default();
+        match key.as_str() {
+            "scheduled_at" => scheduled_at = parse_timestamptz(value, ctx.settings.style())?,
+            "on_overlap" => overlap = options::overlap(value)?,
+            _ => return Err(unknown(key, &["scheduled_at", "on_overlap"])),
+        }
+    }
+    // The time of an alert never goes back.
+    if def.kind != ObjectKind::Schedule && !(0..=ctx.now_us).contains(&scheduled_at) {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "scheduled_at must lie between 1970 and now"));
+    }
+    let job = ctx.snapshot.jobs.get(&def.id.0).cloned().unwrap_or_default();
+    let number = job.next_number();
+    let run = Run::queued(number, scheduled_at, Cause::Manual, def.version, ctx.now_us);
+    let run = Run { graph: run_id(def.id.0, number), ..run };
+    let runs = job.admit(run, overlap, ctx.now_us);
+    let last = runs.last().map(|run| (run.number, run.status));
+    if let Some((_, RunStatus::Skipped)) = last {
+        let text = format!("{} \"{}\" is running already: the run is skipped", def.kind.noun(), def.name);
+        let mut notice = Notice::new(SqlState::new("00000"), text);
+        notice.hint = Some("Use WITH (on_overlap = 'queue') to let it wait.".to_string());
+        session.notice(notice);
+    }
+    session.apply(allowed, vec![decision(ctx, def.id, &job, job.failures, runs)])?;
+    Ok(run_id(def.id.0, last.map_or(number, |(number, _)| number)).cast_signed().into())
+}
+
+/// EXECUTE CHANNEL: a message, with a chart if one is named, is queued with the statement's transaction. Answers its id.
+pub(super) fn test(
+    session: &mut Session,
+    ctx: &QueryContext,
+    def: &ObjectDef,
+    given: &[(String, Option<String>)],
+) -> Result<Value> {
+    let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
+    const OPTIONS: [&str; 4] = ["subject", "message", "chart", "dashboard"];
+    if let Some((key, _)) = given.iter().find(|(key, _)| !OPTIONS.contains(&key.as_str())) {
+        return Err(unknown(key, &OPTIONS));
+    }
+    let said = |name: &str| given.iter().find(|(key, _)| key == name).and_then(|(_, value)| value.clone());
+    let shown = match (said("chart"), said("dashboard")) {
+        (Some(_), Some(_)) => {
+            return Err(Error::new(SqlState::SYNTAX_ERROR, "a message has a chart or a dashboard, not both"));
+        }
+        (chart, dashboard) => {
+            chart.map(|name| (ObjectKind::Chart, name)).or(dashboard.map(|name| (ObjectKind::Dashboard, name)))
+        }
+    };
+    let shown = shown.map(|(kind, wanted)| Figure::named(ctx, kind, &wanted)).transpose()?;
+    let (id, now_us) = (uuid::Uuid::new_v4().simple().to_string(), ctx.database.engine.clock().now_us());
+    let mut outbox = Outbox::of(&ctx.snapshot, def.id.0)?;
+    if shown.is_some() && !outbox.channel.shows_charts() {
+        let text = format!("channel \"{}\" cannot carry a picture", def.name);
+        return Err(
+            Error::unsupported(text).hint("Use one of type email, or put what chart_url() answers into the message.")
+        );
+    }
+    outbox.queue(Notification {
+        id: id.clone(),
+        object: def.id.0,
+        name: def.name.clone(),
+        message: said("message"),
+        subject: said("subject").or(shown.as_ref().map(|(_, name)| name.clone())),
+        figure: shown.map(|(figure, _)| figure),
+        at: now_us,
+        zone: ctx.settings.time_zone().to_string(),
+        ..Notification::due(now_us, 0)
+    });
+    session.apply(allowed, outbox.finish()?)?;
+    Ok(id.into())
+}

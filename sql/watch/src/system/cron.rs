@@ -1,0 +1,77 @@
+//! `cron.job` and `cron.job_run_details`: schedules with pg_cron's names (<https://github.com/citusdata/pg_cron>), for tools that look
+//! there.
+
+use arrow::array::RecordBatch;
+use sightline_context::catalog::objects;
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::Rows;
+use sightline_context::query::QueryContext;
+use sightline_storage::catalog::Trigger;
+use sightline_storage::jobs::{RunStatus, run_id};
+use sightline_types::error::Result;
+
+use super::schedules::{command, number, visible};
+use crate::statement::trigger_shown;
+
+pub(super) const JOB: &str = "15061\tcron\tjob\tv\tjobid:int8 schedule:text command:text nodename:text nodeport:int4 \
+                              database:text username:text active:bool jobname:text";
+
+pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let names = ["jobid", "schedule", "command", "database", "username", "active", "jobname"];
+    let mut rows = Rows::new(relation, names);
+    for (def, _) in visible(ctx) {
+        let schedule = match &def.trigger {
+            Trigger::Cron { expression, .. } => expression.clone(),
+            Trigger::Every(_) | Trigger::At(_) | Trigger::After { .. } | Trigger::Change { .. } | Trigger::Manual => {
+                trigger_shown(ctx, &def.trigger)
+            }
+        };
+        rows.push([
+            i64::from(def.id.0).into(),
+            schedule.into(),
+            command(def)?,
+            (&ctx.identity.tenant_name).into(),
+            objects::role_name(ctx, def.owner.0).into_owned().into(),
+            def.paused.is_none().into(),
+            (&def.name).into(),
+        ]);
+    }
+    rows.finish()
+}
+
+pub(super) const JOB_RUN_DETAILS: &str = "15062\tcron\tjob_run_details\tv\tjobid:int8 runid:int8 job_pid:int4 database:text username:text command:text \
+     status:text return_message:text start_time:timestamptz end_time:timestamptz";
+
+/// Only runs that began, as there.
+pub(super) fn job_run_details(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let names =
+        ["jobid", "runid", "database", "username", "command", "status", "return_message", "start_time", "end_time"];
+    let mut rows = Rows::new(relation, names);
+    for (def, job) in visible(ctx) {
+        let runs = job.into_iter().flat_map(|job| job.runs.values());
+        for run in runs.filter(|run| run.started_at.is_some()) {
+            let status = match run.status {
+                RunStatus::Queued => "starting",
+                RunStatus::Running => "running",
+                RunStatus::Succeeded | RunStatus::Skipped => "succeeded",
+                RunStatus::Failed
+                | RunStatus::TimedOut
+                | RunStatus::Cancelled
+                | RunStatus::Lost
+                | RunStatus::Missed => "failed",
+            };
+            rows.push([
+                i64::from(def.id.0).into(),
+                number(run_id(def.id.0, run.number)),
+                (&ctx.identity.tenant_name).into(),
+                objects::role_name(ctx, def.owner.0).into_owned().into(),
+                command(def)?,
+                status.into(),
+                run.message.clone().into(),
+                run.started_at.into(),
+                run.ended_at.into(),
+            ]);
+        }
+    }
+    rows.finish()
+}

@@ -1,0 +1,136 @@
+//! `sys.objects` and what else tells of objects of all kinds, of entities and of probes. Everybody sees those that he has a privilege on.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::Value;
+use sightline_context::catalog::{objects, relation_shown};
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_storage::catalog::ObjectDef;
+use sightline_storage::jobs::{Job, Run};
+use sightline_types::error::Result;
+use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
+
+use crate::alert::fields;
+use crate::statement::{definition, trigger_shown};
+use crate::trigger::Times;
+
+/// The objects that the session may see, of one kind or of all, and their runs.
+pub(super) fn visible(
+    ctx: &QueryContext,
+    kind: Option<ObjectKind>,
+) -> impl Iterator<Item = (&Arc<ObjectDef>, Option<&Arc<Job>>)> {
+    let all = ctx.snapshot.catalog.objects.values().filter(move |def| kind.is_none_or(|kind| def.kind == kind));
+    all.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok())
+        .map(|def| (def, ctx.snapshot.jobs.get(&def.id.0)))
+}
+
+/// A row for each object of a kind: its OID, schema and name, and more.
+pub(super) fn listed(
+    ctx: &QueryContext,
+    relation: &Relation,
+    kind: Option<ObjectKind>,
+    more: &dyn Fn(&Object, &Job) -> Result<Vec<Value>>,
+) -> Result<RecordBatch> {
+    relation.of(visible(ctx, kind).map(|(def, job)| {
+        let schema = objects::schema_name(ctx, def.schema.0).map(str::to_string);
+        Ok([
+            vec![def.id.0.into(), schema.into(), (&def.name).into()],
+            more(&Object::load(def)?, &job.cloned().unwrap_or_default())?,
+        ]
+        .concat())
+    }))
+}
+
+/// The next moment about which nothing is decided yet.
+pub(super) fn next_run(def: &ObjectDef, job: Option<&Job>) -> Option<i64> {
+    let decided = job.map_or(0, |job| job.decided);
+    Times::of(&def.trigger).ok()?.after(decided.max(def.since)).filter(|_| def.paused.is_none())
+}
+
+/// The last run that has begun and ended.
+pub(super) fn last_run(job: &Job) -> Option<&Arc<Run>> {
+    job.runs.values().rev().find(|run| run.started_at.is_some() && run.status.is_over())
+}
+
+pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv\tobject_id:oid schema_name:name name:name kind:text owner:name enabled:bool \
+     paused_reason:text consecutive_failures:int8 definition:text definition_version:int8 comment:text \
+     created_at:timestamptz privileges:_text";
+
+pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    listed(ctx, relation, None, &|Object { def, .. }, job| {
+        Ok(vec![
+            def.kind.noun().into(),
+            objects::role_name(ctx, def.owner.0).into_owned().into(),
+            def.paused.is_none().into(),
+            def.paused.as_ref().and_then(|paused| paused.reason.clone()).into(),
+            job.failures.into(),
+            definition(ctx, def)?.to_string().into(),
+            def.version.into(),
+            def.comment.clone().into(),
+            def.created_at.into(),
+            sightline_context::catalog::access::of_object(ctx, def.id.0, def.owner),
+        ])
+    })
+}
+
+pub(super) const OBJECT_DEFINITIONS: &str = "15102\tsys\tobject_definitions\tv\tobject_id:int8 definition_version:int8 definition:text \
+     changed_by:text changed_at:timestamptz";
+
+pub(super) const OBJECT_DEPENDENCIES: &str =
+    "15103\tsys\tobject_dependencies\tv\tobject_id:oid depends_on_id:oid dep_type:text";
+
+pub(super) fn object_dependencies(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    relation.of(visible(ctx, None).flat_map(|(def, _)| {
+        def.depends_on().collect::<std::collections::BTreeSet<_>>().into_iter().map(|on| {
+            let how = match ctx.snapshot.catalog.object(ObjectId(on)).map(|other| other.kind) {
+                _ if def.trigger.parents().contains(&ObjectId(on)) => "after",
+                Some(ObjectKind::Channel) => "notifies",
+                Some(kind) if !kind.is_relation() => "uses",
+                Some(_) | None => "reads",
+            };
+            Ok(vec![def.id.0.into(), on.into(), how.into()])
+        })
+    }))
+}
+
+pub(super) const ENTITIES: &str = "15104\tsys\tentities\tv\tentity_id:oid schema_name:name name:name table_name:text key_columns:_text \
+     contact:jsonb locale_column:name time_zone_column:name";
+
+pub(super) fn entities(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    listed(ctx, relation, Some(ObjectKind::Entity), &|Object { clauses: c, .. }, _| {
+        let table = c.on.as_ref().map(|on| relation_shown(ctx, on.oid));
+        Ok(vec![
+            table.into(),
+            c.key.clone().into(),
+            Value::json(&fields(c.contact.as_deref())),
+            c.locale.clone().into(),
+            c.zone.clone().into(),
+        ])
+    })
+}
+
+pub(super) const PROBES: &str = "15105\tsys\tprobes\tv\tprobe_id:oid schema_name:name name:name type:text target:text trigger:text \
+     enabled:bool";
+
+pub(super) fn probes(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    listed(ctx, relation, Some(ObjectKind::Probe), &|probe, _| {
+        let address = probe.option("host").zip(probe.option("port")).map(|(host, port)| format!("{host}:{port}"));
+        let target = probe.option("url").map(str::to_string).or(address);
+        Ok(vec![
+            probe.of_type().to_string().into(),
+            target.into(),
+            trigger_shown(ctx, &probe.def.trigger).into(),
+            probe.def.paused.is_none().into(),
+        ])
+    })
+}
+
+pub(super) const PROBE_RESULTS: &str = "15106\tsys\tprobe_results\tv\tprobe_id:int8 probe:text at:timestamptz ok:bool latency_ms:float8 \
+     status:text error:text";
+
+pub(super) const METRICS: &str = "15107\tsys\tmetrics\tv\tat:timestamptz name:text labels:jsonb value:float8";

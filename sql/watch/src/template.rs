@@ -1,0 +1,191 @@
+//! The words of a notification, by minijinja. A field that is missing is an error, values are escaped as the FORMAT needs it, and a
+//! template has only so many steps and bytes.
+
+use std::io::Write;
+
+use chrono::{DateTime, SecondsFormat};
+use chrono_tz::Tz;
+use minijinja::value::Serde;
+use minijinja::{AutoEscape, Environment, UndefinedBehavior};
+use serde_json::{Value as Json, json};
+use sightline_context::object::Object;
+use sightline_storage::catalog::TenantCatalog;
+use sightline_types::alert::{Event, Severity};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
+
+use crate::outbox::Notification;
+
+/// What FORMAT may say.
+pub(crate) const FORMATS: [&str; 4] = ["text", "markdown", "html", "json"];
+/// Steps of a template: enough for some dozen fields of each of 10,000 instances.
+const FUEL: u64 = 2_000_000;
+const BYTES_MAX: usize = 4 << 20;
+/// minijinja recurses as deep as an expression is long, or a value nested; of the stack only what is used is memory.
+const SOURCE_BYTES_MAX: usize = 32 << 10;
+const STACK_BYTES: usize = 256 << 20;
+/// Without a template of its own. Their first line is the subject.
+const ENGLISH: &str = include_str!("templates/en.j2");
+const CHINESE: &str = include_str!("templates/zh.j2");
+
+/// A notification in words.
+#[derive(Clone, Debug)]
+pub struct Message {
+    /// The same in each attempt.
+    pub id: String,
+    pub subject: String,
+    pub body: String,
+    /// That of the body: `text`, `markdown`, `html` or `json`.
+    pub format: String,
+    /// The body for who takes only text.
+    pub text: String,
+    /// All that a template can name (docs/channels.md).
+    pub fields: Json,
+    pub chart: Option<crate::attachment::Attachment>,
+}
+
+/// Whether a template can be read.
+///
+/// # Errors
+/// 42601, 54000.
+pub(crate) fn check(source: &str) -> Result<()> {
+    if source.len() > SOURCE_BYTES_MAX {
+        return Err(Error::new(
+            SqlState::PROGRAM_LIMIT_EXCEEDED,
+            format!("a template may have {SOURCE_BYTES_MAX} bytes at most"),
+        ));
+    }
+    let read = with_deep_stack(|| Environment::new().template_from_named_str("template", source).map(drop))?;
+    read.map_err(|e| Error::new(SqlState::SYNTAX_ERROR, format!("invalid template: {e}")))
+}
+
+/// What a template makes of these fields.
+///
+/// # Errors
+/// 22023 for whatever goes wrong in it.
+pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
+    with_deep_stack(|| rendered(source, format, fields))?
+}
+
+fn with_deep_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T> {
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work);
+        let thread = thread.map_err(|e| Error::internal("there is no thread for a template").source(e))?;
+        thread.join().map_err(|_| Error::internal("the template fails"))
+    })
+}
+
+fn rendered(source: &str, format: &str, fields: &Json) -> Result<String> {
+    let mut environment = Environment::new();
+    // The only value that can be changed, and so be made to hold itself, which is printed for ever.
+    environment.remove_global("namespace");
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    environment.set_fuel(Some(FUEL));
+    let format = format.to_string();
+    environment.set_auto_escape_callback(move |_| match format.as_str() {
+        "html" => AutoEscape::Html,
+        "json" => AutoEscape::Json,
+        _ => AutoEscape::None,
+    });
+    let mut out = Bounded(Vec::new());
+    let template = environment.template_from_named_str("template", source);
+    let rendered = template.and_then(|template| template.render_captured_to(Serde(fields), &mut out).map(drop));
+    rendered.map_err(|e| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("the template fails: {e}")))?;
+    Ok(String::from_utf8_lossy(&out.0).into_owned())
+}
+
+/// Words a notification for a channel, in its locale.
+pub(crate) fn word(
+    catalog: &TenantCatalog,
+    channel: &Object,
+    database: &str,
+    notification: &Notification,
+) -> Result<Message> {
+    let (locale, fields) = (channel.option("locale").unwrap_or_default(), fields(database, notification));
+    let usual = render(if language(locale) == "zh" { CHINESE } else { ENGLISH }, "text", &fields)?;
+    let (subject, text) = usual.split_once('\n').unwrap_or((&usual, ""));
+    let subject = notification.subject.as_deref().unwrap_or(subject);
+    let own = notification
+        .template
+        .map(|oid| in_locale(catalog, oid, locale))
+        .transpose()?
+        .flatten()
+        .map(|t| t.clauses)
+        .unwrap_or_default();
+    let format = own.format.unwrap_or_else(|| "text".to_string());
+    let subject = own.subject.map_or_else(|| Ok(subject.to_string()), |source| render(&source, "text", &fields))?;
+    let body = own.body.map_or_else(|| Ok(text.to_string()), |source| render(&source, &format, &fields))?;
+    let text = if matches!(format.as_str(), "text" | "markdown") { &body } else { text }.trim_end().to_string();
+    Ok(Message {
+        id: notification.id.clone(),
+        subject: subject.replace(['\r', '\n'], " "),
+        body,
+        format,
+        text,
+        fields,
+        chart: None,
+    })
+}
+
+/// The template of that name in this locale, else in its language, else without a locale, else any. None if it is gone with its alert.
+fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<Object>> {
+    let Some(named) = catalog.object(ObjectId(oid)) else { return Ok(None) };
+    let all = catalog.objects_named(ObjectKind::Template, named.schema, &named.name);
+    let far = |own: &str| (!own.eq_ignore_ascii_case(locale), language(own) != language(locale), !own.is_empty());
+    all.into_iter()
+        .filter(|def| def.owner == named.owner)
+        .min_by_key(|def| far(&def.locale))
+        .map(Object::load)
+        .transpose()
+}
+
+pub(crate) fn language(locale: &str) -> String {
+    locale.split(['-', '_']).next().unwrap_or_default().to_ascii_lowercase()
+}
+
+fn fields(database: &str, n: &Notification) -> Json {
+    let zone = n.zone.parse().unwrap_or(Tz::UTC);
+    let time = |us| {
+        DateTime::from_timestamp_micros(us).map(|t| t.with_timezone(&zone).to_rfc3339_opts(SecondsFormat::Secs, true))
+    };
+    // The worst first: a message may be cut.
+    let mut instances = n.instances.iter().collect::<Vec<_>>();
+    instances.sort_by_cached_key(|i| (std::cmp::Reverse(i.severity), json!(i.labels).to_string()));
+    let instances = instances.into_iter().map(|instance| {
+        let mut fields = json!(instance);
+        fields["since"] = time(instance.since).into();
+        fields
+    });
+    json!({
+        "id": n.id,
+        "database": database,
+        "alert": n.name,
+        "event": n.event_name(),
+        "state": if n.event == Some(Event::Resolved) { "resolved" } else { "firing" },
+        "severity": n.instances.iter().map(|i| i.severity).max().unwrap_or(Severity::Info),
+        "at": time(n.at),
+        "since": time(n.instances.iter().map(|i| i.since).min().unwrap_or(n.at)),
+        "group": n.group,
+        "annotations": n.annotations,
+        "message": n.message,
+        "count": n.instances.len(),
+        "instances": instances.collect::<Vec<_>>(),
+    })
+}
+
+struct Bounded(Vec<u8>);
+
+impl Write for Bounded {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        if self.0.len() + bytes.len() > BYTES_MAX {
+            Err(std::io::ErrorKind::FileTooLarge.into())
+        } else {
+            self.0.write(bytes)
+        }
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,86 @@
+//! The kinds of objects, and the other plain enums that both the parser and the stored catalog use.
+
+use crate::privileges::Grantable;
+
+/// What becomes of a referencing row.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ForeignKeyAction {
+    #[default]
+    NoAction,
+    Restrict,
+    Cascade,
+    SetNull,
+    SetDefault,
+}
+
+/// What an object is. Each kind has its own names in a schema.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ObjectKind {
+    #[default]
+    Schedule,
+    Alert,
+    Probe,
+    Segment,
+    MaterializedView,
+    Entity,
+    Channel,
+    Template,
+    Secret,
+    Chart,
+    Dashboard,
+}
+
+impl ObjectKind {
+    /// All, in the order of their numbers on disk.
+    pub const ALL: [ObjectKind; 11] = {
+        use self::ObjectKind::*;
+        [Schedule, Alert, Probe, Segment, MaterializedView, Entity, Channel, Template, Secret, Chart, Dashboard]
+    };
+
+    /// What messages call it; SQL has the same words.
+    pub const fn noun(self) -> &'static str {
+        match self {
+            ObjectKind::Schedule => "schedule",
+            ObjectKind::Alert => "alert",
+            ObjectKind::Probe => "probe",
+            ObjectKind::Segment => "segment",
+            ObjectKind::MaterializedView => "materialized view",
+            ObjectKind::Entity => "entity",
+            ObjectKind::Channel => "channel",
+            ObjectKind::Template => "template",
+            ObjectKind::Secret => "secret",
+            ObjectKind::Chart => "chart",
+            ObjectKind::Dashboard => "dashboard",
+        }
+    }
+
+    /// Whether it has a trigger, and runs.
+    pub const fn runs(self) -> bool {
+        self.is_relation() || matches!(self, ObjectKind::Schedule | ObjectKind::Alert | ObjectKind::Probe)
+    }
+
+    /// Whether it is a table as well.
+    pub const fn is_relation(self) -> bool {
+        matches!(self, ObjectKind::Segment | ObjectKind::MaterializedView)
+    }
+
+    /// Which privileges there are on it.
+    pub const fn grantable(self) -> Grantable {
+        match (self.is_relation(), self.runs()) {
+            (true, _) => Grantable::Refreshed,
+            (false, true) => Grantable::Job,
+            (false, false) if matches!(self, ObjectKind::Chart | ObjectKind::Dashboard) => Grantable::Picture,
+            (false, false) => Grantable::Resource,
+        }
+    }
+}
+
+/// What must have become of the others for something to run behind them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Required {
+    #[default]
+    Success,
+    Failure,
+    /// Whatever.
+    Completion,
+}
