@@ -43,6 +43,7 @@ mod races;
 mod read_files;
 mod reading;
 mod refresh;
+mod released;
 mod sequences;
 mod slt;
 mod sync;
@@ -81,6 +82,7 @@ fn main() -> ExitCode {
 
 fn trials() -> Vec<Trial> {
     let mut trials = Vec::new();
+    released::trials(&mut trials);
     slt::trials(&mut trials);
     faults::trials(&mut trials);
     wire::trials(&mut trials);
