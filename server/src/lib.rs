@@ -17,6 +17,7 @@ pub mod pg;
 mod secret_key;
 pub mod tls;
 
+pub mod demo;
 pub mod parquet_to_csv;
 
 /// The allocator of every binary that links the server. glibc keeps what many threads freed in their arenas.

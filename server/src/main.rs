@@ -6,17 +6,18 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use sightline_server::config::{self, Config};
-use sightline_server::{node, parquet_to_csv};
+use sightline_server::{demo, node, parquet_to_csv};
 use sightline_storage::error::{Error, Result};
 
 const HELP: &str = "\
 sightline: a SQL analytics database that speaks PostgreSQL's protocol
 
   sightline serve     runs a server until SIGTERM or Ctrl-C
-      --data-dir DIR       where everything durable lies (./sightline-data)
+      --data-dir DIR       where all data is stored (./sightline-data)
       --pg-listen ADDR     where PostgreSQL clients connect (127.0.0.1:5433)
       --http-listen ADDR   /health, /ready, /metrics (127.0.0.1:8080)
       --config FILE        settings, as `sightline config` prints them
+  sightline demo      shows a load, a query, a segment, an alert and a chart on a temporary server
   sightline config    prints the default settings, each explained
   sightline --version
   sightline help
@@ -40,6 +41,7 @@ enum Command {
         config: Option<PathBuf>,
         flags: Vec<(&'static str, String)>,
     },
+    Demo,
     Print(String),
     /// Hidden: the demo and benches feed `COPY … FROM STDIN` with it.
     ParquetToCsv(PathBuf),
@@ -52,6 +54,7 @@ fn main() -> ExitCode {
     };
     match command {
         Command::Serve { config, flags } => serve(config, &flags),
+        Command::Demo => run_async(demo::run()),
         Command::Print(text) => exit_code(print(&text)),
         Command::ParquetToCsv(path) => exit_code(parquet_to_csv::convert(&path, std::io::stdout().lock())),
     }
@@ -65,6 +68,7 @@ fn parse(arguments: impl Iterator<Item = OsString>) -> Result<Command, String> {
         Some("parquet-to-csv") => {
             Command::ParquetToCsv(arguments.next().transpose()?.ok_or("parquet-to-csv takes a file")?.into())
         }
+        Some("demo") => Command::Demo,
         Some("config") => Command::Print(config::DEFAULT.to_owned()),
         Some("--version" | "-V" | "version") => Command::Print(format!("sightline {}\n", node::VERSION)),
         None | Some("help" | "--help" | "-h") => Command::Print(HELP.to_owned()),
@@ -118,6 +122,10 @@ fn serve(config: Option<PathBuf>, flags: &[(&str, String)]) -> ExitCode {
         Ok(config) => config,
         Err(error) => return fail(&explain(&error), EXIT_USAGE),
     };
+    run_async(node::run(config))
+}
+
+fn run_async(work: impl Future<Output = Result<()>>) -> ExitCode {
     let cores = std::thread::available_parallelism().map_or(2, usize::from);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(cores.max(2))
@@ -127,7 +135,7 @@ fn serve(config: Option<PathBuf>, flags: &[(&str, String)]) -> ExitCode {
         .build();
     match runtime {
         Ok(runtime) => {
-            let result = runtime.block_on(node::run(config));
+            let result = runtime.block_on(work);
             // Waits for nobody: the node has stopped, and a thread that still computes must not keep the process.
             runtime.shutdown_background();
             exit_code(result)

@@ -17,6 +17,7 @@ mod charts;
 mod clients;
 mod copy;
 mod crash;
+mod demo;
 mod docs;
 mod encodings;
 mod faults;
@@ -123,6 +124,7 @@ fn trials() -> Vec<Trial> {
     refresh::trials(&mut trials);
     sync::trials(&mut trials);
     clients::trials(&mut trials);
+    demo::trials(&mut trials);
     docs::trials(&mut trials);
     trials
 }
