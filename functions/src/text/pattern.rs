@@ -275,6 +275,14 @@ pub(super) fn translate(pattern: &str) -> String {
                 Some('Y') if !in_class => out.push_str(r"\B"),
                 Some('b') => out.push_str(r"\x08"),
                 Some('Z') if !in_class => out.push_str(r"\z"),
+                // The libraries read these as word boundaries.
+                Some(e @ ('<' | '>')) => out.push(e),
+                // The libraries read two digits, PostgreSQL all of them.
+                Some('x') if chars.peek().is_some_and(char::is_ascii_hexdigit) => {
+                    out.push_str(r"\x{");
+                    out.extend(std::iter::from_fn(|| chars.next_if(char::is_ascii_hexdigit)));
+                    out.push('}');
+                }
                 // An escape that stands for a letter of no meaning is that letter.
                 Some(e) if e.is_ascii_alphabetic() && !"adDsSwWntrfvxABpPuU".contains(e) => out.push(e),
                 Some(e) if !e.is_ascii() => out.push(e),
@@ -374,6 +382,12 @@ mod tests {
         assert!(found("^[a-z&&]$", "&"));
         assert!(found(r"(.)\1", "abb"));
         assert!(found("a(?!b)", "ac"));
+        for tail in ["", "(?=a)"] {
+            let matches =
+                |pattern: &str, text| compile(&format!("{pattern}{tail}"), "").unwrap().is_match(text).unwrap();
+            assert!(matches(r"^\x4e2d", "中a") && matches(r"^[\x9-\x0d]", "\ta"));
+            assert!(matches(r"^\<b\>", "<b>a") && !matches(r"\<b", "ba"));
+        }
         for (pattern, reason) in [
             ("(", "parentheses () not balanced"),
             ("[", "brackets [] not balanced"),
