@@ -1,7 +1,7 @@
 //! PostgreSQL's protocol: bytes to [`Session`](sightline_sql::session::Session) calls and back, no database behaviour.
 //!
 //! 1. [`listen`] accepts connections and owns their tasks.
-//! 2. [`startup`] refuses encryption, negotiates the version ([`hello`]), lets in or cancels a statement.
+//! 2. [`startup`] refuses encryption, negotiates the version ([`startup_packet`]), lets in or cancels a statement.
 //! 3. [`connection`] reads one message after the other ([`wire`], [`message`]) and hands it on to
 //! 4. [`query`], the simple protocol, or [`extended`], with its statements and portals ([`portal`]), and
 //! 5. [`rows`] and [`copy`] stream data through a buffer of 64 KiB: a slow client stops the query, not fill memory.

@@ -20,7 +20,7 @@ pub struct Startup {
     pub peer: Option<std::net::SocketAddr>,
 }
 
-/// Who speaks, as a type that every check takes. Only [`Database::connect`](crate::database::Database::connect) makes one.
+/// Who speaks, as a type that every check takes. A client gets one only from `Database::admit_client`.
 #[derive(Clone, Debug)]
 pub struct Identity {
     pub tenant: TenantId,

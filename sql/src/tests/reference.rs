@@ -8,6 +8,19 @@ use sightline_context::registry::{self, FunctionFamily, SqlMacros, SystemRelatio
 
 const GENERATED: &str = "This page is generated from the code by `./dev docs`.";
 
+/// Functions that the planner rewrites into others, so that no table of implementations has their names.
+const REWRITTEN: [(&str, &str); 5] = [
+    ("a", "json_agg json_object_agg jsonb_agg jsonb_object_agg mode percentile_disc"),
+    ("f", "enum_first enum_last enum_range unnest"),
+    ("f", "array_to_json json_build_array json_build_object jsonb_build_array jsonb_build_object row_to_json"),
+    ("f", "json_populate_record json_populate_recordset json_to_record json_to_recordset to_json"),
+    ("f", "jsonb_populate_record jsonb_populate_recordset jsonb_to_record jsonb_to_recordset to_jsonb"),
+];
+
+/// What such calls, operators and casts are rewritten into.
+const INTERNAL: [&str; 5] = ["array_agg_of_arrays", "explicit", "single_value", "sum_real", "vector_out"];
+const INTERNAL_PREFIXES: [&str; 3] = ["all_", "any_", "ordered_"];
+
 fn check_page(name: &str, text: &str) {
     let path =
         Path::new(&std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests")).join("../docs").join(name);
@@ -63,6 +76,7 @@ fn functions_page_is_fresh() {
     page += "\n## Scalar functions\n\n| Forms | Description |\n|---|---|\n";
     let mut documented = sightline_functions::documentation();
     documented.sort_by_key(|function| function.name);
+    documented.dedup();
     for function in documented.iter().filter(|function| is_callable(function.name)) {
         listed.insert(function.name);
         let forms = Vec::from_iter(function.syntax.iter().map(|form| format!("`{form}`"))).join("<br>");
@@ -72,7 +86,8 @@ fn functions_page_is_fresh() {
     let callable = pg_proc::callable();
     for (kind, heading) in [("a", "Aggregate functions"), ("w", "Window functions"), ("f", "Other functions")] {
         let of_kind = pg_proc::all().iter().filter(|function| callable.get(function.name.as_ref()) == Some(&kind));
-        let names = of_kind.map(|function| function.name.as_ref()).filter(|name| is_callable(name));
+        let planned = REWRITTEN.iter().filter(|(of, _)| *of == kind).flat_map(|(_, names)| names.split(' '));
+        let names = of_kind.map(|function| function.name.as_ref()).filter(|name| is_callable(name)).chain(planned);
         page += &format!("\n## {heading}\n\n{}", list_names(names, &mut listed));
     }
     page += "\nNames in the last three lists that PostgreSQL lacks come from \
@@ -82,7 +97,11 @@ fn functions_page_is_fresh() {
 
 /// False for the internal functions behind operators and casts.
 fn is_callable(name: &str) -> bool {
-    name.starts_with(|c: char| c.is_ascii_lowercase()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    let prefixed = name != "any_value" && INTERNAL_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+    !prefixed
+        && !INTERNAL.contains(&name)
+        && name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
 /// A paragraph of the names that have not been listed yet.

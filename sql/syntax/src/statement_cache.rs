@@ -45,7 +45,7 @@ impl StatementCache {
         StatementCache { inserts: Heads::default(), limit, known: Mutex::default() }
     }
 
-    /// As [`parser::parse`](crate::parser::parse).
+    /// As [`parser::parse`].
     ///
     /// # Errors
     /// 42601, 54001.

@@ -1,7 +1,7 @@
 //! What channels have to deliver. A notification is queued by the transaction that gives rise to it, as a record of its channel, and
 //! becomes a row of the history when it is over.
 //!
-//! Who delivers asks [`Database::next_delivery`], sends, and tells [`Database::delivered`]. An attempt is durable before it is made, so
+//! Who delivers asks [`next_delivery`], sends, and tells [`record_delivery`]. An attempt is durable before it is made, so
 //! a crash between the two sends it again, with the same id and the same words: at least once. Notifications of one alert and group
 //! keep their order; those of others do not wait for them.
 

@@ -59,6 +59,16 @@ use libtest_mimic::{Arguments, Trial};
 
 use self::harness::{driver, proxy, seaweedfs, server, support};
 
+/// Trials that take most of a minute or start a browser: they run in `./dev soak`, or when they are named.
+const LONG: [&str; 6] = [
+    "bad_input::clients_that_do_not_log_in",
+    "budget::of_the_server_with_wide_rows",
+    "charts::pages",
+    "charts::pictures",
+    "object_storage::faults_on_the_way",
+    "read_files::bombs_and_long_lines",
+];
+
 fn main() -> ExitCode {
     let mut arguments: Vec<String> = std::env::args().collect();
     if let Some(at) = arguments.iter().position(|a| a == "--serve") {
@@ -126,5 +136,6 @@ fn trials() -> Vec<Trial> {
     clients::trials(&mut trials);
     demo::trials(&mut trials);
     docs::trials(&mut trials);
+    trials.retain(|trial| !LONG.contains(&trial.name()) || support::runs_long(trial.name()));
     trials
 }

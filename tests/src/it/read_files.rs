@@ -1,6 +1,5 @@
 //! Files as relations: `read_csv`, `read_json` and their kin, what they find out by themselves, and what they refuse.
 
-use crate::support::runs_long;
 use std::io::Write;
 use std::path::Path;
 use std::sync::Arc;
@@ -28,9 +27,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("read_files::parquet", parquet));
     trials.push(trial("read_files::xlsx", xlsx));
     trials.push(trial("read_files::by_privilege_only", privilege));
-    if runs_long("read_files::bombs_and_long_lines") {
-        trials.push(trial("read_files::bombs_and_long_lines", bombs));
-    }
+    trials.push(trial("read_files::bombs_and_long_lines", bombs));
 }
 
 /// The files of others as they are, one statement each.

@@ -146,7 +146,7 @@ pub fn format(oid: u32, typmod: Option<i32>) -> Option<String> {
     })
 }
 
-/// As [`format`], also of types that users have made: with the schema if the search does not find the type without.
+/// As [`format()`], also of types that users have made: with the schema if the search does not find the type without.
 pub fn format_in(ctx: &QueryContext, oid: u32, typmod: Option<i32>) -> Option<String> {
     let Some(def) = ctx.snapshot.catalog.types.values().find(|t| t.id.0 == oid || t.array.0 == oid) else {
         return match TypeName::relation_of_rows(oid) {

@@ -2,7 +2,7 @@
 //! belongs to one session, `pg_temp_<process id>`, and that goes when the session ends.
 //!
 //! They are durable like any other relation, so that nothing but the log changes state; what a crash leaves behind is
-//! dropped at the next start ([`Database::drop_leftovers`]), or when a later session takes the same number.
+//! dropped at the next start ([`drop_leftovers`]), or when a later session takes the same number.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -8,6 +8,8 @@ use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use roaring::RoaringTreemap;
 
+use sightline_types::random::SeededRandom;
+
 use super::keys::primary;
 use super::*;
 use crate::catalog::History;
@@ -179,19 +181,12 @@ async fn a_command_deletes_rows_that_it_brings() {
     assert_eq!(sorted_ids(&node, table).await, [0, 1, 2, 3, 4, 12, 20]);
 }
 
-/// A generator of random numbers that a seed repeats: xorshift64*.
-pub(super) struct Random(pub(super) u64);
+/// The seeded generator, for indexes.
+pub(super) struct Random(pub(super) SeededRandom);
 
 impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 ^= self.0 >> 12;
-        self.0 ^= self.0 << 25;
-        self.0 ^= self.0 >> 27;
-        self.0.wrapping_mul(0x2545_f491_4f6c_dd1d)
-    }
-
     pub(super) fn below(&mut self, n: usize) -> usize {
-        (self.next() % n as u64) as usize
+        self.0.below(n as u64) as usize
     }
 }
 
@@ -235,7 +230,7 @@ async fn run(seed: u64) {
         true => Node::mirrored(seed).await,
         false => (directory(), Node::new().await),
     };
-    let mut random = Random(seed);
+    let mut random = Random(SeededRandom(seed));
     // Of the past of one nothing is kept: the clock stands still, so its history ends before it begins.
     let forgetful = History { length_us: -1_000_000_000, ..History::default() };
     let plain = Op::CreateTable(TableDef { history: forgetful, ..table_def("plain") });

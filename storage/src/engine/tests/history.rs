@@ -1,6 +1,8 @@
 //! Tables as they were: every state that a random history went through is there again, whatever was flushed, killed or
 //! reopened since. A failure tells its seed.
 
+use sightline_types::random::SeededRandom;
+
 use super::deletes::{Random, deletes, scan};
 use super::*;
 use crate::catalog::History;
@@ -51,7 +53,7 @@ async fn run(seed: u64) {
         true => Node::mirrored(seed).await,
         false => (directory(), Node::new().await),
     };
-    let mut random = Random(seed);
+    let mut random = Random(SeededRandom(seed));
     let table = node.table("t").await;
     let mut states = Vec::new();
     for _ in 0..60 {
