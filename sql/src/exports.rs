@@ -92,11 +92,11 @@ pub mod plan {
     };
     pub use sightline_context::user_types::{cast_to, sql_type_in, types_of, user_type};
     pub use sightline_plan::assignment_cast::{assignment_cast, compile, evaluate, unassignable};
-    pub use sightline_plan::cache::plans::PlanCache as KeptPlans;
     pub use sightline_plan::error_position::attach_position as positioned;
     pub use sightline_plan::execute::{explain, run};
     pub use sightline_plan::runtime::PlannerRuntime as Shared;
     pub use sightline_plan::{Planned, plan_expr, plan_query};
+    pub use sightline_syntax::parser::plan_slot::PlanSlot as KeptPlans;
     pub use sightline_syntax::type_names::{sql_type, type_name};
     pub use sightline_syntax::words::fold;
 }
