@@ -5,21 +5,25 @@ use std::path::Path;
 
 use sightline_context::catalog::{pg_proc, relation};
 use sightline_context::registry::{self, FunctionFamily, SqlMacros, SystemRelation};
+use sightline_types::ids::FIRST_USER_OID;
 
 const GENERATED: &str = "This page is generated from the code by `./dev docs`.";
 
 /// Functions that the planner rewrites into others, so that no table of implementations has their names.
 const REWRITTEN: [(&str, &str); 5] = [
     ("a", "json_agg json_object_agg jsonb_agg jsonb_object_agg mode percentile_disc"),
-    ("f", "enum_first enum_last enum_range unnest"),
+    ("f", "enum_first enum_last enum_range gen_random_uuid json_each json_each_text jsonb_each jsonb_each_text unnest"),
     ("f", "array_to_json json_build_array json_build_object jsonb_build_array jsonb_build_object row_to_json"),
     ("f", "json_populate_record json_populate_recordset json_to_record json_to_recordset to_json"),
     ("f", "jsonb_populate_record jsonb_populate_recordset jsonb_to_record jsonb_to_recordset to_jsonb"),
 ];
 
-/// What such calls, operators and casts are rewritten into.
-const INTERNAL: [&str; 5] = ["array_agg_of_arrays", "explicit", "single_value", "sum_real", "vector_out"];
-const INTERNAL_PREFIXES: [&str; 3] = ["all_", "any_", "ordered_"];
+/// The scalar functions that PostgreSQL lacks and that are meant for users. Our others implement operators and casts.
+const OWN: [&str; 2] = ["split_percent", "time_bucket"];
+
+/// Forms to which the planner adds an argument, and how they are written.
+const RENAMED_FORMS: [(&str, &str); 1] =
+    [("age(timestamp without time zone, bigint)", "age(timestamp without time zone)")];
 
 fn check_page(name: &str, text: &str) {
     let path =
@@ -75,33 +79,35 @@ fn functions_page_is_fresh() {
 
     page += "\n## Scalar functions\n\n| Forms | Description |\n|---|---|\n";
     let mut documented = sightline_functions::documentation();
+    documented.retain(|function| is_public(function.name));
     documented.sort_by_key(|function| function.name);
-    documented.dedup();
-    for function in documented.iter().filter(|function| is_callable(function.name)) {
-        listed.insert(function.name);
-        let forms = Vec::from_iter(function.syntax.iter().map(|form| format!("`{form}`"))).join("<br>");
-        page += &format!("| {} | {} |\n", forms.replace('|', "\\|"), function.description.replace('|', "\\|"));
+    for same_name in documented.chunk_by(|a, b| a.name == b.name) {
+        listed.insert(same_name[0].name);
+        let mut forms = Vec::new();
+        for form in same_name.iter().flat_map(|function| &function.syntax) {
+            let public =
+                RENAMED_FORMS.iter().find(|(internal, _)| internal == form).map_or(&**form, |(_, public)| public);
+            let quoted = format!("`{}`", public.replace('|', "\\|"));
+            if !forms.contains(&quoted) {
+                forms.push(quoted);
+            }
+        }
+        page += &format!("| {} | {} |\n", forms.join("<br>"), same_name[0].description.replace('|', "\\|"));
     }
 
     let callable = pg_proc::callable();
     for (kind, heading) in [("a", "Aggregate functions"), ("w", "Window functions"), ("f", "Other functions")] {
         let of_kind = pg_proc::all().iter().filter(|function| callable.get(function.name.as_ref()) == Some(&kind));
         let planned = REWRITTEN.iter().filter(|(of, _)| *of == kind).flat_map(|(_, names)| names.split(' '));
-        let names = of_kind.map(|function| function.name.as_ref()).filter(|name| is_callable(name)).chain(planned);
+        let names = of_kind.map(|function| function.name.as_ref()).filter(|name| is_public(name)).chain(planned);
         page += &format!("\n## {heading}\n\n{}", list_names(names, &mut listed));
     }
-    page += "\nNames in the last three lists that PostgreSQL lacks come from \
-             [DataFusion](https://datafusion.apache.org/user-guide/sql/index.html).\n";
     check_page("functions.md", &page);
 }
 
-/// False for the internal functions behind operators and casts.
-fn is_callable(name: &str) -> bool {
-    let prefixed = name != "any_value" && INTERNAL_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
-    !prefixed
-        && !INTERNAL.contains(&name)
-        && name.starts_with(|c: char| c.is_ascii_lowercase())
-        && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+/// Whether users can and should call it. The analysis refuses the functions that only DataFusion has.
+fn is_public(name: &str) -> bool {
+    OWN.contains(&name) || pg_proc::all().iter().any(|function| function.name == name && function.oid < FIRST_USER_OID)
 }
 
 /// A paragraph of the names that have not been listed yet.
