@@ -45,6 +45,7 @@ mod read_files;
 mod reading;
 mod refresh;
 mod released;
+mod scenarios;
 mod sequences;
 mod slt;
 mod sync;
@@ -133,6 +134,7 @@ fn trials() -> Vec<Trial> {
     charts::trials(&mut trials);
     refresh::trials(&mut trials);
     sync::trials(&mut trials);
+    scenarios::trials(&mut trials);
     clients::trials(&mut trials);
     demo::trials(&mut trials);
     docs::trials(&mut trials);

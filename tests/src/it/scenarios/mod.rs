@@ -1,0 +1,38 @@
+//! Runs the Python tests of `tests/scenarios`, which use other programs' readers, writers and mock servers.
+
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use libtest_mimic::Trial;
+
+use crate::clients::python;
+use crate::support::{Outcome, ensure, repository, trial};
+
+const MODULES: &str = "psycopg, duckdb, pyarrow, openpyxl";
+const PACKAGES: [&str; 4] = ["psycopg[binary]>=3.2,<4", "duckdb", "pyarrow", "openpyxl"];
+
+/// One trial for each `test_*.py`.
+pub(crate) fn trials(trials: &mut Vec<Trial>) {
+    let files = std::fs::read_dir(folder()).expect("the repository has tests/scenarios").filter_map(Result::ok);
+    let names = files.filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("test_")?.strip_suffix(".py")?.to_string()));
+    for name in names.collect::<std::collections::BTreeSet<_>>() {
+        trials.push(trial(format!("scenarios::{name}"), move || run_file(name)));
+    }
+}
+
+fn folder() -> PathBuf {
+    repository().join("tests/scenarios")
+}
+
+async fn run_file(name: String) -> Outcome {
+    static INSTALLING: Mutex<()> = Mutex::new(());
+    let mut command = {
+        let _only_one = INSTALLING.lock().expect("no test panics while it installs");
+        python("scenarios", MODULES, &PACKAGES)?
+    };
+    command.current_dir(folder()).env("SIGHTLINE_IT_BINARY", std::env::current_exe()?);
+    command.args(["-B", "-m", "unittest", &format!("test_{name}")]);
+    let output = tokio::process::Command::from(command).kill_on_drop(true).output().await?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
