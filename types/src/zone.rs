@@ -7,15 +7,13 @@ pub mod abbreviations;
 #[cfg(feature = "datafusion")]
 mod checked;
 mod posix;
+mod rules;
 
 use std::borrow::Cow;
 
-use chrono::{DateTime, NaiveDateTime, Offset, TimeZone};
-use chrono_tz::{OffsetComponents, OffsetName, Tz};
-
 use self::abbreviations::Abbreviation;
 pub use self::posix::Posix;
-use crate::civil::{civil_from_days, days_from_civil, is_leap};
+pub use self::rules::{Tz, TzOffset, load_rules};
 
 const US_PER_SECOND: i64 = 1_000_000;
 const US_PER_DAY: i64 = 86_400 * US_PER_SECOND;
@@ -31,8 +29,6 @@ pub enum Zone {
     Abbreviated(Tz, &'static str),
 }
 
-/// From here on rules are those of an earlier year with the same calendar: the tables of `chrono-tz` end in 2099.
-const TABLES_END: i64 = 3_786_912_000;
 /// What the zones that are called after both their clocks kept before their cities' own rules ended: standard time,
 /// except in the wars (<https://data.iana.org/time-zones/tzdb/NEWS>, 2024b, which Debian does not follow).
 const WARS: [std::ops::Range<i64>; 2] = [-1_633_280_400..-1_577_923_200, -880_236_000..-765_385_200];
@@ -65,10 +61,7 @@ impl Zone {
     fn iana(name: &str) -> Option<Zone> {
         // The folder of a system's zones has each of them there again.
         let name = name.strip_prefix("posix/").unwrap_or(name);
-        if let Ok(tz) = name.parse::<Tz>() {
-            return Some(Zone::Named(tz));
-        }
-        chrono_tz::TZ_VARIANTS.iter().find(|t| t.name().eq_ignore_ascii_case(name)).map(|t| Zone::Named(*t))
+        Tz::find(name).map(Zone::Named)
     }
 
     /// A zone by its abbreviation, in any case.
@@ -87,7 +80,7 @@ impl Zone {
             Zone::Named(Tz::UTC) => 0,
             Zone::Named(tz) => match always_standard(tz, utc_us) {
                 Some((seconds, _)) => seconds,
-                None => tz.offset_from_utc_datetime(&naive(utc_us)).fix().local_minus_utc(),
+                None => tz.offset(utc_us.div_euclid(US_PER_SECOND)),
             },
             Zone::Posix(posix) => posix.at(utc_us).0,
             Zone::Abbreviated(tz, name) => meant(tz, name, utc_us),
@@ -103,11 +96,7 @@ impl Zone {
                 if let Some((_, name)) = always_standard(tz, utc_us) {
                     return Cow::Borrowed(name);
                 }
-                let offset = tz.offset_from_utc_datetime(&naive(utc_us));
-                if let Some(name) = offset.abbreviation() {
-                    return Cow::Owned(name.to_string());
-                }
-                offset.fix().local_minus_utc()
+                return Cow::Owned(tz.period(utc_us.div_euclid(US_PER_SECOND)).abbreviation);
             }
         };
         let (sign, s) = (if seconds < 0 { '-' } else { '+' }, seconds.unsigned_abs());
@@ -123,7 +112,7 @@ impl Zone {
     pub fn constant_offset(self) -> Option<i32> {
         match self {
             Zone::Fixed(seconds) => Some(seconds),
-            Zone::Named(tz) => matches!(tz, Tz::UTC | Tz::GMT | Tz::Etc__UTC | Tz::Etc__GMT | Tz::Zulu | Tz::UCT)
+            Zone::Named(tz) => matches!(tz.name(), "UTC" | "GMT" | "Zulu" | "UCT")
                 .then_some(0)
                 .or_else(|| tz.name().starts_with("Etc/").then(|| self.offset_at(0))),
             Zone::Posix(posix) => posix.constant_offset(),
@@ -180,30 +169,30 @@ pub struct NamedZone {
 
 /// All zones that have names, as they are at a moment.
 pub fn all_at(utc_us: i64) -> impl Iterator<Item = NamedZone> {
-    chrono_tz::TZ_VARIANTS.iter().map(move |tz| {
-        let zone = Zone::Named(*tz);
-        let added = tz.offset_from_utc_datetime(&naive(utc_us)).dst_offset();
+    Tz::all().map(move |tz| {
+        let zone = Zone::Named(tz);
         NamedZone {
             name: tz.name(),
             abbreviation: zone.abbreviation_at(utc_us),
             offset: zone.offset_at(utc_us),
-            daylight: added > chrono::TimeDelta::zero(),
+            daylight: tz.period(utc_us.div_euclid(US_PER_SECOND)).daylight,
         }
     })
 }
 
 /// Standard time and its name, in the years in which these zones had no other.
 fn always_standard(tz: Tz, utc_us: i64) -> Option<(i32, &'static str)> {
-    let standard = match tz {
-        Tz::EST5EDT => (-5 * 3600, "EST"),
-        Tz::CST6CDT => (-6 * 3600, "CST"),
-        Tz::MST7MDT => (-7 * 3600, "MST"),
-        Tz::PST8PDT => (-8 * 3600, "PST"),
-        _ => return None,
-    };
     let second = utc_us.div_euclid(US_PER_SECOND);
-    let other = second >= RULES_OF_1967 || WARS.iter().any(|war| war.contains(&second));
-    (!other).then_some(standard)
+    if second >= RULES_OF_1967 || WARS.iter().any(|war| war.contains(&second)) {
+        return None;
+    }
+    Some(match tz.name() {
+        "EST5EDT" => (-5 * 3600, "EST"),
+        "CST6CDT" => (-6 * 3600, "CST"),
+        "MST7MDT" => (-7 * 3600, "MST"),
+        "PST8PDT" => (-8 * 3600, "PST"),
+        _ => return None,
+    })
 }
 
 /// The offset that a zone's abbreviation stands for: as it was used at the moment, or last before, or first after; if it
@@ -213,9 +202,8 @@ fn meant(tz: Tz, abbreviation: &str, utc_us: i64) -> i32 {
     /// Fifty years.
     const STEPS: i64 = 600;
     let probe = |us: i64| {
-        let offset = tz.offset_from_utc_datetime(&naive(us));
-        let same = offset.abbreviation().is_some_and(|name| name.eq_ignore_ascii_case(abbreviation));
-        same.then(|| offset.fix().local_minus_utc())
+        let period = tz.period(us.div_euclid(US_PER_SECOND));
+        period.abbreviation.eq_ignore_ascii_case(abbreviation).then_some(period.offset)
     };
     (0..STEPS)
         .map(|n| -n)
@@ -227,21 +215,6 @@ fn meant(tz: Tz, abbreviation: &str, utc_us: i64) -> i32 {
 /// True for `infinity` and `-infinity`.
 pub fn is_infinite(us: i64) -> bool {
     us == i64::MIN || us == i64::MAX
-}
-
-/// chrono's form of a moment; far in the future one in a year with the same calendar, and beyond chrono's range the
-/// nearest it has: it only chooses an offset.
-fn naive(us: i64) -> NaiveDateTime {
-    let mut seconds = us.div_euclid(US_PER_SECOND).clamp(-8_000_000_000_000, 8_000_000_000_000);
-    if seconds >= TABLES_END {
-        let (year, _, _) = civil_from_days(seconds.div_euclid(86_400));
-        let new_year = days_from_civil(year, 1, 1);
-        let alike = |y: &i64| is_leap(*y) == is_leap(year) && (days_from_civil(*y, 1, 1) - new_year) % 7 == 0;
-        if let Some(earlier) = (2050..2078).find(alike) {
-            seconds += (days_from_civil(earlier, 1, 1) - new_year) * 86_400;
-        }
-    }
-    DateTime::from_timestamp(seconds, 0).expect("clamped into chrono's range").naive_utc()
 }
 
 /// `+02`, `-0730`, `+05:30:15` as seconds; none if it is no offset or more than PostgreSQL's ±15:59:59.

@@ -1,9 +1,8 @@
 //! The abbreviations of time zones that date and time input knows: PostgreSQL's `Default` set
 //! (<https://www.postgresql.org/docs/15/datetime-config-files.html>), as its `pg_timezone_abbrevs` lists it.
 
-use chrono_tz::Tz;
-
 use self::Abbreviation::{Dynamic, Fixed};
+use super::Tz;
 
 /// What an abbreviation stands for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -260,7 +260,7 @@ fn time_zone(setting: &Setting, text: &str) -> Result<String> {
         return Err(invalid(setting.name, text));
     }
     // A name in the case of the zone's file, as PostgreSQL shows it.
-    if let Some(zone) = chrono_tz::TZ_VARIANTS.iter().find(|zone| zone.name().eq_ignore_ascii_case(text)) {
+    if let Some(zone) = sightline_types::zone::Tz::find(text) {
         return Ok(zone.name().to_string());
     }
     match text.trim().parse::<f64>() {

@@ -1,9 +1,9 @@
 //! Cron expressions in a time zone, by croner: five fields, or six with seconds in front; names, `L`, `W`, `#` and `@daily`.
 
 use chrono::{DateTime, TimeZone};
-use chrono_tz::Tz;
 use croner::parser::{CronParser, Seconds, Year};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::zone::Tz;
 
 use super::grid::zone;
 
@@ -21,8 +21,9 @@ impl Cron {
     /// 22023 for what is none, and for a zone that is none.
     pub(super) fn new(expression: &str, zone_name: &str) -> Result<Cron> {
         let zone = zone(zone_name)?;
-        let parser = CronParser::builder().seconds(Seconds::Optional).year(Year::Disallowed).build();
-        let pattern = parser.parse(expression).map_err(|e| {
+        let parser =
+            CronParser::builder().seconds(Seconds::Optional).year(Year::Disallowed).sloppy_ranges(true).build();
+        let pattern = parser.parse(&normalize(expression)).map_err(|e| {
             let text = format!("invalid cron expression \"{expression}\"");
             Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
                 .detail(format!("{e}."))
@@ -37,4 +38,14 @@ impl Cron {
         let next = self.pattern.find_next_occurrence(&start, false).ok()?;
         Some(next.timestamp_micros()).filter(|next| *next > us)
     }
+}
+
+/// Translates spellings that croner rejects or misreads.
+fn normalize(expression: &str) -> String {
+    let upper = expression.trim().to_uppercase();
+    if upper == "@MIDNIGHT" {
+        return "@DAILY".to_string();
+    }
+    // `$` is pg_cron's last day of the month. croner reads `-SUN` as `-7`, which would make a whole week of SUN-SUN.
+    upper.replace('$', "L").replace("SUN-SUN", "0-0").replace("0-SUN", "0-0")
 }

@@ -1,9 +1,9 @@
 //! EVERY: a grid of moments in a time zone.
 
 use chrono::{DateTime, Datelike, Days, Months, NaiveDate, NaiveDateTime, Offset, TimeDelta, TimeZone};
-use chrono_tz::Tz;
 use sightline_storage::catalog::{Every, Span};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::zone::Tz;
 
 use super::YEARS;
 
@@ -98,8 +98,7 @@ impl Grid {
 /// # Errors
 /// 22023 if there is none.
 pub(super) fn zone(name: &str) -> Result<Tz> {
-    let known = chrono_tz::TZ_VARIANTS.iter().find(|zone| zone.name().eq_ignore_ascii_case(name));
-    known.copied().ok_or_else(|| {
+    Tz::find(name).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("time zone \"{name}\" has no calendar to go by"))
             .hint("Name a zone of the IANA database, as in TIME ZONE 'Europe/Berlin'.")
     })

@@ -10,6 +10,7 @@ mod grid;
 mod written;
 
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use sightline_storage::catalog::Trigger;
 use sightline_types::error::Result;
@@ -21,6 +22,17 @@ pub(crate) use self::written::{duration, read, shown};
 /// The windows in which [`Times::last`] looks for the last moment, microseconds: from a minute to a long year. Each is searched from its
 /// beginning, and none has more than some sixty moments if the one before had none.
 const WINDOWS: [i64; 6] = [60_000_000, 3_600_000_000, 86_400_000_000, 2_764_800_000_000, 34_560_000_000_000, i64::MAX];
+
+static START_US: OnceLock<i64> = OnceLock::new();
+
+/// Sets the moment that `@reboot` means in this process.
+pub fn set_start_time(us: i64) {
+    START_US.get_or_init(|| us);
+}
+
+fn is_at_start(trigger: &Trigger) -> bool {
+    matches!(trigger, Trigger::Cron { expression, .. } if ["@reboot", "@restart"].iter().any(|word| word.eq_ignore_ascii_case(expression.trim())))
+}
 
 /// The moments of a trigger, microseconds since 1970.
 #[derive(Clone, Debug)]
@@ -43,6 +55,7 @@ impl Times {
     pub fn of(trigger: &Trigger) -> Result<Times> {
         Ok(Times(match trigger {
             Trigger::Every(every) | Trigger::Change { every: Some(every), .. } => Kind::Grid(Grid::new(every)?),
+            Trigger::Cron { .. } if is_at_start(trigger) => START_US.get().map_or(Kind::Never, |at| Kind::Once(*at)),
             Trigger::Cron { expression, zone } => Kind::Cron(Box::new(Cron::new(expression, zone)?)),
             Trigger::At(at) => Kind::Once(*at),
             Trigger::After { .. } | Trigger::Change { every: None, .. } | Trigger::Manual => Kind::Never,

@@ -1,7 +1,6 @@
 //! Times of triggers: by hand where clocks are moved, and by chance over forty years of all zones.
 
 use chrono::{DateTime, Datelike, NaiveDateTime, Timelike};
-use chrono_tz::{TZ_VARIANTS, Tz};
 use sightline_context::settings::Settings;
 use sightline_storage::catalog::{Every, Span};
 use sightline_syntax::parser::object::TriggerClause;
@@ -9,6 +8,7 @@ use sightline_types::codec::datetime_input::parse_timestamptz;
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::Required;
 use sightline_types::random::SeededRandom;
+use sightline_types::zone::Tz;
 
 use super::*;
 use super::{read, shown};
@@ -70,8 +70,8 @@ impl Chance {
     }
 
     fn zone(&mut self) -> Tz {
-        let n = usize::try_from(self.below(TZ_VARIANTS.len() as u64)).expect("below a usize");
-        TZ_VARIANTS[n]
+        let n = usize::try_from(self.below(Tz::all().count() as u64)).expect("below a usize");
+        Tz::all().nth(n).expect("within the list")
     }
 }
 
@@ -110,6 +110,21 @@ fn months_end_where_they_end() {
     assert_eq!(next(&weekly, "2026-12-18 00:00+08", 2), all(&["2026-12-21 00:00+08", "2026-12-28 00:00+08"]));
     let last = cron("0 0 L * *", "UTC");
     assert_eq!(next(&last, "2027-02-01 00:00+00", 1), all(&["2027-02-28 00:00+00"]));
+}
+
+#[test]
+fn other_schedulers_spellings_are_understood() {
+    // 1 January 2027 is a Friday.
+    for (expression, zone, expected) in [
+        ("0 9 * * *", "America/Vancouver", ["2027-01-01 16:00+00", "2027-01-02 16:00+00"]),
+        ("0 9 * * sun-SUN", "UTC", ["2027-01-03 09:00+00", "2027-01-10 09:00+00"]),
+        ("0 0/15 * * * ?", "UTC", ["2027-01-01 00:15+00", "2027-01-01 00:30+00"]),
+        ("0 12 $ * *", "UTC", ["2027-01-31 12:00+00", "2027-02-28 12:00+00"]),
+        ("@midnight", "UTC", ["2027-01-02 00:00+00", "2027-01-03 00:00+00"]),
+        ("0 3 */2 * +3", "UTC", ["2027-01-13 03:00+00", "2027-01-27 03:00+00"]),
+    ] {
+        assert_eq!(next(&cron(expression, zone), "2027-01-01 00:00+00", 2), all(&expected), "{expression}");
+    }
 }
 
 #[test]

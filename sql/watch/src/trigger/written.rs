@@ -70,7 +70,7 @@ pub(crate) fn read(
     };
     let times = Times::of(&trigger)?;
     // A moment that is over is a mistake as well: nobody would see that nothing happens.
-    if trigger.is_by_time() && times.after(now_us).is_none() {
+    if trigger.is_by_time() && !super::is_at_start(&trigger) && times.after(now_us).is_none() {
         let text = "the trigger would never be due";
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
             .detail(format!("{clause} means no moment from now on."))
