@@ -15,6 +15,7 @@
 use std::collections::HashSet;
 use std::fs::{self, File, TryLockError};
 use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::error::{Error, Result, SqlState};
@@ -52,6 +53,7 @@ impl Directory {
         has_format(&path)?;
         let lock = lock(&path)?;
         let fresh = !has_format(&path)?;
+        restrict_access(&path, fresh)?;
         Ok(Directory { path, fresh, _lock: lock })
     }
 
@@ -76,6 +78,16 @@ impl Directory {
         fs::create_dir(&folder).map_err(|e| named(&folder, e))?;
         Ok(folder)
     }
+}
+
+/// Gives a new directory mode 700. An existing one keeps the mode that its operator chose.
+fn restrict_access(path: &Path, fresh: bool) -> Result<()> {
+    // A mounted volume may belong to another user, and then cannot be changed.
+    let restricted = fresh && fs::set_permissions(path, fs::Permissions::from_mode(0o700)).is_ok();
+    if !restricted && path.metadata()?.permissions().mode() & 0o007 != 0 {
+        tracing::warn!(path = %path.display(), "other users can access the data directory; run chmod 700 on it");
+    }
+    Ok(())
 }
 
 /// Makes the directory and those above it that are missing, so that they survive a power cut.

@@ -35,7 +35,7 @@ use crate::metrics::Metrics;
 use crate::mirror::Mirror;
 use crate::objects::cache::CacheCounts;
 use crate::objects::traffic::TrafficCounts;
-use crate::objects::{self, S3Options, S3Url, place};
+use crate::objects::{S3Options, S3Url, place};
 use crate::parts::{delete_all, deleter};
 use crate::published::{Published, no_tenant};
 use crate::snapshot::TableSnapshot;
@@ -555,7 +555,10 @@ fn open_blocking(
 async fn part_store(options: &Options, directory: &Directory, store: &Store) -> Result<PartStore> {
     let tables = store.groups.iter().flat_map(|g| g.tenants.values()).flat_map(|t| t.tables.values());
     let listed = tables.flat_map(|t| t.parts.iter().map(|p| p.meta.path.clone())).collect::<HashSet<_>>();
-    let bucket = options.parts.as_ref().map(|(url, s3)| objects::connect(url, s3)).transpose()?;
+    let bucket = match &options.parts {
+        Some((url, s3)) => Some(place::locate(&directory.path, url, s3).await?),
+        None => None,
+    };
     place::settle(&directory.path, bucket.as_ref(), !listed.is_empty()).await?;
     if directory.fresh {
         directory.set_format()?;

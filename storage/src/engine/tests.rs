@@ -603,6 +603,30 @@ async fn damage_inside_the_log_is_told_and_a_torn_end_is_cut() {
     torn.insert(table, 100..101).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_last_write_with_missing_pages_is_discarded() {
+    let node = Node::new().await;
+    let table = node.table("t").await;
+    node.insert(table, 0..50).await;
+    let start = std::fs::metadata(newest_wal(node.dir.path())).unwrap().len() as usize;
+    node.insert(table, 50..20_000).await;
+    let end = std::fs::metadata(newest_wal(node.dir.path())).unwrap().len() as usize;
+    let middle = (start + end) / 2;
+    for (range, filler) in
+        [(end - 5000..end, 0), (middle..middle + 4096, 0), (start..start + 4096, 0), (end - 900..end, 0xa5)]
+    {
+        let dir = copied(node.dir.path());
+        let wal = newest_wal(dir.path());
+        let mut bytes = std::fs::read(&wal).unwrap();
+        bytes[range.clone()].fill(filler);
+        std::fs::write(wal, bytes).unwrap();
+        let engine = open(dir.path()).await.unwrap_or_else(|e| panic!("{range:?}: {e}"));
+        let torn = Node { dir, engine: Some(engine) };
+        assert_eq!(torn.hot_ids(table), (0..50).collect::<Vec<_>>());
+        torn.insert(table, 100..101).await;
+    }
+}
+
 /// A small file system, if this user may mount one.
 struct Tmpfs(TempDir);
 

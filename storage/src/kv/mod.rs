@@ -6,6 +6,7 @@
 pub(crate) mod hot;
 pub(crate) mod key;
 pub(crate) mod raft;
+mod torn_write;
 
 use rocksdb::{BlockBasedOptions, Cache, ColumnFamily, DB, DBCompressionType, Options};
 
@@ -88,15 +89,25 @@ fn memtable_bytes(db: &DB, family: &ColumnFamily) -> u64 {
     db.property_int_value_cf(family, rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES).ok().flatten().unwrap_or(0)
 }
 
-/// The error of a store that cannot be opened: damaged, unless the disk is full.
+/// The error of a store that cannot be opened. Only corruption and missing files call for a backup.
 fn open_error(name: &str, e: rocksdb::Error) -> Error {
     let text = e.to_string();
     if text.contains("No space left") {
         return e.into();
     }
-    Error::new(SqlState::DATA_CORRUPTED, format!("could not open the {name} of the data directory: {text}"))
-        .hint("Restore the directory from a backup; do not delete files in it.")
-        .source(e)
+    let (code, hint) = if e.kind() != rocksdb::ErrorKind::Corruption && text.contains("Too many open files") {
+        (SqlState::INSUFFICIENT_RESOURCES, "Raise the limit of open files (ulimit -Hn). The data is not damaged.")
+    } else if text.contains("Permission denied") {
+        (
+            SqlState::INSUFFICIENT_PRIVILEGE,
+            "Make the server's user the owner of the data directory and all files in it.",
+        )
+    } else if e.kind() == rocksdb::ErrorKind::IOError && !text.contains("No such file") {
+        (SqlState::IO_ERROR, "Fix the cause and start the server again; do not delete files in the data directory.")
+    } else {
+        (SqlState::DATA_CORRUPTED, "Restore the directory from a backup; do not delete files in it.")
+    };
+    Error::new(code, format!("could not open the {name} of the data directory: {text}")).hint(hint).source(e)
 }
 
 /// The error of a stored value that does not decode.

@@ -14,6 +14,7 @@ use rocksdb::{
     Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRecoveryMode, Direction, IteratorMode, WriteBatch, WriteOptions,
 };
 
+use super::torn_write::truncate_torn_write;
 use super::{damaged, family_options, key, memtable_bytes, open_error, options};
 use crate::budget::Sizes;
 use crate::error::{Error, Result, SqlState};
@@ -250,8 +251,19 @@ fn open_db(dir: &Path, create: bool, sizes: &Sizes) -> Result<DB> {
     options.set_track_and_verify_wals_in_manifest(true);
     options.set_max_total_wal_size(2 * sizes.raft_memtables);
     let cache = Cache::new_lru_cache(sizes.raft_cache as usize);
-    let families = [LOG, STATE].map(|f| ColumnFamilyDescriptor::new(f, family_options(memtables / 2, &cache)));
-    DB::open_cf_descriptors(&options, dir, families).map_err(|e| open_error("log", e))
+    let families = || [LOG, STATE].map(|f| ColumnFamilyDescriptor::new(f, family_options(memtables / 2, &cache)));
+    match DB::open_cf_descriptors(&options, dir, families()) {
+        Err(e) if e.kind() == rocksdb::ErrorKind::Corruption && may_be_torn(&e) && truncate_torn_write(dir)? => {
+            DB::open_cf_descriptors(&options, dir, families())
+        }
+        opened => opened,
+    }
+    .map_err(|e| open_error("log", e))
+}
+
+/// Whether the corruption is in a record of the write-ahead log. Errors about other files name the file.
+fn may_be_torn(e: &rocksdb::Error) -> bool {
+    !["MANIFEST", ".sst", "CURRENT"].iter().any(|file| e.as_ref().contains(file))
 }
 
 /// Reads where a group's log begins and ends, and checks that its end is there.

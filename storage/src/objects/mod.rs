@@ -8,8 +8,12 @@
 //! 5. [`upload`] writes large objects in pieces; [`stale`] gives up what a crash left of them.
 //! 6. [`cache`] keeps what was read on the local disk.
 
+mod address;
 pub mod cache;
+mod credentials;
+mod exchange;
 pub(crate) mod place;
+mod request;
 mod stale;
 pub mod traffic;
 pub mod upload;
@@ -76,14 +80,14 @@ pub struct S3Options {
     /// None: Amazon's own of the region.
     pub endpoint: Option<String>,
     pub region: String,
-    /// None: the role of the machine, as Amazon's machines have one.
+    /// None: the `AWS_*` environment variables, or the role of an EC2 instance.
     pub access_key: Option<Secret>,
     pub secret_key: Option<Secret>,
     /// Whether the bucket is named in the path and not in the host's name.
     pub path_style: bool,
     /// Whether requests may go out unencrypted.
     pub allow_http: bool,
-    /// How long one request may take, and how long one that failed is repeated.
+    /// How long a request may make no progress, and how long a failed one is retried.
     pub timeout: Duration,
 }
 
@@ -96,6 +100,36 @@ pub struct Bucket {
     pub traffic: Arc<Traffic>,
     s3: Arc<AmazonS3>,
     options: S3Options,
+    location: Location,
+    /// False if there are no credentials.
+    signed: bool,
+}
+
+/// Where requests for a bucket's objects go.
+#[derive(Clone, Debug, PartialEq)]
+struct Location {
+    bucket_url: String,
+    prefix: ObjectPath,
+}
+
+impl Location {
+    fn new(url: &S3Url, options: &S3Options) -> Location {
+        let prefix = ObjectPath::parse(&url.prefix).unwrap_or_else(|_| ObjectPath::from(url.prefix.as_str()));
+        Location { bucket_url: options.bucket_url(&url.bucket), prefix }
+    }
+
+    /// Where release 42e8ef5 stored parts: below a percent-encoded prefix, and at a virtual-hosted endpoint as written.
+    fn legacy(url: &S3Url, options: &S3Options) -> Location {
+        let endpoint = options.endpoint.as_deref().filter(|_| !options.path_style);
+        let bucket_url =
+            endpoint.map_or_else(|| options.bucket_url(&url.bucket), |e| e.trim_end_matches('/').to_string());
+        Location { bucket_url, prefix: ObjectPath::from(url.prefix.as_str()) }
+    }
+
+    /// The whole key of a path below the prefix.
+    fn key(&self, path: &str) -> String {
+        if self.prefix.as_ref().is_empty() { path.to_string() } else { format!("{}/{path}", self.prefix) }
+    }
 }
 
 impl std::fmt::Debug for Bucket {
@@ -109,6 +143,10 @@ impl std::fmt::Debug for Bucket {
 /// # Errors
 /// 22023 for settings that do not fit together.
 pub fn connect(url: &S3Url, options: &S3Options) -> Result<Bucket> {
+    connect_at(url, options, Location::new(url, options))
+}
+
+fn connect_at(url: &S3Url, options: &S3Options, location: Location) -> Result<Bucket> {
     let wrong = |message: String| Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
     if let Some(endpoint) = &options.endpoint {
         let encrypted = endpoint.starts_with("https://");
@@ -125,35 +163,39 @@ pub fn connect(url: &S3Url, options: &S3Options) -> Result<Bucket> {
         return Err(wrong("s3_access_key and s3_secret_key go together: only one of them is set".to_string()));
     }
     let traffic = Arc::new(Traffic::default());
-    let client = ClientOptions::new()
-        .with_allow_http(options.allow_http)
-        .with_connect_timeout(CONNECT.min(options.timeout))
-        .with_timeout(options.timeout);
     let retry = RetryConfig {
         backoff: BackoffConfig { init_backoff: BACKOFF, max_backoff: BACKOFF_MAX, base: 2.0 },
         max_retries: REPEATS_MAX,
         retry_timeout: options.timeout,
     };
-    let mut builder = AmazonS3Builder::new()
-        .with_client_options(client)
+    // With this style the builder uses the endpoint as it is.
+    let builder = AmazonS3Builder::new()
+        .with_client_options(client_options(options))
         .with_retry(retry)
         .with_bucket_name(&url.bucket)
         .with_region(&options.region)
-        .with_virtual_hosted_style_request(!options.path_style)
-        .with_http_connector(Counting(traffic.clone()));
-    if let Some(endpoint) = &options.endpoint {
-        builder = builder.with_endpoint(endpoint);
-    }
-    if let (Some(access), Some(secret)) = (&options.access_key, &options.secret_key) {
-        builder = builder.with_access_key_id(access.reveal()).with_secret_access_key(secret.reveal());
+        .with_virtual_hosted_style_request(true)
+        .with_endpoint(&location.bucket_url)
+        .with_http_connector(Counting { traffic: traffic.clone(), timeout: options.timeout });
+    let (builder, signed) = credentials::add_credentials(builder, options);
+    if !signed {
+        tracing::warn!(%url, "no S3 credentials are set, so requests are anonymous; set s3_access_key or AWS_* variables");
     }
     let s3 = Arc::new(builder.build().map_err(|e| wrong(format!("cannot use {url}: {e}")))?);
     let objects: Arc<dyn ObjectStore> = if url.prefix.is_empty() {
         s3.clone()
     } else {
-        Arc::new(PrefixStore::new(s3.clone() as Arc<dyn ObjectStore>, ObjectPath::from(url.prefix.as_str())))
+        Arc::new(PrefixStore::new(s3.clone() as Arc<dyn ObjectStore>, location.prefix.clone()))
     };
-    Ok(Bucket { url: url.clone(), objects, traffic, s3, options: options.clone() })
+    Ok(Bucket { url: url.clone(), objects, traffic, s3, options: options.clone(), location, signed })
+}
+
+/// Requests have no overall time limit: [`Counting`] ends those that stall.
+fn client_options(options: &S3Options) -> ClientOptions {
+    ClientOptions::new()
+        .with_allow_http(options.allow_http)
+        .with_connect_timeout(CONNECT.min(options.timeout))
+        .with_timeout_disabled()
 }
 
 #[cfg(test)]

@@ -11,9 +11,9 @@ use futures::StreamExt;
 use object_store::path::Path as ObjectPath;
 use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 
-use super::Bucket;
 use super::fault::{Fault, Kind};
 use super::stale::abort_uploads;
+use super::{Bucket, Location, S3Options, S3Url, connect, connect_at};
 use crate::error::{Error, Result, SqlState};
 
 /// The object that names the directory.
@@ -58,6 +58,23 @@ impl Remembered {
         File::open(directory)?.sync_all()?;
         Ok(())
     }
+}
+
+/// Connects to the directory's parts. They stay at their legacy location if the directory's marker is there.
+///
+/// # Errors
+/// As for [`connect`].
+pub(crate) async fn locate(directory: &Path, url: &S3Url, options: &S3Options) -> Result<Bucket> {
+    let legacy = Location::legacy(url, options);
+    let known = Remembered::read(directory)?.filter(|known| known.place == url.to_string());
+    if let Some(known) = known.filter(|_| legacy != Location::new(url, options)) {
+        let bucket = connect_at(url, options, legacy)?;
+        let marker = async { bucket.objects.get(&ObjectPath::from(MARKER)).await?.bytes().await };
+        if marker.await.is_ok_and(|text| text == format!("{TITLE} {}\n", known.id).as_bytes()) {
+            return Ok(bucket);
+        }
+    }
+    connect(url, options)
 }
 
 /// Checks that the directory's parts lie in this bucket, or in none, and remembers it. A directory that lists no parts may
@@ -118,6 +135,10 @@ async fn claim(bucket: &Bucket, id: &str, has_parts: bool) -> Result<()> {
             // Somebody was faster.
             Err(object_store::Error::AlreadyExists { .. }) => {}
             Ok(_) => return Ok(()),
+            // The store has no conditional writes. The next round reads the marker back.
+            Err(e) if Fault::of(&e).is_some_and(|fault| fault.kind == Kind::Other) => {
+                bucket.objects.put(&marker, ours.clone().into()).await.map_err(|e| unusable(bucket, &e))?;
+            }
             Err(e) => return Err(unusable(bucket, &e)),
         }
     }
@@ -137,7 +158,7 @@ fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
         return Error::new(SqlState::IO_ERROR, format!("cannot use {} at {at}: {e}", bucket.url));
     };
     let hint = match fault.kind {
-        Kind::NoBucket | Kind::Missing => "Make the bucket, or mend parts_url.",
+        Kind::NoBucket | Kind::Missing => "Create the bucket, or correct parts_url.",
         Kind::Denied => "Check s3_access_key, s3_secret_key and what the key may do.",
         Kind::Away => "Check s3_endpoint and that the server answers.",
         Kind::Other => "Check s3_endpoint, s3_region and s3_path_style.",
@@ -164,14 +185,30 @@ pub(crate) async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<u
             orphans.push(location);
         }
     }
-    let count = orphans.len();
-    let orphans = futures::stream::iter(orphans.into_iter().map(Ok)).boxed();
-    let mut deleted = bucket.objects.delete_stream(orphans);
+    let paths = orphans.iter().map(ToString::to_string).collect::<Vec<_>>();
+    // An orphan costs only space, so it must not prevent a start.
+    if let Err(e) = delete_objects(&*bucket.objects, Some(bucket), &paths).await {
+        tracing::warn!(objects = paths.len(), error = %e, "could not delete objects that the catalog does not list");
+        return Ok(0);
+    }
+    Ok(paths.len())
+}
+
+/// Deletes objects through `objects`, or one by one from `bucket` if that fails. A missing object is no error.
+///
+/// # Errors
+/// 58030 from the store; some objects may be left.
+pub(crate) async fn delete_objects(objects: &dyn ObjectStore, bucket: Option<&Bucket>, paths: &[String]) -> Result<()> {
+    let locations = paths.iter().map(|path| Ok(ObjectPath::parse(path)?)).collect::<Vec<_>>();
+    let mut deleted = objects.delete_stream(futures::stream::iter(locations).boxed());
     while let Some(result) = deleted.next().await {
-        match result {
-            Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
-            Err(e) => return Err(e.into()),
+        let Err(e) = result else { continue };
+        let kind = Fault::of(&e).map(|fault| fault.kind);
+        match bucket {
+            Some(bucket) if kind != Some(Kind::Away) => return bucket.delete_each(paths).await,
+            _ if matches!(e, object_store::Error::NotFound { .. }) => {}
+            _ => return Err(e.into()),
         }
     }
-    Ok(count)
+    Ok(())
 }

@@ -13,6 +13,10 @@ use object_store::client::{
 };
 use parking_lot::Mutex;
 
+use super::exchange::exchange;
+
+const NOT_IMPLEMENTED: u16 = 501;
+
 /// Requests remembered as failed, to know their repeats.
 const FAILED_MAX: usize = 4096;
 
@@ -85,7 +89,8 @@ impl Traffic {
             Ok(response) => {
                 let length = response.headers().get("content-length").and_then(|v| v.to_str().ok()?.parse().ok());
                 self.received.fetch_add(length.unwrap_or(0), Ordering::Relaxed);
-                response.status().is_server_error() || matches!(response.status().as_u16(), 408 | 429)
+                let status = response.status();
+                (status.is_server_error() && status.as_u16() != NOT_IMPLEMENTED) || matches!(status.as_u16(), 408 | 429)
             }
             Err(_) => true,
         };
@@ -103,14 +108,17 @@ impl Traffic {
     }
 }
 
-/// Makes HTTP clients that count.
+/// Creates HTTP clients that count requests and retry those that stall.
 #[derive(Debug)]
-pub(super) struct Counting(pub(super) Arc<Traffic>);
+pub(super) struct Counting {
+    pub(super) traffic: Arc<Traffic>,
+    pub(super) timeout: Duration,
+}
 
 impl HttpConnector for Counting {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
         let client = ReqwestConnector::default().connect(options)?;
-        Ok(HttpClient::new(Counted { client, traffic: self.0.clone() }))
+        Ok(HttpClient::new(Counted { client, traffic: self.traffic.clone(), timeout: self.timeout }))
     }
 }
 
@@ -118,19 +126,42 @@ impl HttpConnector for Counting {
 struct Counted {
     client: HttpClient,
     traffic: Arc<Traffic>,
+    timeout: Duration,
+}
+
+impl Counted {
+    async fn attempt(&self, request: HttpRequest, silence: Duration) -> Result<HttpResponse, HttpError> {
+        let signature = self.traffic.begin(&request);
+        let answer = exchange(&self.client, request, silence).await;
+        self.traffic.end(signature, &answer);
+        answer
+    }
 }
 
 #[async_trait]
 impl HttpService for Counted {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let signature = self.traffic.begin(&request);
-        let answer = self.client.execute(request).await;
-        self.traffic.end(signature, &answer);
-        answer.map_err(|e| {
+        // A stall is usually one bad connection, so the first attempt gives up early. The second waits for a slow store.
+        let repeatable = request.method().is_idempotent();
+        let first = if repeatable { Some(self.attempt(request.clone(), self.timeout / 3).await) } else { None };
+        let answer = match first {
+            Some(Err(e)) if e.kind() == HttpErrorKind::Timeout => self.attempt(request, self.timeout).await,
+            Some(answer) => answer,
+            None => self.attempt(request, self.timeout).await,
+        };
+        let response = answer.map_err(|e| {
             let cause = Cause::of(&e);
             let unsent = e.kind() == HttpErrorKind::Unknown && cause.0 == NOT_READY;
             HttpError::new(if unsent { HttpErrorKind::Connect } else { e.kind() }, cause)
-        })
+        })?;
+        // `object_store` would retry this like any 5xx.
+        if response.status().as_u16() == NOT_IMPLEMENTED {
+            let body = response.into_body().bytes().await?;
+            let text =
+                format!("Server returned non-2xx status code: 501 Not Implemented: {}", String::from_utf8_lossy(&body));
+            return Err(HttpError::new(HttpErrorKind::Unknown, Cause(text)));
+        }
+        Ok(response)
     }
 }
 

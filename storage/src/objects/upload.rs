@@ -8,12 +8,16 @@ use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt, PutPayload};
 use tokio::task::JoinSet;
 
 use super::pause;
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, SqlState};
 
 /// Bytes of a piece. S3 wants at least 5 MiB, and some servers that all are of one size.
 pub const PIECE_BYTES: usize = 8 << 20;
 /// Pieces in flight: with the one that is being gathered, 32 MiB of memory.
 pub const IN_FLIGHT_MAX: usize = 2;
+/// S3 accepts 10,000 pieces. The last 2,000 are larger, and are sent one at a time, so that an object can have 312 GiB.
+const SMALL_PIECES_MAX: usize = 8000;
+const PIECES_MAX: usize = 10_000;
+const LARGE_PIECE_BYTES: usize = 128 << 20;
 /// How often what failed is tried to be taken back.
 const ABORTS_MAX: u32 = 20;
 
@@ -24,6 +28,7 @@ pub struct Upload {
     path: ObjectPath,
     gathered: Vec<Bytes>,
     gathered_bytes: usize,
+    pieces_sent: usize,
     multipart: Option<Box<dyn MultipartUpload>>,
     in_flight: JoinSet<object_store::Result<()>>,
     /// The name is ours alone: what may be there after a failure can be deleted.
@@ -41,6 +46,7 @@ impl Upload {
             path,
             gathered: Vec::new(),
             gathered_bytes: 0,
+            pieces_sent: 0,
             multipart: None,
             in_flight: JoinSet::new(),
             own_name: false,
@@ -61,8 +67,8 @@ impl Upload {
     /// # Errors
     /// Those of the store. The upload cannot go on then.
     pub async fn write(&mut self, mut bytes: Bytes) -> Result<()> {
-        while self.gathered_bytes + bytes.len() > PIECE_BYTES {
-            let piece = bytes.split_to(PIECE_BYTES - self.gathered_bytes);
+        while self.gathered_bytes + bytes.len() > piece_bytes(self.pieces_sent) {
+            let piece = bytes.split_to(piece_bytes(self.pieces_sent) - self.gathered_bytes);
             self.gather(piece);
             self.send().await?;
         }
@@ -84,6 +90,10 @@ impl Upload {
 
     /// Sends what is gathered as a piece.
     async fn send(&mut self) -> Result<()> {
+        if self.pieces_sent == PIECES_MAX {
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "an object cannot be larger than 312 GiB"));
+        }
+        self.pieces_sent += 1;
         if self.multipart.is_none() {
             self.multipart = Some(self.objects.put_multipart(&self.path).await?);
         }
@@ -91,6 +101,9 @@ impl Upload {
         let piece = self.piece();
         if let Some(multipart) = &mut self.multipart {
             self.in_flight.spawn(multipart.put_part(piece));
+        }
+        if self.pieces_sent > SMALL_PIECES_MAX {
+            self.wait(0).await?;
         }
         Ok(())
     }
@@ -147,6 +160,10 @@ impl Upload {
     }
 }
 
+fn piece_bytes(number: usize) -> usize {
+    if number < SMALL_PIECES_MAX { PIECE_BYTES } else { LARGE_PIECE_BYTES }
+}
+
 impl Drop for Upload {
     fn drop(&mut self) {
         if self.done || (self.multipart.is_none() && !(self.own_name && self.completing)) {
@@ -199,5 +216,13 @@ impl Rest {
             gone(self.objects.delete(&self.path).await)?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_pieces_add_up_to_the_stated_limit() {
+        assert_eq!((0..super::PIECES_MAX).map(super::piece_bytes).sum::<usize>() >> 30, 312);
     }
 }

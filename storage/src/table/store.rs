@@ -1,13 +1,12 @@
 //! Where parts lie: an object store, and if that is a local directory, what it takes to make a file survive a power cut.
 
+use crate::objects::place::delete_objects;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::TryStreamExt;
-use futures::stream::{self, StreamExt};
 use object_store::ObjectStore;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as ObjectPath;
@@ -153,13 +152,8 @@ impl PartStore {
     /// # Errors
     /// 58030 from the store; parts after the failing one may be left.
     pub async fn remove(&self, parts: &[PartMeta]) -> Result<()> {
-        let paths = parts.iter().map(|p| Ok(object_path(&p.path))).collect::<Vec<_>>();
-        let deleted = self.objects.delete_stream(stream::iter(paths).boxed());
-        deleted
-            .filter(|r| futures::future::ready(!matches!(r, Err(object_store::Error::NotFound { .. }))))
-            .try_for_each(|_| futures::future::ready(Ok(())))
-            .await?;
-        Ok(())
+        let paths = parts.iter().map(|part| part.path.clone()).collect::<Vec<_>>();
+        delete_objects(&*self.objects, self.bucket.as_deref(), &paths).await
     }
 }
 

@@ -57,6 +57,7 @@ impl Fault {
             object_store::Error::NotFound { .. } => Kind::Missing,
             object_store::Error::PermissionDenied { .. } | object_store::Error::Unauthenticated { .. } => Kind::Denied,
             _ if matches!(status, "401" | "403") => Kind::Denied,
+            _ if status == "501" => Kind::Other,
             _ if status.starts_with('4') && !matches!(status, "408" | "429") => Kind::Other,
             object_store::Error::Generic { .. } => Kind::Away,
             _ => Kind::Other,
