@@ -76,6 +76,10 @@ pub struct Config {
     pub secret_key_file: Option<PathBuf>,
     /// How often `sys.metrics` gets rows; none for never.
     pub metrics_interval: Option<Duration>,
+    /// Whether `/metrics` names tenants without a superuser's login.
+    pub metrics_public_tenants: bool,
+    /// None: the newer of the built-in and the system's zone rules.
+    pub timezone_dir: Option<PathBuf>,
     /// None: no limit.
     pub statement_timeout: Option<Duration>,
     /// None: no statement is told to the log for its time.
@@ -97,6 +101,12 @@ impl Config {
     /// The defaults alone, e.g. for a test, which then sets fields.
     pub fn defaults() -> Config {
         Layers::defaults().build().expect("the embedded config.toml is valid: a test reads it")
+    }
+
+    /// The options for files in buckets. If the endpoint names one of the configured buckets, that name is removed.
+    pub(crate) fn s3_for_files(&self) -> S3Options {
+        let mut buckets = self.parts_url.iter().chain(&self.s3_files);
+        buckets.find_map(|url| self.s3.remove_bucket(&url.bucket)).unwrap_or_else(|| self.s3.clone())
     }
 
     /// The settings of a node: `flags` over `environment` over `file` over the defaults.
@@ -225,6 +235,8 @@ impl Layers {
             })?,
             secret_key_file: self.get("secret_key_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
             metrics_interval: Some(self.get("metrics_interval", duration)?).filter(|d| !d.is_zero()),
+            metrics_public_tenants: self.get("metrics_public_tenants", boolean)?,
+            timezone_dir: self.get("timezone_dir", |s| Some(non_empty(s).map(PathBuf::from)))?,
             statement_timeout: Some(self.get("statement_timeout", duration)?).filter(|d| !d.is_zero()),
             log_min_duration_statement: self
                 .get("log_min_duration_statement", |s| if s == "-1" { Some(None) } else { duration(s).map(Some) })?,
@@ -285,7 +297,9 @@ fn expected(key: &str) -> Option<&'static str> {
         "maintenance_rate" => "It takes a size such as 128MiB; 0 is no limit.",
         "s3_region" => "It takes a name such as us-east-1.",
         "s3_timeout" => "It takes a time such as 30s.",
-        "tls" | "trust_remote" | "unsafe_no_sync" | "s3_path_style" | "s3_allow_http" => "It takes true or false.",
+        "tls" | "trust_remote" | "unsafe_no_sync" | "s3_path_style" | "s3_allow_http" | "metrics_public_tenants" => {
+            "It takes true or false."
+        }
         "max_connections" => "It takes a number from 1.",
         "threads" => "It takes a number; 0 is one for each core.",
         "memory_limit" => "It takes auto, or a size such as 4GiB, at least 64MiB.",

@@ -76,6 +76,7 @@ fn parse(arguments: impl Iterator<Item = OsString>) -> Result<Command, String> {
     };
     match arguments.next().transpose()? {
         None => Ok(command),
+        Some(extra) if matches!(extra.as_str(), "--help" | "-h") => Ok(Command::Print(HELP.to_owned())),
         Some(extra) => Err(format!("unexpected argument \"{extra}\"")),
     }
 }

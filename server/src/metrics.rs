@@ -54,7 +54,12 @@ impl TenantStatements {
 
 /// The metrics page. There is no database while the node starts.
 pub fn render(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> String {
-    page(phase, statements, database).text
+    page(Page::default(), phase, statements, database).text
+}
+
+/// The metrics page with the sum over all tenants in place of each tenant's samples.
+pub fn render_totals(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> String {
+    page(Page { totals_only: true, ..Page::default() }, phase, statements, database).text
 }
 
 /// Samples the metrics so often, if at all, until it is told to stop.
@@ -82,7 +87,7 @@ pub async fn sample(database: &Arc<Database>, statements: &Statements) {
     /// The hot tier may be full while the bucket is away: a start does not wait for that.
     const PATIENCE: Duration = Duration::from_secs(1);
     let Some(tenant) = database.engine.meta().tenants.get(DEFAULT_TENANT).map(|tenant| tenant.id) else { return };
-    let samples = page(Phase::Serving, statements, Some(database)).samples;
+    let samples = page(Page::default(), Phase::Serving, statements, Some(database)).samples;
     match tokio::time::timeout(PATIENCE, database.note_samples(tenant, samples)).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => warn!(%error, "metrics were not sampled"),
@@ -90,8 +95,7 @@ pub async fn sample(database: &Arc<Database>, statements: &Statements) {
     }
 }
 
-fn page(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> Page {
-    let mut page = Page::default();
+fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> Page {
     page.family("sightline_build_info", "gauge", "Always 1; the version is a label.");
     page.sample("sightline_build_info", &[("version", env!("CARGO_PKG_VERSION"))], 1);
     page.family("sightline_ready", "gauge", "1 while clients are served.");
@@ -100,7 +104,7 @@ fn page(phase: Phase, statements: &Statements, database: Option<&Arc<Database>>)
     if let Some(database) = database {
         let meta = database.engine.meta();
         let names = meta.tenants.iter().map(|(name, tenant)| (tenant.id, name.as_str())).collect();
-        sessions(&mut page, database);
+        sessions(&mut page, database, &names);
         statements_run(&mut page, statements, &names);
         storage(&mut page, database, &names);
         memory(&mut page, database);
@@ -154,6 +158,17 @@ fn process(page: &mut Page) {
             (user + system) as f64 / 100.0,
         );
     }
+    // The 20th field after the name is the start, in hundredths of a second since the boot.
+    let started = numbers(stat.rsplit(')').next().unwrap_or_default()).get(19).copied();
+    let system = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    let booted = system.lines().find_map(|line| line.strip_prefix("btime ")?.trim().parse::<u64>().ok());
+    if let Some((started, booted)) = started.zip(booted) {
+        let help = "Start time of the process since unix epoch in seconds.";
+        page.single("process_start_time_seconds", "gauge", help, booted + started / 100);
+    }
+    if let Ok(limit) = rlimit::Resource::NOFILE.get_soft() {
+        page.single("process_max_fds", "gauge", "Maximum number of open file descriptors.", limit);
+    }
     let devices = std::fs::read_to_string("/proc/self/net/dev").unwrap_or_default();
     let total = |place: usize| {
         devices.lines().filter_map(|line| numbers(line.split_once(':')?.1).get(place).copied()).sum::<u64>()
@@ -179,23 +194,22 @@ fn resident_bytes(status: &str) -> Option<u64> {
     Some(kib * 1024)
 }
 
-fn sessions(page: &mut Page, database: &Arc<Database>) {
+fn sessions(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
     page.family("sightline_connections_max", "gauge", "The most client connections, of all tenants together.");
     page.sample("sightline_connections_max", &[], database.options.max_connections);
-    let mut by_tenant: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+    let mut by_tenant: BTreeMap<String, (u64, u64)> = names.values().map(|name| (name.to_string(), (0, 0))).collect();
     for session in database.activity() {
         let (connected, active) = by_tenant.entry(session.info.tenant_name).or_default();
         *connected += 1;
-        *active += usize::from(session.state == "active");
+        *active += u64::from(session.state == "active");
     }
     page.family("sightline_connections", "gauge", "Client connections.");
-    for (tenant, (connected, _)) in &by_tenant {
-        page.sample("sightline_connections", &[("tenant", tenant)], connected);
-    }
+    page.tenant_samples("sightline_connections", by_tenant.iter().map(|(tenant, counts)| (tenant.as_str(), counts.0)));
     page.family("sightline_statements_running", "gauge", "Statements that run now.");
-    for (tenant, (_, active)) in &by_tenant {
-        page.sample("sightline_statements_running", &[("tenant", tenant)], active);
-    }
+    page.tenant_samples(
+        "sightline_statements_running",
+        by_tenant.iter().map(|(tenant, counts)| (tenant.as_str(), counts.1)),
+    );
 }
 
 /// The names of tenants. One that was dropped meanwhile has none any more.
@@ -213,9 +227,9 @@ fn statements_run(page: &mut Page, statements: &Statements, names: &Names<'_>) {
     };
     let mut family = |name, help, counter: fn(&TenantStatements) -> &AtomicU64| {
         page.family(name, "counter", help);
-        for (tenant, label) in counted.iter().filter_map(|(id, tenant)| Some((tenant, *names.get(id)?))) {
-            page.sample(name, &[("tenant", label)], counter(tenant).load(Ordering::Relaxed));
-        }
+        let samples =
+            counted.iter().filter_map(|(id, tenant)| Some((*names.get(id)?, counter(tenant).load(Ordering::Relaxed))));
+        page.tenant_samples(name, samples);
     };
     family("sightline_statements_total", "Simple queries and Execute messages.", |tenant| &tenant.run);
     family("sightline_statement_errors_total", "Errors that clients were sent.", |tenant| &tenant.failed);
@@ -254,9 +268,7 @@ fn storage(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
     ];
     for (name, help, value) in gauges {
         page.family(name, "gauge", help);
-        for (tenant, label) in metrics.tenants.iter().filter_map(|t| Some((t, *names.get(&t.tenant)?))) {
-            page.sample(name, &[("tenant", label)], value(tenant));
-        }
+        page.tenant_samples(name, metrics.tenants.iter().filter_map(|t| Some((*names.get(&t.tenant)?, value(t)))));
     }
 }
 
@@ -333,6 +345,7 @@ fn objects(page: &mut Page, database: &Arc<Database>) {
 struct Page {
     text: String,
     samples: Vec<Sample>,
+    totals_only: bool,
 }
 
 impl Page {
@@ -346,6 +359,14 @@ impl Page {
     fn single(&mut self, name: &str, kind: &str, help: &str, value: impl Display) {
         self.family(name, kind, help);
         self.sample(name, &[], value);
+    }
+
+    fn tenant_samples<'a>(&mut self, name: &str, samples: impl Iterator<Item = (&'a str, u64)>) {
+        if self.totals_only {
+            self.sample(name, &[], samples.map(|(_, value)| value).sum::<u64>());
+        } else {
+            samples.for_each(|(tenant, value)| self.sample(name, &[("tenant", tenant)], value));
+        }
     }
 
     fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {

@@ -92,11 +92,13 @@ pub async fn run(config: Config) -> Result<()> {
 /// [`Engine::open`] says of a damaged or full one.
 pub async fn start(config: Config) -> Result<Node> {
     warn_of(&config);
+    let zones = sightline_types::zone::load_rules(config.timezone_dir.as_deref())?;
+    info!(version = zones, "time zone rules");
     let connections = allow_files(config.max_connections);
     let pg_socket = bind(config.pg_listen, "pg_listen")?;
     let http_socket = bind(config.http_listen, "http_listen")?;
 
-    let shared = Arc::new(Shared::default());
+    let shared = Arc::new(Shared { public_tenant_metrics: config.metrics_public_tenants, ..Shared::default() });
     let http_listener = listen(http_socket, "http_listen")?;
     let http_address = http_listener.local_addr()?;
     let http = Service::start(|stop| serve_http(http_listener, Arc::clone(&shared), stop));
@@ -274,7 +276,7 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
         version: VERSION.to_owned(),
         file_root: config.file_root.clone(),
         secret_key: crate::secret_key::read(config)?,
-        s3_files: Arc::new(S3Files::new(config.s3.clone(), config.s3_files.clone())),
+        s3_files: Arc::new(S3Files::new(config.s3_for_files(), config.s3_files.clone())),
     };
     let database = Database::new(Arc::clone(&engine), options)?;
     database.drop_leftovers().await;
@@ -326,6 +328,9 @@ fn warn_of(config: &Config) {
     }
     if config.trust_remote && !config.pg_listen.ip().is_loopback() {
         warn!(pg_listen = %config.pg_listen, "trust_remote is on: everybody who reaches the port may log in as superuser");
+    }
+    if let Some(root) = config.file_root.as_ref().filter(|root| !root.is_dir()) {
+        warn!(file_root = %root.display(), "file_root is not a directory; statements cannot use files until it is");
     }
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     for name in config::unknown_variables(names) {

@@ -1,15 +1,16 @@
 //! All endpoints on one page.
 
+use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
 use axum::Router;
-use axum::extract::State;
-use axum::http::{StatusCode, header};
+use axum::extract::{ConnectInfo, Request, State};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use sightline_sql::database::Database;
 
-use super::caller::Open;
+use super::caller::{Caller, Open};
 use super::health::{self, Readiness};
 use super::{chart, upload};
 use crate::metrics::{self, Statements};
@@ -22,6 +23,8 @@ pub struct Shared {
     /// What the listeners count.
     pub statements: Arc<Statements>,
     pub open: OnceLock<Open>,
+    /// The setting `metrics_public_tenants`.
+    pub public_tenant_metrics: bool,
 }
 
 impl Shared {
@@ -38,7 +41,7 @@ pub fn router(shared: Arc<Shared>) -> Router {
     Router::new()
         .route("/health", get(async || health::health()))
         .route("/ready", get(async |State(shared): State<Arc<Shared>>| shared.ready()))
-        .route("/metrics", get(async |State(shared): State<Arc<Shared>>| metrics_answer(&shared)))
+        .route("/metrics", get(serve_metrics))
         .route("/api/v1/tables/{tenant}/{table}", axum::routing::put(upload::put))
         .route("/charts/{tenant}/{file}", get(chart::get))
         .route("/dashboards/{tenant}/{file}", get(chart::get))
@@ -49,9 +52,26 @@ pub fn router(shared: Arc<Shared>) -> Router {
         .with_state(shared)
 }
 
-fn metrics_answer(shared: &Shared) -> Response {
-    let text = metrics::render(shared.readiness.get(), &shared.statements, shared.database.get());
+async fn serve_metrics(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+    let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
+    let headers = request.headers().clone();
+    let by_tenant = shared.public_tenant_metrics || may_see_tenants(&shared, peer, &headers).await;
+    let render = if by_tenant { metrics::render } else { metrics::render_totals };
+    let text = render(shared.readiness.get(), &shared.statements, shared.database.get());
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response()
+}
+
+/// True while no superuser has a password, and afterwards for a superuser's login.
+async fn may_see_tenants(shared: &Shared, peer: Option<SocketAddr>, headers: &HeaderMap) -> bool {
+    let Some(database) = shared.database.get() else { return false };
+    let meta = database.engine.meta();
+    let superusers = || meta.roles.values().filter(|role| role.superuser);
+    if superusers().all(|role| role.verifier.is_none()) {
+        return true;
+    }
+    // No tenant has this name, so only server-wide roles are found.
+    let Some(Ok(caller)) = peer.map(|peer| Caller::new(shared, peer, "\0", headers)) else { return false };
+    caller.authenticate().await.is_ok_and(|user| superusers().any(|role| role.name == user && role.login))
 }
 
 fn not_found() -> Response {
