@@ -221,7 +221,7 @@ def mail():
     for name, why, *to in [("dead_host", "refused", "none", 1), ("no_tls", "STARTTLS", "starttls", ports["none"]), ("other_name", "certificate", "implicit", ports["implicit"], "127.0.0.1")]:
         send(name, *to)
         error, queued = eventually(f"SELECT last_error, queued FROM sys.channels WHERE name = '{name}' AND last_error IS NOT NULL")
-        assert why in error and queued == 1, error
+        assert why in error and queued == (name == "dead_host"), error
     assert not mails
 
 

@@ -14,8 +14,10 @@
 mod agenda;
 mod decide;
 pub mod outbox;
+mod rate_limit;
 mod run;
 
+use sightline_sql::work::tenant_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,6 +53,7 @@ const RUNS_OF_TENANT_MAX: usize = 8;
 /// # Errors
 /// None: what goes wrong is in the runs, and in the log.
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
+    sightline_sql::trigger::set_start_time(database.engine.clock().now_us());
     let mut scheduler = Scheduler::new(Arc::clone(&database), outbound);
     loop {
         let next = scheduler.tick().await;
@@ -242,7 +245,13 @@ impl Scheduler {
     /// Pauses an object that fails again and again, for everybody to see.
     async fn pause(&self, snapshot: &TenantSnapshot, def: &ObjectDef, failures: u32, now_us: i64) -> bool {
         let reason = format!("{failures} runs have failed one after another");
-        warn!(kind = def.kind.noun(), name = def.name, tenant = %snapshot.tenant, reason, "paused");
+        warn!(
+            kind = def.kind.noun(),
+            name = def.name,
+            tenant = tenant_name(&self.database, snapshot.tenant),
+            reason,
+            "paused"
+        );
         let paused = Some(Paused { at: now_us, reason: Some(reason) });
         self.propose(snapshot, Op::PutObject(ObjectDef { paused, ..def.clone() }), true).await
     }
@@ -260,7 +269,7 @@ impl Scheduler {
             }
             Ok(Outcome::Conflict | Outcome::Moved | Outcome::Stale) => false,
             Err(error) => {
-                warn!(%error, tenant = %snapshot.tenant, "a run could not be recorded, and does not begin");
+                warn!(%error, tenant = tenant_name(&self.database, snapshot.tenant), "a run could not be recorded, and does not begin");
                 false
             }
         }

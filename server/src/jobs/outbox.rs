@@ -1,23 +1,25 @@
 //! Delivers what is queued: a task for each channel that has something, so that one that hangs holds up no other.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use sightline_sql::database::Database;
-use sightline_sql::watch::outbox::Next;
+use sightline_sql::watch::outbox::{Delivery, Failure, Next, load_recent_sends};
+use sightline_sql::work::tenant_name;
 use sightline_storage::error::Result;
 use sightline_storage::failpoint;
 use sightline_storage::ids::{ObjectId, TenantId};
 use sightline_storage::records::RecordKind;
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use super::rate_limit::RateLimiter;
 use super::{LOOKS_EVERY, microseconds};
-use crate::outbound::Outbound;
+use crate::outbound::{Outbound, digest_address};
 
 /// After a failure that may pass, a channel rests so long at least before it tries anything, and at most whatever it is told.
 const REST: Duration = Duration::from_millis(500);
@@ -29,6 +31,15 @@ const REST_MAX: Duration = Duration::from_secs(300);
 /// None: what goes wrong is in `sys.notifications`, and in the log.
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut channels) = (JoinSet::new(), HashMap::<_, (AbortHandle, Arc<Notify>)>::new());
+    let snapshots = database
+        .engine
+        .meta()
+        .tenants
+        .values()
+        .filter_map(|tenant| database.engine.snapshot(tenant.id).ok())
+        .collect::<Vec<_>>();
+    let stored = snapshots.into_iter().flat_map(|snapshot| load_recent_sends(&snapshot).collect::<Vec<_>>());
+    let limiter = Arc::new(RateLimiter::restore(stored, database.engine.clock().now_us()));
     loop {
         channels.retain(|_, (task, _)| !task.is_finished());
         for snapshot in
@@ -37,7 +48,10 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
             for channel in snapshot.records.objects(RecordKind::Notification).map(|id| (snapshot.tenant, id)) {
                 let (_, more) = channels.entry(channel).or_insert_with(|| {
                     let more = Arc::new(Notify::new());
-                    (tasks.spawn(drain(database.clone(), outbound.clone(), channel, more.clone())), more)
+                    (
+                        tasks.spawn(drain(database.clone(), outbound.clone(), limiter.clone(), channel, more.clone())),
+                        more,
+                    )
                 });
                 more.notify_one();
             }
@@ -59,50 +73,70 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
 async fn drain(
     database: Arc<Database>,
     outbound: Outbound,
+    limiter: Arc<RateLimiter>,
     (tenant, channel): (TenantId, ObjectId),
     more: Arc<Notify>,
 ) {
-    if let Err(error) = deliver_all(&database, &outbound, (tenant, channel), &more).await {
-        warn!(%error, %tenant, %channel, "a channel cannot go on");
+    if let Err(error) = deliver_all(&database, &outbound, &limiter, (tenant, channel), &more).await {
+        warn!(%error, tenant = tenant_name(&database, tenant), %channel, "a channel cannot go on");
         sleep(LOOKS_EVERY).await;
     }
 }
 
-/// Ends when nothing is queued, and nothing that was sent counts against the rate limit any more.
+/// Ends when nothing is queued.
 async fn deliver_all(
     database: &Arc<Database>,
     outbound: &Outbound,
+    limiter: &RateLimiter,
     (tenant, channel): (TenantId, ObjectId),
     more: &Notify,
 ) -> Result<()> {
-    // Until when each of the last messages counts.
-    let mut counting = VecDeque::<Instant>::new();
+    let now_us = || database.engine.clock().now_us();
     loop {
-        counting.retain(|until| *until > Instant::now());
-        let wait = match (database.next_delivery(tenant, channel).await?, counting.back()) {
-            (Next::Idle, None) => return Ok(()),
-            (Next::Idle, Some(until)) => until.duration_since(Instant::now()),
-            (Next::Wait(at), _) => microseconds(at - database.engine.clock().now_us()),
-            (Next::Send(delivery), _) => {
-                failpoint::pass("outbox::recorded");
-                let result = Box::pin(outbound.send(&delivery, database.engine.clock().now_us())).await;
-                failpoint::pass("outbox::sent");
-                database.delivered(&delivery, &result).await?;
-                if let Some((most, within)) = delivery.channel.object.rate_limit() {
-                    counting.push_back(Instant::now() + within);
-                    if let Some(oldest) = counting.len().checked_sub(most) {
-                        sleep_until(counting[oldest]).await;
-                    }
-                }
-                if let Some(failure) = result.err().filter(|failure| !failure.permanent) {
-                    sleep(microseconds(failure.retry_after_us.unwrap_or_default()).clamp(REST, REST_MAX)).await;
+        let delivery = match database.next_delivery(tenant, channel).await? {
+            Next::Idle => return Ok(()),
+            Next::Wait(at) => {
+                tokio::select! {
+                    () = more.notified() => {}
+                    () = sleep(microseconds(at - now_us())) => {}
                 }
                 continue;
             }
+            Next::Send(delivery) => delivery,
         };
-        tokio::select! {
-            () = more.notified() => {}
-            () = sleep(wait) => {}
+        failpoint::pass("outbox::recorded");
+        let address = digest_address(&delivery.channel).unwrap_or_else(|| format!("{tenant} {channel}"));
+        let result = Box::pin(send_within_limits(outbound, limiter, &address, &delivery, now_us)).await;
+        failpoint::pass("outbox::sent");
+        database.delivered(&delivery, &result).await?;
+        // Waiting here leaves the next notification in the queue, where it can still be silenced or superseded.
+        let mut rest = limiter.wait(&address, &delivery.channel.object.rate_limits(), now_us());
+        if let Some(failure) = result.err().filter(|failure| !failure.permanent) {
+            rest = rest.max(microseconds(failure.retry_after_us.unwrap_or_default()).clamp(REST, REST_MAX));
+        }
+        if !rest.is_zero() {
+            sleep(rest).await;
         }
     }
+}
+
+async fn send_within_limits(
+    outbound: &Outbound,
+    limiter: &RateLimiter,
+    address: &str,
+    delivery: &Delivery,
+    now_us: impl Fn() -> i64,
+) -> Result<Option<u16>, Failure> {
+    let limits = delivery.channel.object.rate_limits();
+    if limits.is_empty() {
+        return outbound.send(delivery, now_us()).await;
+    }
+    let mut started_us = now_us();
+    while let Err(wait) = limiter.acquire(address, &limits, started_us) {
+        sleep(wait).await;
+        started_us = now_us();
+    }
+    let result = outbound.send(delivery, started_us).await;
+    *delivery.recent.lock() = limiter.finish(address, &limits, started_us, now_us());
+    result
 }

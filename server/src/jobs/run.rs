@@ -6,7 +6,7 @@ use std::time::Duration;
 use sightline_sql::database::Database;
 use sightline_sql::watch::Object;
 use sightline_sql::watch::secret::Endpoint;
-use sightline_sql::work::{Lease, Work, Worked};
+use sightline_sql::work::{Lease, Work, Worked, record_end, tenant_name};
 use sightline_storage::catalog::{JobOptions, ObjectDef, ObjectKind};
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -56,11 +56,15 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
         Ok(Worked::Skipped) => {
             RunEnd { reason: Some("condition".to_string()), ..lease.ends(RunStatus::Skipped, now_us) }
         }
-        Err(e) => failed(&attempt, lease, &e, now_us),
+        Err(error) => {
+            let tenant = tenant_name(&database, *tenant);
+            warn!(kind = def.kind.noun(), name = def.name, tenant, number = run.number, attempt = run.attempt, %error, "run failed");
+            failed(&attempt, lease, &error, now_us)
+        }
     };
-    if let Err(error) = note(&database, *tenant, end).await {
+    if let Err(error) = record_end(&database, &work, end).await {
         // Whoever looks next finds a run that nobody runs, and takes it up again.
-        warn!(%error, kind = def.kind.noun(), name = def.name, %tenant, "the end of a run could not be recorded");
+        warn!(%error, kind = def.kind.noun(), name = def.name, tenant = tenant_name(&database, *tenant), "the end of a run could not be recorded");
     }
     database.jobs_changed.notify_one();
 }
@@ -97,8 +101,7 @@ fn timed_out() -> Error {
 
 /// The end of an attempt that went wrong: of the run, or until the next attempt.
 fn failed(attempt: &Attempt, lease: Lease, e: &Error, now_us: i64) -> RunEnd {
-    let Attempt { tenant, def, run, until, .. } = attempt;
-    warn!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, attempt = run.attempt, error = %e, "run failed");
+    let Attempt { def, run, until, .. } = attempt;
     let late = e.code() == SqlState::QUERY_CANCELED;
     let again_at = now_us.saturating_add(backoff(&def.options, run));
     let tried = run.attempt.saturating_sub(run.losses);
@@ -128,9 +131,4 @@ fn backoff(options: &JobOptions, run: &Run) -> i64 {
     let most = doubled.min(options.retry_max_backoff_us).max(0);
     let chance = run_id(run.number, run.attempt).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 1;
     chance.cast_signed() % (most + 1)
-}
-
-/// Notes the end of an attempt, unless it has ended otherwise meanwhile.
-async fn note(database: &Database, tenant: TenantId, end: RunEnd) -> Result<()> {
-    database.try_ops(&*database.engine.snapshot(tenant)?, vec![Op::EndRun(end)]).await.map(drop)
 }

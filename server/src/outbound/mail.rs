@@ -1,84 +1,66 @@
 //! Notifications by SMTP, as text and as HTML. The Message-ID is that of the notification, so that a second copy is known as one.
 
+use std::collections::HashSet;
+
+use lettre::Address;
 use lettre::message::header::ContentType;
-use lettre::message::{Attachment, MultiPart, SinglePart};
-use lettre::transport::smtp::authentication::Credentials;
-use lettre::transport::smtp::client::{Tls, TlsParameters};
-use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
+use lettre::message::{Attachment, Mailbox, MultiPart, SinglePart};
 use serde_json::json;
-use sightline_sql::watch::outbox::Failure;
+use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::watch::template::{Message, render};
 
 use super::guard::Guard;
-use super::{failure, items, permanent};
+use super::smtp::Connection;
+use super::{permanent, shown};
 
 /// Around a message that is no HTML itself.
 const PAGE: &str = include_str!("mail.html");
 /// A part of the mail itself: readers drop `data:` addresses and SVG.
 const PICTURE: &str = r#"<p><img src="cid:{{ id }}" alt="{{ alt_text }}" width="720" style="max-width: 100%"></p>"#;
 
-/// Answers the server's code.
-pub(super) async fn send(guard: &Guard, channel: &Endpoint, message: &Message) -> Result<u16, Failure> {
-    let (mail, host) = (compose(channel, message)?, channel.reveal("host").unwrap_or_default());
-    let (tls, port) = match channel.object.says("tls", "none") {
-        true => (Tls::None, 25),
-        false => {
-            // It reads the system's certificates.
-            let name = host.to_string();
-            let parameters = tokio::task::spawn_blocking(|| TlsParameters::new(name))
-                .await
-                .map_err(|e| failure(&e))?
-                .map_err(permanent)?;
-            if channel.object.says("tls", "implicit") {
-                (Tls::Wrapper(parameters), 465)
-            } else {
-                (Tls::Required(parameters), 587)
-            }
-        }
-    };
-    let mut last = Failure::default();
-    for address in
-        guard.addresses(host, channel.object.number("port").unwrap_or(port)).await.map_err(|e| failure(&*e))?
-    {
-        // By the address that was checked; the certificate is still held against the name.
-        let mut transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(address.ip().to_string())
-            .port(address.port())
-            .tls(tls.clone());
-        if let Some(username) = channel.reveal("username") {
-            transport = transport
-                .credentials(Credentials::new(username.into(), channel.reveal("password").unwrap_or_default().into()));
-        }
-        match transport.build::<Tokio1Executor>().send(mail.clone()).await {
-            Ok(response) => return Ok(response.code().into()),
-            Err(e) => {
-                let (error, status) = (e.to_string(), e.status().map(u16::from));
-                let unreached = error.starts_with("Connection error");
-                last = Failure {
-                    error,
-                    status,
-                    permanent: e.is_permanent(),
-                    unsure: status.is_none() && !unreached,
-                    retry_after_us: None,
-                };
-                if !unreached {
-                    break;
-                }
-            }
+/// Sends the mail to the recipients that are not finished, and stores each outcome. Returns the server's code.
+pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u16>, Failure> {
+    let channel = &delivery.channel;
+    let (senders, recipients) = (parse_mailboxes(channel, "sender")?, parse_mailboxes(channel, "recipients")?);
+    let [sender] = &senders[..] else { return Err(permanent("sender must be one email address")) };
+    let mail = compose(sender, &recipients, &delivery.message)?.formatted();
+    let mut seen = HashSet::new();
+    let addresses = recipients.into_iter().map(|to| to.email).filter(|to| seen.insert(to.clone())).collect::<Vec<_>>();
+    let is_pending = |to: &&Address| !delivery.recipients.lock().is_finished(to.as_ref());
+    let pending = addresses.iter().filter(is_pending).cloned().collect::<Vec<_>>();
+
+    let mut unsure = false;
+    if !pending.is_empty() {
+        let connection = Connection::open(guard, channel, sender.email.domain()).await?;
+        for (to, result) in pending.iter().zip(connection.send(&sender.email, &pending, &mail).await?) {
+            let result = result.map_err(|failure| Failure { error: shown(channel, &failure.error), ..failure });
+            unsure |= result.as_ref().is_err_and(|failure| failure.unsure);
+            delivery.recipients.lock().record(to.as_ref(), result.as_ref().copied());
         }
     }
-    Err(last)
+    let summary = delivery.recipients.lock().summarize(&addresses.iter().map(Address::to_string).collect::<Vec<_>>());
+    summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, ..failure })
 }
 
-fn compose(channel: &Endpoint, message: &Message) -> Result<lettre::Message, Failure> {
-    let mailbox = |address: &str| address.parse().map_err(|e| permanent(format!("invalid address \"{address}\": {e}")));
-    let mut mail = lettre::Message::builder()
-        .from(mailbox(channel.reveal("sender").unwrap_or_default())?)
+fn parse_mailboxes(channel: &Endpoint, option: &str) -> Result<Vec<Mailbox>, Failure> {
+    let invalid = |text: &str| permanent(format!("invalid address in {option}: {text}"));
+    let all = channel.object.addresses(option).ok_or_else(|| invalid(channel.reveal(option).unwrap_or_default()))?;
+    all.into_iter().map(|to| Ok(Mailbox::new(to.name, to.address.parse().map_err(|_| invalid(&to.address))?))).collect()
+}
+
+fn compose(sender: &Mailbox, recipients: &[Mailbox], message: &Message) -> Result<lettre::Message, Failure> {
+    let mail = lettre::Message::builder()
+        .from(sender.clone())
         .subject(&message.subject)
         .message_id(Some(format!("<{}@sightline>", message.id)));
-    for recipient in items(channel, "recipients") {
-        mail = mail.to(mailbox(recipient)?);
-    }
+    // Both at once: the builder would otherwise parse its own headers again, and fail on some names.
+    let envelope = lettre::address::Envelope::new(
+        Some(sender.email.clone()),
+        recipients.iter().map(|to| to.email.clone()).collect(),
+    );
+    let to = lettre::message::header::To::from(recipients.iter().cloned().collect::<lettre::message::Mailboxes>());
+    let mail = mail.header(to).envelope(envelope.map_err(permanent)?);
     let page = json!({"subject": message.subject, "text": message.text, "state": message.fields["state"]});
     let html =
         if message.format == "html" { message.body.clone() } else { render(PAGE, "html", &page).map_err(permanent)? };

@@ -1,12 +1,19 @@
-//! Connections that the server opens because a tenant has said so: notifications by HTTP (`webhook`) and SMTP (`mail`), and probes
-//! (`probe`). All go through the `guard`.
+//! Connections that the server opens for a tenant: notifications by HTTP and SMTP, and probes. All go through the `guard`.
 
+mod chat;
+mod gateway;
 mod guard;
 mod mail;
+mod pagerduty;
 mod probe;
+mod response;
+mod shorten;
+mod slack;
+mod smtp;
 mod webhook;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ipnet::IpNet;
 use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
@@ -21,6 +28,8 @@ use crate::jobs::microseconds;
 /// So much of an answer is read, and so much of an error is kept.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 const ERROR_BYTES_MAX: usize = 400;
+/// An error that lists several recipients.
+const SUMMARY_BYTES_MAX: usize = 4000;
 
 /// The way out. Cheap to clone; by default only public addresses are reached.
 #[derive(Clone, Debug, Default)]
@@ -40,25 +49,67 @@ impl Outbound {
     ///
     /// # Errors
     /// Why it has failed, without a secret in it.
-    pub async fn send(
-        &self,
-        Delivery { channel, message, reached, .. }: &Delivery,
-        now_us: i64,
-    ) -> Result<Option<u16>, Failure> {
-        let timeout = microseconds(channel.object.duration_us("timeout"));
-        let sent = tokio::time::timeout(timeout, async {
-            match channel.object.of_type() {
-                "log" => {
-                    warn!(database = message.fields["database"].as_str(), id = message.id, subject = ?message.subject, text = ?message.text, "notification");
-                    Ok(None)
-                }
-                "email" => Box::pin(mail::send(&self.guard, channel, message)).await.map(Some),
-                _ => webhook::send(self, channel, message, reached, now_us).await,
+    pub async fn send(&self, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
+        let Delivery { channel, message, .. } = delivery;
+        let sent = match channel.object.of_type() {
+            "log" => {
+                warn!(database = message.fields["database"].as_str(), id = message.id, subject = ?message.subject, text = ?message.text, "notification");
+                Ok(None)
             }
-        });
-        let late =
-            |_| Err(Failure { error: format!("no answer within {timeout:?}"), unsure: true, ..Failure::default() });
-        sent.await.unwrap_or_else(late).map_err(|failure| Failure { error: shown(channel, &failure.error), ..failure })
+            "email" => Box::pin(mail::send(&self.guard, delivery)).await,
+            "sms" | "whatsapp" => Box::pin(gateway::send(self, delivery, now_us)).await,
+            "pagerduty" => Box::pin(pagerduty::send(self, delivery, now_us)).await,
+            _ => Box::pin(webhook::send(self, delivery, now_us)).await.map(Some),
+        };
+        sent.map_err(|failure| Failure {
+            error: cut(channel.redact(&failure.error).trim(), SUMMARY_BYTES_MAX),
+            ..failure
+        })
+    }
+
+    /// Sends a request within the channel's timeout, and judges the response.
+    async fn post(
+        &self,
+        channel: &Endpoint,
+        now_us: i64,
+        build: impl FnOnce(RequestBuilder) -> RequestBuilder,
+    ) -> Result<u16, Failure> {
+        let exchange = async {
+            let response = build(self.request(Method::POST, channel).await?).send().await.map_err(http_failure)?;
+            let (status, wait_us) =
+                (response.status().as_u16(), response::parse_retry_after(response.headers(), now_us));
+            response::judge(&channel.object, status, &body(response).await?)
+                .map_err(|failure| Failure { retry_after_us: wait_us, ..failure })
+        };
+        let result = within(timeout_of(channel), exchange).await;
+        result.map_err(|failure| Failure { error: shown(channel, &failure.error), ..failure })
+    }
+
+    /// Sends one request to each recipient that is not finished, and stores each outcome.
+    async fn post_each(
+        &self,
+        delivery: &Delivery,
+        now_us: i64,
+        recipients: &[String],
+        build: impl Fn(usize, RequestBuilder) -> RequestBuilder,
+    ) -> Result<Option<u16>, Failure> {
+        let (mut unsure, mut retry_after_us) = (false, None);
+        for (place, recipient) in recipients.iter().enumerate() {
+            if delivery.recipients.lock().is_finished(recipient) {
+                continue;
+            }
+            let result = self.post(&delivery.channel, now_us, |request| build(place, request)).await;
+            delivery.recipients.lock().record(recipient, result.as_ref().copied());
+            if let Err(failure) = result {
+                (unsure, retry_after_us) = (unsure || failure.unsure, retry_after_us.max(failure.retry_after_us));
+                // These are about the service, not about the recipient.
+                if failure.status == Some(429) || (failure.status.is_none() && !failure.unsure && !failure.permanent) {
+                    break;
+                }
+            }
+        }
+        let summary = delivery.recipients.lock().summarize(recipients);
+        summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, retry_after_us, ..failure })
     }
 
     /// A request to the `url` of a channel or probe, with its `authorization`.
@@ -84,6 +135,16 @@ impl Outbound {
             .into_iter()
             .fold(request, |request, value| request.header("Authorization", value)))
     }
+}
+
+fn timeout_of(channel: &Endpoint) -> Duration {
+    microseconds(channel.object.duration_us("timeout"))
+}
+
+/// Fails the work after `limit`; the other side may then have acted on it.
+async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let late = |_| Err(Failure { error: format!("no answer within {limit:?}"), unsure: true, ..Failure::default() });
+    tokio::time::timeout(limit, work).await.unwrap_or_else(late)
 }
 
 /// The beginning of an answer's body.
@@ -134,4 +195,16 @@ fn items<'a>(of: &'a Endpoint, option: &str) -> Vec<&'a str> {
         .map(str::trim)
         .filter(|item| !item.is_empty())
         .collect()
+}
+
+fn to_hex(bytes: &[u8]) -> String {
+    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// A digest of what a receiver counts its rate limit by: the URL with its credentials. None for a channel without a URL.
+pub(crate) fn digest_address(channel: &Endpoint) -> Option<String> {
+    let mut url = Url::parse(channel.reveal("url")?).ok()?;
+    url.set_fragment(None);
+    let address = format!("{url} {:?} {:?}", channel.reveal("authorization"), channel.reveal("routing_key"));
+    Some(to_hex(ring::digest::digest(&ring::digest::SHA256, address.as_bytes()).as_ref()))
 }

@@ -1,6 +1,7 @@
 //! Stored objects (alerts, schedules, segments, charts …): reading their clauses, finding them, and acting as their owner.
 
 pub mod chart;
+pub mod mailbox;
 pub mod options;
 
 use std::sync::Arc;

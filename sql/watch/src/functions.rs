@@ -30,12 +30,12 @@ use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 
 use crate::alert::Fields;
-use crate::segment_bitmap;
+use crate::{pg_cron, segment_bitmap};
 
 /// A function, the words that its statement begins with, the most arguments that it takes, and what it answers.
 type Twin = (&'static str, &'static str, usize, DataType);
 
-static FUNCTIONS: [Twin; 20] = [
+static FUNCTIONS: [Twin; 21] = [
     ("run_schedule", "EXECUTE SCHEDULE", 2, DataType::Int64),
     ("pause_schedule", "PAUSE SCHEDULE", 1, DataType::Boolean),
     ("resume_schedule", "RESUME SCHEDULE", 1, DataType::Boolean),
@@ -54,6 +54,7 @@ static FUNCTIONS: [Twin; 20] = [
     ("install_pack", "CALL install_pack", 2, DataType::Boolean),
     ("cron_schedule", "", 3, DataType::Int64),
     ("cron_unschedule", "", 1, DataType::Boolean),
+    ("cron_alter_job", "", 6, DataType::Boolean),
     ("wait_run", "", 1, DataType::Utf8View),
     (segment_bitmap::LOAD, "", 1, DataType::Int64),
 ];
@@ -106,7 +107,7 @@ impl Control {
         let comment =
             |said: &[&str]| said.first().map(|text| format!(" COMMENT {}", literal(text))).unwrap_or_default();
         let tail = match (self.name, arguments) {
-            ("cron_schedule", [job, cron, command]) => return Ok(cron_schedule(job, cron, command)),
+            ("cron_schedule", [job, cron, command]) => return Ok(pg_cron::write_schedule(job, cron, command)),
             // pg_cron has no schemas for its jobs, so a name is one whatever stands in it.
             ("cron_unschedule", [job]) => return Ok(format!("DROP SCHEDULE {}", written(&[(*job).to_string()]))),
             ("install_pack", all) => {
@@ -200,7 +201,8 @@ impl Control {
         Ok(Arc::new(ended.into_iter().collect::<StringViewArray>()))
     }
 
-    async fn answer(&self, arrays: &[ArrayRef], rows: usize) -> Result<ArrayRef> {
+    /// `by_id`: the first argument was a number.
+    async fn answer(&self, arrays: &[ArrayRef], rows: usize, by_id: bool) -> Result<ArrayRef> {
         if self.name == segment_bitmap::LOAD {
             for oid in arrays[0].as_primitive::<Int64Type>().iter().flatten() {
                 Box::pin(segment_bitmap::load(&self.ctx, oid)).await?;
@@ -213,16 +215,37 @@ impl Control {
         let texts = arrays.iter().map(|a| a.as_string_view()).collect::<Vec<_>>();
         let mut numbers = Vec::with_capacity(rows);
         for row in 0..rows {
+            if self.name == "cron_alter_job" {
+                let arguments =
+                    texts.iter().map(|text| text.is_valid(row).then(|| text.value(row))).collect::<Vec<_>>();
+                self.run(&pg_cron::write_alter_job(&self.ctx, &arguments)?).await?;
+                numbers.push(Some(1));
+                continue;
+            }
             if texts.iter().any(|text| text.is_null(row)) {
                 numbers.push(None);
                 continue;
             }
-            let arguments = texts.iter().map(|text| text.value(row)).collect::<Vec<_>>();
+            let name = pg_cron::generate_name();
+            let mut arguments = texts.iter().map(|text| text.value(row)).collect::<Vec<_>>();
+            if self.name == "cron_schedule" && arguments.len() == 2 {
+                arguments.insert(0, &name);
+            }
+            // A parameter of a prepared statement arrives as text.
+            let is_id = self.name == "cron_unschedule"
+                && (by_id || (arguments[0].parse::<u32>().is_ok() && self.job(arguments[0]).is_none()));
+            let job = is_id.then(|| pg_cron::find_job(&self.ctx, arguments[0])).transpose()?;
+            if let Some((def, _)) = &job {
+                arguments[0] = &def.name;
+            }
             if self.name == "cron_unschedule" && self.is_called_by(arguments[0]) {
                 return Err(Error::unsupported("a job cannot call cron.unschedule for itself")
                     .hint("DROP SCHEDULE can stand in it, and is done together with its work."));
             }
-            let number = self.run(&self.statement(&arguments)?).await?;
+            let statement = job
+                .as_ref()
+                .map_or_else(|| self.statement(&arguments), |(_, name)| Ok(format!("DROP SCHEDULE {name}")))?;
+            let number = self.run(&statement).await?;
             numbers.push(match self.name {
                 "cron_schedule" => self.job(arguments[0]),
                 _ => number.or(Some(1)),
@@ -246,15 +269,6 @@ fn having(labels: &str) -> Result<String> {
         other => format!("{} = {}", written(&[name]), literal(&other.to_string())),
     });
     Ok(equal.reduce(|all, one| format!("{all} AND {one}")).map(|all| format!(" WHERE {all}")).unwrap_or_default())
-}
-
-/// What `cron.schedule` makes: pg_cron counts in UTC, and takes a job of the same name for the same job.
-fn cron_schedule(job: &str, cron: &str, command: &str) -> String {
-    let trigger = match cron.trim().strip_suffix("seconds") {
-        Some(seconds) => format!("EVERY {} TIME ZONE 'UTC'", literal(&format!("{} seconds", seconds.trim()))),
-        None => format!("CRON {} TIME ZONE 'UTC'", literal(cron)),
-    };
-    format!("CREATE OR REPLACE SCHEDULE {} {trigger} DO {}", written(&[job.to_string()]), literal(command))
 }
 
 impl std::fmt::Debug for Control {
@@ -302,7 +316,7 @@ impl AsyncScalarUDFImpl for Control {
         let ty =
             if matches!(self.name, "wait_run" | segment_bitmap::LOAD) { DataType::Int64 } else { DataType::Utf8View };
         let arrays = args.args.iter().map(|a| cast_array(&a.to_array(rows)?, &ty)).collect::<PlanResult<Vec<_>>>()?;
-        let answer = self.answer(&arrays, rows).await.map_err(to_datafusion)?;
+        let answer = self.answer(&arrays, rows, args.args[0].data_type().is_integer()).await.map_err(to_datafusion)?;
         Ok(ColumnarValue::Array(answer))
     }
 }

@@ -5,6 +5,11 @@
 //! a crash between the two sends it again, with the same id and the same words: at least once. Notifications of one alert and group
 //! keep their order; those of others do not wait for them.
 
+mod recipients;
+mod retired;
+
+use parking_lot::Mutex;
+use sightline_types::object_kind::ObjectKind;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,20 +21,24 @@ use sightline_context::database::Database;
 use sightline_context::digest::identity;
 use sightline_context::object::Object;
 use sightline_session::session::Session;
-use sightline_storage::command::{Command, Op, Outcome};
+use sightline_storage::command::{self, Command, Op};
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::alert::{Event, Severity};
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::alert::silence::Suppressors;
 use crate::alert::{Fields, owe};
 use crate::attachment::{Figure, draw_attachment};
 use crate::record::{decoded, put, put_state, remove, state};
 use crate::secret::Endpoint;
-use crate::template::{Message, language, word};
+use crate::template::{Excerpt, Message, Wording, language};
+use crate::work::tenant_name;
+
+pub use self::recipients::{Outcome, Recipients};
+use self::retired::{RETIRED, RetiredChannel};
 
 /// A channel holds no more bytes than this, which is some 20,000 usual notifications; what comes then fails at once.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
@@ -46,6 +55,16 @@ pub(crate) struct Notification {
     pub(crate) name: String,
     /// None for a test, which has a message instead.
     pub(crate) event: Option<Event>,
+    #[serde(default)]
+    pub(crate) of_schedule: bool,
+    /// Why it is resolved, unless its condition became false: `nodata`, `error`, `missing`, `dropped` or `definition`.
+    #[serde(default)]
+    pub(crate) cause: Option<String>,
+    /// Set if it outlives its channel.
+    #[serde(default)]
+    pub(crate) retired: Option<RetiredChannel>,
+    #[serde(default)]
+    pub(crate) recipients: Recipients,
     pub(crate) message: Option<String>,
     /// In place of the usual one.
     pub(crate) subject: Option<String>,
@@ -88,6 +107,23 @@ pub(crate) struct Reported {
 pub(crate) struct ChannelStatus {
     pub(crate) last_ok_at: Option<i64>,
     pub(crate) last_error: Option<String>,
+    #[serde(default)]
+    pub(crate) recent: RecentSends,
+}
+
+/// The latest attempts at a receiver's address, stored so that a restart does not reset its rate limit.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RecentSends {
+    /// A digest of the address.
+    pub address: String,
+    /// Microseconds since 1970, ascending.
+    pub times: Vec<i64>,
+}
+
+/// What the channels of a tenant have stored of their latest attempts.
+pub fn load_recent_sends(snapshot: &TenantSnapshot) -> impl Iterator<Item = RecentSends> {
+    let channels = snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Channel);
+    channels.filter_map(|def| Some(state::<ChannelStatus>(snapshot, def.id).ok()??.recent))
 }
 
 /// What a channel is to do next.
@@ -105,8 +141,13 @@ pub enum Next {
 pub struct Delivery {
     pub channel: Endpoint,
     pub message: Message,
-    /// How many recipients of a gateway are done with, by earlier attempts and by this one so far.
+    /// How many recipients of a gateway, counted from the first, were finished before outcomes were stored by recipient.
     pub reached: AtomicUsize,
+    /// The outcomes of earlier attempts, to which the sender adds those of this one.
+    pub recipients: Mutex<Recipients>,
+    /// Set by the sender, and stored with the outcome.
+    pub recent: Mutex<RecentSends>,
+    pub wording: Wording,
     tenant: TenantId,
     key: RecordKey,
     figure: Option<Figure>,
@@ -150,6 +191,14 @@ impl Notification {
         self.event.map_or("test", Event::name)
     }
 
+    pub(crate) fn kind(&self) -> &'static str {
+        match self.event {
+            None => "channel",
+            Some(_) if self.of_schedule => "schedule",
+            Some(_) => "alert",
+        }
+    }
+
     /// Its row of `sys.notifications`.
     pub(crate) fn row(
         &self,
@@ -160,7 +209,7 @@ impl Notification {
     ) -> Vec<Value> {
         vec![
             (&self.id).into(),
-            if self.event.is_some() { "alert" } else { "channel" }.into(),
+            self.kind().into(),
             self.object.into(),
             (&self.name).into(),
             Value::json(&self.group),
@@ -180,7 +229,9 @@ impl Notification {
 
     /// Time, lane and id: the queue is in order, and what must wait for what is known without reading it.
     fn key(&self, channel: ObjectId) -> RecordKey {
-        let name = format!("{:020} {} {}", self.at, identity(&(self.object, &self.group, self.template)), self.id);
+        let lane = identity(&(self.object, &self.group, self.template));
+        let lane = self.retired.as_ref().map_or(lane.clone(), |retired| format!("{lane}-{}", retired.oid));
+        let name = format!("{:020} {lane} {}", self.at, self.id);
         RecordKey { kind: RecordKind::Notification, object: channel, name }
     }
 
@@ -212,13 +263,19 @@ pub(crate) struct Outbox<'a> {
 
 impl<'a> Outbox<'a> {
     pub(crate) fn of(snapshot: &'a TenantSnapshot, channel: u32) -> Result<Outbox<'a>> {
-        Ok(Outbox {
-            channel: Object::by_oid(&snapshot.catalog, channel)?,
-            snapshot,
-            ops: Vec::new(),
-            ended: Vec::new(),
-            bytes: None,
-        })
+        let channel = if channel == RETIRED.0 {
+            RetiredChannel::default().restore()?
+        } else {
+            Object::by_oid(&snapshot.catalog, channel)?
+        };
+        Ok(Outbox { channel, snapshot, ops: Vec::new(), ended: Vec::new(), bytes: None })
+    }
+
+    /// Queues a notification that is still to be delivered after the channel has been dropped.
+    pub(crate) fn queue_beyond_drop(&mut self, notification: Notification) {
+        let notification =
+            Notification { retired: Some(RetiredChannel::new(self.snapshot, &self.channel)), ..notification };
+        self.ops.push(put(self.snapshot, notification.key(RETIRED), &notification));
     }
 
     pub(crate) fn queue(&mut self, notification: Notification) {
@@ -253,26 +310,32 @@ impl<'a> Outbox<'a> {
         &mut self,
         mut notification: Notification,
         result: &Result<Option<u16>, Failure>,
-        now_us: i64,
+        recent: Option<RecentSends>,
+        database: &Database,
     ) -> Result<()> {
+        let (now_us, tenant) = (database.engine.clock().now_us(), tenant_name(database, self.snapshot.tenant));
         let mut fared: ChannelStatus = state(self.snapshot, self.channel.def.id)?.unwrap_or_default();
+        fared.recent = recent.unwrap_or(fared.recent);
         notification.error = result.as_ref().err().map(|failure| failure.error.clone());
         fared.last_error.clone_from(&notification.error);
         match result {
             Ok(status) => {
                 (notification.provider_status, fared.last_ok_at) = (*status, Some(now_us));
+                let (channel, event) = (&self.channel.def.name, notification.event_name());
+                info!(tenant, channel, id = notification.id, name = notification.name, event, "delivered");
                 self.end(&notification, "delivered", Some(now_us));
             }
             Err(Failure { error, status, permanent, unsure, retry_after_us }) => {
                 let again_at = now_us.saturating_add(notification.backoff_us().max(retry_after_us.unwrap_or_default()));
                 let over = *permanent || again_at - notification.created_at > self.channel.duration_us("give_up_after");
-                warn!(tenant = %self.snapshot.tenant, channel = self.channel.def.name, id = notification.id, error, over, "delivery failed");
+                warn!(tenant, channel = self.channel.def.name, id = notification.id, error, over, "delivery failed");
                 (notification.provider_status, notification.next_attempt_at) = (*status, Some(again_at));
                 notification.refusals += u32::from(!unsure);
                 if over { self.end(&notification, "failed", None) } else { self.keep(&notification) }
             }
         }
-        self.ops.push(put_state(self.snapshot, self.channel.def.id, &fared));
+        self.ops
+            .extend((self.channel.def.id != RETIRED).then(|| put_state(self.snapshot, self.channel.def.id, &fared)));
         Ok(())
     }
 
@@ -299,6 +362,7 @@ impl<'a> Outbox<'a> {
             // Only what was held up: who can be reached is told even of a short episode.
             let unsent = first.refusals == first.attempts && (first.attempts > 0 || first.gathers);
             if unsent
+                && self.channel.says("supersede", "true")
                 && (first.event, next.event) == (Some(Event::Firing), Some(Event::Resolved))
                 && first.episodes() == next.episodes()
             {
@@ -306,7 +370,7 @@ impl<'a> Outbox<'a> {
                 self.end(&next, "superseded", None);
                 return Ok(None);
             }
-            if !first.gathers || first.attempts > 0 || first.event != next.event {
+            if !first.gathers || first.attempts > 0 || (first.event, &first.cause) != (next.event, &next.cause) {
                 break;
             }
             self.end(&next, "superseded", None);
@@ -330,8 +394,11 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
             Ok(first) => first,
             Err(soonest) => return Ok(soonest.map_or(Next::Idle, Next::Wait)),
         };
+        if let Some(retired) = &first.retired {
+            outbox.channel = retired.restore()?;
+        }
         let delivery = match outbox.condensed(first)? {
-            Some(notification) => attempt_of(database, &mut outbox, notification, now_us)?,
+            Some(notification) => attempt_of(database, &mut outbox, notification)?,
             None => None,
         };
         if let (true, Some(mut delivery)) = (try_ops(database, &snapshot, outbox.finish()?).await?, delivery) {
@@ -354,8 +421,13 @@ pub async fn record_delivery(
         let snapshot = database.engine.snapshot(delivery.tenant)?;
         let Some(record) = snapshot.records.get(&delivery.key) else { return Ok(()) };
         let mut outbox = Outbox::of(&snapshot, delivery.key.object.0)?;
-        let notification = Notification { reached: delivery.reached.load(Ordering::Relaxed), ..decoded(record)? };
-        outbox.attempted(notification, result, database.engine.clock().now_us())?;
+        let (reached, recipients) = (delivery.reached.load(Ordering::Relaxed), delivery.recipients.lock().clone());
+        let notification = Notification { reached, recipients, ..decoded(record)? };
+        if let Some(retired) = &notification.retired {
+            outbox.channel = retired.restore()?;
+        }
+        let recent = delivery.recent.lock().clone();
+        outbox.attempted(notification, result, Some(recent), database)?;
         if try_ops(database, &snapshot, outbox.finish()?).await? {
             return Ok(());
         }
@@ -370,7 +442,7 @@ async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
     match draw_attachment(database, delivery.tenant, figure).await {
         Ok(chart) => delivery.message.chart = Some(chart),
         Err(error) => {
-            warn!(tenant = %delivery.tenant, id = delivery.message.id, %error, "a mail goes without its chart");
+            warn!(tenant = tenant_name(database, delivery.tenant), id = delivery.message.id, %error, "a mail goes without its chart");
             let words = if chinese { "图表无法绘制：" } else { "The chart could not be drawn: " };
             delivery.message.text += &format!("\n\n{words}{}", error.message());
         }
@@ -381,7 +453,6 @@ fn attempt_of(
     database: &Arc<Database>,
     outbox: &mut Outbox<'_>,
     mut notification: Notification,
-    now_us: i64,
 ) -> Result<Option<Delivery>> {
     let (snapshot, tenant) = (outbox.snapshot, outbox.snapshot.tenant);
     if let Some(by) = suppressor(database, snapshot, &notification)? {
@@ -390,27 +461,34 @@ fn attempt_of(
         return Ok(None);
     }
     (notification.attempts, notification.next_attempt_at) = (notification.attempts + 1, None);
-    let tenant_name = database.engine.meta().tenant(tenant).map(|def| def.name.clone()).unwrap_or_default();
-    let message = word(&snapshot.catalog, &outbox.channel, &tenant_name, &notification);
-    let (error, permanent) =
-        match (message, Endpoint::open(&database.options.secret_key, snapshot, outbox.channel.clone())) {
-            (Ok(message), Ok(channel)) => {
-                outbox.keep(&notification);
-                return Ok(Some(Delivery {
-                    key: notification.key(channel.object.def.id),
-                    channel,
-                    message,
-                    reached: notification.reached.into(),
-                    figure: notification.figure,
-                    tenant,
-                }));
-            }
-            (Err(error), _) => (error, true),
-            // The right key may come back.
-            (_, Err(error)) => (error, false),
-        };
+    let wording = Wording::new(&snapshot.catalog, &outbox.channel, &tenant_name(database, tenant), &notification);
+    let message = wording.and_then(|wording| Ok((wording.render(Excerpt::ALL)?, wording)));
+    let (key, channel) = (&database.options.secret_key, outbox.channel.clone());
+    let endpoint = match &notification.retired {
+        Some(retired) => Endpoint::open_with(key, tenant, channel, |oid| retired.secret(oid)),
+        None => Endpoint::open(key, snapshot, channel),
+    };
+    let (error, permanent) = match (message, endpoint) {
+        (Ok((message, wording)), Ok(channel)) => {
+            outbox.keep(&notification);
+            return Ok(Some(Delivery {
+                key: notification.key(channel.object.def.id),
+                channel,
+                message,
+                reached: notification.reached.into(),
+                recipients: Mutex::new(notification.recipients),
+                recent: Mutex::default(),
+                wording,
+                figure: notification.figure,
+                tenant,
+            }));
+        }
+        (Err(error), _) => (error, true),
+        // The right key may come back.
+        (_, Err(error)) => (error, false),
+    };
     let failure = Failure { error: error.message().to_string(), permanent, ..Failure::default() };
-    outbox.attempted(notification, &Err(failure), now_us).map(|()| None)
+    outbox.attempted(notification, &Err(failure), None, database).map(|()| None)
 }
 
 /// By what, if all that it tells of was silenced or inhibited while it waited.
@@ -443,5 +521,5 @@ fn suppressor(
 /// Those of the log.
 pub async fn try_ops(database: &Database, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
     let command = Command::new(Some(snapshot.tenant), database.engine.clock().now_us(), snapshot.index, ops);
-    Ok(matches!(database.engine.propose(command).await?, Outcome::Applied(_)))
+    Ok(matches!(database.engine.propose(command).await?, command::Outcome::Applied(_)))
 }

@@ -2,11 +2,13 @@
 
 use sightline_context::object::Object;
 use sightline_context::secret_key::SecretKey;
+use sightline_storage::catalog::ObjectDef;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_syntax::parser::object::OptionValue;
 use sightline_types::error::Result;
-use sightline_types::ids::ObjectId;
+use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::secret::Secret;
+use std::sync::Arc;
 
 /// A channel or probe with the values of its secrets: all that is needed to reach the other side.
 #[derive(Debug)]
@@ -21,12 +23,22 @@ impl Endpoint {
     /// # Errors
     /// 55000 if the key is not theirs.
     pub fn open(key: &SecretKey, snapshot: &TenantSnapshot, object: Object) -> Result<Endpoint> {
+        Endpoint::open_with(key, snapshot.tenant, object, |oid| snapshot.catalog.object(ObjectId(oid)).cloned())
+    }
+
+    /// As [`open`](Endpoint::open), with another source of secrets than the catalog.
+    pub(crate) fn open_with(
+        key: &SecretKey,
+        tenant: TenantId,
+        object: Object,
+        find: impl Fn(u32) -> Option<Arc<ObjectDef>>,
+    ) -> Result<Endpoint> {
         let mut secrets = Vec::new();
         for (option, value) in &object.clauses.options {
             if let OptionValue::Secret(named) = value
-                && let Some(secret) = snapshot.catalog.object(ObjectId(named.oid))
+                && let Some(secret) = find(named.oid)
             {
-                secrets.push((option.clone(), key.open(snapshot.tenant, secret)?));
+                secrets.push((option.clone(), key.open(tenant, &secret)?));
             }
         }
         Ok(Endpoint { object, secrets })

@@ -1,12 +1,15 @@
 //! The words of a notification, by minijinja. A field that is missing is an error, values are escaped as the FORMAT needs it, and a
 //! template has only so many steps and bytes.
 
+use crate::markup::{Markup, map_row_strings};
+use sightline_syntax::parser::object::Clauses;
+use sightline_types::zone::Tz;
+use std::collections::HashSet;
 use std::io::Write;
 
 use chrono::{DateTime, SecondsFormat};
-use chrono_tz::Tz;
 use minijinja::value::Serde;
-use minijinja::{AutoEscape, Environment, UndefinedBehavior};
+use minijinja::{AutoEscape, Environment, UndefinedBehavior, escape_formatter};
 use serde_json::{Value as Json, json};
 use sightline_context::object::Object;
 use sightline_storage::catalog::TenantCatalog;
@@ -65,7 +68,7 @@ pub(crate) fn check(source: &str) -> Result<()> {
 /// # Errors
 /// 22023 for whatever goes wrong in it.
 pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
-    with_deep_stack(|| rendered(source, format, fields))?
+    with_deep_stack(|| rendered(source, format, fields, None))?
 }
 
 fn with_deep_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T> {
@@ -76,8 +79,41 @@ fn with_deep_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T> {
     })
 }
 
-fn rendered(source: &str, format: &str, fields: &Json) -> Result<String> {
+/// Escapes everything that a template prints, but for what its author wrote: the template's string literals, the
+/// annotations, the message, and values marked `safe`.
+fn escape_output(environment: &mut Environment<'_>, source: &str, fields: &Json, markup: Markup) {
+    let mut from_rows = HashSet::new();
+    map_row_strings(&mut fields.clone(), &mut |text| _ = from_rows.insert(std::mem::take(text)));
+    let authored =
+        fields["annotations"].as_object().into_iter().flat_map(|all| all.values()).chain([&fields["message"]]);
+    let authored = authored.filter_map(|text| text.as_str().map(str::to_string)).collect::<HashSet<_>>();
+    let source = source.to_string();
+    environment.set_formatter(move |out, state, value| {
+        let text = value.to_string();
+        let escaped = markup.escape(&text);
+        let is_authored = || {
+            authored.contains(&text)
+                || [format!("'{text}'"), format!("\"{text}\"")].iter().any(|literal| source.contains(literal))
+        };
+        if escaped == text || value.is_safe() || (!from_rows.contains(&text) && is_authored()) {
+            return escape_formatter(out, state, value);
+        }
+        Ok(out.write_str(&escaped)?)
+    });
+}
+
+fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -> Result<String> {
     let mut environment = Environment::new();
+    let mut escaped_fields = None;
+    match markup {
+        // `tojson` would bypass the formatter.
+        Some(markup) if format == "json" => {
+            map_row_strings(escaped_fields.insert(fields.clone()), &mut |text| *text = markup.escape(text));
+        }
+        Some(markup) => escape_output(&mut environment, source, fields, markup),
+        None => {}
+    }
+    let fields = escaped_fields.as_ref().unwrap_or(fields);
     // The only value that can be changed, and so be made to hold itself, which is printed for ever.
     environment.remove_global("namespace");
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
@@ -95,37 +131,92 @@ fn rendered(source: &str, format: &str, fields: &Json) -> Result<String> {
     Ok(String::from_utf8_lossy(&out.0).into_owned())
 }
 
-/// Words a notification for a channel, in its locale.
-pub(crate) fn word(
-    catalog: &TenantCatalog,
-    channel: &Object,
-    database: &str,
-    notification: &Notification,
-) -> Result<Message> {
-    let (locale, fields) = (channel.option("locale").unwrap_or_default(), fields(database, notification));
-    let usual = render(if language(locale) == "zh" { CHINESE } else { ENGLISH }, "text", &fields)?;
-    let (subject, text) = usual.split_once('\n').unwrap_or((&usual, ""));
-    let subject = notification.subject.as_deref().unwrap_or(subject);
-    let own = notification
-        .template
-        .map(|oid| in_locale(catalog, oid, locale))
-        .transpose()?
-        .flatten()
-        .map(|t| t.clauses)
-        .unwrap_or_default();
-    let format = own.format.unwrap_or_else(|| "text".to_string());
-    let subject = own.subject.map_or_else(|| Ok(subject.to_string()), |source| render(&source, "text", &fields))?;
-    let body = own.body.map_or_else(|| Ok(text.to_string()), |source| render(&source, &format, &fields))?;
-    let text = if matches!(format.as_str(), "text" | "markdown") { &body } else { text }.trim_end().to_string();
-    Ok(Message {
-        id: notification.id.clone(),
-        subject: subject.replace(['\r', '\n'], " "),
-        body,
-        format,
-        text,
-        fields,
-        chart: None,
-    })
+/// All that is needed to word a notification, so that it can be worded again in a shorter form.
+#[derive(Clone, Debug)]
+pub struct Wording {
+    fields: Json,
+    chinese: bool,
+    channel_type: String,
+    subject: Option<String>,
+    template: Clauses,
+}
+
+/// How much of a notification a message shows.
+#[derive(Clone, Copy, Debug)]
+pub struct Excerpt {
+    pub instances: usize,
+    /// Longer values of rows are cut to this many characters.
+    pub value_chars: usize,
+}
+
+impl Excerpt {
+    pub const ALL: Excerpt = Excerpt { instances: usize::MAX, value_chars: usize::MAX };
+}
+
+impl Wording {
+    pub(crate) fn new(
+        catalog: &TenantCatalog,
+        channel: &Object,
+        database: &str,
+        notification: &Notification,
+    ) -> Result<Wording> {
+        let locale = channel.option("locale").unwrap_or_default();
+        let template = notification.template.map(|oid| in_locale(catalog, oid, locale)).transpose()?.flatten();
+        Ok(Wording {
+            fields: fields(database, notification),
+            chinese: language(locale) == "zh",
+            channel_type: channel.of_type().to_string(),
+            subject: notification.subject.clone(),
+            template: template.map(|template| template.clauses).unwrap_or_default(),
+        })
+    }
+
+    /// Renders the message, with the worst instances first. Blocks while the templates run.
+    ///
+    /// # Errors
+    /// 22023 if a template fails.
+    pub fn render(&self, excerpt: Excerpt) -> Result<Message> {
+        with_deep_stack(|| self.render_excerpt(excerpt))?
+    }
+
+    fn render_excerpt(&self, excerpt: Excerpt) -> Result<Message> {
+        let mut fields = self.fields.clone();
+        let omitted =
+            fields["instances"].as_array_mut().map_or(0, |all| all.drain(excerpt.instances.min(all.len())..).count());
+        map_row_strings(&mut fields, &mut |text| {
+            if let Some((end, _)) = text.char_indices().nth(excerpt.value_chars) {
+                text.replace_range(end.., "…");
+            }
+        });
+        let format = self.template.format.clone().unwrap_or_else(|| "text".to_string());
+        let markup = Markup::of(&self.channel_type, &format);
+        let usual = rendered(if self.chinese { CHINESE } else { ENGLISH }, "text", &fields, markup)?;
+        let (subject, text) = usual.split_once('\n').unwrap_or((&usual, ""));
+        let own = |source: &Option<String>, format| {
+            source.as_ref().map(|source| rendered(source, format, &fields, markup)).transpose()
+        };
+        let subject =
+            own(&self.template.subject, "text")?.or(self.subject.clone()).unwrap_or_else(|| subject.to_string());
+        let own_body = own(&self.template.body, &format)?;
+        let own_text = own_body.as_deref().filter(|_| matches!(format.as_str(), "text" | "markdown"));
+        let mut whole = own_text.unwrap_or(text).trim_end().to_string();
+        if own_text.is_some() && omitted > 0 {
+            whole += &if self.chinese {
+                format!("\n……另有 {omitted} 项")
+            } else {
+                format!("\n… and {omitted} more")
+            };
+        }
+        Ok(Message {
+            id: fields["id"].as_str().unwrap_or_default().to_string(),
+            subject: subject.replace(['\r', '\n'], " "),
+            body: own_body.unwrap_or_else(|| text.to_string()),
+            format,
+            text: whole,
+            fields,
+            chart: None,
+        })
+    }
 }
 
 /// The template of that name in this locale, else in its language, else without a locale, else any. None if it is gone with its alert.
@@ -161,7 +252,9 @@ fn fields(database: &str, n: &Notification) -> Json {
         "id": n.id,
         "database": database,
         "alert": n.name,
+        "kind": n.kind(),
         "event": n.event_name(),
+        "cause": n.cause,
         "state": if n.event == Some(Event::Resolved) { "resolved" } else { "firing" },
         "severity": n.instances.iter().map(|i| i.severity).max().unwrap_or(Severity::Info),
         "at": time(n.at),

@@ -5,8 +5,14 @@
 //! A few statements cannot be part of a transaction (`runs_alone`). They do their work first, and the caller notes the end: such a
 //! run may happen twice.
 
+use crate::alert::schedule::report_run;
+use crate::outbox::try_ops;
+use sightline_storage::records::RecordKind;
+use sightline_types::alert::Event;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tracing::{info, warn};
 
 use futures::TryStreamExt;
 use sightline_context::database::Database;
@@ -141,18 +147,65 @@ async fn attempt(database: &Arc<Database>, work: &Work) -> Result<Worked> {
         return Ok(Worked::Done { rows: perform(&mut session, alone).await? });
     }
     session.begin_implicit(true);
-    let done = together(&mut session, &statements, work).await;
+    let mut events = BTreeMap::new();
+    let done = together(&mut session, &statements, work, &mut events).await;
     failpoint::pass("jobs::worked");
     session.end_implicit(done.is_err()).await?;
     failpoint::pass("jobs::ended");
+    for (event, instances) in events.into_iter().filter(|(event, _)| done.is_ok() && *event != Event::Repeat) {
+        info!(
+            tenant = tenant_name(database, work.tenant),
+            alert = work.def.name,
+            event = event.name(),
+            instances,
+            "alert event"
+        );
+    }
     done.map(|()| Worked::Ended)
 }
 
+/// The name of a tenant, for the log and for messages.
+pub fn tenant_name(database: &Database, tenant: TenantId) -> String {
+    database.engine.meta().tenant(tenant).map_or_else(|| tenant.to_string(), |def| def.name.clone())
+}
+
+/// Records the end of an attempt that was not part of its transaction, with the notifications of a schedule's NOTIFY.
+/// Does nothing if the attempt has ended otherwise.
+///
+/// # Errors
+/// Those of the log.
+pub async fn record_end(database: &Arc<Database>, work: &Work, end: RunEnd) -> Result<()> {
+    let reports =
+        work.def.kind == ObjectKind::Schedule && (end.status.is_failure() || end.status == RunStatus::Succeeded);
+    for tries in 1..=TRIES_MAX {
+        let report = || {
+            let ctx = Session::open_internal(database, work.tenant, work.def.owner, Vec::new())?.context()?;
+            report_run(&ctx, &Object::by_oid(&ctx.snapshot.catalog, work.def.id.0)?, end.message.as_deref())
+        };
+        let mut ops = if reports && tries < TRIES_MAX && work.goes_on(database) { report() } else { Ok(Vec::new()) }.unwrap_or_else(|error| {
+            warn!(%error, tenant = tenant_name(database, work.tenant), schedule = work.def.name, "a run could not be reported");
+            Vec::new()
+        });
+        let notifies = !ops.is_empty();
+        ops.push(Op::EndRun(end.clone()));
+        if try_ops(database, &*database.engine.snapshot(work.tenant)?, ops).await? || !notifies {
+            break;
+        }
+    }
+    database.outbox_changed.notify_one();
+    Ok(())
+}
+
 /// Does the work, and lets the end of the run be the last operation of its transaction.
-async fn together(session: &mut Session, statements: &[Arc<Statement>], work: &Work) -> Result<()> {
+async fn together(
+    session: &mut Session,
+    statements: &[Arc<Statement>],
+    work: &Work,
+    events: &mut BTreeMap<Event, usize>,
+) -> Result<()> {
     let mut end = work.lease.ends(RunStatus::Succeeded, 0);
     if work.def.kind == ObjectKind::Alert {
-        Box::pin(evaluate(session, work, &mut end)).await?;
+        Box::pin(evaluate(session, work, &mut end, events)).await?;
     } else if work.def.kind.is_relation() {
         session.take_turn(work.def.table()).await?;
         // As it is defined now: its record and its rows may be of a newer definition than the run.
@@ -168,25 +221,39 @@ async fn together(session: &mut Session, statements: &[Arc<Statement>], work: &W
     if session.transaction().drops(work.def.id) {
         return Ok(());
     }
+    if work.def.kind == ObjectKind::Schedule
+        && session.database.engine.snapshot(work.tenant)?.records.of(RecordKind::State, work.def.id).next().is_some()
+    {
+        let ctx = session.write_context()?;
+        if let Some(def) = ctx.snapshot.catalog.object(work.def.id) {
+            session.transaction().push(report_run(&ctx, &Object::load(def)?, None)?, 0, None)?;
+        }
+    }
     let at = session.database.engine.clock().now_us();
     session.transaction().push(vec![Op::EndRun(RunEnd { at, not_before: at, ..end })], 0, None)
 }
 
 /// Evaluates an alert with `now()` at the moment that the run stands for. If its query fails, that is what is committed; if its DO
 /// does, the evaluation is without it: people are told all the same.
-async fn evaluate(session: &mut Session, work: &Work, end: &mut RunEnd) -> Result<()> {
-    let alert = Object::load(&work.def)?;
+async fn evaluate(
+    session: &mut Session,
+    work: &Work,
+    end: &mut RunEnd,
+    events: &mut BTreeMap<Event, usize>,
+) -> Result<()> {
     let times = Times::of(&work.def.trigger)?;
     let usual = times.after(work.scheduled_at).and_then(|next| times.interval(next));
     let timeout_us =
         work.def.options.timeout_us.filter(|us| *us > 0).unwrap_or(usual.unwrap_or(i64::MAX).min(EVALUATION_US_MAX));
     session.transaction().started_us = work.scheduled_at;
     let ctx = session.context()?;
+    // As it is defined now: its incidents may have been closed for a newer definition than the run's.
+    let alert = Object::load(ctx.snapshot.catalog.object(work.def.id).unwrap_or(&work.def))?;
     let mut found = None;
     let tried = tokio::time::timeout(Duration::from_micros(timeout_us.unsigned_abs()), async {
         let observed = Observed::of(&ctx, &alert).await?;
         let evaluated = alert::evaluate(&ctx, &alert, Ok(&observed))?;
-        (end.rows, end.wake_at) = (Some(observed.count()), evaluated.wake_at);
+        (end.rows, end.wake_at, *events) = (Some(observed.count()), evaluated.wake_at, evaluated.events);
         session.transaction().push(evaluated.ops, 0, None)?;
         if let Some(command) = alert.clauses.command.as_ref().filter(|_| !evaluated.fired.is_empty()) {
             ctx.limits.show_alert_rows(Some(observed.given(&evaluated.fired)?));
@@ -203,6 +270,7 @@ async fn evaluate(session: &mut Session, work: &Work, end: &mut RunEnd) -> Resul
     session.end_implicit(true).await?;
     session.begin_implicit(true);
     let evaluated = alert::evaluate(&ctx, &alert, found.as_ref().ok_or(&error))?;
+    *events = evaluated.events;
     end.status = if error.code() == SqlState::QUERY_CANCELED { RunStatus::TimedOut } else { RunStatus::Failed };
     (end.sqlstate, end.message, end.wake_at) =
         (Some(error.code().to_string()), Some(error.message().to_string()), evaluated.wake_at);

@@ -9,6 +9,7 @@ use sightline_types::object_kind::ObjectKind;
 
 use self::Unsaid::{Is, Needed, Nothing};
 use super::Object;
+use super::mailbox::{Mailbox, parse_mailboxes, to_ascii_domain};
 use crate::duration::parse_duration_us;
 use crate::registry::{self, TemplateCheck};
 
@@ -25,11 +26,13 @@ enum Takes {
     Count(u32),
     /// A number from 0 on.
     Share,
-    /// `20/min`.
+    /// `20/min`, or several rates with commas between them.
     Rate,
     Template,
-    /// Addresses of mail, with commas between them.
+    /// A list of email addresses.
     Addresses,
+    Address,
+    HostName,
     OneOf(&'static [&'static str]),
 }
 
@@ -47,7 +50,8 @@ const PORT: Takes = Takes::Count(65_535);
 
 const ALERT: &[Known] = &[
     ("max_instances", Takes::Count(10_000), Is("1000")),
-    ("missing", Takes::OneOf(&["hold", "resolve"]), Is("hold")),
+    ("missing", Takes::OneOf(&["hold", "resolve", "fire"]), Nothing),
+    ("forget_after", Takes::Duration, Nothing),
     ("missing_evals", Takes::Count(u32::MAX), Is("2")),
     ("resolved_retention", Takes::Duration, Is("15 minutes")),
     ("outage_tolerance", Takes::Duration, Is("1 hour")),
@@ -68,6 +72,7 @@ const CHANNEL: &[Known] = &[
     ("timeout", Takes::Duration, Is("10 seconds")),
     ("give_up_after", Takes::Duration, Is("24 hours")),
     ("stateful", SWITCH, Is("false")),
+    ("supersede", SWITCH, Is("true")),
 ];
 /// Who knows the address of a robot can speak by it.
 const ROBOT: Known = ("url", Takes::Secret, Needed);
@@ -75,7 +80,12 @@ const SIGNED: Known = ("sign_secret", Takes::Secret, Nothing);
 const MENTIONS: Known = ("mentioned_mobiles", Takes::Text, Nothing);
 const URL: Known = ("url", Takes::Url, Needed);
 const AUTHORIZATION: Known = ("authorization", Takes::Secret, Nothing);
+const EXPECTED: Known = ("expect_text", Takes::Text, Nothing);
+const RETRIED: Known = ("retry_text", Takes::Text, Nothing);
 const GATEWAY: &[Known] = &[
+    EXPECTED,
+    RETRIED,
+    ("max_length", Takes::Count(1_000_000), Is("1600")),
     URL,
     AUTHORIZATION,
     ("recipients", Takes::Text, Needed),
@@ -93,7 +103,8 @@ const CHANNELS: &[(&str, &[Known])] = &[
             ("tls", Takes::OneOf(&["starttls", "implicit", "none"]), Is("starttls")),
             ("username", Takes::Text, Nothing),
             ("password", Takes::Secret, Nothing),
-            ("sender", Takes::Addresses, Needed),
+            ("helo", Takes::HostName, Nothing),
+            ("sender", Takes::Address, Needed),
             ("recipients", Takes::Addresses, Needed),
             ("charts", SWITCH, Is("true")),
         ],
@@ -104,6 +115,8 @@ const CHANNELS: &[(&str, &[Known])] = &[
             URL,
             AUTHORIZATION,
             SIGNED,
+            EXPECTED,
+            RETRIED,
             ("payload", Takes::OneOf(&["sightline", "alertmanager"]), Is("sightline")),
             ("stateful", SWITCH, Is("true")),
         ],
@@ -112,7 +125,16 @@ const CHANNELS: &[(&str, &[Known])] = &[
     ("teams", &[ROBOT, ("rate_limit", Takes::Rate, Is("4/s"))]),
     ("wecom", &[ROBOT, MENTIONS, ("rate_limit", Takes::Rate, Is("20/min"))]),
     ("dingtalk", &[ROBOT, SIGNED, MENTIONS, ("rate_limit", Takes::Rate, Is("20/min"))]),
-    ("feishu", &[ROBOT, SIGNED, ("rate_limit", Takes::Rate, Is("100/min"))]),
+    ("feishu", &[ROBOT, SIGNED, ("rate_limit", Takes::Rate, Is("100/min, 5/s"))]),
+    (
+        "pagerduty",
+        &[
+            ("routing_key", Takes::Secret, Needed),
+            ("url", Takes::Url, Is("https://events.pagerduty.com/v2/enqueue")),
+            ("stateful", SWITCH, Is("true")),
+            ("rate_limit", Takes::Rate, Is("120/min")),
+        ],
+    ),
     ("sms", GATEWAY),
     ("whatsapp", GATEWAY),
 ];
@@ -171,9 +193,26 @@ impl Object {
         self.option(key).and_then(|text| parse_duration_us(text).ok()).unwrap_or_default()
     }
 
-    /// How many messages a channel may send within how long.
+    /// The first of the channel's [`rate_limits`](Object::rate_limits).
     pub fn rate_limit(&self) -> Option<(usize, Duration)> {
-        rate(self.option("rate_limit")?)
+        self.rate_limits().first().copied()
+    }
+
+    /// How many messages a channel may send within how long; all of the limits apply.
+    pub fn rate_limits(&self) -> Vec<(usize, Duration)> {
+        let mut limits =
+            self.option("rate_limit").into_iter().flat_map(|list| list.split(',')).filter_map(rate).collect::<Vec<_>>();
+        // Feishu rejects a burst whatever the rate per minute is.
+        let second = Duration::from_secs(1);
+        if self.of_type() == "feishu" && limits.iter().all(|(_, window)| *window != second) {
+            limits.push((5, second));
+        }
+        limits
+    }
+
+    /// The email addresses of an option; none if it is not a valid list.
+    pub fn addresses(&self, key: &str) -> Option<Vec<Mailbox>> {
+        parse_mailboxes(self.option(key)?)
     }
 
     /// Checks its type and its options. `others` are options that it has beside these, for the hint.
@@ -265,10 +304,12 @@ fn check(key: &str, takes: Takes, value: &OptionValue) -> Result<()> {
             (text.parse().is_ok_and(|n| (1..=most).contains(&n)), format!("a number from 1 to {most}"))
         }
         Takes::Share => (text.parse().is_ok_and(|share: f64| share >= 0.0), "a share such as 0.2".to_string()),
-        Takes::Rate => (rate(text).is_some(), "a rate such as '1/s', '20/min' or '100/h'".to_string()),
-        Takes::Addresses => {
-            (text.split(',').all(|a| a.contains('@')), "addresses of mail with commas between them".to_string())
+        Takes::Rate => {
+            (text.split(',').all(|text| rate(text).is_some()), "a rate such as '1/s', '20/min' or '100/h'".to_string())
         }
+        Takes::Addresses => (parse_mailboxes(text).is_some(), "email addresses with commas between them".to_string()),
+        Takes::Address => (parse_mailboxes(text).is_some_and(|all| all.len() == 1), "one email address".to_string()),
+        Takes::HostName => (text.is_ascii() && to_ascii_domain(text).is_some(), "a host name".to_string()),
         Takes::OneOf(words) => {
             (words.iter().any(|w| w.eq_ignore_ascii_case(text)), format!("one of {}", words.join(", ")))
         }

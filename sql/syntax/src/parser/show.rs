@@ -10,10 +10,35 @@ use super::object::{expression, kind_at, literal, parts, pass, written};
 use super::tokens::{is_word, name, one_of, string, words};
 use super::with_parser;
 
+/// What SHOW lists besides objects: the word, the query, the column that LIKE matches, and the order.
+const LISTS: [(&str, &str, &str, &str); 5] = [
+    (
+        "TABLES",
+        "SELECT * FROM (SELECT table_schema AS schema_name, table_name AS name, table_type AS type FROM information_schema.tables \
+         WHERE table_schema NOT IN ('pg_catalog', 'information_schema')) tables",
+        "name",
+        "schema_name, name",
+    ),
+    ("TENANTS", "SELECT * FROM sys.tenants", "name", "name"),
+    ("DATABASES", "SELECT * FROM sys.tenants", "name", "name"),
+    (
+        "SILENCES",
+        "SELECT name, predicate, starts_at, ends_at, cron, author, comment, expired FROM sys.silences",
+        "name",
+        "starts_at",
+    ),
+    (
+        "NOTIFICATIONS",
+        "SELECT created_at, name, event, channel, status, attempts, error FROM sys.notifications",
+        "name",
+        "created_at DESC",
+    ),
+];
+
 /// What SHOW shows of objects of a kind, behind their names.
 fn listed(kind: ObjectKind) -> &'static str {
     match kind {
-        ObjectKind::Schedule => "trigger, state, next_run_at, last_run_at, last_status FROM sys.schedules",
+        ObjectKind::Schedule => "trigger, state, next_run_at, last_run_at, last_status, last_error FROM sys.schedules",
         ObjectKind::Alert => {
             "trigger, health, state, severity, firing, pending, last_eval_at, last_error FROM sys.alerts"
         }
@@ -27,7 +52,7 @@ fn listed(kind: ObjectKind) -> &'static str {
         ObjectKind::Entity => "table_name, key_columns FROM sys.entities",
         ObjectKind::Channel => "type, queued, last_ok_at, last_error FROM sys.channels",
         ObjectKind::Template => "locale, format, subject FROM sys.templates",
-        ObjectKind::Secret => "created_at, rotated_at FROM sys.secrets",
+        ObjectKind::Secret => "created_at, rotated_at, placeholder FROM sys.secrets",
         ObjectKind::Chart => "parameters, path, owner, comment FROM sys.charts",
         ObjectKind::Dashboard => "charts, path, owner, comment FROM sys.dashboards",
     }
@@ -88,7 +113,15 @@ fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> 
         let (query, id, order) = history(kind);
         let name = if words(p, &["FOR"]) { Some(literal(&written(&parts(p)?))) } else { None };
         let named = name.map(|name| format!("{id}::bigint = object_id('{}', {name})::bigint", kind.noun()));
-        return tail(p, text, &query, named, order).map(Some);
+        let name = if kind == ObjectKind::Probe { "probe" } else { "name" };
+        return tail(p, text, (&query, name), named, order).map(Some);
+    }
+    if let Some((_, query, name, order)) = LISTS.iter().find(|(word, ..)| is_word(p, 1, word)) {
+        // `SHOW tables.x` is a custom setting.
+        if p.peek_nth_token_ref(2).token != Token::Period {
+            pass(p, 2);
+            return tail(p, text, (query, name), None, order).map(Some);
+        }
     }
     let Some((kind, length)) = kind_at(p, 1, true) else { return Ok(None) };
     pass(p, 1 + length);
@@ -96,20 +129,21 @@ fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> 
         Some(_) => Some(format!("schema_name = {}", literal(&name(p)?))),
         None => None,
     };
-    tail(p, text, &format!("SELECT schema_name, name, {}", listed(kind)), schema, "schema_name, name").map(Some)
+    tail(p, text, (&format!("SELECT schema_name, name, {}", listed(kind)), "name"), schema, "schema_name, name")
+        .map(Some)
 }
 
 /// `LIKE 'pattern'` or `WHERE condition`, and `LIMIT n`, behind a query.
 fn tail(
     p: &mut Parser,
     text: &str,
-    query: &str,
+    (query, name): (&str, &str),
     condition: Option<String>,
     order: &str,
 ) -> Result<String, ParserError> {
     let mut conditions = condition.into_iter().collect::<Vec<_>>();
     if words(p, &["LIKE"]) {
-        conditions.push(format!("name LIKE {}", literal(&string(p)?)));
+        conditions.push(format!("{name} LIKE {}", literal(&string(p)?)));
     } else if words(p, &["WHERE"]) {
         conditions.push(format!("({}\n)", expression(p, text)?));
     }

@@ -1,15 +1,18 @@
 //! One evaluation of an alert.
 //!
 //! 1. `observe` runs its query, and finds each row true or false.
-//! 2. `Standing::advance` takes each instance through the [`machine`]. No data and an error are two instances of their own, so
-//!    that they change the labels of no other.
+//! 2. `AlertStatus::advance` takes each instance through the [`machine`]. An error, no data, and no data for one key are
+//!    *health instances* of their own, so that they change no other instance.
 //! 3. `route` makes notifications of the events, but for those that are silenced or inhibited (`silence`).
 //! 4. The new standing, its history and the notifications are operations of one transaction, with the end of the run.
 
+mod advance;
 pub(crate) mod figure;
+pub(crate) mod incidents;
 pub mod machine;
 pub(crate) mod observe;
 mod route;
+pub(crate) mod schedule;
 pub(crate) mod silence;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,14 +25,13 @@ use sightline_context::digest::identity;
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_storage::catalog::Trigger;
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
-use sightline_types::alert::{Event, Fallback};
+use sightline_types::alert::Event;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 
-use self::machine::{Input, Phase, Rule, State, Step};
+use self::machine::{Phase, Rule, State, Step};
 use self::observe::Observed;
 use crate::outbox::Notification;
 use crate::record::{put_state, state};
@@ -38,8 +40,9 @@ use crate::trigger::Times;
 /// Labels or values by name.
 pub type Fields = serde_json::Map<String, serde_json::Value>;
 
-/// The fingerprints of the two instances that tell of the alert's own health.
+/// The fingerprints of health instances. That of no data for one key is [`KEY_NO_DATA`] and the key's fingerprint.
 const NO_DATA: &str = "nodata";
+const KEY_NO_DATA: &str = "nodata:";
 const ERROR: &str = "error";
 /// What fires is told again so often, unless REPEAT says else: four hours, as Alertmanager does.
 const REPEAT_US: i64 = 4 * 3_600_000_000;
@@ -58,6 +61,9 @@ pub(crate) struct AlertStatus {
     key: Vec<String>,
     /// All that are not ok, by fingerprint.
     pub(crate) instances: BTreeMap<String, Instance>,
+    /// The labels of the keys that had a row in the last evaluation with rows, if a missing key fires.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    expected: BTreeMap<String, Fields>,
 }
 
 /// One key of an alert.
@@ -93,6 +99,8 @@ pub(crate) struct Evaluated {
     pub(crate) wake_at: Option<i64>,
     /// Fingerprints of what has begun to fire.
     pub(crate) fired: BTreeSet<String>,
+    /// How many instances have each event, for the log.
+    pub(crate) events: BTreeMap<Event, usize>,
 }
 
 /// Works out what follows from what the query has answered.
@@ -104,13 +112,16 @@ pub(crate) fn evaluate(
     alert: &Object,
     observed: Result<&Observed, &Error>,
 ) -> Result<Evaluated> {
-    let before = AlertStatus::of(ctx, alert)?;
+    let mut before = AlertStatus::of(ctx, alert)?;
+    let mut ops = Vec::from_iter(incidents::reopen(&ctx.snapshot, alert, &mut before)?);
     let (rule, t) = (rule(alert)?, before.time_after(ctx));
     let mut transitions = before.advance(alert, observed, t)?;
     let begins = |x: &&Transition| x.event == Some(Event::Firing);
     let fired = transitions.iter().filter(begins).map(|x| x.fingerprint.clone()).collect();
     let rows = transitions.iter().filter(|x| x.is_history()).map(|x| x.history_row(alert, t, None)).collect();
-    let mut ops = Vec::from_iter(history::ALERTS.append(&ctx.snapshot, rows)?);
+    ops.extend(history::ALERTS.append(&ctx.snapshot, rows)?);
+    let mut events = BTreeMap::new();
+    transitions.iter().filter_map(|x| x.event).for_each(|event| *events.entry(event).or_default() += 1);
     observed.iter().for_each(|observed| figure::remember(ctx, alert, observed, t));
     ops.extend(route::route(ctx, alert, &mut transitions, t)?);
 
@@ -122,13 +133,15 @@ pub(crate) fn evaluate(
     let recheck = (observed.is_err() || instances.values().any(|i| i.owed)).then_some(t + RECHECK_US);
     // A deadline that has passed without effect must not make it run in a circle.
     let deadline = |i: &Instance| i.phase.deadline(&rule).map(|at| if at > t { at } else { t + RECHECK_US });
-    let wake_at = instances.values().filter_map(deadline).chain(recheck).min();
-    if !instances.is_empty() || !before.instances.is_empty() {
+    let forgetting = instances.iter().filter_map(|(fingerprint, i)| advance::forget_at(alert, fingerprint, i));
+    let wake_at = instances.values().filter_map(deadline).chain(recheck).chain(forgetting.filter(|at| *at > t)).min();
+    let expected = before.expect_keys(alert, observed.ok());
+    if !instances.is_empty() || !before.instances.is_empty() || expected != before.expected {
         let due = Times::of(&alert.def.trigger)?.after(t).or(wake_at);
         let key = observed.map_or(before.key, |observed| observed.key.clone());
-        ops.push(put_state(&ctx.snapshot, alert.def.id, &AlertStatus { at: t, due, key, instances }));
+        ops.push(put_state(&ctx.snapshot, alert.def.id, &AlertStatus { at: t, due, key, instances, expected }));
     }
-    Ok(Evaluated { ops, wake_at, fired })
+    Ok(Evaluated { ops, wake_at, fired, events })
 }
 
 /// Keys that come and go must not let the record grow for ever.
@@ -164,7 +177,7 @@ fn rule(alert: &Object) -> Result<Rule> {
         keep_us: said(&alert.clauses.keep, 0)?,
         repeat_us: said(&alert.clauses.repeat, REPEAT_US)?,
         missing_evals: alert.number("missing_evals").unwrap_or_default(),
-        resolves_missing: alert.says("missing", "resolve"),
+        resolves_missing: advance::missing_policy(alert) == advance::Missing::Resolve,
         resolved_retention_us: alert.duration_us("resolved_retention"),
     })
 }
@@ -192,72 +205,11 @@ impl AlertStatus {
 
     /// `ok`, or what is wrong with the alert itself.
     pub(crate) fn health(&self) -> &'static str {
-        let holds = |name: &&str| self.instances.get(*name).is_some_and(|i| i.phase.state >= State::Pending);
-        let missing = self.instances.values().any(|i| i.phase.fires() && i.phase.missing > 0);
-        [ERROR, NO_DATA].into_iter().find(holds).unwrap_or(if missing { NO_DATA } else { "ok" })
-    }
-
-    /// What becomes of each instance that there is or was.
-    pub(crate) fn advance(
-        &self,
-        alert: &Object,
-        observed: Result<&Observed, &Error>,
-        t: i64,
-    ) -> Result<Vec<Transition>> {
-        let (rule, clauses) = (rule(alert)?, &alert.clauses);
-        let (on_no_data, on_error) = (clauses.on_no_data.unwrap_or_default(), clauses.on_error.unwrap_or_default());
-        let no_data = observed.is_ok_and(|o| o.rows.is_empty()) && clauses.levels.is_some();
-        let absent = match (observed.is_err().then_some(on_error).or(no_data.then_some(on_no_data)), &clauses.levels) {
-            (Some(Fallback::Keep | Fallback::Firing), _) => Input::Unknown,
-            (None, Some(_)) => Input::Missing,
-            (Some(Fallback::Ok), _) | (None, None) => Input::False,
-        };
-        let outage = self.due.is_some_and(|due| t.saturating_sub(due) > alert.duration_us("outage_tolerance"));
-        let follows = matches!(alert.def.trigger, Trigger::Change { .. }) && absent != Input::Unknown;
-        let step = |phase: Phase, input, rule: &Rule| {
-            let phase = if follows { phase.unchanged_until(t) } else { phase };
-            machine::next(if outage { phase.after_outage(t) } else { phase }, input, t, rule)
-        };
-        let mut known = self.instances.clone();
-        let mut all = Vec::new();
-
-        // A statement that is wrong does not get right by waiting.
-        let at_once = observed.is_err_and(|e| e.code().as_str().starts_with("42"));
-        let of_health = Rule { pending_us: if at_once { 0 } else { rule.pending_us }, keep_us: 0, ..rule };
-        for (name, holds, fallback) in [(NO_DATA, no_data, on_no_data), (ERROR, observed.is_err(), on_error)] {
-            let old = known.remove(name).unwrap_or_default();
-            let input = if holds && fallback != Fallback::Ok {
-                Input::True(clauses.severity.unwrap_or_default())
-            } else if name == NO_DATA && observed.is_err() {
-                absent
-            } else {
-                Input::False
-            };
-            let values = observed.err().map(|e| (ERROR.to_string(), e.message().into())).into_iter().collect();
-            let instance = Instance { labels: own_labels(alert), values, informs: fallback != Fallback::Firing, ..old };
-            if holds || instance.phase.state != State::Ok {
-                all.push(Transition::new(
-                    name,
-                    Step { reason: Some(name), ..step(instance.phase, input, &of_health) },
-                    instance,
-                ));
-            }
-        }
-        for (fingerprint, row) in observed.iter().flat_map(|observed| &observed.rows) {
-            let old = known.remove(fingerprint).unwrap_or_default();
-            let stepped = step(old.phase, row.severity.map_or(Input::False, Input::True), &rule);
-            all.push(Transition::new(
-                fingerprint,
-                stepped,
-                Instance { labels: row.labels.clone(), values: row.values.clone(), ..old },
-            ));
-        }
-        let rekeyed = observed.is_ok_and(|observed| observed.key != self.key);
-        for (fingerprint, old) in known {
-            let stepped = if rekeyed { machine::orphaned(old.phase, t) } else { step(old.phase, absent, &rule) };
-            all.push(Transition::new(&fingerprint, stepped, old));
-        }
-        Ok(all)
+        let active = self.instances.iter().filter(|(_, i)| i.phase.state >= State::Pending);
+        let causes = active.filter_map(|(fingerprint, i)| {
+            health_of(fingerprint).or((i.phase.fires() && i.phase.missing > 0).then_some(NO_DATA))
+        });
+        causes.max_by_key(|cause| *cause == ERROR).unwrap_or("ok")
     }
 }
 
@@ -265,7 +217,7 @@ impl Transition {
     fn new(fingerprint: &str, Step { phase, event, reason }: Step, old: Instance) -> Transition {
         let event = match event {
             Some(Event::Firing) => Some(onset(fingerprint)),
-            other => other.filter(|_| !old.informs),
+            other => other.filter(|event| !old.informs || *event == Event::Resolved),
         };
         let (from, ack) = (old.phase, old.ack.clone().filter(|_| phase.acked_until.is_some()));
         let instance = Instance { phase, ack, told: old.told && from.fires(), owed: old.owed && phase.fires(), ..old };
@@ -302,12 +254,17 @@ impl Transition {
     }
 }
 
+/// `nodata` or `error` for a health instance.
+pub(crate) fn health_of(fingerprint: &str) -> Option<&'static str> {
+    [NO_DATA, ERROR].into_iter().find(|cause| fingerprint.split(':').next() == Some(cause))
+}
+
 /// The event by which an instance begins to fire.
 fn onset(fingerprint: &str) -> Event {
-    match fingerprint {
-        NO_DATA => Event::NoData,
-        ERROR => Event::Error,
-        _ => Event::Firing,
+    match health_of(fingerprint) {
+        Some(NO_DATA) => Event::NoData,
+        Some(_) => Event::Error,
+        None => Event::Firing,
     }
 }
 

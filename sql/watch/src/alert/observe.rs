@@ -1,6 +1,7 @@
 //! Runs the query of an alert, and reads its rows as labels, values and a verdict.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
@@ -10,16 +11,21 @@ use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::{ALERT_ROWS, TransientRelation};
 use sightline_plan::{Planned, plan_query, run};
-use sightline_syntax::parser;
-use sightline_types::alert::Severity;
+use sightline_syntax::words::fold;
+use sightline_syntax::{parser, walk};
 use sightline_types::codec::{Cells, Style};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
+use sqlparser::ast::Expr;
 
+use super::machine::Input;
 use super::{Fields, own_labels};
 
 /// Without KEYED BY columns whose names begin so are the key, as in GreptimeDB.
 const LABEL: &str = "label_";
+
+const UNKNOWN_LEVEL: &str = "-1";
 
 /// The most bytes of all rows as text: instances are in memory, and written by each evaluation.
 const BYTES_MAX: usize = 4 << 20;
@@ -33,6 +39,8 @@ pub(crate) struct Observed {
     /// By fingerprint.
     pub(super) rows: BTreeMap<String, Row>,
     columns: Vec<Column>,
+    /// For each WHEN, the columns in which a NaN means no data.
+    compared: Vec<Vec<usize>>,
     /// Each row as it came, with its fingerprint.
     raw: Vec<(String, RecordBatch)>,
 }
@@ -41,16 +49,33 @@ pub(crate) struct Observed {
 pub(super) struct Row {
     pub(super) labels: Fields,
     pub(super) values: Fields,
-    /// None if no WHEN is true.
-    pub(super) severity: Option<Severity>,
+    /// Unknown if no WHEN is true and one is NULL, or compares a NaN.
+    pub(super) input: Input,
 }
 
-/// The query; with WHEN clauses it has one more column, the number of the first that is true.
+/// The query; with WHEN clauses it has one more column, the number of the first that is true, or else [`UNKNOWN_LEVEL`] if one is NULL.
 pub(crate) fn query(ctx: &QueryContext, alert: &Object) -> Result<String> {
     let query = alert.query(&ctx.snapshot.catalog)?.unwrap_or_default();
     let Some(levels) = &alert.clauses.levels else { return Ok(query) };
     let arms = levels.iter().enumerate().map(|(n, (condition, _))| format!("WHEN ({condition}\n) THEN {n} "));
-    Ok(format!("SELECT *, CASE {}END AS \"\u{2}level\" FROM ({query}\n) AS alert", arms.collect::<String>()))
+    let unknown =
+        levels.iter().map(|(condition, _)| format!("WHEN (({condition}\n)::boolean) IS NULL THEN {UNKNOWN_LEVEL} "));
+    Ok(format!(
+        "SELECT *, CASE {}END AS \"\u{2}level\" FROM ({query}\n) AS alert",
+        arms.chain(unknown).collect::<String>()
+    ))
+}
+
+/// The columns that a condition names, unless it tests for NaN itself.
+fn find_compared(condition: &str, columns: &[Column]) -> Result<Vec<usize>> {
+    let mut found = Vec::new();
+    let _: ControlFlow<()> = walk::expressions(&parser::parse_expr(condition)?, |expr| {
+        if let Expr::Identifier(name) = expr {
+            found.extend(columns.iter().position(|column| column.name == fold(name) && column.ty != SqlType::Text));
+        }
+        ControlFlow::Continue(())
+    });
+    Ok(if condition.to_ascii_lowercase().contains("'nan'") { Vec::new() } else { found })
 }
 
 impl Observed {
@@ -72,7 +97,9 @@ impl Observed {
             )
             .hint(format!("The query has {}.", names().cloned().collect::<Vec<_>>().join(", "))));
         }
-        Ok((Observed { key, rows: BTreeMap::new(), columns, raw: Vec::new() }, planned))
+        let conditions = alert.clauses.levels.iter().flatten();
+        let compared = conditions.map(|(condition, _)| find_compared(condition, &columns)).collect::<Result<_>>()?;
+        Ok((Observed { key, rows: BTreeMap::new(), columns, compared, raw: Vec::new() }, planned))
     }
 
     /// Runs the query.
@@ -120,13 +147,16 @@ impl Observed {
 
     /// A row of these values in JSON, and its fingerprint, which hangs on the alert's OID and the key alone.
     fn row(&self, alert: &Object, texts: &[String]) -> (String, Row) {
-        let severity = match &alert.clauses.levels {
-            Some(levels) => {
-                texts.last().and_then(|n| levels.get(n.parse::<usize>().ok()?)).map(|(_, severity)| *severity)
-            }
-            None => Some(alert.clauses.severity.unwrap_or_default()),
+        let has_nan = |columns: &Vec<usize>| columns.iter().any(|column| texts[*column].trim_matches('"') == "NaN");
+        let level = texts.last().map_or("", String::as_str);
+        let input = match (&alert.clauses.levels, level.parse::<usize>()) {
+            (None, _) => Input::True(alert.clauses.severity.unwrap_or_default()),
+            (Some(_), Ok(n)) if has_nan(&self.compared[n]) => Input::Unknown,
+            (Some(levels), Ok(n)) => Input::True(levels[n].1),
+            (Some(_), Err(_)) if level == UNKNOWN_LEVEL || self.compared.iter().any(has_nan) => Input::Unknown,
+            (Some(_), Err(_)) => Input::False,
         };
-        let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), severity }, BTreeMap::new());
+        let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), input }, BTreeMap::new());
         for (Column { name, .. }, text) in self.columns.iter().zip(texts) {
             // A number beyond a double stays a text; so does what is nested too deep to be read again inside of a record.
             let flat = text.matches(['[', '{']).count() < 100 || text.starts_with('"');
@@ -147,6 +177,11 @@ impl Observed {
         (identity(&(alert.def.id.0, key)), row)
     }
 
+    /// Whether there is nothing to judge at all. A keyed row that cannot be judged is no data for its key only.
+    pub(super) fn is_empty(&self) -> bool {
+        self.rows.values().all(|row| self.key.is_empty() && row.input == Input::Unknown)
+    }
+
     /// The names of the labels that its instances have.
     pub(crate) fn labels(&self, alert: &Object) -> Vec<String> {
         self.key
@@ -154,6 +189,10 @@ impl Observed {
             .map(|name| label(alert, name).to_string())
             .chain(own_labels(alert).into_iter().map(|(name, _)| name))
             .collect()
+    }
+
+    pub(crate) fn is_keyed(&self) -> bool {
+        !self.key.is_empty()
     }
 
     /// How many rows were read.

@@ -1,5 +1,6 @@
 //! What only alerts have: checks of their clauses, DRY RUN, ACKNOWLEDGE, SILENCE, and packs of them.
 
+use datafusion::logical_expr::LogicalPlan;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -46,7 +47,25 @@ pub(super) fn check(session: &mut Session, ctx: &QueryContext, alert: &Object) -
         return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "ON NO DATA needs WHEN … THEN")
             .detail("Without it no rows mean that all is well."));
     }
-    let (observed, _) = Observed::planned(&as_owner(ctx, &alert.def)?, alert)?;
+    if alert.says("missing", "fire") && c.levels.is_none() {
+        return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "missing = 'fire' needs WHEN")
+            .detail("Without WHEN, a key without a row is healthy."));
+    }
+    let (observed, planned) = Observed::planned(&as_owner(ctx, &alert.def)?, alert)?;
+    let problem = match (is_grouped(&planned.plan), &c.levels) {
+        (Some(false), None) => Some((
+            "the query of the alert always returns one row, so the alert always fires",
+            "Add a condition, as in WHEN count > 0, or a HAVING clause.",
+        )),
+        (Some(true), Some(_)) if !observed.is_keyed() => Some((
+            "the query of the alert has GROUP BY, and the alert fails if it returns more than one row",
+            "Name the grouping columns in KEYED BY.",
+        )),
+        _ => None,
+    };
+    if let Some((text, hint)) = problem {
+        session.notice(Notice { hint: Some(hint.to_string()), ..Notice::warning(SqlState::new("01000"), text) });
+    }
     let labels = observed.labels(alert);
     let mut named = c.group.iter().flat_map(|(by, _)| by).chain(c.inhibited.iter().flat_map(|(_, equal)| equal));
     named.find(|name| !labels.contains(name)).map_or(Ok(()), |name| Err(no_label(name, &labels)))?;
@@ -72,6 +91,19 @@ pub(super) fn check(session: &mut Session, ctx: &QueryContext, alert: &Object) -
     Ok(())
 }
 
+/// Whether the rows of a query are groups (true) or the one row of an aggregate without GROUP BY (false); none if neither is certain.
+fn is_grouped(plan: &LogicalPlan) -> Option<bool> {
+    match plan {
+        LogicalPlan::Aggregate(aggregate) => Some(!aggregate.group_expr.is_empty()),
+        LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Window(_) => {
+            is_grouped(plan.inputs()[0])
+        }
+        LogicalPlan::Sort(sort) if sort.fetch.is_none() => is_grouped(&sort.input),
+        LogicalPlan::Filter(filter) => is_grouped(&filter.input).filter(|grouped| *grouped),
+        _ => None,
+    }
+}
+
 /// The longest `x > now() - interval '…'` of a query, in microseconds.
 fn look_back(query: &str) -> Result<Option<i64>> {
     let mut longest = None;
@@ -89,7 +121,7 @@ fn look_back(query: &str) -> Result<Option<i64>> {
 }
 
 /// A duration of a second or more, in microseconds.
-fn lasting(text: &str) -> Result<i64> {
+pub(super) fn lasting(text: &str) -> Result<i64> {
     let short = || {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid duration \"{text}\""))
             .detail("It must be a second at least.")

@@ -1,6 +1,7 @@
 //! `cron.job` and `cron.job_run_details`: schedules with pg_cron's names (<https://github.com/citusdata/pg_cron>), for tools that look
 //! there.
 
+use crate::pg_cron;
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
@@ -21,7 +22,7 @@ pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<Rec
     let mut rows = Rows::new(relation, names);
     for (def, _) in visible(ctx) {
         let schedule = match &def.trigger {
-            Trigger::Cron { expression, .. } => expression.clone(),
+            Trigger::Cron { expression, .. } => pg_cron::show_expression(expression),
             Trigger::Every(_) | Trigger::At(_) | Trigger::After { .. } | Trigger::Change { .. } | Trigger::Manual => {
                 trigger_shown(ctx, &def.trigger)
             }
@@ -33,7 +34,7 @@ pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<Rec
             (&ctx.identity.tenant_name).into(),
             objects::role_name(ctx, def.owner.0).into_owned().into(),
             def.paused.is_none().into(),
-            (&def.name).into(),
+            pg_cron::job_name(def).into(),
         ]);
     }
     rows.finish()

@@ -9,7 +9,7 @@ use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::ObjectDef;
-use sightline_storage::jobs::{Job, RunStatus};
+use sightline_storage::jobs::{Job, Run, RunStatus};
 use sightline_types::alert::name_of;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
@@ -20,7 +20,7 @@ use crate::statement::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP, trigger_shown};
 pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv\tschedule_id:oid schema_name:name name:name trigger:text time_zone:text command:text \
      condition:text owner:name state:text paused_reason:text next_run_at:timestamptz last_run_at:timestamptz \
      last_status:text consecutive_failures:int8 on_overlap:text catch_up:text catch_up_window:interval jitter:interval \
-     timeout:interval retries:int8 definition_version:int8 created_at:timestamptz comment:text";
+     timeout:interval retries:int8 definition_version:int8 created_at:timestamptz comment:text last_error:text";
 
 /// The schedules that the session may see, and their runs.
 pub(super) fn visible(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<ObjectDef>, Option<&Arc<Job>>)> {
@@ -54,12 +54,17 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "definition_version",
             "created_at",
             "comment",
+            "last_error",
         ],
     );
     for (def, job) in visible(ctx) {
         let next = next_run(def, job.map(Arc::as_ref));
         // Runs that began: others did not take place.
         let last = job.and_then(|job| job.runs.values().rev().find(|run| run.started_at.is_some()));
+        // It stays visible while the next run is in progress.
+        let has_outcome =
+            |run: &&Arc<Run>| run.status == RunStatus::Succeeded || run.status.is_failure() || run.sqlstate.is_some();
+        let ended = job.and_then(|job| job.runs.values().rev().find(has_outcome));
         let running = job.is_some_and(|job| job.live().any(|run| run.status == RunStatus::Running));
         let state = match &def.paused {
             Some(_) => "paused",
@@ -90,6 +95,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             def.version.into(),
             def.created_at.into(),
             def.comment.clone().into(),
+            ended.and_then(|run| run.message.clone()).into(),
         ]);
     }
     rows.finish()

@@ -234,14 +234,27 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
     if kind == ObjectKind::Chart && p.peek_token_ref().token == Token::LParen {
         all.parameters = Some(list(p, |p| parameter(p, text))?);
     }
+    // The WHEN clauses without THEN; they take the alert's SEVERITY, which may follow them.
+    let mut without_then = Vec::new();
     loop {
         let first = p.peek_token();
+        if kind == ObjectKind::Alert && phrase(p, "WHEN") {
+            let (levels, condition) = (all.levels.get_or_insert_default(), expression(p, text)?);
+            let severity = behind(p, "THEN", |p| named(p, &Severity::NAMES))?;
+            without_then.extend(severity.is_none().then_some(levels.len()));
+            levels.push((condition, severity.unwrap_or_default()));
+            continue;
+        }
         match clause(p, kind, text, &mut all)? {
             Some(true) => return p.expected("each clause once", first),
             Some(false) => {}
-            None => return Ok(all),
+            None => break,
         }
     }
+    if let (Some(levels), Some(severity)) = (&mut all.levels, all.severity) {
+        without_then.into_iter().for_each(|level| levels[level].1 = severity);
+    }
+    Ok(all)
 }
 
 /// Reads a clause if one follows, and answers whether it had been said before.
@@ -288,22 +301,16 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         Template if phrase(p, "BODY") => set(&mut c.body, string(p)?),
         Schedule if phrase(p, "WHEN") => set(&mut c.condition, expression(p, text)?),
         Schedule | Alert if phrase(p, "DO") => set(&mut c.command, command(p, text)?),
-        Alert if phrase(p, "WHEN") => {
-            let condition = expression(p, text)?;
-            expect(p, "THEN")?;
-            c.levels.get_or_insert_default().push((condition, named(p, &Severity::NAMES)?));
-            false
-        }
         Alert if phrase(p, "KEYED BY") => set(&mut c.key, list(p, name)?),
-        Alert if phrase(p, "SEVERITY") => set(&mut c.severity, named(p, &Severity::NAMES)?),
+        Alert | Schedule if phrase(p, "SEVERITY") => set(&mut c.severity, named(p, &Severity::NAMES)?),
         Alert if phrase(p, "FOR") => set(&mut c.pending, duration(p)?),
         Alert if phrase(p, "KEEP FIRING FOR") => set(&mut c.keep, duration(p)?),
         Alert if phrase(p, "ON NO DATA") => set(&mut c.on_no_data, named(p, &Fallback::NAMES)?),
         Alert if phrase(p, "ON ERROR") => set(&mut c.on_error, named(p, &Fallback::NAMES)?),
-        Alert if phrase(p, "LABELS") => set(&mut c.labels, pairs(p, plain_value)?),
-        Alert if phrase(p, "ANNOTATIONS") => set(&mut c.annotations, pairs(p, plain_value)?),
-        Alert if phrase(p, "NOTIFY") => set(&mut c.notify, p.parse_comma_separated(route)?),
-        Alert if phrase(p, "REPEAT EVERY") => set(&mut c.repeat, duration(p)?),
+        Alert | Schedule if phrase(p, "LABELS") => set(&mut c.labels, pairs(p, plain_value)?),
+        Alert | Schedule if phrase(p, "ANNOTATIONS") => set(&mut c.annotations, pairs(p, plain_value)?),
+        Alert | Schedule if phrase(p, "NOTIFY") => set(&mut c.notify, p.parse_comma_separated(route)?),
+        Alert | Schedule if phrase(p, "REPEAT EVERY") => set(&mut c.repeat, duration(p)?),
         Alert if phrase(p, "GROUP BY") => set(&mut c.group, (list(p, name)?, behind(p, "WAIT", duration)?)),
         Alert if phrase(p, "INHIBITED BY") => {
             let by = p.parse_comma_separated(reference)?;
