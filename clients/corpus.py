@@ -28,6 +28,8 @@ OWN = {
     # Settings of ours.
     *("chart.output", "memory_limit", "statement_memory_limit", "tenant_memory_limit"),
 }
+# Tools show users what these views list, so there the schemas `sys` and `cron` count as a difference.
+LISTING = re.compile(r"\b(from|join)\s+(information_schema\.|(pg_catalog\.)?pg_views\b)", re.I)
 # An OID of something in a schema that only one has.
 OF_OWN = re.compile(r"class (sys|cron|pg_toast)\.")
 # Without it, or with fewer rows than there are, the order is the server's own; so it is by OIDs, which tell what was made first.
@@ -232,6 +234,7 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
         return None
     names = [n for n, _ in a.columns] or ["copied"] * 100
     gathered = [] if re.search(r"\border\s+by\b.*\)", sql, re.I | re.S) else GATHERED.findall(sql)
+    own = OWN - {"sys", "cron"} if LISTING.search(sql) else OWN
     def rows(result, server):
         for row in result.rows:
             cells = [("(varies)" if v and masked(n) else server.named(v)) for n, v in zip(names, row)]
@@ -240,7 +243,7 @@ def compare_rows(sql, a, b, postgres, sightline, masked):
             cells = [str(items) if cell and n in gathered else cell for n, cell in zip(names, cells)]
             # The OIDs of the catalog's own TOAST tables are too short to be told from numbers elsewhere.
             owners = [server.names.get(int(v)) for n, v in zip(names, row) if n == "attrelid" and v and v.isdigit()]
-            if not any(cell in OWN or cell and OF_OWN.match(cell) for cell in cells + owners):
+            if not any(cell in own or cell and OF_OWN.match(cell) for cell in cells + owners):
                 yield tuple(cells)
     theirs, ours = list(rows(a, postgres)), list(rows(b, sightline))
     if theirs == ours:

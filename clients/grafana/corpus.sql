@@ -11,7 +11,7 @@ SELECT current_setting('server_version_num')::int/100 AS version
 SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'
 --- simple
 SELECT quote_ident(schema_name) AS "schema" FROM information_schema.schemata
-WHERE schema_name NOT IN ('information_schema', 'pg_catalog', 'pg_toast', 'sys') ORDER BY 1
+WHERE schema_name NOT IN ('information_schema', 'pg_catalog', 'pg_toast') ORDER BY 1
 --- simple
 SELECT quote_ident(table_name) AS "table" FROM information_schema.tables
 WHERE quote_ident(table_schema) NOT IN ('information_schema', 'pg_catalog', '_timescaledb_cache', '_timescaledb_catalog', '_timescaledb_internal', '_timescaledb_config', 'timescaledb_information')
@@ -37,7 +37,7 @@ SELECT CASE
     ELSE quote_ident(table_schema) || '.' || quote_ident(table_name)
   END AS "table"
 FROM information_schema.tables
-WHERE quote_ident(table_schema) NOT IN ('information_schema', 'pg_catalog', 'sys', '_timescaledb_cache')
+WHERE quote_ident(table_schema) NOT IN ('information_schema', 'pg_catalog', '_timescaledb_cache')
 ORDER BY CASE WHEN quote_ident(table_schema) IN (
     SELECT CASE WHEN trim(s[i]) = '"$user"' THEN user ELSE trim(s[i]) END
     FROM generate_series(

@@ -35,7 +35,7 @@ WITH table_privileges AS (
     UNION
     SELECT schemaname, matviewname AS objectname FROM pg_catalog.pg_matviews
   ) t
-  WHERE t.schemaname !~ '^pg_' AND t.schemaname <> 'information_schema' AND t.schemaname <> 'sys'
+  WHERE t.schemaname !~ '^pg_' AND t.schemaname <> 'information_schema'
     AND pg_catalog.has_schema_privilege(current_user, t.schemaname, 'usage')
 )
 SELECT t.* FROM table_privileges AS t ORDER BY 2, 3

@@ -4,10 +4,12 @@ mod array_agg;
 pub mod collected;
 mod every;
 mod extreme;
+mod first_last;
 mod hypothetical;
 mod interval;
 mod ordered_set;
 mod single_value;
+pub mod size;
 pub(crate) mod statistics;
 pub mod string_agg;
 mod sum_in_order;
@@ -32,6 +34,7 @@ pub fn targets(function: &AggregateUDF, given: &[DataType]) -> Option<Vec<DataTy
 
 pub(crate) fn all() -> Vec<Arc<AggregateUDF>> {
     let mut all = vec![every::every(), array_agg_of_arrays(), single_value(), sum_real()];
+    all.extend(first_last::all());
     all.extend(statistics::all());
     all.extend(ordered_set::all());
     all.extend(hypothetical::all());

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, PrimitiveArray};
+use arrow::array::{Array, ArrayRef, PrimitiveArray, TimestampMicrosecondArray};
 use arrow::datatypes::{
     DataType, Date32Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, TimestampMicrosecondType,
 };
 use datafusion_common::Result;
 use sightline_types::civil::{DAY_US, civil_from_days, days_from_civil};
-use sightline_types::zone::is_infinite;
+use sightline_types::zone::{Zone, is_infinite};
 
 use super::shift::{in_range, shift};
 use crate::error::refuse;
@@ -23,15 +23,21 @@ const N: Type = Type::Int8;
 
 pub(super) const FUNCTION: Function = Function::new(
     "time_bucket",
-    "The start of the bucket that a time falls into; buckets are counted from an origin, or moved by an offset.",
+    "The start of the bucket that contains a time. A time zone, an origin or an offset aligns the buckets.",
     &[
         Form::new(&[I, T], T, times),
         Form::new(&[I, Z], Z, moments),
         Form::new(&[I, D], D, dates),
+        // As in PostgreSQL, a third argument of unknown type is text, so this form comes first.
+        Form::new(&[I, Z, Type::Text], Z, zoned),
+        Form::new(&[I, Z, Type::Text, Z], Z, zoned),
+        Form::new(&[I, Z, Type::Text, Z, I], Z, zoned),
         Form::new(&[I, T, T], T, times),
         Form::new(&[I, Z, Z], Z, moments),
+        Form::new(&[I, D, D], D, dates),
         Form::new(&[I, T, I], T, times),
         Form::new(&[I, Z, I], Z, moments),
+        Form::new(&[I, D, I], D, dates),
         Form::new(&[N, N], N, numbers),
         Form::new(&[N, N, N], N, numbers),
     ],
@@ -52,30 +58,79 @@ fn moments(call: &Call) -> Result<ArrayRef> {
 fn starts(call: &Call) -> Result<PrimitiveArray<TimestampMicrosecondType>> {
     let widths = call.primitive::<IntervalMonthDayNanoType>(0);
     let times = call.primitive::<TimestampMicrosecondType>(1);
-    let offsets = call.args.get(2).is_some_and(|a| matches!(a.data_type(), DataType::Interval(_)));
-    call.map(|row| {
-        let (width, time) = (widths.value(row), times.value(row));
-        if offsets {
-            let by = call.primitive::<IntervalMonthDayNanoType>(2).value(row);
-            let Some(moved) = shift(None, time, by, -1) else { return out_of_range() };
-            return match shift(None, start(width, moved, None)?, by, 1) {
-                Some(start) => Ok(Some(start)),
-                None => out_of_range(),
-            };
+    call.map(|row| align(widths.value(row), times.value(row), Alignment::read(call, 2, row)?).map(Some))
+}
+
+/// Buckets of the wall clock in a time zone. A NULL origin or offset means the default.
+fn zoned(call: &Call) -> Result<ArrayRef> {
+    let widths = call.primitive::<IntervalMonthDayNanoType>(0);
+    let (times, names) = (call.primitive::<TimestampMicrosecondType>(1), call.text(2));
+    let mut cached: Option<(&str, Zone)> = None;
+    let start_of = |row| {
+        if widths.is_null(row) || times.is_null(row) || names.is_null(row) {
+            return Ok(None);
         }
-        let origin = call.args.get(2).map(|_| call.primitive::<TimestampMicrosecondType>(2).value(row));
-        start(width, time, origin).map(Some)
-    })
+        let (name, time) = (names.value(row), times.value(row));
+        let zone = match cached {
+            Some((known, zone)) if known == name => zone,
+            _ => cached.insert((name, Zone::of_operator(name)?)).1,
+        };
+        let mut alignment = Alignment::read(call, 3, row)?;
+        alignment.origin = alignment.origin.map(|origin| zone.local(origin)).transpose()?;
+        let local = zone.local(time)?;
+        let local_start = align(widths.value(row), local, alignment)?;
+        let start = zone.moment(local_start)?;
+        // An hour that occurs twice is read as the later one, but a bucket cannot start after its row.
+        Ok(Some(if start > time { time - (local - local_start) } else { start }))
+    };
+    let starts = (0..call.rows).map(start_of).collect::<Result<TimestampMicrosecondArray>>()?;
+    Ok(Arc::new(starts.with_timezone("UTC")))
 }
 
 fn dates(call: &Call) -> Result<ArrayRef> {
     let widths = call.primitive::<IntervalMonthDayNanoType>(0);
     let days = call.primitive::<Date32Type>(1);
     let start_of = |row| {
-        let start = start(widths.value(row), i64::from(days.value(row)) * DAY_US, None)?;
+        let day = days.value(row);
+        if day == i32::MIN || day == i32::MAX {
+            return Ok(Some(day));
+        }
+        let start = align(widths.value(row), midnight(day)?, Alignment::read(call, 2, row)?)?;
         Ok(i32::try_from(start.div_euclid(DAY_US)).ok())
     };
     Ok(Arc::new(call.map::<Date32Type>(start_of)?))
+}
+
+fn midnight(day: i32) -> Result<i64> {
+    i64::from(day).checked_mul(DAY_US).map_or_else(out_of_range, Ok)
+}
+
+/// The optional arguments that position the buckets.
+#[derive(Clone, Copy, Default)]
+struct Alignment {
+    origin: Option<i64>,
+    offset: Option<IntervalMonthDayNano>,
+}
+
+impl Alignment {
+    /// Reads the arguments from `first` on. Their types say which is which.
+    fn read(call: &Call, first: usize, row: usize) -> Result<Alignment> {
+        let mut found = Alignment::default();
+        for n in (first..call.args.len()).filter(|n| call.args[*n].is_valid(row)) {
+            match call.args[n].data_type() {
+                DataType::Interval(_) => found.offset = Some(call.primitive::<IntervalMonthDayNanoType>(n).value(row)),
+                DataType::Date32 => found.origin = Some(midnight(call.primitive::<Date32Type>(n).value(row))?),
+                _ => found.origin = Some(call.primitive::<TimestampMicrosecondType>(n).value(row)),
+            }
+        }
+        if found.origin.is_some_and(is_infinite) { out_of_range() } else { Ok(found) }
+    }
+}
+
+fn align(width: IntervalMonthDayNano, time: i64, Alignment { origin, offset }: Alignment) -> Result<i64> {
+    let Some(offset) = offset else { return start(width, time, origin) };
+    let Some(moved) = shift(None, time, offset, -1) else { return out_of_range() };
+    shift(None, start(width, moved, origin)?, offset, 1).map_or_else(out_of_range, Ok)
 }
 
 fn numbers(call: &Call) -> Result<ArrayRef> {

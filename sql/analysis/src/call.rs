@@ -9,6 +9,7 @@ use datafusion::sql::sqlparser::ast::{
     ObjectName, Spanned, WindowType,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
+use sightline_context::error::replacement_hint;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -18,7 +19,7 @@ use crate::types::{Context, INTEGER, OPEN, RECORD, TEXT, Ty, UNKNOWN, can_cast, 
 use crate::{Analysis, Clause};
 
 /// The hints for a function that there is not.
-const NO_FUNCTION: &str =
+pub(crate) const NO_FUNCTION: &str =
     "No function matches the given name and argument types. You might need to add explicit type casts.";
 const NO_AGGREGATE: &str = "No aggregate function matches the given name and argument types. Perhaps you misplaced \
                             ORDER BY; ORDER BY must appear after all regular arguments of the aggregate.";
@@ -68,6 +69,10 @@ impl<'a> Analysis<'a> {
             return Err(sightline_context::chart_call::usage(function));
         }
         let name = folded(&f.name);
+        if let Some(hint) = replacement_hint(&name) {
+            let message = format!("function {name} does not exist");
+            return Err(self.error(SqlState::UNDEFINED_FUNCTION, message, f.name.span().start).hint(hint));
+        }
         let list = match &f.args {
             FunctionArguments::List(list) => list,
             FunctionArguments::Subquery(query) => return self.array_of_query(f, query),
@@ -147,7 +152,8 @@ impl<'a> Analysis<'a> {
         }
         let kinds = functions(name.strip_prefix("pg_catalog.").unwrap_or(&name));
         let own = OWN.contains(&name) && kinds.is_empty();
-        let collects = f.over.is_some() || kinds.iter().any(|k| k.kind != Kind::Plain);
+        let picks_by_time = matches!(name.as_str(), "first" | "last");
+        let collects = picks_by_time || f.over.is_some() || kinds.iter().any(|k| k.kind != Kind::Plain);
         let level = self.scopes.len() - 1;
         if collects {
             self.around.push(Around { scope: level, ..Around::default() });
@@ -165,6 +171,18 @@ impl<'a> Analysis<'a> {
                 outer.aggregates.extend(&around.aggregates);
                 outer.window = outer.window.or(around.window);
             }
+        }
+        if picks_by_time {
+            let at = f.name.span().start;
+            let (&[value, _], false) = (&values[..], strange || !f.within_group.is_empty()) else {
+                let hint = format!("Use {name}(value, time).");
+                return Err(self.no_function(&name, &values, &hint, at));
+            };
+            match f.over {
+                Some(_) => self.window_may_stand(around.unwrap_or_default(), at)?,
+                None => self.aggregate_may_stand(expr, around.unwrap_or_default(), at)?,
+            }
+            return Ok(if value.ty == UNKNOWN { TEXT } else { value.ty });
         }
         if own || strange || elsewhere(&f.name) {
             return Ok(OPEN);
@@ -542,6 +560,12 @@ impl<'a> Analysis<'a> {
 fn folded(name: &ObjectName) -> String {
     let part = |p: &ast::ObjectNamePart| p.as_ident().map(fold).unwrap_or_default();
     name.0.iter().map(part).collect::<Vec<_>>().join(".")
+}
+
+/// Whether a function of this name may exist.
+pub(crate) fn is_known(name: &ObjectName) -> bool {
+    let bare = name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
+    OWN.contains(&bare) || !functions(&bare).is_empty() || elsewhere(name)
 }
 
 /// Functions of schemas that are not looked at here.

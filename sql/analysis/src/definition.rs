@@ -45,7 +45,8 @@ impl<'a> Analysis<'a> {
                 }
             }
         }
-        self.scope().tables.push(Named { name, columns, open: false }.table());
+        // The columns of LIKE are looked up when the table is created.
+        self.scope().tables.push(Named { name, columns, open: !table.likes.is_empty() }.table());
         for option in table.columns.iter().flat_map(|c| &c.options) {
             match &option.option {
                 ColumnOption::Check(check) => {

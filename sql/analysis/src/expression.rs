@@ -107,6 +107,7 @@ impl<'a> Analysis<'a> {
                     return Err(self.no_column(parts[0].span.start));
                 }
                 let meant = self.qualified(parts)?;
+                self.track_name(&parts[parts.len() - 1], meant, true);
                 self.found(expr, meant)
             }
             Expr::CompoundFieldAccess { root, access_chain } => self.access(expr, root, access_chain)?,
@@ -336,6 +337,7 @@ impl<'a> Analysis<'a> {
             return Err(self.no_column(ident.span.start));
         }
         let meant = self.column(&name, ident.span.start)?;
+        self.track_name(ident, meant, false);
         Ok(self.found(expr, meant))
     }
 
@@ -375,6 +377,7 @@ impl<'a> Analysis<'a> {
                     self.meanings.borrow_mut().rows.insert(table.span.start);
                 }
                 let meant = self.qualified(&[table.clone(), field.clone()])?;
+                self.track_name(field, meant, true);
                 (self.found(column, meant), rest)
             }
             _ => (self.type_of(root)?, chain),

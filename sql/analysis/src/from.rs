@@ -7,6 +7,7 @@ use datafusion::sql::sqlparser::ast::{
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_context::catalog::object_view;
 use sightline_context::chart_call;
+use sightline_context::error::replacement_hint;
 use sightline_context::query::Relation;
 use sightline_context::resolve::resolve_read;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
@@ -14,6 +15,7 @@ use sightline_syntax::parser::clause::joins;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
+use crate::call::{NO_FUNCTION, is_known};
 use crate::expression::Value;
 use crate::scope::{Column, Named, Table, open_column};
 use crate::types::{self, OPEN, Ty, can_cast, common_type, of_sql, shown};
@@ -88,6 +90,7 @@ impl<'a> Analysis<'a> {
             table.lateral = lateral;
         }
         let end = self.scope().tables.len();
+        self.track_join(start, constraint);
         match constraint {
             Some(JoinConstraint::On(condition)) => {
                 let hidden = self.only(start..end);
@@ -440,6 +443,13 @@ impl<'a> Analysis<'a> {
             })
             .collect::<Option<Vec<&'a Expr>>>();
         let bare = name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
+        if let Some(hint) = replacement_hint(&bare) {
+            let message = format!("function {bare} does not exist");
+            return Err(self.error(SqlState::UNDEFINED_FUNCTION, message, name.span().start).hint(hint));
+        }
+        if self.column_uses.is_some() && sightline_context::registry::find_macro(name).is_some() {
+            self.lateral(true, |a| arguments.iter().flatten().try_for_each(|e| a.expression(e).map(drop)))?;
+        }
         let ty = match arguments {
             _ if sightline_syntax::file_call::reads_files(name)
                 || sightline_context::registry::find_macro(name).is_some() =>
@@ -452,6 +462,10 @@ impl<'a> Analysis<'a> {
                     a.called(name, &values, false).map(|chosen| chosen.map_or(OPEN, |c| c.result))
                 })
             })?,
+            None if !is_known(name) => {
+                let message = format!("function {bare} does not exist");
+                return Err(self.error(SqlState::UNDEFINED_FUNCTION, message, name.span().start).hint(NO_FUNCTION));
+            }
             None => OPEN,
         };
         let called = alias.map_or_else(|| bare.clone(), |a| fold(&a.name));
@@ -483,6 +497,7 @@ impl<'a> Analysis<'a> {
         if let Some(FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Subquery(query)))) = args.first() {
             self.lateral(true, |a| a.query(query))?;
         }
+        args.iter().skip(1).for_each(|argument| self.track_chart_argument(argument));
         let columns = object_view::chart_columns(function == chart_call::LINES);
         let columns = columns.iter().map(|(name, ty)| Column { name: (*name).to_string(), ty: of_sql(ty) }).collect();
         self.aliased(Table { columns, open: false, ..Named::unknown(function.to_string()).table() }, alias)
@@ -491,6 +506,7 @@ impl<'a> Analysis<'a> {
     /// Gives a table its alias.
     fn aliased(&mut self, mut table: Table, alias: Option<&'a TableAlias>) -> Result<()> {
         if let Some(alias) = alias {
+            self.track_alias(&table, alias);
             table.name = fold(&alias.name);
             let given = alias.columns.len();
             if given > table.columns.len() && !table.open {

@@ -17,6 +17,7 @@
 
 mod call;
 mod change;
+mod column_use;
 mod comparison;
 mod definition;
 mod expression;
@@ -51,6 +52,7 @@ use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+pub use self::column_use::{ColumnRename, ColumnUses};
 pub use self::expression::bare;
 use self::parameters::Parameters;
 use self::place::Places;
@@ -145,6 +147,8 @@ struct Analysis<'a> {
     typed: Option<RefCell<Typed>>,
     /// For each aggregate around: the level of the innermost column in it, and whether another aggregate is in it.
     around: Vec<call::Around>,
+    /// Only while the uses of one column are searched for.
+    column_uses: Option<ColumnUses>,
 }
 
 /// Refuses a query that PostgreSQL refuses. The answer is `declared` with the types that it gives the other parameters, as
@@ -305,6 +309,7 @@ impl<'a> Analysis<'a> {
             meanings: RefCell::default(),
             typed: None,
             around: vec![],
+            column_uses: None,
         }
     }
 

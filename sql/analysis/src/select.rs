@@ -8,7 +8,7 @@ use datafusion::sql::sqlparser::ast::{
     OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, SetOperator,
     Spanned, UnaryOperator, Value as Literal, Values, With,
 };
-use datafusion::sql::sqlparser::tokenizer::Location;
+use datafusion::sql::sqlparser::tokenizer::{Location, Span};
 use sightline_syntax::column_names::column_name;
 use sightline_syntax::parser::chain::is_write;
 use sightline_syntax::parser::clause::{frames, grouping};
@@ -353,8 +353,9 @@ impl<'a> Analysis<'a> {
             let (expr, name) = match item {
                 SelectItem::UnnamedExpr(expr) => (expr, None),
                 SelectItem::ExprWithAlias { expr, alias } => (expr, Some(fold(alias))),
-                SelectItem::Wildcard(_) => {
+                SelectItem::Wildcard(options) => {
                     self.note_star(None);
+                    self.track_star(options.wildcard_token.0.span, level, None);
                     if self.scope().tables.is_empty() {
                         let at = item.span().start;
                         let message = "SELECT * with no tables specified is not valid";
@@ -363,7 +364,7 @@ impl<'a> Analysis<'a> {
                     known &= self.add_starred(level, None, &mut outputs);
                     continue;
                 }
-                SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), _) => {
+                SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), options) => {
                     self.note_star(name.0.last().and_then(|part| part.as_ident()));
                     let parts = name.0.iter().filter_map(|p| p.as_ident()).map(fold).collect::<Vec<_>>();
                     let at = name.span().start;
@@ -378,6 +379,7 @@ impl<'a> Analysis<'a> {
                         }
                     };
                     let (owner, number) = found?;
+                    self.track_star(Span::new(at, options.wildcard_token.0.span.end), owner, Some(number));
                     if owner < level
                         && let Some(columns) = self.starred(owner, Some(number))
                     {
@@ -394,6 +396,9 @@ impl<'a> Analysis<'a> {
                 }
             };
             let value = self.expression(expr)?;
+            if name.is_none() {
+                self.track_item(select, expr);
+            }
             if starred(expr).is_some() {
                 known = false;
                 continue;
@@ -460,6 +465,7 @@ impl<'a> Analysis<'a> {
                     found = found.or(Some(output));
                 }
                 if let Some(output) = found {
+                    self.track_output(ident, what == "GROUP BY");
                     self.may_be_key(output.ty, output.expr.unwrap_or(expr), what)?;
                     return Ok(output.expr);
                 }
@@ -681,6 +687,7 @@ impl<'a> Analysis<'a> {
                 Expr::Identifier(ident) => {
                     let name = fold(ident);
                     if columns.iter().any(|c| c.name == name) {
+                        self.track_output(ident, false);
                         continue;
                     }
                     if set {

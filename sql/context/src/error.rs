@@ -1,5 +1,7 @@
 //! DataFusion's errors to ours, with PostgreSQL's SQLSTATE and wording, and ours through DataFusion and back.
 
+mod wording;
+
 use arrow::error::ArrowError;
 use std::sync::LazyLock;
 
@@ -13,6 +15,8 @@ use sightline_types::error::{Error, SqlState};
 use sightline_types::foreign::s3_failure::Fault;
 use sightline_types::function_error::{FunctionError, from_function};
 use sightline_types::sql_type::SqlType;
+
+use self::wording::{classify, describe_unsupported, replace_type_names, reword};
 
 /// What DataFusion says, as PostgreSQL would.
 pub fn from_datafusion(e: DataFusionError) -> Error {
@@ -42,7 +46,7 @@ fn translate(e: &DataFusionError) -> Error {
     match e {
         DataFusionError::External(e) => match ours(e.as_ref()) {
             Some(e) => e,
-            None => Error::internal(e.to_string()),
+            None => Error::internal(first_line(&e.to_string())),
         },
         DataFusionError::Context(_, e) => translate(e),
         DataFusionError::Diagnostic(_, e) => translate(e),
@@ -54,10 +58,12 @@ fn translate(e: &DataFusionError) -> Error {
         DataFusionError::ArrowError(e, _) => arrow(e),
         DataFusionError::SchemaError(e, _) => schema(e),
         DataFusionError::ResourcesExhausted(text) => crate::memory::explained(text),
-        DataFusionError::NotImplemented(text) => Error::unsupported(first_line(text)),
-        DataFusionError::SQL(e, _) => Error::new(SqlState::SYNTAX_ERROR, e.to_string()),
-        DataFusionError::Plan(text) => plan(text),
-        DataFusionError::Execution(text) => execution(text),
+        DataFusionError::NotImplemented(text) => {
+            recognize(text).unwrap_or_else(|| Error::unsupported(first_line(text)))
+        }
+        DataFusionError::SQL(e, _) => Error::new(SqlState::SYNTAX_ERROR, first_line(&e.to_string())),
+        DataFusionError::Plan(text) => recognize(text).unwrap_or_else(|| plan(text)),
+        DataFusionError::Execution(text) => classify(&first_line(text)).unwrap_or_else(|| execution(text)),
         DataFusionError::IoError(e) => io(e),
         DataFusionError::ObjectStore(e) => objects(e),
         DataFusionError::ParquetError(e) => parquet(e),
@@ -67,6 +73,10 @@ fn translate(e: &DataFusionError) -> Error {
             Error::internal(first_line(text))
         }
     }
+}
+
+fn recognize(text: &str) -> Option<Error> {
+    describe_unsupported(text).or_else(|| classify(&first_line(text)))
 }
 
 fn parquet(e: &parquet::errors::ParquetError) -> Error {
@@ -97,8 +107,9 @@ fn io(e: &std::io::Error) -> Error {
     said.unwrap_or_else(|| Error::from(std::io::Error::new(e.kind(), e.to_string())))
 }
 
+/// The first line of a message of DataFusion or Arrow, without their internals.
 fn first_line(text: &str) -> String {
-    text.lines().next().unwrap_or_default().to_string()
+    reword(text.lines().next().unwrap_or_default())
 }
 
 fn arrow(e: &ArrowError) -> Error {
@@ -111,7 +122,7 @@ fn arrow(e: &ArrowError) -> Error {
         ArrowError::IoError(_, e) => io(e),
         ArrowError::DivideByZero => Error::new(SqlState::DIVISION_BY_ZERO, "division by zero"),
         ArrowError::ArithmeticOverflow(text) => overflow(text),
-        ArrowError::ExternalError(e) => ours(e.as_ref()).unwrap_or_else(|| Error::internal(e.to_string())),
+        ArrowError::ExternalError(e) => ours(e.as_ref()).unwrap_or_else(|| Error::internal(first_line(&e.to_string()))),
         ArrowError::CastError(text) | ArrowError::ParseError(text) | ArrowError::InvalidArgumentError(text) => {
             value(text)
         }
@@ -141,14 +152,14 @@ static IN_ROW_FILTER: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 static CAST_STRING: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"(?:Cannot cast string|Cannot parse) '(.*)' (?:to value of|as) (\S+)"));
+    LazyLock::new(|| pattern(r"(?:Cannot cast string|Cannot parse) '(.*)' (?:to value of|as) (\w+(?:\(.*\))?)"));
 
 /// What arrow says of a value that does not fit.
 fn value(text: &str) -> Error {
     if let Some(found) = CAST_STRING.captures(text) {
         return Error::new(
             SqlState::INVALID_TEXT_REPRESENTATION,
-            format!("invalid input syntax for type {}: \"{}\"", found[2].to_lowercase(), &found[1]),
+            format!("invalid input syntax for type {}: \"{}\"", reword(&found[2]).to_lowercase(), &found[1]),
         );
     }
     if text.contains("too large to store") || text.contains("too small to store") || text.contains("out of range") {
@@ -157,7 +168,7 @@ fn value(text: &str) -> Error {
     if text.contains("verflow") {
         return overflow(text);
     }
-    Error::new(SqlState::CANNOT_COERCE, first_line(text))
+    describe_unsupported(text).unwrap_or_else(|| Error::new(SqlState::CANNOT_COERCE, first_line(text)))
 }
 
 fn schema(e: &SchemaError) -> Error {
@@ -263,8 +274,26 @@ fn undefined_function(name: &str) -> Error {
         return Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("function {name} cannot be called here"))
             .hint("Call it in a SELECT of your own: a view, a chart or a default would sign for whoever comes by.");
     }
+    let hint = "No function matches the given name and argument types. You might need to add explicit type casts.";
     Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {name} does not exist"))
-        .hint("No function matches the given name and argument types. You might need to add explicit type casts.")
+        .hint(replacement_hint(name).unwrap_or(hint))
+}
+
+/// What to use in place of a function of TimescaleDB.
+pub fn replacement_hint(function: &str) -> Option<&'static str> {
+    Some(match function.strip_prefix("public.").unwrap_or(function) {
+        "create_hypertable" | "by_range" | "by_hash" | "add_dimension" | "set_chunk_time_interval" => {
+            "Any table can hold a time series. To split it by time, use CREATE TABLE … PARTITION BY (day(time))."
+        }
+        "add_retention_policy" | "remove_retention_policy" | "drop_chunks" => {
+            "Use ALTER TABLE … SET (retention = '30 days') on a table with PARTITION BY (day(time))."
+        }
+        "add_continuous_aggregate_policy" | "refresh_continuous_aggregate" => {
+            "Use CREATE MATERIALIZED VIEW … REFRESH INCREMENTAL EVERY '1 minute'."
+        }
+        "add_compression_policy" | "compress_chunk" => "Older rows are compressed automatically.",
+        _ => return None,
+    })
 }
 
 static POSITION: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:position|specified:) (\d+)"));
@@ -363,7 +392,8 @@ fn plan(text: &str) -> Error {
         return Error::new(SqlState::DATATYPE_MISMATCH, message)
             .hint("Cast the output of the non-recursive term to the correct type.");
     }
-    if let Some(found) = plain_fault(text, &line) {
+    let typed = replace_type_names(text);
+    if let Some(found) = plain_fault(&typed, &line) {
         return found;
     }
     if let Some(error) = stated(text) {
@@ -391,9 +421,9 @@ fn plan(text: &str) -> Error {
         || text.contains("Cannot coerce arithmetic")
         || text.contains("not coercible")
     {
-        let shown = COMPARISON.captures(text).map(|f| {
+        let shown = COMPARISON.captures(&typed).map(|f| {
             let ty = |t: &str| arrow_name_shown(t.trim());
-            format!("operator does not exist: {} {} {}", ty(&f[1]), &f[2], ty(&f[3]))
+            format!("operator does not exist: {} {} {}", ty(&f[1]), f[2].replace("BIT_XOR", "#"), ty(&f[3]))
         });
         return Error::new(SqlState::UNDEFINED_FUNCTION, shown.unwrap_or(line))
             .hint("No operator matches the given name and argument types. You might need to add explicit type casts.");
@@ -406,7 +436,7 @@ fn plan(text: &str) -> Error {
             .captures(text)
             .and_then(|f| f.get(1).or(f.get(2)).map(|m| m.as_str().to_string()))
             .unwrap_or_else(|| "with these arguments".to_string());
-        return undefined_function(&name).detail(line);
+        return undefined_function(&name);
     }
     if text.contains("scalar subquery") && text.contains("one column") {
         return Error::new(SqlState::SYNTAX_ERROR, "subquery must return only one column");
@@ -468,6 +498,6 @@ pub(crate) fn arrow_name_shown(name: &str) -> String {
             SqlType::Numeric(_) => "numeric".to_string(),
             other => other.to_string(),
         },
-        Err(_) => name.to_string(),
+        Err(_) => reword(name),
     }
 }

@@ -37,7 +37,54 @@ pub(crate) fn origins(ctx: &QueryContext, plan: &LogicalPlan) -> Vec<Option<(u32
     if walked.is_err() {
         return vec![];
     }
-    exprs.iter().map(|expr| origin_of(ctx, expr, &tables)).collect()
+    let of = |(n, expr)| origin_of(ctx, expr, &tables).or_else(|| trace_origin(ctx, plan, n));
+    exprs.iter().enumerate().map(of).collect()
+}
+
+/// Follows the n-th column through subqueries and WITH queries to a column of a user's table or view.
+fn trace_origin(ctx: &QueryContext, mut plan: &LogicalPlan, mut n: usize) -> Option<(u32, i16)> {
+    let find = |name: &TableReference| {
+        sightline_context::resolve::find_relation(ctx, &ctx.relation_path(), &name.to_vec()).ok()
+    };
+    loop {
+        let field = plan.schema().fields().get(n)?;
+        let column = match plan {
+            LogicalPlan::TableScan(scan) => {
+                let Relation::Table(def) = find(&scan.table_name)? else { return None };
+                return Some((def.id.0, i16::try_from(def.column(field.name())?.id.0).ok()?));
+            }
+            LogicalPlan::SubqueryAlias(alias) => {
+                let names = plan.schema().fields().iter().map(|field| field.name());
+                if let Some(Relation::View(view)) = find(&alias.alias)
+                    && view.columns.iter().map(|(name, _)| name).eq(names)
+                {
+                    return Some((view.id.0, i16::try_from(n + 1).ok()?));
+                }
+                plan = &alias.input;
+                continue;
+            }
+            LogicalPlan::Projection(projection) => as_column(projection.expr.get(n)?)?.clone(),
+            LogicalPlan::Distinct(logical::Distinct::On(on)) => as_column(on.select_expr.get(n)?)?.clone(),
+            LogicalPlan::Aggregate(_)
+            | LogicalPlan::Distinct(_)
+            | LogicalPlan::Filter(_)
+            | LogicalPlan::Join(_)
+            | LogicalPlan::Limit(_)
+            | LogicalPlan::Sort(_)
+            | LogicalPlan::Window(_) => Column::from(plan.schema().qualified_field(n)),
+            _ => return None,
+        };
+        let mut inputs = plan.inputs().into_iter();
+        (plan, n) = inputs.find_map(|input| Some((input, input.schema().maybe_index_of_column(&column)?)))?;
+    }
+}
+
+fn as_column(expr: &logical::Expr) -> Option<&Column> {
+    match expr {
+        logical::Expr::Column(column) => Some(column),
+        logical::Expr::Alias(alias) => as_column(&alias.expr),
+        _ => None,
+    }
 }
 
 /// The column of the catalog that the n-th one hands on through subqueries and UNIONs, if its type is one that we hold as another.

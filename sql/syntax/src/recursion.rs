@@ -192,6 +192,8 @@ fn aggregates(select: &Select) -> bool {
                         | "bool_and"
                         | "bool_or"
                         | "every"
+                        | "first"
+                        | "last"
                 );
             }
             ControlFlow::Continue(())

@@ -33,6 +33,7 @@ mod search_cycle;
 mod select_list;
 mod set_returning;
 mod strings;
+mod time_bucket;
 mod values;
 mod whole_rows;
 mod windows;

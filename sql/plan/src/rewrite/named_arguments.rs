@@ -15,6 +15,7 @@ use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::calls::{plain_name, unnamed};
+use super::time_bucket;
 
 /// Rewrites such a call.
 ///
@@ -24,6 +25,9 @@ pub(super) fn call(expr: &mut Expr) -> Result<()> {
     let Expr::Function(f) = expr else { return Ok(()) };
     let name = plain_name(f);
     let FunctionArguments::List(list) = &mut f.args else { return Ok(()) };
+    if name == time_bucket::NAME {
+        return time_bucket::order_arguments(&mut list.args);
+    }
     by_position(&name, &mut list.args)?;
     let meaning = meaning(&name).filter(|text| text.matches('$').count() == list.args.len());
     let Some((text, arguments)) = meaning.zip(unnamed(&list.args)) else { return Ok(()) };
@@ -63,7 +67,7 @@ pub(super) fn factor(factor: &mut TableFactor) -> Result<()> {
 }
 
 /// An argument's name, if it has one, and its value: `a => 1`, or `a := 1`, which is an operator to the parser.
-fn given(arg: &FunctionArg) -> Option<(Option<&Ident>, &Expr)> {
+pub(super) fn given(arg: &FunctionArg) -> Option<(Option<&Ident>, &Expr)> {
     match arg {
         FunctionArg::Named { name, arg: FunctionArgExpr::Expr(expr), .. }
         | FunctionArg::ExprNamed { name: Expr::Identifier(name), arg: FunctionArgExpr::Expr(expr), .. } => {

@@ -22,6 +22,7 @@ use sightline_syntax::parser::index::{AlterIndex, DropIndex, IndexStatement, Rei
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::IndexId;
 
+pub(super) use self::create::choose_name;
 pub(super) use self::unique::check as check_unique;
 use super::{done, names, no_block, table};
 use crate::answer::Answer;

@@ -9,6 +9,8 @@ mod filling;
 mod foreign_keys;
 mod generated;
 pub mod keys;
+mod like;
+mod readers;
 mod renamed;
 mod retype;
 mod rewrite;
@@ -37,7 +39,8 @@ pub use self::create::exists;
 pub(super) use self::create::{column_type, create, create_as, default_text, is_system_column};
 pub(super) use self::dependents::{check_views, dependent_views};
 pub(super) use self::keys::{free_name, joined};
-pub(super) use self::renamed::followers;
+pub(super) use self::readers::follow_column;
+pub(super) use self::renamed::{describe_followers, describe_rewritten, followers};
 use super::{done, names, sequence};
 use crate::answer::Answer;
 use crate::session::Session;
@@ -177,7 +180,7 @@ pub fn drop_relations(session: &mut Session, ctx: &Arc<QueryContext>, oids: &[u3
         drops.push(Op::DropSequence(def.id));
     }
     dependents::with_objects(session, ctx, &gone, &mut drops, cascade)?;
-    session.apply(allowed, drops)
+    session.apply(allowed, crate::hooks::prepare_drops(ctx, drops)?)
 }
 
 /// A batch whose fields say the types that the planner found.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use sightline_analysis::ColumnRename;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
@@ -156,14 +157,22 @@ pub(super) fn rename(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<V
             }
         }
     }
-    let mut ops = vec![Op::PutView(view.clone())];
+    let (mut ops, mut notice) = (vec![Op::PutView(view.clone())], None);
+    if let RenameTo::Column(from, to) = to {
+        let rename = ColumnRename { relation: view.id.0, old: from, new: &names::new_name(to)? };
+        ops.extend(table::follow_column(ctx, rename)?);
+        notice = table::describe_rewritten(ctx, &ops, rename);
+    }
     if matches!(to, RenameTo::Name(_) | RenameTo::Schema(_)) {
         ops.extend(table::followers(ctx, view.id.0, view.schema, &view.name)?);
+        notice = table::describe_followers(ctx, view.id.0, view.schema, &view.name);
     }
     session.apply(allowed, ops)?;
     let changed = session.context()?;
     table::check_views(&changed, &[old.id.0], |reader| {
         Error::unsupported(format!("cannot rename in view {} because view {} depends on it", old.name, reader.name))
             .hint("Drop that view first, and create it again afterwards.")
-    })
+    })?;
+    notice.into_iter().for_each(|notice| session.notice(notice));
+    Ok(())
 }

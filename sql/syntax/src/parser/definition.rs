@@ -19,6 +19,7 @@ pub struct CreateTable {
     pub constraints: Vec<ast::TableConstraint>,
     /// Keys of columns and of the table.
     pub keys: Vec<KeyClause>,
+    pub likes: Vec<LikeClause>,
     /// The clause PARTITION BY.
     pub partition_by: Option<Vec<ast::Expr>>,
     /// The clause CLUSTER BY (or ORDER BY).
@@ -50,6 +51,7 @@ impl CreateTable {
             columns: Vec::new(),
             constraints: Vec::new(),
             keys: Vec::new(),
+            likes: Vec::new(),
             partition_by: None,
             cluster_by: None,
             options: Vec::new(),
@@ -71,6 +73,58 @@ impl CreateTable {
         table.select_into = true;
         table
     }
+}
+
+/// `LIKE source [INCLUDING | EXCLUDING option]…` among the columns of CREATE TABLE.
+#[derive(Clone, Debug)]
+pub struct LikeClause {
+    pub source: ast::ObjectName,
+    /// How many of the written columns come before it.
+    pub position: usize,
+    pub included: Vec<LikeOption>,
+}
+
+/// What LIKE copies besides names, types and NOT NULL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LikeOption {
+    Comments,
+    Compression,
+    Constraints,
+    Defaults,
+    Generated,
+    Identity,
+    Indexes,
+    Statistics,
+    Storage,
+}
+
+/// Parses what follows LIKE. A later option overrides an earlier one.
+pub(super) fn like_clause(p: &mut Parser, position: usize) -> Result<LikeClause, ParserError> {
+    const OPTIONS: [(&str, LikeOption); 9] = [
+        ("COMMENTS", LikeOption::Comments),
+        ("COMPRESSION", LikeOption::Compression),
+        ("CONSTRAINTS", LikeOption::Constraints),
+        ("DEFAULTS", LikeOption::Defaults),
+        ("GENERATED", LikeOption::Generated),
+        ("IDENTITY", LikeOption::Identity),
+        ("INDEXES", LikeOption::Indexes),
+        ("STATISTICS", LikeOption::Statistics),
+        ("STORAGE", LikeOption::Storage),
+    ];
+    let mut clause = LikeClause { source: object(p)?, position, included: Vec::new() };
+    while let Some(verb) = one_of(p, &["INCLUDING", "EXCLUDING"]) {
+        let named = OPTIONS.iter().filter(|(word, _)| is_word(p, 0, word) || is_word(p, 0, "ALL"));
+        let named = named.map(|(_, option)| *option).collect::<Vec<_>>();
+        if named.is_empty() {
+            return p.expected("an option of LIKE", p.peek_token());
+        }
+        p.advance_token();
+        clause.included.retain(|option| !named.contains(option));
+        if verb == "INCLUDING" {
+            clause.included.extend(named);
+        }
+    }
+    Ok(clause)
 }
 
 /// What COMMIT does with a temporary table.
@@ -312,7 +366,7 @@ fn create_table(p: &mut Parser, temporary: bool) -> Result<Body, ParserError> {
         columns(p, &mut table)?;
     }
     while clause(p, &mut table)? {}
-    if words(p, &["AS"]) {
+    if table.likes.is_empty() && words(p, &["AS"]) {
         if is_word(p, 0, "EXECUTE") {
             table.execute = Some(super::utility::execution(p)?);
         } else {
@@ -347,7 +401,7 @@ fn columns(p: &mut Parser, table: &mut CreateTable) -> Result<(), ParserError> {
     }
     let all = super::key::elements(p)?;
     (table.columns, table.constraints, table.keys) = (all.columns, all.checks, all.keys);
-    table.unsupported = all.unsupported;
+    (table.likes, table.unsupported) = (all.likes, all.unsupported);
     Ok(())
 }
 

@@ -8,7 +8,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token};
 
 use super::Body;
-use super::definition::AlterAction;
+use super::definition::{AlterAction, LikeClause, like_clause};
 use super::tokens::{cascade, expect, is_word, name, object, one_of, options, own_name, words};
 
 /// One key, of a column or of the table.
@@ -101,6 +101,7 @@ pub(super) struct Elements {
     pub(super) columns: Vec<ast::ColumnDef>,
     pub(super) checks: Vec<ast::TableConstraint>,
     pub(super) keys: Vec<KeyClause>,
+    pub(super) likes: Vec<LikeClause>,
     /// What was said that we don't have.
     pub(super) unsupported: Option<String>,
 }
@@ -113,12 +114,9 @@ pub(super) fn elements(p: &mut Parser) -> Result<Elements, ParserError> {
         return Ok(all);
     }
     loop {
-        if is_word(p, 0, "LIKE") {
-            super::skip(p);
-            all.unsupported = Some("LIKE".to_string());
-            return Ok(all);
-        }
-        if is_table_constraint(p) {
+        if words(p, &["LIKE"]) {
+            all.likes.push(like_clause(p, all.columns.len())?);
+        } else if is_table_constraint(p) {
             match table_constraint(p)? {
                 Constraint::Key(key) => all.keys.push(key),
                 Constraint::Check(check) => all.checks.push(*check),

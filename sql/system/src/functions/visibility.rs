@@ -65,6 +65,13 @@ fn table(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         return Ok(pg_type::is_visible(ctx, def).into());
     }
     let object = args[0].oid().and_then(|oid| objects::relation(ctx, oid));
+    // Some views of `sys` can also be read through `public`, which must not put them among the user's relations.
+    if let Some(objects::Object::System(relation)) = &object
+        && relation.is_ours()
+        && !ctx.relation_path().iter().any(|schema| schema == relation.schema)
+    {
+        return Ok(false.into());
+    }
     Ok(object.map(|o| comes_first(ctx, &o) || objects::is_visible(ctx, o.schema().0, o.name())).into())
 }
 

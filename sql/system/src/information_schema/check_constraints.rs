@@ -12,7 +12,7 @@ use crate::indexdef;
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["constraint_catalog", "constraint_schema", "constraint_name", "check_clause"]);
-    for table in objects::tables(ctx).filter(|t| shown(ctx, t.owner)) {
+    for table in super::base_tables(ctx).filter(|t| shown(ctx, t.owner)) {
         let schema = objects::schema_name(ctx, table.schema.0).map(str::to_string);
         let checks =
             table.checks.iter().map(|c| (c.name.clone(), format!("({})", indexdef::expression(table, &c.expr, false))));

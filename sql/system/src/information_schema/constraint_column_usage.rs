@@ -23,7 +23,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "constraint_name",
         ],
     );
-    for table in objects::tables(ctx).filter(|t| shown(ctx, t.owner)) {
+    for table in super::base_tables(ctx).filter(|t| shown(ctx, t.owner)) {
         let schema = objects::schema_name(ctx, table.schema.0).map(str::to_string);
         for check in &table.checks {
             for column in table.columns.iter().filter(|c| names(&check.expr, &c.name)) {

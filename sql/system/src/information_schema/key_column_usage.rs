@@ -42,7 +42,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             other.map_or(Value::Null, number),
         ]);
     };
-    for table in objects::tables(ctx).filter(|t| may_know(ctx, &Object::Table(t))) {
+    for table in super::base_tables(ctx).filter(|t| may_know(ctx, &Object::Table(t))) {
         for index in table.indexes.iter().filter(|i| i.constraint.is_some()) {
             for (at, column) in index.key_columns().unwrap_or_default().into_iter().enumerate() {
                 push(table, &index.name, column, at, None);

@@ -101,7 +101,17 @@ fn column_shown(ctx: &QueryContext, object: &Object<'_>, column: u16) -> bool {
 
 /// The tenant's relations that the session may know of, then the system's.
 fn relations(ctx: &QueryContext) -> impl Iterator<Item = Object<'_>> {
-    objects::relations(ctx).filter(|o| matches!(o, Object::System(_)) || may_know(ctx, o))
+    objects::relations(ctx).filter(|o| is_listed(o) && (matches!(o, Object::System(_)) || may_know(ctx, o)))
+}
+
+/// Whether PostgreSQL would list a relation. It omits materialized views, and has neither `sys` nor `cron`.
+fn is_listed(object: &Object<'_>) -> bool {
+    !object.is_materialized() && !matches!(object, Object::System(relation) if relation.is_ours())
+}
+
+/// The tenant's ordinary tables.
+fn base_tables(ctx: &QueryContext) -> impl Iterator<Item = &std::sync::Arc<TableDef>> {
+    objects::tables(ctx).filter(|table| is_listed(&Object::Table(table)))
 }
 
 /// A NOT NULL as the constraint that the standard makes of it, under PostgreSQL's made-up name.
@@ -112,7 +122,7 @@ fn not_nulls(table: &TableDef) -> impl Iterator<Item = (String, &str)> {
 
 /// As [`not_nulls`], of the tables of the system.
 fn system_not_nulls() -> impl Iterator<Item = (&'static Relation, String, &'static str)> {
-    relation::all().iter().filter(|r| r.kind == "r").flat_map(|r| {
+    relation::all().iter().filter(|r| r.kind == "r" && !r.is_ours()).flat_map(|r| {
         let columns = (1..).zip(&r.columns).filter(|(_, c)| c.not_null);
         columns.map(move |(n, c): (u16, _)| (r, format!("{}_{}_{n}_not_null", r.schema_oid(), r.oid), c.name))
     })

@@ -65,7 +65,8 @@ fn schema_name(ctx: &QueryContext, oid: u32) -> Value {
 
 /// Tables and views of the tenant.
 fn relations(ctx: &QueryContext) -> impl Iterator<Item = (Object<'_>, Granted<'_>)> {
-    let known = objects::relations(ctx).filter(|o| matches!(o, Object::Table(_) | Object::View(_)));
+    let known =
+        objects::relations(ctx).filter(|o| matches!(o, Object::Table(_) | Object::View(_)) && super::is_listed(o));
     known.filter_map(|object| granted(&object).map(|granted| (object, granted)))
 }
 

@@ -2,7 +2,7 @@
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
-use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::relation::{CRON_OID, Relation, SYS_OID};
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
@@ -11,7 +11,8 @@ use super::shown;
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["catalog_name", "schema_name", "schema_owner"]);
-    for schema in objects::schemas(ctx).filter(|s| shown(ctx, s.owner) || objects::may_use(ctx, s)) {
+    let listed = objects::schemas(ctx).filter(|s| ![SYS_OID, CRON_OID].contains(&s.oid));
+    for schema in listed.filter(|s| shown(ctx, s.owner) || objects::may_use(ctx, s)) {
         rows.push([
             Value::from(&ctx.identity.tenant_name),
             schema.name.to_string().into(),

@@ -27,7 +27,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "nulls_distinct",
         ],
     );
-    for table in objects::tables(ctx).filter(|t| may_change(ctx, t)) {
+    for table in super::base_tables(ctx).filter(|t| may_change(ctx, t)) {
         let schema = objects::schema_name(ctx, table.schema.0).map(str::to_string);
         let checks = table.checks.iter().map(|c| (c.name.clone(), "CHECK", (false, false), None));
         let not_nulls = not_nulls(table).map(|(name, _)| (name, "CHECK", (false, false), None));

@@ -15,7 +15,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         ["table_catalog", "table_schema", "table_name", "table_type", "is_insertable_into", "is_typed"],
     );
     for object in relations(ctx) {
-        if matches!(object, Object::Sequence(_)) || object.is_materialized() {
+        if matches!(object, Object::Sequence(_)) {
             continue;
         }
         let view = match &object {

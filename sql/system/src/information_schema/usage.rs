@@ -20,7 +20,7 @@ pub(super) fn build_views(ctx: &QueryContext, relation: &'static Relation) -> Re
     let mut rows = Rows::new(relation, names);
     for view in objects::views(ctx) {
         let read = view.depends_on.iter().filter_map(|oid| objects::relation(ctx, *oid));
-        for table in read.filter(|t| shown(ctx, t.owner())) {
+        for table in read.filter(|t| shown(ctx, t.owner()) && super::is_listed(t)) {
             let catalog = || Value::from(&ctx.identity.tenant_name);
             rows.push([
                 catalog(),
@@ -45,7 +45,9 @@ pub(super) fn build_constraints(ctx: &QueryContext, relation: &'static Relation)
         let (own, constraints) = (schema(ctx, table.schema.0), schema(ctx, of.schema.0));
         rows.push([catalog(), own, (&table.name).into(), catalog(), constraints, name.into()]);
     };
-    for (_, table, index) in objects::keys(ctx).filter(|(_, t, _)| shown(ctx, t.owner)) {
+    for (_, table, index) in
+        objects::keys(ctx).filter(|(_, t, _)| shown(ctx, t.owner) && super::is_listed(&objects::Object::Table(t)))
+    {
         push(table, table, &index.name);
     }
     for (_, table, key) in objects::foreign_keys(ctx) {

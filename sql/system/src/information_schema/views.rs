@@ -41,7 +41,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "NO".into(),
         ]);
     }
-    for view in relation::all().iter().filter(|r| r.kind == "v") {
+    for view in relation::all().iter().filter(|r| r.kind == "v" && !r.is_ours()) {
         let no = || "NO".into();
         rows.push([
             Value::from(&ctx.identity.tenant_name),

@@ -19,7 +19,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             view_definition(ctx, view, false).into(),
         ]);
     }
-    for view in relation::all().iter().filter(|r| r.kind == "v") {
+    // BI tools take whatever is listed outside PostgreSQL's two system schemas for the user's data.
+    for view in relation::all().iter().filter(|r| r.kind == "v" && !r.is_ours()) {
         let owner = objects::role_name(ctx, SUPERUSER.0).into_owned();
         rows.push([view.schema.into(), view.name.into(), owner.into(), Value::Null]);
     }

@@ -204,7 +204,7 @@ impl Shape {
     /// The error with the row that it is about, as far as who writes it may read the table.
     fn with_row(&self, error: Error, columns: &[ArrayRef], row: usize) -> Result<Error> {
         let hidden = unreadable(&self.ctx.identity, &Relation::Table(self.table.clone()));
-        Ok(match failing_row(&self.table, columns, row, &hidden)? {
+        Ok(match failing_row(&self.table, columns, row, &hidden, self.ctx.settings.style())? {
             Some(detail) => error.detail(detail),
             None => error,
         })
@@ -307,8 +307,13 @@ fn first_null<'a>(table: &'a TableDef, columns: &[ArrayRef]) -> Option<(&'a str,
 }
 
 /// The DETAIL of a violated constraint, without hidden columns; none if all are.
-fn failing_row(table: &TableDef, columns: &[ArrayRef], row: usize, hidden: &[ColumnId]) -> Result<Option<String>> {
-    let style = Style::default();
+fn failing_row(
+    table: &TableDef,
+    columns: &[ArrayRef],
+    row: usize,
+    hidden: &[ColumnId],
+    style: &Style,
+) -> Result<Option<String>> {
     let (mut names, mut shown) = (Vec::new(), Vec::with_capacity(columns.len()));
     for (column, array) in table.columns.iter().zip(columns).filter(|(column, _)| !hidden.contains(&column.id)) {
         names.push(column.name.as_str());
@@ -318,7 +323,7 @@ fn failing_row(table: &TableDef, columns: &[ArrayRef], row: usize, hidden: &[Col
             continue;
         }
         let mut text = Vec::new();
-        cells.write_text(0, &style, &mut text);
+        cells.write_text(0, style, &mut text);
         let text = String::from_utf8_lossy(&text);
         let cut = text.char_indices().map(|(at, _)| at).find(|at| *at >= SHOWN_MAX);
         shown.push(match cut {

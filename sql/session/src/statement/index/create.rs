@@ -55,10 +55,7 @@ pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<A
     let mut index = define(session, &ctx, &old, create)?;
     index.name = match name {
         Some(name) => name,
-        None => {
-            let columns = table::joined(part_names(&old, &index).iter().map(String::as_str));
-            table::free_name(&ctx, &old, Some(&columns), "idx", (true, false))
-        }
+        None => choose_name(&ctx, &old, &index),
     };
     let mut table = (*old).clone();
     table.version += 1;
@@ -261,4 +258,10 @@ fn planned(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema, place: 
         return Ok(planned);
     }
     Err(Error::new(SqlState::new("42P17"), format!("functions in {place} must be marked IMMUTABLE")))
+}
+
+/// The name of an index that was given none.
+pub(in crate::statement) fn choose_name(ctx: &QueryContext, table: &TableDef, index: &IndexDef) -> String {
+    let columns = table::joined(part_names(table, index).iter().map(String::as_str));
+    table::free_name(ctx, table, Some(&columns), "idx", (true, false))
 }

@@ -8,6 +8,7 @@ use arrow::ipc::writer::StreamWriter;
 use datafusion::common::DFSchema;
 use datafusion::sql::sqlparser::ast;
 use futures::TryStreamExt;
+use sightline_analysis::ColumnRename;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize, unchangeable};
 use sightline_context::error::from_datafusion;
@@ -28,7 +29,7 @@ use sightline_types::sql_type::SqlType;
 use super::create::{add_check, check_constraint, column_def, default_text, exists};
 use super::filled::NewSequences;
 use super::rewrite::Rewrite;
-use super::{check_views, constraints, filling, generated, keys, retype};
+use super::{check_views, constraints, filling, generated, keys, readers, retype};
 use crate::answer::Answer;
 use crate::session::Session;
 use crate::statement::index::check_unique;
@@ -128,10 +129,12 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
     ops.push(Op::PutTable(table.clone()));
     ops.extend(more);
     session.apply(allowed, ops)?;
+    readers::pin_views(session, &ctx, allowed, &old)?;
     check_views(&session.context()?, &[table.id.0], |view| {
         Error::unsupported(format!("cannot alter table {} because view {} depends on it", table.name, view.name))
             .hint("Drop the view first, and create it again afterwards.")
     })?;
+    readers::check_meanings(session, &ctx, &old, &table)?;
     if rewrite.wanted {
         rewrite.run(session, &ctx, allowed, &old).await?;
     }
@@ -530,20 +533,38 @@ fn rename_table(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<TableD
         }
         RenameTo::Column(from, to) => rename_column(&mut table, from, to)?,
     }
-    if matches!(to, RenameTo::Column(..)) {
-        table.version += 1;
-    }
     let mut ops = sequence::follow(ctx, &table);
+    let (mut oids, mut notice) = (vec![old.id.0], None);
+    if let RenameTo::Column(from, to) = to {
+        let to = names::new_name(to)?;
+        // A static segment has no query that could preserve the name of its key, so that is renamed too.
+        for segment in readers::find_static_segments(ctx, old.id, from)? {
+            let mut renamed = TableDef::clone(&segment);
+            rename_column(&mut renamed, from, &to)?;
+            let rename = ColumnRename { relation: segment.id.0, old: from, new: &to };
+            let followers = readers::follow_column(&*session.context()?, rename)?;
+            session.apply(allowed, std::iter::once(Op::PutTable(renamed)).chain(followers).collect())?;
+            let text = format!("the key column \"{from}\" of segment {} is also renamed", names::quoted(&segment.name));
+            session.notice(Notice::new(SqlState::new("00000"), text));
+            oids.push(segment.id.0);
+        }
+        let rename = ColumnRename { relation: old.id.0, old: from, new: &to };
+        ops.extend(readers::follow_column(&*session.context()?, rename)?);
+        notice = super::describe_rewritten(ctx, &ops, rename);
+    }
     if matches!(to, RenameTo::Name(_) | RenameTo::Schema(_)) {
         ops.extend(super::followers(ctx, table.id.0, table.schema, &table.name)?);
+        notice = super::describe_followers(ctx, table.id.0, table.schema, &table.name);
     }
     ops.insert(0, Op::PutTable(table));
     session.apply(allowed, ops)?;
     let changed = session.context()?;
-    check_views(&changed, &[old.id.0], |view| {
+    check_views(&changed, &oids, |view| {
         Error::unsupported(format!("cannot rename in table {} because view {} depends on it", old.name, view.name))
             .hint("Drop the view first, and create it again afterwards.")
-    })
+    })?;
+    notice.into_iter().for_each(|notice| session.notice(notice));
+    Ok(())
 }
 
 /// The schema that a relation moves to.
@@ -575,6 +596,7 @@ fn rename_column(table: &mut TableDef, from: &str, to: &str) -> Result<()> {
         return Err(Error::new(SqlState::UNDEFINED_COLUMN, format!("column \"{from}\" does not exist")));
     };
     column.name = to.clone();
+    table.version += 1;
     let checks = table.checks.iter_mut().map(|c| &mut c.expr);
     let generated = table.columns.iter_mut().filter_map(|c| c.generated.as_mut());
     for text in checks.chain(generated) {

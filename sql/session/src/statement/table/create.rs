@@ -22,6 +22,7 @@ use sightline_storage::catalog::{CheckDef, ColumnDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::inspect::needs_type;
 use sightline_syntax::parser::definition::CreateTable;
+use sightline_syntax::parser::key::{KeyClause, KeyRule};
 use sightline_syntax::parser::sequence::identity_options;
 use sightline_syntax::type_names::serial;
 use sightline_syntax::walk;
@@ -33,6 +34,7 @@ use sightline_types::ids::{ColumnId, SchemaId, TableId, TypeId};
 use sightline_types::sql_type::SqlType;
 
 use super::filled::{Clauses, NewSequences};
+use super::like::Template;
 use super::{generated, keys};
 use crate::answer::Answer;
 use crate::exec::write::TableWriter;
@@ -48,15 +50,20 @@ pub(crate) fn create(session: &mut Session, create: &CreateTable) -> Result<Answ
     let mut ctx = session.write_context()?;
     supported(create)?;
     let Some((allowed, mut table)) = begin(session, &mut ctx, create)? else { return Ok(done("CREATE TABLE")) };
-    if create.columns.is_empty() {
-        return Err(Error::unsupported("tables without columns are not supported"));
-    }
+    let templates = create.likes.iter().map(|like| Template::find(&ctx, like)).collect::<Result<Vec<_>>>()?;
     let mut checks = Vec::new();
     let mut made = NewSequences::default();
-    for column in &create.columns {
+    for position in 0..=create.columns.len() {
+        for template in templates.iter().filter(|template| template.clause.position == position) {
+            template.add_columns(&ctx, &mut table, &mut made)?;
+        }
+        let Some(column) = create.columns.get(position) else { break };
         let (def, its_checks) = column_def(&ctx, &table, column, true, &mut made)?;
         add_column(&mut table, def)?;
         checks.extend(its_checks);
+    }
+    if table.columns.is_empty() {
+        return Err(Error::unsupported("tables without columns are not supported"));
     }
     generated::check(&ctx, &table)?;
     for constraint in &create.constraints {
@@ -65,7 +72,12 @@ pub(crate) fn create(session: &mut Session, create: &CreateTable) -> Result<Answ
     for (name, expr, column) in checks {
         add_check(&ctx, &mut table, name, &expr, column.as_deref())?;
     }
-    keys::add(session, &ctx, &mut table, &create.keys.iter().collect::<Vec<_>>())?;
+    // A foreign key may refer to a key that LIKE copies.
+    let (foreign, unique): (Vec<&KeyClause>, Vec<_>) =
+        create.keys.iter().partition(|key| matches!(key.rule, KeyRule::Foreign { .. }));
+    keys::add(session, &ctx, &mut table, &unique)?;
+    templates.iter().try_for_each(|template| template.add_constraints(&ctx, &mut table))?;
+    keys::add(session, &ctx, &mut table, &foreign)?;
     set_layout(&mut table, create)?;
     at_commit(session, create, &table);
     session.apply(allowed, made.with_table(&ctx, table)?)?;

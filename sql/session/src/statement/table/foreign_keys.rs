@@ -90,7 +90,8 @@ pub(super) fn add(
     }
     let text = format!("foreign key constraint \"{name}\" is not enforced");
     session.notice(
-        Notice::new(SqlState::new("00000"), text).detail("It is stored and shown, but rows are not held against it."),
+        Notice::warning(SqlState::new("01000"), text)
+            .detail("It is stored and shown, but rows are not checked against it, and its actions do not run."),
     );
     table.foreign_keys.push(ForeignKeyDef {
         name,

@@ -89,7 +89,7 @@ pub(super) fn placed(e: Error, clause: &KeyClause) -> Error {
     }
 }
 
-fn multiple(table: &TableDef) -> Error {
+pub(super) fn multiple(table: &TableDef) -> Error {
     let text = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
     Error::new(SqlState::INVALID_TABLE_DEFINITION, text)
 }
@@ -155,7 +155,7 @@ fn not_null(table: &mut TableDef, index: &IndexDef, asked: &mut Asked) {
 }
 
 /// The given name, or one that is made up.
-fn named(ctx: &QueryContext, table: &TableDef, draft: &IndexDef) -> Result<String> {
+pub(super) fn named(ctx: &QueryContext, table: &TableDef, draft: &IndexDef) -> Result<String> {
     if draft.name.is_empty() {
         let column = |id| table.column_by_id(id).map(|c| c.name.as_str());
         let columns = draft.columns.iter().filter_map(IndexColumn::column).chain(draft.include.iter().copied());
