@@ -41,6 +41,11 @@ impl SecretKey {
     }
 
     pub fn open(&self, tenant: TenantId, secret: &ObjectDef) -> Result<Secret> {
+        if is_placeholder(secret) {
+            let text =
+                format!("secret \"{}\" is a placeholder from a dump: set its value with ALTER SECRET", secret.name);
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text));
+        }
         let opened = || {
             let value = self.opened(&tenant.0.to_be_bytes(), STANDARD.decode(&secret.clauses).ok()?)?;
             std::str::from_utf8(&value).ok().map(Secret::new)
@@ -50,4 +55,9 @@ impl SecretKey {
             Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text)
         })
     }
+}
+
+/// Whether a secret was restored from a dump and has no value yet.
+pub fn is_placeholder(secret: &ObjectDef) -> bool {
+    secret.clauses.is_empty()
 }

@@ -414,6 +414,20 @@ impl Settings {
         self.get(name) == Some("on")
     }
 
+    /// Whether the session is set up to take a logical dump: a read-only transaction that asks for a stable row order and exact
+    /// floats. It sees the [dump catalog](crate::catalog::dump), unless `sightline.dump_format` is `postgresql`.
+    pub fn takes_dump(&self) -> bool {
+        !self.is_on("synchronize_seqscans")
+            && self.is_on("transaction_read_only")
+            && self.get("extra_float_digits") == Some("3")
+            && self.get("sightline.dump_format") != Some("postgresql")
+    }
+
+    /// Whether the session is set up as the header of a dump does it.
+    pub fn restores_dump(&self) -> bool {
+        self.search_path.iter().all(String::is_empty) && !self.is_on("check_function_bodies")
+    }
+
     /// The output settings.
     pub fn format(&self) -> Format {
         let text = |name: &str| self.get(name).unwrap_or_default().to_string();

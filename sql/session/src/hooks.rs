@@ -1,5 +1,9 @@
 //! The extension points of sessions: statements about objects, and what runs before a change or a commit.
 
+use sightline_storage::catalog::TenantCatalog;
+use sightline_storage::command::Op;
+use sightline_syntax::parser::Body;
+use sightline_syntax::parser::restore::RestoreStatement;
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -40,10 +44,42 @@ pub struct RelationChangeCheck(pub fn(&QueryContext, &[u32]) -> Result<()>);
 
 impl ExtensionPoint for RelationChangeCheck {}
 
+/// Returns operations that precede the drops of a statement. It gets the drops, and a context from before them.
+pub struct BeforeDrop(pub fn(&Arc<QueryContext>, &[Op]) -> Result<Vec<Op>>);
+
+impl ExtensionPoint for BeforeDrop {}
+
+/// Runs after a statement has dropped, renamed or altered something. It gets the catalog from before the statement.
+pub struct AfterCatalogChange(pub fn(&mut Session, &TenantCatalog));
+
+impl ExtensionPoint for AfterCatalogChange {}
+
 /// Adds operations to a transaction that is about to commit changes to static segments.
 pub struct StaticSegmentCommit(pub for<'a> fn(&'a QueryContext, &'a mut Transaction) -> BoxFuture<'a, Result<()>>);
 
 impl ExtensionPoint for StaticSegmentCommit {}
+
+/// Restores what a dump holds beyond PostgreSQL's objects.
+pub struct DumpRestore {
+    pub run: for<'a> fn(&'a mut Session, &'a RestoreStatement) -> BoxFuture<'a, Result<()>>,
+    /// Sees each statement of a session that restores a dump before it runs, since some of them name stand-ins.
+    pub intercept: fn(&mut Session, &Body) -> Result<Interception>,
+}
+
+impl ExtensionPoint for DumpRestore {}
+
+/// What to do with a statement of a dump.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Interception {
+    /// Run it as usual.
+    Run,
+    /// Nothing is left to do.
+    Done,
+    /// Let this COPY or INSERT write the members of a segment.
+    LoadMembers,
+    /// Read the rows of this COPY or INSERT, and store none.
+    DiscardMembers,
+}
 
 /// Runs every [`RelationChangeCheck`].
 pub(crate) fn check_relation_change(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
@@ -56,4 +92,16 @@ pub(crate) async fn prepare_static_segments(ctx: &QueryContext, transaction: &mu
         (hook.0)(ctx, transaction).await?;
     }
     Ok(())
+}
+
+/// Puts the operations of every [`BeforeDrop`] in front of `drops`.
+pub(crate) fn prepare_drops(ctx: &Arc<QueryContext>, drops: Vec<Op>) -> Result<Vec<Op>> {
+    let hooks = registry::entries::<BeforeDrop>().iter().map(|hook| (hook.0)(ctx, &drops));
+    let prepared = hooks.collect::<Result<Vec<_>>>()?;
+    Ok(prepared.into_iter().flatten().chain(drops).collect())
+}
+
+/// Runs every [`AfterCatalogChange`].
+pub(crate) fn report_catalog_change(session: &mut Session, before: &TenantCatalog) {
+    registry::entries::<AfterCatalogChange>().iter().for_each(|hook| (hook.0)(session, before));
 }

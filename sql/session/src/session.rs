@@ -114,6 +114,10 @@ pub struct Session {
     implicit: bool,
     /// The running statement is made of others.
     pub(crate) nested: bool,
+    /// The running statement loads the members of a segment from a dump.
+    pub(crate) loads_members: bool,
+    /// The session has set `default_transaction_read_only`, as a dump of a whole server does before its roles.
+    pub(crate) restores_roles: bool,
     /// The only statement of the implicit transaction so far, to run again if its commit loses a race.
     repeatable: Repeatable,
     /// Operations of a COPY that ended since the last statement.
@@ -192,6 +196,8 @@ impl Session {
             transaction: None,
             implicit: false,
             nested: false,
+            loads_members: false,
+            restores_roles: false,
             repeatable: Repeatable::Nothing,
             inbox: Arc::default(),
             portals: BTreeMap::new(),
@@ -511,7 +517,7 @@ impl Session {
         let limits = self.limits();
         let work = Box::pin(statement::run(self, prepared, parameters));
         let done = limits.race(work).await;
-        self.nested = false;
+        (self.nested, self.loads_members) = (false, false);
         done?
     }
 

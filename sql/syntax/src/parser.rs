@@ -35,6 +35,7 @@ pub mod object;
 pub mod overriding;
 pub mod plan_slot;
 pub mod plpgsql;
+pub mod restore;
 pub mod sequence;
 mod show;
 mod spelling;
@@ -78,6 +79,7 @@ use self::merge::Merge;
 use self::notify::Notify;
 use self::object::ObjectStatement;
 use self::plan_slot::PlanSlot;
+use self::restore::RestoreStatement;
 use self::sequence::{AlterSequence, CreateSequence};
 use self::tenant::{RoleStatement, TenantStatement};
 use self::tokens::peek_word;
@@ -150,6 +152,8 @@ pub enum Body {
     Comment(Box<CommentOn>),
     /// Schedules, alerts, segments and their kin.
     Object(Box<ObjectStatement>),
+    /// A step of restoring a dump.
+    Restore(RestoreStatement),
     Tenant(TenantStatement),
     Role(Box<RoleStatement>),
     /// GRANT, REVOKE and what else there is about privileges.
@@ -203,6 +207,7 @@ impl Body {
         match self {
             Body::Role(statement) => statement.redacted(),
             Body::Object(statement) => statement.redacted(),
+            Body::Restore(statement) => statement.redacted(),
             Body::Do { code, .. }
             | Body::Function(FunctionStatement::Create { function: function::Function { code, .. }, .. })
                 if ["password", "secret"].iter().any(|word| code.to_lowercase().contains(word)) =>
@@ -257,6 +262,7 @@ impl Body {
             Body::Maintain(maintain) => maintain.command(),
             Body::Comment(_) => "COMMENT",
             Body::Object(statement) => statement.command(),
+            Body::Restore(statement) => statement.command(),
             Body::Tenant(statement) => statement.command(),
             Body::Role(statement) => statement.command(),
             Body::Access(statement) => statement.command(),
@@ -475,6 +481,11 @@ fn body(p: &mut Parser, text: &str, offset: usize) -> Result<Body, ParserError> 
     let first = peek_word(p, 0).unwrap_or_default();
     let second = peek_word(p, 1).unwrap_or_default();
     if let Some(statement) = object::statement(p, text)? {
+        return Ok(statement);
+    }
+    if matches!(second.as_str(), "LABEL" | "EVENT" | "SYS")
+        && let Some(statement) = restore::parse_statement(p)?
+    {
         return Ok(statement);
     }
     if let Some(statement) = function::statement(p)? {

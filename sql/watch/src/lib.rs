@@ -6,9 +6,12 @@
 pub mod alert;
 pub mod attachment;
 mod catalog_functions;
+mod dump;
 mod functions;
 mod macros;
+mod markup;
 pub mod outbox;
+mod pg_cron;
 mod record;
 mod refresh;
 pub mod samples;
@@ -21,7 +24,7 @@ pub mod trigger;
 pub mod work;
 
 use sightline_context::registry::{FunctionFamily, NodeState, Registry, SqlMacros, TemplateCheck};
-use sightline_session::hooks::{ObjectStatements, RelationChangeCheck, StaticSegmentCommit};
+use sightline_session::hooks::{AfterCatalogChange, BeforeDrop, ObjectStatements, RelationChangeCheck, StaticSegmentCommit};
 use sightline_types::object_kind::ObjectKind;
 
 /// Registers alerts, schedules, segments and the other objects: their statements, relations, functions and state.
@@ -31,9 +34,12 @@ pub fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(statement::run(session, statement)),
         columns: statement::columns,
     });
+    registry.add(BeforeDrop(alert::incidents::close_dropped));
+    registry.add(AfterCatalogChange(statement::warn_of_stale_names));
     registry.add(RelationChangeCheck(statement::check_readers));
     registry
         .add(StaticSegmentCommit(|ctx, transaction| Box::pin(statement::version_static_segments(ctx, transaction))));
+    dump::register(registry);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);
     registry.add(FunctionFamily {

@@ -9,7 +9,9 @@ mod define;
 mod graph;
 mod options;
 mod relation;
+pub(crate) mod restore;
 mod shown;
+mod stale_names;
 
 use std::sync::Arc;
 
@@ -33,6 +35,7 @@ pub(crate) use self::command::{condition_query, runs_alone};
 pub(crate) use self::define::check_readers;
 pub(crate) use self::options::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP};
 pub(crate) use self::relation::version_static_segments;
+pub(crate) use self::stale_names::warn_of_stale_names;
 pub(crate) use self::shown::{definition, trigger_shown};
 use crate::refresh::Asked;
 
@@ -87,7 +90,12 @@ pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> R
             for name in names {
                 oids.extend(found(session, &ctx, kind, name, *if_exists)?.iter().map(|def| def.id.0));
             }
-            table::drop_relations(session, &ctx, &oids, *cascade)?;
+            table::drop_relations(session, &ctx, &oids, *cascade).map_err(|e| match (kind, e.code()) {
+                (ObjectKind::Channel, SqlState::DEPENDENT_OBJECTS_STILL_EXIST) => e.hint(
+                    "Remove the channel from their NOTIFY with ALTER ... SET NOTIFY or RESET NOTIFY. DROP ... CASCADE drops them too.",
+                ),
+                _ => e,
+            })?;
         }
         Verb::Comment { name, text } => {
             for old in find_all(&ctx, kind, name)? {

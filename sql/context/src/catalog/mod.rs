@@ -3,6 +3,7 @@
 pub mod access;
 pub mod by_oid;
 pub mod deparse;
+pub mod dump;
 pub mod fixed;
 pub mod history;
 pub mod indexes;

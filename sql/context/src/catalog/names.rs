@@ -169,6 +169,7 @@ pub fn regproc_out(oid: u32) -> String {
         Some(f) if pg_proc::is_overloaded(&f.name) => format!("pg_catalog.{}", quote_ident(&f.name)),
         Some(f) => quote_ident(&f.name).into_owned(),
         None if oid == 0 => "-".to_string(),
+        None if oid == super::dump::FINISH_RESTORE_OID => "sys.finish_restore".to_string(),
         None => oid.to_string(),
     }
 }

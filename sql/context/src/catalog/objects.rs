@@ -282,7 +282,27 @@ pub fn may_watch(ctx: &QueryContext, tenant: TenantId, role: RoleId) -> bool {
 
 /// The role's name, or what PostgreSQL prints for one that is gone.
 pub fn role_name(ctx: &QueryContext, oid: u32) -> Cow<'_, str> {
-    role(ctx, oid).map_or_else(|| Cow::Owned(format!("unknown (OID={oid})")), |r| Cow::Borrowed(r.name.as_str()))
+    let elsewhere = || find_foreign_role_name(ctx, oid).unwrap_or_else(|| format!("unknown (OID={oid})"));
+    role(ctx, oid).map_or_else(|| Cow::Owned(elsewhere()), |r| Cow::Borrowed(r.name.as_str()))
+}
+
+/// The OID under which the session sees the owner or a grantee of a tenant. Each tenant numbers its own roles from the same start, so
+/// those of another tenant get a derived OID.
+pub fn map_tenant_role(ctx: &QueryContext, tenant: &TenantDef, role: RoleId) -> RoleId {
+    if role.is_operator() || tenant.id == ctx.identity.tenant {
+        return role;
+    }
+    RoleId(derived_oid("role", tenant.id.0, &role.0.to_string()))
+}
+
+/// The name behind an OID that [`map_tenant_role`] has derived.
+fn find_foreign_role_name(ctx: &QueryContext, oid: u32) -> Option<String> {
+    tenants(ctx).filter(|tenant| tenant.id != ctx.identity.tenant).find_map(|tenant| {
+        let granted = tenant.acl.iter().flat_map(|acl| &acl.0).flat_map(|item| [item.grantee, item.grantor]);
+        let id = granted.chain([tenant.owner]).find(|role| map_tenant_role(ctx, tenant, *role).0 == oid)?;
+        let snapshot = ctx.database.engine.snapshot(tenant.id).ok()?;
+        snapshot.catalog.roles.values().find(|role| role.id == id).map(|role| role.name.clone())
+    })
 }
 
 /// Tenants this session may know of: all for an operator, else its own.

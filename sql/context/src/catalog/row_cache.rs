@@ -28,6 +28,7 @@ const BYTES_MAX: usize = 24 << 20;
 pub(crate) struct CatalogRowCache {
     entries: Mutex<VecDeque<Entry>>,
     objects: Mutex<VecDeque<(Weak<TenantCatalog>, Arc<Objects>)>>,
+    pub(super) dumps: super::dump::OpenDumps,
 }
 
 /// The rows of a relation, and for each column that was searched their numbers in its order.

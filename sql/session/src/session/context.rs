@@ -1,21 +1,32 @@
 //! What a statement of a session sees, and as whom: the state of its transaction, the role at hand, the settings.
 
+use sightline_context::catalog::dump::{DumpCatalog, DumpCatalogBuilder};
+use sightline_context::identity::Identity;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use sightline_context::catalog::by_oid::ByOid;
 use sightline_context::database::identity_of;
 use sightline_context::memory::{Owner, StatementMemory};
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, run_blocking};
+use sightline_context::registry;
 use sightline_context::settings::Acting;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::engine::Engine;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::TenantId;
+use sightline_types::ids::{RoleId, TenantId};
 
 use super::transaction::Transaction;
 use super::{LONG_BYTES, Session};
+
+/// The dump catalog of a transaction, with the state and the role that it was built for.
+#[derive(Debug)]
+pub(super) struct CachedDump {
+    base: Arc<TenantSnapshot>,
+    role: RoleId,
+    catalog: Option<Arc<DumpCatalog>>,
+}
 
 impl Session {
     /// What a statement sees: made once it starts, and again after it has changed something.
@@ -63,7 +74,7 @@ impl Session {
             meta,
             database,
             snapshot,
-            identity: self.identity.clone(),
+            identity: Identity { refreshes: self.loads_members, ..self.identity.clone() },
             settings: self.settings.clone(),
             pid: self.registered.pid,
             now_us,
@@ -99,7 +110,30 @@ impl Session {
         let snapshot = view(transaction, &database.engine, tenant, keep)?;
         let meta = database.engine.meta();
         self.refresh_identity(&meta, &snapshot)?;
+        if keep && self.settings.takes_dump() {
+            let dump = self.load_dump_catalog(&meta, &snapshot)?;
+            return Ok((meta, dump.map_or(snapshot, |dump| dump.snapshot.clone())));
+        }
         Ok((meta, snapshot))
+    }
+
+    /// Returns the transaction's dump catalog, and builds it on first use.
+    fn load_dump_catalog(
+        &mut self,
+        meta: &Arc<MetaCatalog>,
+        base: &Arc<TenantSnapshot>,
+    ) -> Result<Option<Arc<DumpCatalog>>> {
+        let role = self.identity.role;
+        let cached = self.transaction().dump.as_ref();
+        if let Some(cached) = cached.filter(|cached| Arc::ptr_eq(&cached.base, base) && cached.role == role) {
+            return Ok(cached.catalog.clone());
+        }
+        let Some(builder) = registry::entries::<DumpCatalogBuilder>().first() else { return Ok(None) };
+        let (ctx, mut warnings) = (self.context_with(meta.clone(), base.clone()), Vec::new());
+        let catalog = run_blocking(true, || (builder.0)(&ctx, &mut warnings))?.map(|dump| dump.publish(&ctx));
+        warnings.into_iter().for_each(|warning| self.notice(warning));
+        self.transaction().dump = Some(CachedDump { base: base.clone(), role, catalog: catalog.clone() });
+        Ok(catalog)
     }
 
     /// Whether all statements of a transaction see the same state.

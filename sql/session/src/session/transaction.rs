@@ -49,6 +49,8 @@ pub struct Transaction {
     pub goes_around: bool,
     /// It has locked rows to change them: what it sees stays as it was then.
     pub holds_rows: bool,
+    /// The dump catalog, once it has been built.
+    pub(super) dump: Option<super::context::CachedDump>,
     pub ops: Vec<Op>,
     /// For operations that delete rows, by their position in `ops`, the state in which the rows were found.
     found_in: BTreeMap<usize, Arc<TenantSnapshot>>,
@@ -100,6 +102,7 @@ impl Transaction {
             used: false,
             goes_around: false,
             holds_rows: false,
+            dump: None,
             ops: Vec::new(),
             found_in: BTreeMap::new(),
             settled: false,

@@ -25,6 +25,7 @@ pub mod plpgsql;
 mod prepare;
 mod query;
 mod reads;
+pub mod restore;
 mod returning;
 mod role;
 mod schema;
@@ -36,6 +37,7 @@ mod tuning;
 mod user_type;
 mod view;
 
+use sightline_syntax::parser::object::Verb;
 use datafusion::scalar::ScalarValue;
 use sightline_context::notify::Change;
 use sightline_syntax::parser::definition::Kind;
@@ -43,7 +45,7 @@ use sightline_syntax::parser::{Body, utility};
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::answer::Answer;
-use crate::hooks::ObjectStatements;
+use crate::hooks::{ObjectStatements, report_catalog_change};
 use crate::session::{Prepared, Session};
 
 /// Runs a statement that is not about the transaction itself. What is rare is boxed, here and on the way of a plain INSERT: a future is
@@ -52,7 +54,20 @@ use crate::session::{Prepared, Session};
 /// # Errors
 /// Whatever it finds wrong.
 pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
-    match &prepared.statement.body {
+    if session.settings.restores_dump() {
+        let answer = Box::pin(restore::run_intercepted(session, prepared, parameters)).await;
+        session.loads_members = false;
+        return answer;
+    }
+    dispatch(session, prepared, parameters).await
+}
+
+async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+    let body = &prepared.statement.body;
+    let removes_names = matches!(body, Body::Drop(_) | Body::Rename(_) | Body::AlterTable(_))
+        || matches!(body, Body::Object(statement) if matches!(statement.verb, Verb::Drop { .. } | Verb::Alter { .. }));
+    let before = if removes_names { Some(session.write_context()?.snapshot.catalog.clone()) } else { None };
+    let answer = match body {
         Body::Query(query) => query::run(session, prepared, query, parameters).await,
         Body::Insert(insert) => insert::run(session, prepared, insert, parameters).await,
         Body::Change(change) => Box::pin(change::run(session, prepared, change, parameters)).await,
@@ -86,10 +101,14 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
         Body::Schema(schema) => schema::create(session, schema),
         Body::Comment(on) => Box::pin(comment::run(session, on)).await,
         Body::Object(statement) => (ObjectStatements::find(statement.kind)?.run)(session, statement).await,
+        Body::Restore(statement) => Box::pin(restore::run(session, statement)).await,
         Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
         Body::Role(role) => Box::pin(role::run(session, role)).await,
         Body::Access(statement) => Box::pin(grant::run(session, statement)).await,
-        Body::Set(set) => set::set(session, set),
+        Body::Set(set) => {
+            session.restores_roles |= set.name == "default_transaction_read_only";
+            set::set(session, set)
+        }
         Body::Show(name) => set::show(session, name),
         Body::Reset(name) => set::reset(session, name.as_deref()),
         Body::Discard(discard) => self::discard(session, *discard),
@@ -116,7 +135,11 @@ pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: 
             })
         }
         Body::Transaction(_) => Err(Error::internal("transaction control reached a statement")),
+    }?;
+    if let Some(before) = before.filter(|catalog| !catalog.objects.is_empty()) {
+        report_catalog_change(session, &before);
     }
+    Ok(answer)
 }
 
 /// The answer without rows.

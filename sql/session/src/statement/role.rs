@@ -28,7 +28,14 @@ pub(super) async fn run(session: &mut Session, statement: &RoleStatement) -> Res
     let ctx = session.write_context()?;
     match statement {
         RoleStatement::Create { name, user, options } => {
-            create(session, &ctx, name, *user, options).await?;
+            // A dump of a whole server creates every role, also the superuser that restores it.
+            let is_restorer = session.restores_roles && ctx.identity.superuser && *name == ctx.identity.role_name;
+            if is_restorer && *options == RoleOptions::default() {
+                let text = format!("role \"{name}\" already exists, skipping");
+                session.notice(Notice::new(SqlState::DUPLICATE_OBJECT, text));
+            } else {
+                create(session, &ctx, name, *user, options).await?;
+            }
             Ok(done("CREATE ROLE"))
         }
         RoleStatement::Alter { name, options } => {
@@ -38,6 +45,10 @@ pub(super) async fn run(session: &mut Session, statement: &RoleStatement) -> Res
             let action = if password_only { Action::ChangePassword(&old) } else { Action::ChangeRole(&old, &new) };
             let allowed = authorize(&ctx.identity, action)?;
             if !is_operator(&ctx, &old) && (new.superuser || new.create_db) {
+                if session.restores_roles && is_unused(&ctx, &old) {
+                    promote_role(session, &ctx, allowed, new).await?;
+                    return Ok(done("ALTER ROLE"));
+                }
                 return Err(Error::unsupported(format!("role \"{name}\" belongs to this tenant"))
                     .hint("SUPERUSER and CREATEDB are for operators' roles: CREATE ROLE … SUPERUSER makes one."));
             }
@@ -73,6 +84,25 @@ pub(super) async fn run(session: &mut Session, statement: &RoleStatement) -> Res
     }
 }
 
+/// Whether nothing refers to a role of the tenant, and it is a member of no other.
+fn is_unused(ctx: &QueryContext, role: &RoleDef) -> bool {
+    role.member_of.is_empty()
+        && ctx.snapshot.catalog.roles.values().all(|other| !other.member_of.contains(&role.id))
+        && owned::nothing(ctx, role).is_ok()
+}
+
+/// Replaces a role of the tenant with a server-wide one. A dump creates each role without attributes, and adds them afterwards.
+async fn promote_role(session: &mut Session, ctx: &QueryContext, allowed: Allowed, role: RoleDef) -> Result<()> {
+    changes_node(session, "ALTER ROLE of an operator")?;
+    authorize(&ctx.identity, Action::CreateRole(&role))?;
+    let old = role.id;
+    // If the commit loses a race and the statement runs again, the server-wide role exists already.
+    if !ctx.meta.roles.contains_key(&role.name) {
+        change_meta(&ctx.database.engine, allowed, vec![Op::CreateRole(RoleDef { id: RoleId(0), ..role })]).await?;
+    }
+    session.apply(allowed, vec![Op::DropRole(old)])
+}
+
 fn own_name<'a>(ctx: &'a QueryContext, name: &'a str) -> &'a str {
     match name {
         "current_user" | "current_role" => &ctx.identity.role_name,
@@ -94,7 +124,8 @@ fn new_name(ctx: &QueryContext, name: &str) -> Result<String> {
 }
 
 fn with_options(ctx: &Arc<QueryContext>, mut role: RoleDef, options: &RoleOptions) -> Result<RoleDef> {
-    if let Some(what) = &options.unsupported {
+    // A superuser has both, as the catalog shows.
+    if let Some(what) = options.unsupported.as_ref().filter(|_| !options.superuser.unwrap_or(role.superuser)) {
         return Err(Error::unsupported(format!("the role option {what} is not supported")));
     }
     if let Some(limit) = options.connection_limit.filter(|l| *l < -1) {

@@ -1,6 +1,7 @@
 //! Tenants: CREATE, ALTER and DROP TENANT (or DATABASE), and GRANT ON DATABASE. They change the meta group at once, so none
 //! of them runs inside a block.
 
+use sightline_context::resolve::is_temporary;
 use std::sync::Arc;
 
 use sightline_context::answer::Notice;
@@ -27,9 +28,21 @@ use crate::session::transaction::serialization_failure;
 pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> Result<Answer> {
     let ctx = session.write_context()?;
     match statement {
-        TenantStatement::Create { noun, if_not_exists, name, owner, connection_limit } => {
+        TenantStatement::Create { noun, if_not_exists, name, owner, connection_limit, template, layout } => {
             changes_node(session, &format!("CREATE {noun}"))?;
-            create(session, &ctx, *if_not_exists, name, owner.as_deref(), *connection_limit).await?;
+            authorize(&ctx.identity, Action::CreateTenant)?;
+            // A dump of a whole server creates the default tenant, which every server has.
+            let if_not_exists = *if_not_exists || (name == DEFAULT_TENANT && ctx.settings.restores_dump());
+            if let Some(template) = template.as_deref().filter(|_| !ctx.meta.tenants.contains_key(name)) {
+                check_template(&ctx, template)?;
+            }
+            create(session, &ctx, if_not_exists, name, owner.as_deref(), *connection_limit).await?;
+            for (option, value) in layout {
+                if let Some(instead) = describe_ignored_option(option, value) {
+                    let text = format!("{option} = {value} has no effect");
+                    session.notice(Notice::warning(SqlState::new("01000"), text).detail(instead));
+                }
+            }
             Ok(done(format!("CREATE {noun}")))
         }
         TenantStatement::Drop { noun, if_exists, name, force } => {
@@ -68,6 +81,49 @@ pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> R
             put(&ctx.database.engine, allowed, TenantDef { owner, acl, ..(*old).clone() }).await?;
             Ok(done(format!("ALTER {noun}")))
         }
+    }
+}
+
+/// Accepts only a template that has nothing to copy.
+///
+/// # Errors
+/// 3D000 if it does not exist, 0A000 if it is not empty.
+fn check_template(ctx: &QueryContext, name: &str) -> Result<()> {
+    if matches!(name, "template0" | "template1") && !ctx.meta.tenants.contains_key(name) {
+        return Ok(());
+    }
+    let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("template database \"{name}\" does not exist"));
+    let snapshot = ctx.database.engine.snapshot(find_tenant(&ctx.meta, name).ok_or_else(missing)?.id)?;
+    let catalog = &snapshot.catalog;
+    let relations = catalog.tables.keys().chain(catalog.views.keys()).chain(catalog.sequences.keys());
+    let mut schemas_in_use = relations.chain(catalog.types.keys()).filter_map(|(schema, _)| catalog.schema(*schema));
+    let is_empty = schemas_in_use.all(|schema| is_temporary(&schema.name))
+        && catalog.schemas.keys().all(|schema| schema == "public" || is_temporary(schema))
+        && catalog.objects.is_empty()
+        && catalog.roles.is_empty();
+    if is_empty {
+        return Ok(());
+    }
+    Err(Error::unsupported(format!("cannot copy database \"{name}\": only an empty database can be a template"))
+        .hint("Create an empty database, and restore a dump of the template into it."))
+}
+
+/// What happens instead of what an option of CREATE DATABASE asks for; none if that is the same.
+fn describe_ignored_option(option: &str, value: &str) -> Option<&'static str> {
+    let value = value.to_lowercase();
+    let is_true = matches!(value.as_str(), "true" | "on" | "1");
+    let is_plain = matches!(value.as_str(), "c" | "posix" | "c.utf-8" | "c.utf8");
+    match option {
+        _ if value == "default" => None,
+        "LOCALE" | "LC_COLLATE" | "ICU_LOCALE" if !is_plain => Some("Text is always sorted by code point."),
+        "LOCALE_PROVIDER" if value != "libc" => Some("Text is always sorted by code point."),
+        "LC_CTYPE" if !is_plain => Some("Characters are always classified by the rules of Unicode."),
+        "ALLOW_CONNECTIONS" if !is_true => {
+            Some("The database accepts connections. Use REVOKE CONNECT to restrict them.")
+        }
+        "IS_TEMPLATE" if is_true => Some("A database cannot be copied by CREATE DATABASE."),
+        "TABLESPACE" if value != "pg_default" => Some("All databases are stored in the same place."),
+        _ => None,
     }
 }
 

@@ -18,6 +18,10 @@ pub enum TenantStatement {
         name: String,
         owner: Option<String>,
         connection_limit: Option<i32>,
+        /// TEMPLATE, unless it is DEFAULT.
+        template: Option<String>,
+        /// The options that PostgreSQL has and a tenant has not, in upper case, with their values.
+        layout: Vec<(String, String)>,
     },
     Drop {
         noun: &'static str,
@@ -134,7 +138,7 @@ pub struct RoleOptions {
     pub in_roles: Vec<String>,
     /// ROLE and ADMIN: who is a member of a new role, and whether he may grant it.
     pub members: Vec<(String, bool)>,
-    /// Something that we don't have, in upper case.
+    /// REPLICATION or BYPASSRLS: only superusers have them.
     pub unsupported: Option<String>,
 }
 
@@ -198,7 +202,7 @@ fn create(p: &mut Parser, noun: &'static str) -> Result<Body, ParserError> {
     let if_not_exists = words(p, &["IF", "NOT", "EXISTS"]);
     let name = name(p)?;
     words(p, &["WITH"]);
-    let (mut owner, mut connection_limit) = (None, None);
+    let (mut owner, mut connection_limit, mut template, mut layout) = (None, None, None, Vec::new());
     while let Some(word) = peek_word(p, 0) {
         p.advance_token();
         super::tokens::optional(p, &Token::Eq);
@@ -212,9 +216,14 @@ fn create(p: &mut Parser, noun: &'static str) -> Result<Body, ParserError> {
                     return Ok(unsupported(p, format!("encoding \"{encoding}\" is not supported"), Some("Use UTF8.")));
                 }
             }
-            "TEMPLATE" | "LOCALE" | "LC_COLLATE" | "LC_CTYPE" | "TABLESPACE" | "STRATEGY" | "LOCALE_PROVIDER"
+            "TEMPLATE" if words(p, &["DEFAULT"]) => template = None,
+            "TEMPLATE" if matches!(p.peek_token_ref().token, Token::Word(_)) => {
+                template = Some(super::tokens::name(p)?);
+            }
+            "TEMPLATE" => template = Some(plain_value(p)?),
+            "LOCALE" | "LC_COLLATE" | "LC_CTYPE" | "TABLESPACE" | "STRATEGY" | "LOCALE_PROVIDER"
             | "ALLOW_CONNECTIONS" | "IS_TEMPLATE" | "ICU_LOCALE" | "COLLATION_VERSION" => {
-                plain_value(p)?;
+                layout.push((word.clone(), plain_value(p)?));
             }
             "CONNECTION" => {
                 connection_limit = Some(limit(p)?);
@@ -225,7 +234,7 @@ fn create(p: &mut Parser, noun: &'static str) -> Result<Body, ParserError> {
             }
         }
     }
-    Ok(Body::Tenant(TenantStatement::Create { noun, if_not_exists, name, owner, connection_limit }))
+    Ok(Body::Tenant(TenantStatement::Create { noun, if_not_exists, name, owner, connection_limit, template, layout }))
 }
 
 pub(super) fn role(p: &mut Parser) -> Result<Body, ParserError> {

@@ -21,6 +21,7 @@ pub mod pg_opclass;
 mod pg_prepared_statements;
 pub(crate) mod pg_rewrite;
 mod pg_roles;
+mod pg_seclabels;
 pub(crate) mod pg_sequence;
 mod pg_settings;
 pub(crate) mod pg_shdescription;
@@ -72,6 +73,7 @@ pub(crate) fn builder(name: &str) -> Option<Build> {
         "pg_depend" => pg_depend::build,
         "pg_description" => pg_description::build,
         "pg_enum" => pg_enum::build,
+        "pg_event_trigger" => pg_seclabels::build_event_triggers,
         "pg_extension" => pg_extension::build,
         "pg_group" => pg_roles::build_group,
         "pg_index" => pg_index::build,
@@ -83,10 +85,12 @@ pub(crate) fn builder(name: &str) -> Option<Build> {
         "pg_proc" => pg_proc::build,
         "pg_rewrite" => pg_rewrite::build,
         "pg_roles" => pg_roles::build_roles,
+        "pg_seclabels" => pg_seclabels::build,
         "pg_sequence" => pg_sequence::build,
         "pg_sequences" => pg_sequence::build_view,
         "pg_settings" => pg_settings::build,
         "pg_shdescription" => pg_shdescription::build,
+        "pg_shseclabel" => pg_seclabels::build_shared,
         "pg_stat_activity" => pg_stat_activity::build,
         "pg_stat_all_tables" | "pg_stat_sys_tables" | "pg_stat_user_tables" => pg_stat_tables::build,
         "pg_stat_xact_all_tables"

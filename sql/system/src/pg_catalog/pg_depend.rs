@@ -8,6 +8,7 @@ use std::sync::Arc;
 use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
 use sightline_analysis::meanings;
+use sightline_context::catalog::dump::DumpCatalog;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Rows;
@@ -53,6 +54,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     all.of_defaults(ctx);
     all.of_indexes(ctx);
     all.of_constraints(ctx);
+    if let Some(dump) = DumpCatalog::find(ctx) {
+        all.add_restore_order(ctx, &dump);
+    }
     Ok(concat_batches(&relation.arrow, [&fixed::rows(relation)?, &all.0.finish()?])?)
 }
 
@@ -91,6 +95,17 @@ impl Dependencies {
         if let Some(rule) = rule_oid(object) {
             self.add((PG_REWRITE, rule, 0), "i", [own]);
             self.add((PG_REWRITE, rule, 0), "n", read.into_iter().chain([own]));
+        }
+    }
+
+    /// The marker schema comes first, since its label creates the roles that own the others.
+    fn add_restore_order(&mut self, ctx: &QueryContext, dump: &DumpCatalog) {
+        let marker = dump.marker.0;
+        for schema in ctx.snapshot.catalog.schemas.values().filter(|schema| schema.id != marker) {
+            self.add((PG_NAMESPACE, schema.id.0, 0), "n", [(PG_NAMESPACE, marker.0, 0)]);
+        }
+        for (later, earlier) in &dump.dependencies {
+            self.add((PG_CLASS, *later, 0), "n", [(PG_CLASS, *earlier, 0)]);
         }
     }
 

@@ -1,12 +1,12 @@
 //! `pg_roles`, `pg_authid`, `pg_auth_members`, `pg_user`, `pg_shadow` and `pg_group`: operators' roles, the tenant's own and predefined
-//! ones. Password verifiers are
-//! never shown.
+//! ones. Only superusers see password verifiers.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
-use sightline_context::catalog::rows::Rows;
+use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
+use sightline_storage::catalog::RoleDef;
 use sightline_types::error::Result;
 use sightline_types::ids::SUPERUSER;
 
@@ -31,6 +31,7 @@ pub(super) fn build_roles(ctx: &QueryContext, relation: &'static Relation) -> Re
             "rolbypassrls",
             "rolconfig",
             "oid",
+            "rolvaliduntil",
         ],
     );
     for role in objects::roles(ctx) {
@@ -47,9 +48,15 @@ pub(super) fn build_roles(ctx: &QueryContext, relation: &'static Relation) -> Re
             role.superuser.into(),
             pg_db_role_setting::config(&role.settings),
             role.id.0.into(),
+            role.valid_until.into(),
         ]);
     }
     rows.finish()
+}
+
+/// The verifier of a role's password; NULL unless the session is a superuser's.
+fn reveal_verifier(ctx: &QueryContext, role: &RoleDef) -> Value {
+    role.verifier.as_ref().filter(|_| ctx.identity.superuser).map(|verifier| verifier.reveal().to_string()).into()
 }
 
 pub(super) fn build_authid(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -66,6 +73,8 @@ pub(super) fn build_authid(ctx: &QueryContext, relation: &'static Relation) -> R
             "rolreplication",
             "rolbypassrls",
             "rolconnlimit",
+            "rolpassword",
+            "rolvaliduntil",
         ],
     );
     for role in objects::roles(ctx) {
@@ -80,6 +89,8 @@ pub(super) fn build_authid(ctx: &QueryContext, relation: &'static Relation) -> R
             role.superuser.into(),
             role.superuser.into(),
             role.connection_limit.into(),
+            reveal_verifier(ctx, role),
+            role.valid_until.into(),
         ]);
     }
     rows.finish()
@@ -106,17 +117,23 @@ pub(super) fn build_group(ctx: &QueryContext, relation: &'static Relation) -> Re
 }
 
 pub(super) fn build_user(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    users(ctx, relation, Some(HIDDEN))
+    users(ctx, relation, |_, _| HIDDEN.into())
 }
 
 pub(super) fn build_shadow(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    users(ctx, relation, None)
+    users(ctx, relation, reveal_verifier)
 }
 
 /// Roles that may log in.
-fn users(ctx: &QueryContext, relation: &'static Relation, password: Option<&'static str>) -> Result<RecordBatch> {
-    let mut rows =
-        Rows::new(relation, ["usename", "usesysid", "usecreatedb", "usesuper", "userepl", "usebypassrls", "passwd"]);
+fn users(
+    ctx: &QueryContext,
+    relation: &'static Relation,
+    password: fn(&QueryContext, &RoleDef) -> Value,
+) -> Result<RecordBatch> {
+    let mut rows = Rows::new(
+        relation,
+        ["usename", "usesysid", "usecreatedb", "usesuper", "userepl", "usebypassrls", "passwd", "valuntil"],
+    );
     for role in objects::roles(ctx).filter(|r| r.login) {
         rows.push([
             (&role.name).into(),
@@ -125,7 +142,8 @@ fn users(ctx: &QueryContext, relation: &'static Relation, password: Option<&'sta
             role.superuser.into(),
             role.superuser.into(),
             role.superuser.into(),
-            password.into(),
+            password(ctx, role),
+            role.valid_until.into(),
         ]);
     }
     rows.finish()

@@ -16,7 +16,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         rows.push([
             tenant.id.0.into(),
             (&tenant.name).into(),
-            objects::role_name(ctx, tenant.owner.0).into_owned().into(),
+            objects::role_name(ctx, objects::map_tenant_role(ctx, tenant, tenant.owner).0).into_owned().into(),
             tenant.group.0.into(),
             tenant.created_at.into(),
             tenant.comment.clone().into(),

@@ -7,6 +7,7 @@
 
 pub(crate) mod incremental;
 pub(crate) mod progress;
+pub(crate) mod restored;
 pub(crate) mod segment;
 mod steps;
 pub(crate) mod view;

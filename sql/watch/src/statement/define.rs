@@ -1,6 +1,7 @@
 //! CREATE, and what ALTER does to clauses. An object is made ready to run: its names, its zone and its settings are those of the session
 //! that makes it, and what would fail or never be due is refused at once.
 
+use crate::alert::incidents::close_changed;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -99,6 +100,7 @@ pub(super) async fn define(
             if old.as_ref().map(said) != Some(said(&object)) {
                 command::check(session, command, object.clauses.condition.as_deref(), false)?;
             }
+            object.clauses.repeat.iter().try_for_each(|text| alert::lasting(text).map(drop))?;
             command::warn_of_circle(session, &object.def, command)?;
         }
         (ObjectKind::Alert, _) => alert::check(session, &ctx, &object)?,
@@ -141,6 +143,10 @@ pub(super) fn store(session: &mut Session, allowed: Allowed, mut def: ObjectDef)
     if ctx.snapshot.catalog.schema(def.schema).is_some_and(|schema| is_temporary(&schema.name)) {
         return Err(Error::unsupported(format!("the {} cannot be temporary", def.kind.noun())));
     }
+    let old = ctx.snapshot.catalog.object(def.id).filter(|old| matches!(old.kind, ObjectKind::Alert | ObjectKind::Schedule));
+    if let Some(old) = old {
+        session.apply(allowed, close_changed(&ctx, &Object::load(old)?, &Object::load(&Arc::new(def.clone()))?)?)?;
+    }
     def.version += 1;
     if def.id.0 == 0 {
         def.id.0 = ctx.snapshot.catalog.next_oid;
@@ -177,7 +183,7 @@ pub(crate) fn check_readers(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
 }
 
 /// Looks up what the clauses name, and moves into the definition what it has fields for.
-fn resolved(ctx: &QueryContext, mut def: ObjectDef, mut clauses: Clauses) -> Result<Object> {
+pub(super) fn resolved(ctx: &QueryContext, mut def: ObjectDef, mut clauses: Clauses) -> Result<Object> {
     if let Some(clause) = clauses.trigger.take() {
         let after = matches!(clause, TriggerClause::After { .. });
         let named = |name: &Name| if after { parent(ctx, def.kind, name) } else { readable(ctx, name) };
@@ -243,7 +249,7 @@ fn readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
 }
 
 /// It has the clauses that its kind needs, and they make sense. A key that is not said is that of its entity or table.
-fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<()> {
+pub(super) fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<()> {
     use sightline_types::object_kind::ObjectKind::{
         Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Secret, Segment, Template,
     };
@@ -284,7 +290,7 @@ fn needs(kind: ObjectKind, clause: &str) -> Error {
 }
 
 /// Plans its query, if it has one, as its owner will; notes what it reads, and answers its columns.
-fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>> {
+pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>> {
     let (catalog, noun) = (&ctx.snapshot.catalog, object.def.kind.noun());
     let text = if object.def.kind == ObjectKind::Alert {
         Some(observe::query(ctx, object)?)

@@ -259,6 +259,10 @@ pub(crate) async fn version_static_segments(ctx: &QueryContext, transaction: &mu
     let (before, after) = transaction.before_and_after(&ctx.database.engine, ctx.identity.tenant)?;
     let ctx = Arc::new(ctx.with_snapshot(after, None));
     for id in transaction.static_segments(&ctx.snapshot) {
+        // The members in a dump are those of its version.
+        if ctx.settings.restores_dump() && refresh::restored::is_restored(&ctx.snapshot, ObjectId(id.0))? {
+            continue;
+        }
         let segment = Object::by_oid(&ctx.snapshot.catalog, id.0)?;
         Segment::of(&ctx, &segment)?.record(&ctx, before.tables.get(&id)).await?.finish(transaction)?;
     }

@@ -5,6 +5,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
+use sightline_context::secret_key::is_placeholder;
 use sightline_storage::records::RecordKind;
 use sightline_syntax::parser::object::OptionValue;
 use sightline_types::error::Result;
@@ -22,7 +23,7 @@ pub(super) const CHANNELS: &str = "15113\tsys\tchannels\tv\tchannel_id:oid schem
 
 pub(super) fn channels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Channel), &|channel, _| {
-        let ChannelStatus { last_ok_at, last_error } = state(&ctx.snapshot, channel.def.id)?.unwrap_or_default();
+        let ChannelStatus { last_ok_at, last_error, .. } = state(&ctx.snapshot, channel.def.id)?.unwrap_or_default();
         let shown = |value| if let OptionValue::Text(text) = value { text } else { value.to_string() };
         let options =
             definition(ctx, &channel.def)?.clauses.options.into_iter().map(|(key, value)| (key, shown(value).into()));
@@ -48,11 +49,12 @@ pub(super) fn templates(ctx: &QueryContext, relation: &'static Relation) -> Resu
 }
 
 pub(super) const SECRETS: &str = "15115\tsys\tsecrets\tv\tsecret_id:oid schema_name:name name:name created_at:timestamptz \
-     rotated_at:timestamptz";
+     rotated_at:timestamptz placeholder:bool";
 
 pub(super) fn secrets(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Secret), &|Object { def, .. }, _| {
-        Ok(vec![def.created_at.into(), Some(def.since).filter(|at| *at > def.created_at).into()])
+        let rotated_at = Some(def.since).filter(|at| *at > def.created_at);
+        Ok(vec![def.created_at.into(), rotated_at.into(), is_placeholder(def).into()])
     })
 }
 
@@ -64,9 +66,11 @@ pub(super) const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv\tnotificati
 /// Those that are not over yet; who sees which is decided together with the others.
 pub(super) fn notifications(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let (catalog, records) = (&ctx.snapshot.catalog, &ctx.snapshot.records);
-    relation.of(records.objects(RecordKind::Notification).filter_map(|id| catalog.object(id)).flat_map(|channel| {
-        records
-            .of(RecordKind::Notification, channel.id)
-            .map(|(_, record)| decoded(record).map(|n: Notification| n.row(&channel.name, n.status(), None, None)))
+    let queued = records.objects(RecordKind::Notification).flat_map(|id| records.of(RecordKind::Notification, id));
+    relation.of(queued.map(|(key, record)| {
+        let n: Notification = decoded(record)?;
+        let channel =
+            catalog.object(key.object).map(|def| &def.name).or(n.retired.as_ref().map(|retired| &retired.name));
+        Ok(n.row(channel.map_or("", String::as_str), n.status(), None, None))
     }))
 }
