@@ -90,3 +90,11 @@ CREATE CHART breach AS SELECT * FROM chart((SELECT timestamp '2025-03-01 09:00' 
     threshold => '0.5', y_format => 'duration', title => '{A breach and a gap|越限与缺口}');
 CREATE CHART m4 AS SELECT * FROM chart((SELECT timestamp '2025-03-01' + i * interval '10 seconds' AS t, 50 + 20 * sin(i / 1375.0::float8) + g * u * 3 + (i = 17777)::integer * 40 AS {load|负载} FROM noise WHERE i NOT BETWEEN 29000 AND 31000),
     title => '{38,000 points, one spike|三万八千个点，一个尖峰}');
+CREATE CHART smooth AS SELECT * FROM chart((SELECT * FROM daily),
+    title => '{Revenue and its trend|营收与趋势}', draw => 'point', opacity => '0.3', draw => 'smooth');
+CREATE CHART averages AS SELECT * FROM chart((SELECT {region|地区}, 'Q' || extract(quarter FROM {day|日期}) AS q, avg({revenue|营收}) AS {revenue|营收} FROM sales GROUP BY 1, 2),
+    top => '3', title => '{Averages are not stacked|均值不堆叠}');
+CREATE CHART sparse AS SELECT * FROM chart((SELECT date '2025-01-01' + i / 3 AS d, count(*) AS {incidents|故障数} FROM noise WHERE i < 400 AND g > 1 GROUP BY 1),
+    title => '{Days without rows|无数据的日期}');
+CREATE CHART scales AS SELECT * FROM chart((SELECT {region|地区}, count(*) AS {orders|订单数}, avg({minutes|时长}) AS {minutes|时长} FROM orders WHERE i % 7 < i % 4 + 3 GROUP BY 1),
+    title => '{Measures of different sizes|量级不同的指标}');

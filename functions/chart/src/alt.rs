@@ -23,7 +23,9 @@ pub(crate) fn describe(data: &Data) -> String {
     match data.spec.mark() {
         _ if data.is_empty() => sentences.push(locale.pick("No data", "暂无数据").to_string()),
         Mark::Kpi => {
-            let card = |card: kpi::Card| format!("{} {} {}", card.name, card.value, card.change).trim().to_string();
+            let card = |card: kpi::Card| {
+                format!("{} {} {}", card.heading(data, true), card.value, card.change).trim().to_string()
+            };
             sentences.extend(kpi::cards(data, 0).into_iter().take(6).map(card));
         }
         Mark::Table => {
@@ -32,6 +34,7 @@ pub(crate) fn describe(data: &Data) -> String {
         }
         _ => sentences.extend([range(data), series(data), extremes(data), course(data)].into_iter().flatten()),
     }
+    sentences.extend(data.footnotes.iter().cloned());
     sentences.extend(
         data.spec.threshold.map(|value| format!("{} {}", locale.pick("Threshold", "阈值"), data.y.exact(value))),
     );
@@ -41,6 +44,7 @@ pub(crate) fn describe(data: &Data) -> String {
 fn noun(mark: Mark) -> (&'static str, &'static str) {
     match mark {
         Mark::Line | Mark::Rule => ("Line chart", "折线图"),
+        Mark::Smooth => ("Trend chart", "趋势图"),
         Mark::Step => ("Step chart", "阶梯图"),
         Mark::Area => ("Area chart", "面积图"),
         Mark::Bar => ("Bar chart", "柱状图"),
@@ -101,7 +105,8 @@ fn extremes(data: &Data) -> Option<String> {
         .layers()
         .filter(|(layer, _)| layer.mark == data.spec.mark() && !layer.right && !layer.past)
         .flat_map(|(_, rows)| rows);
-    let rows = alike.filter(|row| !row[value].is_nan());
+    // "Other" is many categories, so it is neither the highest nor the lowest one.
+    let rows = alike.filter(|row| !row[value].is_nan() && data.other_x != Some(row[X]));
     let told = |row: &Row| {
         let series = data.series.get(row[Color] as usize).filter(|_| data.series.len() > 1 && !data.is_shaded(0));
         let whose = if value == Color {
@@ -121,6 +126,7 @@ fn extremes(data: &Data) -> Option<String> {
     };
     let (high, low) =
         (told(rows.clone().max_by(|a, b| a.by(b, &[value]))?), told(rows.min_by(|a, b| a.by(b, &[value]))?));
+    let (high, low) = if domain.negated { (low, high) } else { (high, low) };
     Some(data.locale.pick(format!("Highest {high}, lowest {low}"), format!("最高 {high}，最低 {low}")))
 }
 

@@ -11,6 +11,9 @@ use crate::spec::{Kind, Transform};
 use crate::time::Step;
 use crate::{extent, font, largest};
 
+/// The smallest type, in pixels, for the categories of a vertical axis.
+pub(crate) const LABEL_SIZE_MIN: f64 = 8.0;
+
 /// The room that an axis has, in pixels.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Room {
@@ -26,6 +29,8 @@ pub(crate) struct Room {
     pub rounded: bool,
     /// Unless that wastes room.
     pub tight: bool,
+    /// Its labels may use a smaller type, so that all of them fit.
+    pub scalable: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -101,6 +106,11 @@ impl Axis {
         self.transform.back(self.ends.0 + share * self.span())
     }
 
+    /// The size of its labels' type.
+    pub(crate) fn label_size(&self) -> f64 {
+        self.room.em
+    }
+
     /// How far its labels reach away from it.
     pub(crate) fn depth(&self) -> f64 {
         let lines = largest(self.ticks.iter().map(|(_, lines)| lines.len() as f64));
@@ -166,7 +176,8 @@ impl Axis {
         } else if one.abs() < 1e-280 {
             1.0
         } else {
-            one.abs() / 10.0
+            // Whole numbers get whole ticks.
+            (one.abs() / 10.0).max(f64::from(domain.whole && self.transform == Transform::Linear))
         };
         self.ends = match (from, to) {
             _ if high - low > (high.abs() * if domain.kind.is_time() { 1e-15 } else { 1e-11 }).max(1e-290) => {
@@ -295,6 +306,12 @@ impl Axis {
             self.ticks = (0..).map(f64::from).zip(labels.iter().map(broken)).collect();
             return;
         }
+        // A name cannot be guessed from its neighbours, so small labels are better than skipped ones.
+        let smaller = (slot / LINE * 10.0).floor() / 10.0;
+        if vertical && !in_sequence && self.room.scalable && slot < 1.21 * em && smaller >= 0.9 * LABEL_SIZE_MIN {
+            self.room.em = smaller;
+        }
+        let em = self.room.em;
         self.turned = !vertical && !in_sequence && (slot >= LINE * em || widest > 8.0 * em);
         let across = vertical || self.turned;
         let every = (if across { 1.21 * em } else { widest + em } / slot).ceil() as usize;

@@ -3,6 +3,7 @@
 
 mod categories;
 mod domain;
+mod measures;
 
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, XEnd, Y};
 
@@ -10,7 +11,7 @@ use self::categories::{Order, Rest, Rule};
 pub(crate) use self::domain::{Breaks, Domain};
 use crate::number::{self, Unit};
 use crate::sketch::{Bins, Row, renumber};
-use crate::spec::{Dash, Guide, Kind, Layer, Locale, Mark, Position, Sort, Spec, Transform};
+use crate::spec::{Dash, Format, Guide, Kind, Layer, Locale, Mark, Position, Sort, Spec, Transform};
 use crate::theme::{self, Theme};
 use crate::time::Calendar;
 use crate::{Result, Sketch, Thinning, distinct, extent, font, invalid, largest};
@@ -20,6 +21,8 @@ const FACETS_MAX: usize = 24;
 const LINES_MAX: usize = 60;
 /// Rows and columns of a heat map.
 const TILES_MAX: usize = 200;
+/// Bars over a numeric x are inferred before the rows are known. More of them than this are drawn as a line.
+const INFERRED_BARS_MAX: usize = 200;
 
 /// See the module.
 pub(crate) struct Data {
@@ -46,6 +49,8 @@ pub(crate) struct Data {
     pub flipped: bool,
     pub read: u64,
     pub warnings: Vec<String>,
+    /// What is left out, for the picture itself: most readers of a picture never see its warnings.
+    pub footnotes: Vec<String>,
 }
 
 /// Marks of one colour.
@@ -71,9 +76,12 @@ impl Data {
         data.facets = data.categories(&[Facet], &rule);
         data.facets.resize(data.facets.len().max(1), String::new());
         if data.spec.mark() != Mark::Table {
+            data.replace_crowded_bars();
             data.settle_axes()?;
             data.settle_series()?;
             data.unite();
+            data.warn_of_totals();
+            data.separate_scales();
             data.flipped = data.lies_down();
         }
         if data.is_empty() {
@@ -141,15 +149,16 @@ impl Data {
     }
 
     /// All sketches with one list of labels, and in an order that does not hang on how the rows came.
-    fn gathered(spec: Spec, sketches: Vec<Sketch>) -> Data {
+    fn gathered(mut spec: Spec, sketches: Vec<Sketch>) -> Data {
         let mut labels = Vec::from_iter(sketches.iter().flat_map(|sketch| &sketch.labels).cloned());
         labels.sort_by_cached_key(|label| categories::natural(label));
         labels.dedup();
         let numbers = std::collections::HashMap::<_, _>::from_iter(labels.iter().zip(0_u32..));
-        let names = spec.layers.iter().flat_map(|layer| &layer.fields).map(|(_, field)| &field.name);
-        let chinese = names.chain([&spec.title]).chain(&labels).any(|text| text.contains(font::is_ideograph));
-        let locale = spec.locale.unwrap_or(if chinese { Locale::Zh } else { Locale::En });
-        let (mut rows, mut grids, mut warnings, mut read) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let locale = spec.locale.unwrap_or_else(|| infer_locale(&spec, &labels));
+        if spec.title.is_empty() {
+            spec.title.clone_from(&spec.default_title);
+        }
+        let (mut rows, mut grids, mut warnings, mut read) = (Vec::new(), Vec::new(), spec.warnings.clone(), 0);
         for (layer, mut sketch) in spec.layers.iter().zip(sketches) {
             sketch.finish();
             renumber(
@@ -193,6 +202,21 @@ impl Data {
             flipped: false,
             read,
             warnings,
+            footnotes: Vec::new(),
+        }
+    }
+
+    fn replace_crowded_bars(&mut self) {
+        if let [layer] = &mut self.spec.layers[..]
+            && layer.inferred
+            && layer.mark == Mark::Bar
+            && layer.kind(X).is_some_and(Kind::is_amount)
+            && self.spec.top.is_none()
+            && !self.spec.swapped
+            && distinct(self.rows[0].iter().map(|row| row[X])).len() > INFERRED_BARS_MAX
+        {
+            // The grid of summed bars says nothing about gaps in a line.
+            (layer.mark, self.grids[0]) = (Mark::Line, None);
         }
     }
 
@@ -209,9 +233,11 @@ impl Data {
         if self.spec.layers.iter().all(|layer| layer.right) {
             self.spec.layers.iter_mut().for_each(|layer| layer.right = false);
         }
+        let negated = self.negate_parts();
         self.drop_unplaceable();
         self.x = self.domain(&[X, XEnd], &self.spec.x.clone(), None)?;
-        self.y = self.domain(&[Y, Low, High], &self.spec.y.clone(), Some(false))?;
+        self.drop_null_x();
+        self.y = Domain { negated, ..self.domain(&[Y, Low, High], &self.spec.y.clone(), Some(false))? };
         self.y2 = self.domain(&[Y, Low, High], &self.spec.y2.clone(), Some(true))?;
         let any = |is: fn(&Layer) -> bool| self.spec.layers.iter().any(is);
         let (grounded, dual) = (any(|layer| matches!(layer.mark, Mark::Bar | Mark::Area)), any(|layer| layer.right));
@@ -230,25 +256,57 @@ impl Data {
         Ok(())
     }
 
+    fn shows_parts(&self) -> bool {
+        matches!(self.spec.mark(), Mark::Pie | Mark::Donut | Mark::Treemap | Mark::Sankey)
+    }
+
+    /// Parts that are all negative, such as costs, still make a whole: they are drawn by magnitude. Returns whether they were.
+    fn negate_parts(&mut self) -> bool {
+        let negative = self.shows_parts() && extent(self.values(Y)).is_some_and(|(low, high)| low < 0.0 && high <= 0.0);
+        if negative {
+            self.rows.iter_mut().flatten().for_each(|row| row[Y] = -row[Y]);
+        }
+        negative
+    }
+
     /// A logarithm has no place for 0 and less, nor has a part of a whole.
     fn drop_unplaceable(&mut self) {
-        let count = |rows: &[Vec<Row>]| rows.iter().map(Vec::len).sum::<usize>();
-        let (before, spec) = (count(&self.rows), &self.spec);
-        let parts = matches!(spec.mark(), Mark::Pie | Mark::Donut | Mark::Treemap | Mark::Sankey);
-        for (layer, rows) in spec.layers.iter().zip(&mut self.rows) {
+        let (spec, parts, mut gone, mut exact) = (&self.spec, self.shows_parts(), 0.0, true);
+        for ((layer, rows), grid) in spec.layers.iter().zip(&mut self.rows).zip(&self.grids) {
+            let thinning = Thinning::of(layer.mark);
             for (channel, guide) in
                 [(X, &spec.x), (Y, if layer.right { &spec.y2 } else { &spec.y }), (Color, &spec.color)]
             {
                 if (guide.transform == Transform::Log || parts && channel == Y)
                     && layer.kind(channel).is_some_and(Kind::is_amount)
                 {
-                    rows.retain(|row| row[channel] > 0.0 || row[channel].is_nan());
+                    for row in rows.extract_if(.., |row| row[channel] <= 0.0) {
+                        // A summed mark is one value; any other row stands for as many as were thinned into it.
+                        gone += if thinning == Thinning::Sum { 1.0 } else { row.weight };
+                        exact &= grid.is_none() || !matches!(thinning, Thinning::M4 | Thinning::Stack);
+                    }
                 }
             }
         }
-        if let gone @ 1.. = before - count(&self.rows) {
-            let why = if parts { "are no part of a whole" } else { "have no place on a logarithmic scale" };
-            self.warn(format!("{gone} values are negative or zero, and {why}: they are left out"));
+        let bound = if exact { "" } else { "at least " };
+        let (one, many) = match parts {
+            true => ("is no part of a whole", "are no part of a whole"),
+            false => ("has no place on a logarithmic scale", "have no place on a logarithmic scale"),
+        };
+        match gone as u64 {
+            0 => {}
+            1 => self.warn(format!("{bound}1 value is negative or zero, and {one}: it is left out")),
+            gone => self.warn(format!("{bound}{gone} values are negative or zero, and {many}: they are left out")),
+        }
+    }
+
+    /// A discrete axis has a category for NULL; a continuous one has no place for it.
+    fn drop_null_x(&mut self) {
+        let layers =
+            self.spec.layers.iter().zip(&mut self.rows).filter(|(layer, _)| layer.has(X) && !self.x.is_discrete());
+        let counts = layers.map(|(_, rows)| rows.extract_if(.., |row| row[X].is_nan()).map(|row| row.weight).sum());
+        if let dropped @ 1.. = largest(counts) as u64 {
+            self.warn(describe_dropped(dropped, self.read));
         }
     }
 
@@ -299,6 +357,7 @@ impl Data {
             && mark.has_axes()
             && mark != Gantt;
         let count = || distinct(self.values(channel)).len();
+        let has_null = || self.values(channel).any(f64::is_nan);
         let is_period = |n: f64| n.is_nan() || categories::is_period(&self.labels[n as usize]);
         let (order, most, rest) = match (mark, channel) {
             (_, Color) => return None,
@@ -310,11 +369,14 @@ impl Data {
             (Box | Violin, X) => (Order::Natural, 32, Rest::Dropped),
             (Heatmap | Cohort, _) => (Order::Natural, TILES_MAX, Rest::Dropped),
             (Gantt, Y) => (Order::Seen, 60, Rest::Dropped),
-            (Bar, X) if named && self.spec.ordered => (Order::Seen, 60, Rest::Other),
+            (Bar, X) if named && self.spec.ordered => (Order::Seen, self.ordered_bars_max(), Rest::Other),
             (Bar, X) if named && self.values(X).all(is_period) => (Order::Natural, 60, Rest::Other),
             (Bar, X) if named => (Order::Value, if count() > 24 { 13 } else { 24 }, Rest::Other),
-            (Bar, X) if kind.is_amount() && guide.limits == [None, None] && count() <= 24 => {
-                (Order::Natural, 24, Rest::Other)
+            // NULL needs a discrete axis, so it is worth more categories.
+            (Bar, X)
+                if kind.is_amount() && guide.limits == [None, None] && count() <= if has_null() { 60 } else { 24 } =>
+            {
+                (Order::Natural, 60, Rest::Other)
             }
             _ if named || asked => (Order::Natural, 1000, Rest::Dropped),
             _ => return None,
@@ -325,6 +387,7 @@ impl Data {
             None if named || mark == Bar => self.order(order),
             None => order,
         };
+        let rest = if self.non_additive().is_some() { Rest::Dropped } else { rest };
         let most = self.spec.top.map_or(most, |top| top + usize::from(rest == Rest::Other));
         Some(Rule { order, most, rest, first: guide.domain.clone() })
     }
@@ -342,7 +405,11 @@ impl Data {
                 None => (row[channel] / number::nice(least)).floor() * number::nice(least),
             };
         }
-        self.warn(format!("{} has {} values: they are put into bins, and added up", channel.name(), values.len()));
+        let merged = match self.non_additive() {
+            Some(layer) => format!("which show their highest value, as {}", layer.describe_non_additive()),
+            None => "and added up".to_string(),
+        };
+        self.warn(format!("{} has {} values: they are put into bins, {merged}", channel.name(), values.len()));
     }
 
     fn settle_series(&mut self) -> Result<()> {
@@ -359,9 +426,15 @@ impl Data {
             self.shades = Some((domain?, (0.0, 1.0)));
         }
         // Lines cannot be added up: they are drawn in grey.
-        let apart = matches!(mark, Mark::Line | Mark::Step | Mark::Ribbon | Mark::Kpi | Mark::ErrorBar);
+        let apart = matches!(mark, Mark::Line | Mark::Step | Mark::Ribbon | Mark::Kpi | Mark::ErrorBar | Mark::Smooth)
+            || mark == Mark::Area && !self.spec.layers[0].is_stacked_area();
         let top = self.spec.top.filter(|_| !self.x.is_discrete()).unwrap_or(colors);
-        let (most, rest) = if apart { (LINES_MAX, Rest::Dropped) } else { (top + 1, Rest::Other) };
+        let sums = Thinning::of(mark) == Thinning::Sum || mark == Mark::Area;
+        let (most, rest) = match self.spec.layers.iter().find(|layer| layer.has(Color) && !layer.can_sum()) {
+            _ if apart => (LINES_MAX, Rest::Dropped),
+            Some(_) if sums => (top, Rest::Dropped),
+            _ => (top + 1, Rest::Other),
+        };
         let crowded = distinct(self.values(Color).filter(|value| !value.is_nan())).len() > top;
         let order = if crowded { Order::Value } else { self.order(Order::Natural) };
         let names = self.categories(&[Color], &Rule { order, most, rest, first: self.spec.color.domain.clone() });
@@ -386,6 +459,13 @@ impl Data {
 
     /// A layer that no column divides is one series; layers of one column are the same one.
     fn name_layers(&mut self) {
+        // A trend over its own data needs a colour of its own.
+        let overlaid = self.spec.layers.len() > 1;
+        for layer in self.spec.layers.iter_mut().filter(|layer| overlaid && layer.mark == Mark::Smooth) {
+            let of = layer.field(Y).map_or("", |field| &field.name);
+            let name = self.locale.pick(format!("{of} trend"), format!("{of}趋势"));
+            layer.name.get_or_insert(name);
+        }
         for (n, layer) in self.spec.layers.iter().enumerate() {
             if layer.has(Color) || self.is_shaded(n) {
                 continue;
@@ -423,13 +503,54 @@ impl Data {
             let key: &[Channel] = if value == Color { &[Facet, Y, X] } else { &[Facet, Color, X, XEnd] };
             rows.sort_by(|a, b| a.by(b, key));
             if Thinning::of(layer.mark) == Thinning::Sum {
-                rows.dedup_by(|row, kept| row.by(kept, key).is_eq().then(|| kept.add(row, value)).is_some());
+                rows.dedup_by(|row, kept| row.by(kept, key).is_eq().then(|| kept.merge(row, layer)).is_some());
             }
         }
+        let size = |right: bool| {
+            largest(
+                self.layers()
+                    .filter(|(layer, _)| layer.right == right)
+                    .flat_map(|(_, rows)| rows)
+                    .map(|row| row[Y].abs()),
+            )
+        };
+        (self.y.largest, self.y2.largest) = (size(false), size(true));
         let channel = if self.spec.mark() == Mark::Calendar { Y } else { Color };
         if let Some((domain, range)) = &mut self.shades {
             let (low, high) = extent(self.rows[0].iter().map(|row| row[channel])).unwrap_or(*range);
             *range = (domain.limits[0].unwrap_or(low), domain.limits[1].unwrap_or(high));
+            domain.largest = high.max(-low);
+        }
+    }
+
+    /// Whether a label is too long to be read upright below a bar.
+    fn is_long(&self, label: &str) -> bool {
+        font::width(label, self.theme.em) > 5.0 * self.theme.em
+    }
+
+    /// How many horizontal bars have room for labels in the smallest type.
+    fn horizontal_bars_max(&self, footnote: bool) -> usize {
+        let (spec, em) = (&self.spec, self.theme.em);
+        let legend = spec.layers.len() > 1 || spec.layers[0].has(Color);
+        let lines = [!spec.title.is_empty(), !spec.subtitle.is_empty(), !spec.caption.is_empty(), legend, footnote];
+        let taken = 28.0 + em * (3.7 + 2.3 * lines.into_iter().map(f64::from).sum::<f64>());
+        let rows = self.facets.len().div_ceil(crate::page::columns(self)) as f64;
+        ((spec.height - taken) / rows / (crate::scene::LINE * crate::axis::LABEL_SIZE_MIN)) as usize
+    }
+
+    /// The limit on bars in the query's order. Long names must be horizontal, which fits fewer of them into a picture.
+    fn ordered_bars_max(&self) -> usize {
+        let spec = &self.spec;
+        let pictured = !matches!(spec.format, Format::Text | Format::Json | Format::Csv);
+        let can_turn =
+            spec.horizontal != Some(false) && spec.layers.iter().all(|layer| layer.mark == Mark::Bar && !layer.right);
+        let names = distinct(self.values(X));
+        let long = names.iter().any(|n| !n.is_nan() && self.is_long(&self.labels[*n as usize]));
+        let periods = names.iter().all(|n| n.is_nan() || categories::is_period(&self.labels[*n as usize]));
+        if pictured && can_turn && long && !periods && names.len() > self.horizontal_bars_max(false) {
+            self.horizontal_bars_max(self.non_additive().is_some()).clamp(13, 60)
+        } else {
+            60
         }
     }
 
@@ -441,11 +562,25 @@ impl Data {
         let room = self.spec.width / crate::page::columns(self) as f64 - 90.0;
         let can = |layer: &Layer| matches!(layer.mark, Mark::Bar | Mark::Box | Mark::Violin | Mark::Waterfall);
         let should = self.x.kind == Kind::Category && needed > room && self.spec.layers.iter().all(can);
-        let fits =
-            labels.len() as f64 * 1.25 * self.theme.em < self.spec.height - 70.0 || self.spec.height > room / 1.5;
+        let fits = labels.len() as f64 * 1.25 * self.theme.em < self.spec.height - 70.0
+            || self.spec.height > room / 1.5
+            || labels.len() <= self.horizontal_bars_max(false) && labels.iter().any(|label| self.is_long(label));
         self.spec.horizontal.unwrap_or(self.spec.swapped || should && fits)
             && !self.spec.layers.iter().any(|layer| layer.right)
     }
+}
+
+/// The language of the author's own words. Values in the rows decide only if the chart has no title.
+fn infer_locale(spec: &Spec, labels: &[String]) -> Locale {
+    let names = spec.layers.iter().flat_map(|layer| &layer.fields).map(|(_, field)| &field.name);
+    let axes = [&spec.x, &spec.y, &spec.y2, &spec.color].into_iter().filter_map(|guide| guide.label.as_ref());
+    let titled = spec.title.contains(char::is_alphabetic);
+    let mut texts = names.chain(axes).chain([&spec.title, &spec.subtitle]).chain(labels.iter().filter(|_| !titled));
+    if texts.any(|text| text.contains(font::is_ideograph)) { Locale::Zh } else { Locale::En }
+}
+
+fn describe_dropped(dropped: u64, read: u64) -> String {
+    format!("{dropped} of {read} rows are dropped: a value is NULL, NaN or infinite")
 }
 
 /// What became of rows on their way into a sketch.
@@ -453,18 +588,25 @@ fn losses(layer: &Layer, sketch: &Sketch) -> Vec<String> {
     let (read, dropped, left) = (sketch.read, sketch.dropped, sketch.rows.len());
     let thinned = match sketch.thinning {
         _ if !sketch.is_thinned() => None,
+        _ if sketch.blended && left as u64 >= read - dropped => None,
         _ if sketch.blended => Some(format!("{read} rows are thinned to {left}: each pixel column shows their mean")),
+        Thinning::M4 if left as u64 >= read - dropped => None,
         Thinning::M4 => Some(format!(
             "{read} rows are thinned to {left} by M4: each pixel column keeps its first, last, lowest and highest"
         )),
+        Thinning::Raster if left as u64 >= read - dropped => Some(format!("{read} rows are drawn as a density raster")),
         Thinning::Raster => Some(format!("{read} rows are thinned to a density raster of {left} cells")),
+        Thinning::Sum if !layer.can_sum() && read - dropped > left as u64 => Some(format!(
+            "{} rows share {left} marks, and {}: each mark shows its highest row, the others are left out",
+            read - dropped,
+            layer.describe_non_additive()
+        )),
         _ if sketch.is_rounded() => Some(format!("{read} rows are thinned to {left} by rounding their last digits")),
         Thinning::Sum | Thinning::Stack if layer.has(layer.mark.value()) && read - dropped > left as u64 => {
             Some(format!("{} rows are added up to {left} marks", read - dropped))
         }
         Thinning::Sum | Thinning::Stack | Thinning::Quantiles | Thinning::None => None,
     };
-    let missing =
-        (dropped > 0).then(|| format!("{dropped} of {read} rows are dropped: a value is NULL, NaN or infinite"));
+    let missing = (dropped > 0).then(|| describe_dropped(dropped, read));
     missing.into_iter().chain(thinned).collect()
 }

@@ -2,12 +2,13 @@
 //!
 //! A time and a number are a line, a text and a number bars, two numbers dots, one number a histogram, one row a big number. Columns
 //! are taken from the left. Who names x or y has chosen: nothing is added then but what the mark cannot do without.
+//! A numeric key of GROUP BY, such as a year, is placed like a category and is not drawn as an amount.
 
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Label, Low, Open, Size, X, XEnd, Y};
 use sightline_types::function_error::FunctionError;
 
 use crate::options::PARTS_MAX;
-use crate::spec::{Field, Kind, Layer, Mark, Position, Spec};
+use crate::spec::{Field, Kind, Layer, Mark, Measure, Position, Spec};
 use crate::{Result, invalid};
 
 /// A layer as it was asked for.
@@ -60,6 +61,7 @@ fn roles(mark: Mark) -> &'static [(Channel, Takes, Need)] {
             &[(X, Next, Must), (Y, Next, Must), SERIES, (Size, Amount, Likes), (Label, Name, May), LOW, HIGH]
         }
         Mark::Histogram | Mark::Density => &[(X, Continuous, Must), SERIES],
+        Mark::Smooth => &[(X, Continuous, Must), (Y, Amount, Must), SERIES],
         Mark::Pie | Mark::Donut | Mark::Funnel => &[(X, Name, Must), (Y, Amount, Likes)],
         Mark::Waterfall => &[(X, Name, Must), (Y, Amount, Must)],
         Mark::Treemap => &[(X, Name, Must), (Y, Amount, Likes), SERIES],
@@ -108,10 +110,10 @@ impl Takes {
 /// # Errors
 /// 42703 if no column is left for a channel, 42804 for one of the wrong type, 22023 for marks that do not go together.
 pub fn layers(spec: &mut Spec, asked: Vec<Asked>, columns: &[Field], one_row: bool) -> Result<()> {
-    let alone = asked.len() == 1;
+    let (alone, keys) = (asked.len() == 1, Keys::new(spec, columns));
     for (origin, asked) in asked.into_iter().enumerate() {
-        let mark = asked.mark.unwrap_or_else(|| mark(&asked, columns, one_row));
-        let mut layer = said(Layer { mark, origin, ..Layer::default() }, &asked)?;
+        let mark = asked.mark.unwrap_or_else(|| mark(&asked, columns, &keys, one_row));
+        let mut layer = said(Layer { mark, origin, inferred: asked.mark.is_none(), ..Layer::default() }, &asked)?;
         spec.swapped |= origin == 0 && lies_down(&layer);
         if spec.swapped {
             layer.fields.iter_mut().for_each(|(of, _)| {
@@ -129,24 +131,78 @@ pub fn layers(spec: &mut Spec, asked: Vec<Asked>, columns: &[Field], one_row: bo
         };
         let mut free = Vec::from_iter(columns.iter().filter(|column| !taken(column)).cloned());
         let open = alone && !layer.has(Y);
-        fill(&mut layer, &mut free, alone)?;
+        let all_inferred = open && !layer.has(X);
+        // `min(day)` beside a count is another figure, not the period of the count.
+        let is_figure = |column: &mut Field| {
+            mark == Mark::Kpi && one_row && column.kind.is_time() && spec.measure(column) == Measure::NonAdditive
+        };
+        let dates = Vec::from_iter(free.extract_if(.., is_figure));
+        fill(&mut layer, &mut free, &keys, alone)?;
         let second = asked.second.map(|field| second(&layer, field)).transpose()?;
-        spec.layers.extend(if open { side_by_side(layer, free) } else { vec![layer] });
+        free.extend(dates);
+        spec.layers.extend(if open { side_by_side(layer, &mut free, &keys, one_row) } else { vec![layer] });
         spec.layers.extend(second);
+        if mark == Mark::Kpi && all_inferred {
+            let names = free.iter().map(|column| crate::options::text(&column.name));
+            spec.warnings.extend(names.map(|name| format!("column \"{name}\" is left out of the kpi")));
+        }
     }
+    assign_measures(spec);
     check_together(&spec.layers)
 }
 
-fn mark(asked: &Asked, columns: &[Field], one_row: bool) -> Mark {
+/// The numeric keys of GROUP BY, by source. Empty unless the query also has an aggregate to draw against them.
+struct Keys(Vec<usize>);
+
+impl Keys {
+    fn new(spec: &Spec, columns: &[Field]) -> Keys {
+        let amounts = || columns.iter().filter(|column| column.kind.is_amount());
+        let measured = amounts().any(|column| matches!(spec.measure(column), Measure::Additive | Measure::NonAdditive));
+        let keys = amounts().filter(|column| measured && spec.measure(column) == Measure::Key);
+        Keys(keys.map(|column| column.source).collect())
+    }
+
+    fn contains(&self, field: &Field) -> bool {
+        self.0.contains(&field.source)
+    }
+}
+
+/// Records what each layer measures, and unstacks what cannot be summed. Options are set later, so a request still wins.
+fn assign_measures(spec: &mut Spec) {
+    for n in 0..spec.layers.len() {
+        let layer = &spec.layers[n];
+        let amount = layer.field(layer.mark.value()).filter(|field| field.kind.is_amount() && layer.mark.value() != X);
+        spec.layers[n].measure = amount.map(|field| spec.measure(field)).unwrap_or_default();
+    }
+    for (mark, position) in [(Mark::Bar, Position::Dodge), (Mark::Area, Position::Identity)] {
+        if spec.layers.iter().any(|layer| layer.mark == mark && !layer.can_sum()) {
+            spec.layers.iter_mut().filter(|layer| layer.mark == mark).for_each(|layer| layer.position = position);
+        }
+    }
+}
+
+fn mark(asked: &Asked, columns: &[Field], keys: &Keys, one_row: bool) -> Mark {
     let kind = |channel| asked.fields.iter().find(|(of, _)| *of == channel).map(|(_, field)| field.kind);
     let count = |is: fn(Kind) -> bool| columns.iter().filter(|column| is(column.kind)).count();
     let (times, names, amounts) = (count(Kind::is_time), count(|kind| kind == Kind::Category), count(Kind::is_amount));
+    let (keyed, measures) = (keys.0.len(), amounts - keys.0.len());
+    let [x_is_key, y_is_key] =
+        [X, Y].map(|channel| asked.fields.iter().any(|(of, field)| *of == channel && keys.contains(field)));
     match (kind(X), kind(Y)) {
         (Some(x), Some(Kind::Category)) if !x.is_amount() => Mark::Heatmap,
         (Some(Kind::Category), _) | (_, Some(Kind::Category)) => Mark::Bar,
         (Some(x), y) if x.is_time() && (amounts > 0 || y.is_some()) => Mark::Line,
+        (Some(_), y) if x_is_key && (y.is_some() || columns.len() == 2) => Mark::Bar,
+        (Some(_), _) if x_is_key => Mark::Line,
         (Some(_), y) if amounts > 1 || y.is_some() => Mark::Scatter,
         (Some(_), _) => Mark::Histogram,
+        (None, Some(_)) if (times, names, keyed) == (0, 0, 1) && !y_is_key && !one_row => Mark::Bar,
+        (None, None) if keyed > 0 && !one_row => match (times, names, keyed, measures) {
+            (0, ..=1, 1, 1) => Mark::Bar,
+            (0, 0, 2, 1) => Mark::Heatmap,
+            (0, 0, 1, _) | (1, 0, 1, 1) => Mark::Line,
+            _ => Mark::Table,
+        },
         (None, _) => match (times, names, amounts) {
             (_, _, 1..) if one_row => Mark::Kpi,
             (0, 0, 1) | (1, 0, 0) => Mark::Histogram,
@@ -193,11 +249,14 @@ fn lies_down(layer: &Layer) -> bool {
 }
 
 /// Finds columns for the channels that have none, and checks the others.
-fn fill(layer: &mut Layer, free: &mut Vec<Field>, alone: bool) -> Result<()> {
+fn fill(layer: &mut Layer, free: &mut Vec<Field>, keys: &Keys, alone: bool) -> Result<()> {
     let (mark, unsaid) = (layer.mark, alone && !layer.has(X) && !layer.has(Y));
     if mark == Mark::Scatter {
         free.sort_by_key(|column| column.kind == Kind::Category);
     }
+    // These marks plot rows, so any number is a coordinate.
+    let plots_rows = matches!(mark, Mark::Scatter | Mark::Text | Mark::Rule | Mark::Gantt | Mark::Smooth);
+    let is_key = |column: &Field| !plots_rows && keys.contains(column);
     for &(channel, takes, need) in roles(mark) {
         if let Some(field) = layer.field(channel) {
             check_kind(mark, channel, takes, field)?;
@@ -206,18 +265,31 @@ fn fill(layer: &mut Layer, free: &mut Vec<Field>, alone: bool) -> Result<()> {
         // Rows are counted where x alone is said, as in ggplot2; a table of two columns leaves no doubt.
         let wanted =
             need == Need::Must || need == Need::Likes && (unsaid || channel == mark.value() && free.len() == 1);
-        let suits = |kind: Kind| match (need, takes) {
-            (Need::Likes, Takes::Name) => kind == Kind::Category || channel == X && free.len() > 1,
-            (Need::Likes, Takes::Place) => kind.is_time(),
-            (Need::Likes, Takes::Continuous) => layer.kind(X).map(Kind::is_time) == Some(kind.is_time()),
+        let suits = |column: &Field| match (need, takes) {
+            (Need::Likes, Takes::Name) => {
+                let names_series = is_key(column) && mark.value() == Y && !matches!(mark, Mark::Box | Mark::Violin);
+                column.kind == Kind::Category || names_series || channel == X && free.len() > 1
+            }
+            (Need::Likes, Takes::Place) => column.kind.is_time() || is_key(column),
+            (Need::Likes, Takes::Continuous) => layer.kind(X).map(Kind::is_time) == Some(column.kind.is_time()),
             _ => true,
         };
         // Of `month, region, revenue` the first is x, though it is a number.
         let between =
             matches!(&free[..], [a, b, c] if a.kind.is_amount() && b.kind == Kind::Category && c.kind.is_amount());
-        let takes = if takes == Takes::Place && between { Takes::Next } else { takes };
-        let ranked = free.iter().enumerate().filter(|(_, column)| wanted && suits(column.kind));
-        match ranked.filter_map(|(at, column)| Some((takes.rank(column.kind)?, at))).min() {
+        let takes = if takes == Takes::Place && between && keys.0.is_empty() { Takes::Next } else { takes };
+        let ranked = free.iter().enumerate().filter(|(_, column)| wanted && suits(column));
+        let rank = |column: &Field| match takes {
+            // A key is an amount only if nothing else is left.
+            Takes::Amount | Takes::Continuous if is_key(column) => Some(u8::MAX),
+            Takes::Next if mark.value() == Color && !keys.0.is_empty() => {
+                Some(u8::from(column.kind.is_amount() && !is_key(column)))
+            }
+            // A line runs along a time, or else along a numeric key.
+            Takes::Place if is_key(column) && mark.is_line() => Some(1),
+            _ => takes.rank(if is_key(column) { Kind::Category } else { column.kind }).map(|rank| 2 * rank),
+        };
+        match ranked.filter_map(|(at, column)| Some((rank(column)?, at))).min() {
             Some((_, at)) => layer.map(channel, free.remove(at)),
             None if need == Need::Must => {
                 let text = format!("mark \"{}\" needs {} for {}", mark.name(), takes.noun(), channel.name());
@@ -254,12 +326,16 @@ fn second(first: &Layer, field: Field) -> Result<Layer> {
     Ok(Layer { right: true, origin: usize::MAX, fields: shared.chain([(Y, field)]).collect(), ..Layer::default() })
 }
 
-/// `SELECT day, cost, revenue`: a layer for each amount. A table has one for each column.
-fn side_by_side(first: Layer, free: Vec<Field>) -> Vec<Layer> {
+/// `SELECT day, cost, revenue`: a layer for each amount. A table has one for each column, and a kpi of one row for each date.
+/// Columns that get no layer stay in `free`.
+fn side_by_side(first: Layer, free: &mut Vec<Field>, keys: &Keys, one_row: bool) -> Vec<Layer> {
     let table = first.mark == Mark::Table;
     let wide = matches!(first.mark, Mark::Line | Mark::Step | Mark::Area | Mark::Bar | Mark::Kpi) && first.has(Y);
     let mut all = Vec::from_iter((!table).then(|| first.clone()));
-    for field in free.into_iter().filter(|field| table || wide && !first.has(Color) && field.kind.is_amount()) {
+    let is_value = |field: &Field| {
+        field.kind.is_amount() && !keys.contains(field) || field.kind.is_time() && one_row && first.mark == Mark::Kpi
+    };
+    for field in free.extract_if(.., |field| table || wide && !first.has(Color) && is_value(field)) {
         let mut layer = first.clone();
         layer.map(Y, field);
         all.push(layer);
@@ -288,6 +364,10 @@ fn check_together(layers: &[Layer]) -> Result<()> {
         return Err(invalid(format!("mark \"{}\" cannot be drawn over \"{}\"", other.mark.name(), first.mark.name())));
     }
     for channels in [&[X, XEnd][..], &[Y, Low, High], &[Facet]].into_iter().filter(|_| first.mark != Mark::Table) {
+        // Each figure of a kpi is formatted by its own type.
+        if first.mark == Mark::Kpi && channels[0] == Y {
+            continue;
+        }
         let mut fields = layers.iter().flat_map(|layer| channels.iter().filter_map(|channel| layer.field(*channel)));
         let sort = |field: &Field| (field.kind.is_time(), field.kind.is_amount());
         if let Some(one) = fields.next()

@@ -80,6 +80,11 @@ impl Chart {
         })
     }
 
+    /// The marks and roles as drawn: an inferred mark can change once the rows are known.
+    pub fn spec(&self) -> &Spec {
+        &self.data.spec
+    }
+
     /// The picture, with its text as text.
     pub fn svg(&self) -> &str {
         &self.svg

@@ -82,6 +82,33 @@ impl Unit {
         self.written(value, multiple, digits(value / multiple.0, 3), locale)
     }
 
+    /// As [`short`](Unit::short), among values up to `largest`: beside `14k`, 8,976 is written `8.98k`.
+    pub(crate) fn short_among(self, value: f64, largest: f64, locale: Locale) -> String {
+        if !matches!(self, Unit::Auto | Unit::Currency(_)) || largest < 1e4 || !(1e3..1e4).contains(&value.abs()) {
+            return self.short(value, locale);
+        }
+        let multiple = self.multiple(1e4, locale);
+        self.written(value, multiple, digits(value / multiple.0, locale.pick(3, 2)), locale)
+    }
+
+    /// The cells of a table column, all with the same number of decimals. NULL is empty.
+    pub(crate) fn column(self, values: &[f64], locale: Locale) -> Vec<String> {
+        let multiple = self.multiple(1.0, locale);
+        let sizes = || values.iter().map(|value| value.abs() / multiple.0).filter(|size| *size > 0.0);
+        // The tolerance hides the rounding error of a sum of floats.
+        let needed = sizes().map(|size| decimals(size, size * 1e-12)).max().unwrap_or(0);
+        let legible = sizes().map(|size| digits(size, 3)).max().unwrap_or(0).clamp(2, 6);
+        let places = if matches!(self, Unit::Currency(_)) && needed == 1 { 2 } else { needed.min(legible) };
+        let aligned = matches!(self, Unit::Auto | Unit::Number | Unit::Currency(_) | Unit::Percent);
+        let cell = |&value: &f64| match value.abs() / multiple.0 {
+            _ if value.is_nan() => String::new(),
+            0.0 if aligned => self.written(value, multiple, 0, locale).replacen('0', &format!("{:.places$}", 0.0), 1),
+            size if aligned && size >= 1e-4 => self.written(value, multiple, places, locale),
+            _ => self.exact(value, locale),
+        };
+        values.iter().map(cell).collect()
+    }
+
     /// One value that may be read off, and tells itself from its neighbours.
     pub(crate) fn exact(self, value: f64, locale: Locale) -> String {
         let whole = matches!(self, Unit::Auto | Unit::Currency(_));

@@ -7,7 +7,9 @@ use sightline_types::function_error::FunctionError;
 use sightline_types::zone::Zone;
 
 use crate::number::Unit;
-use crate::spec::{Dash, Format, Guide, Layer, Locale, Look, Note, Place, Position, Sort, Spec, Style, Transform};
+use crate::spec::{
+    Dash, Fit, Format, Guide, Layer, Locale, Look, Note, Place, Position, Rise, Sort, Spec, Style, Transform,
+};
 use crate::theme::{self, Color};
 use crate::time::Step;
 use crate::{Result, invalid};
@@ -31,6 +33,7 @@ type Table<T> = &'static [(&'static str, fn(&mut T, &str) -> Result<()>)];
 
 const CHART: Table<Spec> = &[
     ("title", |s, v| put(&mut s.title, text(v))),
+    ("default_title", |s, v| put(&mut s.default_title, text(v))),
     ("subtitle", |s, v| put(&mut s.subtitle, text(v))),
     ("caption", |s, v| put(&mut s.caption, text(v))),
     ("format", |s, v| put(&mut s.format, Format::named(v)?)),
@@ -50,6 +53,7 @@ const CHART: Table<Spec> = &[
     ("compare", |s, v| put(&mut s.compare, Some(Step::parse(v).ok_or_else(|| wants("a time such as '7 days'"))?))),
     ("threshold", |s, v| put(&mut s.threshold, Some(number(v, -1e300..=1e300)?))),
     ("breach", |s, v| put(&mut s.breach_below, either(v, "above", "below")?)),
+    ("rise", |s, v| put(&mut s.rise, Rise::named(v)?)),
 ];
 
 /// Behind `x_`, `y_`, `y2_` or `color_`.
@@ -70,6 +74,8 @@ const LAYER: Table<Layer> = &[
     ("axis", |l, v| put(&mut l.right, either(v, "left", "right")?)),
     ("bins", |l, v| put(&mut l.bins, Some(number(v, 1.0..=1000.0)?.round()))),
     ("binwidth", |l, v| put(&mut l.bin_width, Some(number(v, 1e-300..=1e300)?))),
+    ("method", |l, v| put(&mut l.fit, Fit::named(v)?)),
+    ("span", |l, v| put(&mut l.span, Some(number(v, 0.01..=1.0)?))),
     ("name", |l, v| put(&mut l.name, Some(text(v)))),
 ];
 

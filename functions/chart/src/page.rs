@@ -43,9 +43,8 @@ pub(crate) fn draw(data: &Data, geoms: &[Geom]) -> Scene {
         axis_titles(&mut scene, data, &mut room);
     }
     let mut cells = Vec::from_iter(room.grid(data.facets.len(), columns(data), theme.em));
-    for (cell, name) in
-        cells.iter_mut().zip(&data.facets).filter(|_| spec.layers.iter().any(|layer| layer.has(Channel::Facet)))
-    {
+    let faceted = data.facets.len() > 1 || spec.layers.iter().any(|layer| layer.has(Channel::Facet));
+    for (cell, name) in cells.iter_mut().zip(&data.facets).filter(|_| faceted) {
         let at = (cell.middle().0, cell.take_top(1.5 * theme.em));
         scene.text_within(at, name, cell.width(), Pen::new(theme.em * 1.05, theme.text, Anchor::Middle));
     }
@@ -88,9 +87,10 @@ fn titles(scene: &mut Scene, data: &Data, room: &mut Rect) {
         }
     }
     room.top += if room.top > top { 4.0 } else { 0.0 };
-    if !spec.caption.is_empty() {
+    let footnote = data.footnotes.join(data.locale.pick("; ", "；"));
+    for line in [&spec.caption, &footnote].into_iter().filter(|line| !line.is_empty()) {
         let at = (room.left, room.take_bottom(LINE * theme.em) + 4.0);
-        scene.text_within(at, &spec.caption, room.width(), Pen::new(theme.em * 0.9, theme.muted, Anchor::Start));
+        scene.text_within(at, line, room.width(), Pen::new(theme.em * 0.9, theme.muted, Anchor::Start));
     }
 }
 
@@ -114,7 +114,7 @@ fn legend(scene: &mut Scene, data: &Data, room: &mut Rect) {
         }
         let tag = Tag { series: Some(n), key: true, tip: String::new() };
         *match series.mark {
-            Mark::Line | Mark::Step => {
+            Mark::Line | Mark::Step | Mark::Smooth => {
                 scene.path(Path::line([(x, y), (x + 15.0, y)]), Paint::line(series.color, 2.0).dashed(series.dash))
             }
             Mark::Scatter => scene.path(Path::circle((x + 10.0, y), 4.5), Paint::fill(series.color)),

@@ -121,6 +121,7 @@ impl<'a> Plot<'a> {
             pad: (0.0, 0.0),
             rounded: false,
             tight: !dual && em == data.theme.em,
+            scalable: em == data.theme.em,
         };
         let upright = |domain, below: f64| {
             axis(data, geoms, facet, domain, room(cell.height() - below - em / 2.0, cell.width() * 0.35, true))
@@ -175,7 +176,7 @@ impl<'a> Plot<'a> {
             if !up.is_discrete() && !self.data.flipped {
                 scene.hairline((area.left, y), (area.right, y), grid(*value));
             }
-            scene.text((area.left - GAP, y), &lines[0], pen(up, Anchor::End));
+            scene.text((area.left - GAP, y), &lines[0], Pen { size: self.up.label_size(), ..pen(up, Anchor::End) });
         }
         for (value, lines) in self.second.iter().flat_map(|second| &second.ticks) {
             scene.text(

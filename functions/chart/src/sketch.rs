@@ -49,6 +49,18 @@ impl Row {
         }
         self.weight += other.weight;
     }
+
+    /// Merges a row of the same mark. Values that cannot be summed yield the highest, so the mark shows a real row.
+    pub(crate) fn merge(&mut self, other: &Row, layer: &Layer) {
+        let amounts = [layer.mark.value(), Channel::Low, Channel::High];
+        if layer.can_sum() {
+            return self.add(other, amounts[0]);
+        }
+        if other.by(self, &amounts).is_gt() {
+            amounts.into_iter().for_each(|channel| self[channel] = other[channel]);
+        }
+        self.weight += other.weight;
+    }
 }
 
 impl Index<Channel> for Row {
@@ -93,11 +105,12 @@ impl Thinning {
     pub(crate) const fn of(mark: Mark) -> Thinning {
         use crate::spec::Mark::{
             Area, Bar, Box, Calendar, Candlestick, Cohort, Density, Donut, ErrorBar, Funnel, Gantt, Heatmap, Histogram,
-            Kpi, Line, Pie, Ribbon, Rule, Sankey, Scatter, Step, Table, Text, Treemap, Violin, Waterfall,
+            Kpi, Line, Pie, Ribbon, Rule, Sankey, Scatter, Smooth, Step, Table, Text, Treemap, Violin, Waterfall,
         };
         match mark {
             Line | Step | Area | Ribbon | Kpi => Thinning::M4,
             Scatter => Thinning::Raster,
+            Smooth => Thinning::Stack,
             Histogram | Density | Box | Violin | Rule => Thinning::Quantiles,
             Bar | Pie | Donut | Heatmap | Calendar | Waterfall | Funnel | Cohort | Treemap | Sankey => Thinning::Sum,
             Candlestick | Gantt | Table | ErrorBar | Text => Thinning::None,
@@ -251,6 +264,12 @@ impl Sketch {
         let needed: &[Channel] = match mark {
             Mark::Table => &[],
             Mark::Ribbon | Mark::ErrorBar | Mark::Candlestick => &[X, Y, Low, High, Open],
+            // NULL is a category like any other on a discrete axis.
+            Mark::Bar if layer.kind(X).is_some_and(Kind::is_amount) => &[Y],
+            Mark::Pie | Mark::Donut | Mark::Funnel | Mark::Treemap | Mark::Sankey | Mark::Waterfall => &[Y],
+            Mark::Box | Mark::Violin => &[Y],
+            Mark::Heatmap => &[Color],
+            Mark::Gantt => &[X],
             _ => &[X, Y, mark.value()],
         };
         Sketch {
@@ -385,6 +404,7 @@ impl Sketch {
     /// No more rows come: the sums of a blended stack become means, at places that all series share.
     pub(crate) fn finish(&mut self) {
         let across = self.bins[0];
+        self.blended |= self.layer.mark == Mark::Smooth && self.is_thinned();
         for row in self.rows.iter_mut().filter(|_| self.blended) {
             row[Channel::X] = across.around(row[Channel::X]).0.max(across.range.0);
             row[Channel::Y] /= row.weight;
@@ -486,7 +506,10 @@ impl Sketch {
             }
             (Thinning::Sum | Thinning::Stack, [kept, ..]) => {
                 self.blended |= self.thinning == Thinning::Stack && row.by(kept, &[X]).is_ne();
-                kept.add(&row, self.layer.mark.value());
+                match self.thinning {
+                    Thinning::Stack => kept.add(&row, self.layer.mark.value()),
+                    _ => kept.merge(&row, &self.layer),
+                }
                 [X, Y, Channel::Order]
                     .into_iter()
                     .filter(|of| *of != self.layer.mark.value())

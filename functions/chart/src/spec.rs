@@ -9,7 +9,7 @@ pub use sightline_types::chart_words::Channel;
 use sightline_types::function_error::FunctionError;
 use sightline_types::zone::Zone;
 
-pub use self::words::{Dash, Format, Kind, Locale, Look, Mark, Note, Position, Sort, Transform};
+pub use self::words::{Dash, Fit, Format, Kind, Locale, Look, Mark, Note, Position, Rise, Sort, Transform};
 use crate::data::Domain;
 use crate::number::Unit;
 use crate::theme::Color;
@@ -82,6 +82,20 @@ pub struct Field {
     pub kind: Kind,
 }
 
+/// How the query computed a column, which decides whether its values may be added up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Measure {
+    /// A stored value. Rows that share a mark are summed, with a warning.
+    #[default]
+    Plain,
+    /// A key of GROUP BY.
+    Key,
+    /// A sum or a count.
+    Additive,
+    /// An average, extreme, ratio, percentile, distinct count or window result.
+    NonAdditive,
+}
+
 /// Marks of one kind.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Layer {
@@ -98,6 +112,13 @@ pub struct Layer {
     pub(crate) past: bool,
     pub(crate) bins: Option<f64>,
     pub(crate) bin_width: Option<f64>,
+    pub(crate) fit: Fit,
+    /// The share of the rows that a local fit uses for each point.
+    pub(crate) span: Option<f64>,
+    /// That of the column in the mark's [value](Mark::value) channel.
+    pub(crate) measure: Measure,
+    /// The mark was inferred, not requested.
+    pub(crate) inferred: bool,
     pub(crate) style: Style,
 }
 
@@ -147,8 +168,14 @@ pub struct Spec {
     pub ordered: bool,
     /// What was mapped to y is x in the layers, and the other way round: categories that were put on y.
     pub swapped: bool,
+    /// Indexed by [`Field::source`]. Set it before the layers are inferred; missing entries are [`Measure::Plain`].
+    pub measures: Vec<Measure>,
+    /// Warnings that are known before any row is read.
+    pub warnings: Vec<String>,
     pub(crate) places: Vec<Place>,
     pub(crate) title: String,
+    /// Replaces an empty title. It does not select the locale.
+    pub(crate) default_title: String,
     pub(crate) subtitle: String,
     pub(crate) caption: String,
     pub(crate) look: Look,
@@ -169,11 +196,23 @@ pub struct Spec {
     pub(crate) compare: Option<Step>,
     pub(crate) threshold: Option<f64>,
     pub(crate) breach_below: bool,
+    pub(crate) rise: Rise,
 }
 
 impl Layer {
     pub(crate) fn is_stacked_area(&self) -> bool {
         self.mark == Mark::Area && matches!(self.position, Position::Stack | Position::Fill)
+    }
+
+    /// Whether rows that share a mark may be summed. A waterfall is a running total, so it always sums.
+    pub(crate) fn can_sum(&self) -> bool {
+        self.measure != Measure::NonAdditive || self.mark == Mark::Waterfall
+    }
+
+    /// The start of a warning about a measure that cannot be summed.
+    pub(crate) fn describe_non_additive(&self) -> String {
+        let name = self.field(self.mark.value()).map_or("", |field| &field.name);
+        format!("\"{}\" is not a sum or a count", crate::options::text(name))
     }
 
     /// The column of a channel.
@@ -212,8 +251,11 @@ impl Spec {
             scale: 1.0,
             ordered: false,
             swapped: false,
+            measures: Vec::new(),
+            warnings: Vec::new(),
             places: Vec::new(),
             title: String::new(),
+            default_title: String::new(),
             subtitle: String::new(),
             caption: String::new(),
             look: Look::Light,
@@ -233,7 +275,17 @@ impl Spec {
             compare: None,
             threshold: None,
             breach_below: false,
+            rise: Rise::Good,
         }
+    }
+
+    pub(crate) fn measure(&self, field: &Field) -> Measure {
+        self.measures.get(field.source).copied().unwrap_or_default()
+    }
+
+    /// Whether a channel of the layer holds a key of GROUP BY.
+    pub(crate) fn has_key(&self, layer: &Layer, channel: Channel) -> bool {
+        layer.field(channel).is_some_and(|field| self.measure(field) == Measure::Key)
     }
 
     /// The mark of the first layer, which decides what kind of chart it is.
@@ -244,7 +296,8 @@ impl Spec {
     /// Whether the order of its rows can show: lines and dots find their own.
     pub fn minds_order(&self) -> bool {
         let placed = |layer: &Layer| {
-            let free = layer.mark.is_line() || matches!(layer.mark, Mark::Scatter | Mark::Histogram | Mark::Density);
+            let free = layer.mark.is_line()
+                || matches!(layer.mark, Mark::Scatter | Mark::Histogram | Mark::Density | Mark::Smooth);
             free && layer.kind(Channel::X) != Some(Kind::Category) && layer.kind(Channel::Y) != Some(Kind::Category)
         };
         !self.layers.iter().all(placed)
@@ -306,7 +359,7 @@ impl Spec {
         json!({
             "version": 1,
             "mark": self.mark().name(),
-            "layers": Vec::from_iter(self.layers.iter().map(layer)),
+            "layers": Vec::from_iter(self.layers.iter().filter(|layer| !layer.past).map(layer)),
             "title": self.title,
             "theme": self.look.name(),
             "width": self.width as u32,
@@ -348,7 +401,10 @@ impl Display for Spec {
                 (Mark::Histogram, None, None) => f.write_str("bins=by Freedman-Diaconis, ")?,
                 _ => {}
             }
-            write!(f, "thinning={}], ", Thinning::of_layer(self, layer))?;
+            match Thinning::of_layer(self, layer) {
+                Thinning::Sum if !layer.can_sum() => f.write_str("thinning=the highest row of each mark], ")?,
+                thinning => write!(f, "thinning={thinning}], ")?,
+            }
         }
         let Spec { width, height, scale, .. } = self;
         write!(f, "size={width}x{height}@{scale}, format={}, theme={}", self.format.name(), self.look.name())

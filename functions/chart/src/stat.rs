@@ -5,6 +5,7 @@ mod bars;
 mod distribution;
 mod lines;
 mod notes;
+mod smooth;
 
 use sightline_types::chart_words::Channel::{Color, Facet, High, Label, Low, Size, X, Y};
 
@@ -13,7 +14,7 @@ use crate::data::Data;
 use crate::number::Unit;
 use crate::scene::{Paint, Point, Tag};
 use crate::sketch::Row;
-use crate::spec::{Format, Mark, Style};
+use crate::spec::{Format, Mark, Rise, Style};
 use crate::{Result, distinct, largest, theme};
 
 /// The radius of the largest bubble, in pixels.
@@ -82,6 +83,18 @@ impl Style {
     }
 }
 
+impl Data {
+    /// The colour of a change, by the option `rise`.
+    pub(crate) fn change_color(&self, change: f64) -> theme::Color {
+        match self.spec.rise {
+            _ if change == 0.0 => self.theme.muted,
+            Rise::Neutral => self.theme.muted,
+            rise if (change > 0.0) == (rise == Rise::Good) => self.theme.good,
+            _ => self.theme.bad,
+        }
+    }
+}
+
 /// The shapes of all layers, and of the annotations.
 pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
     if !data.spec.mark().has_axes() || data.is_empty() {
@@ -89,7 +102,14 @@ pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
     }
     lines::add_past(data);
     bars::prepare(data);
-    let mut maker = Maker { data, layer: 0, geoms: Vec::new(), stacks: bars::Stacks::default(), warnings: Vec::new() };
+    let mut maker = Maker {
+        data,
+        layer: 0,
+        geoms: Vec::new(),
+        stacks: bars::Stacks::default(),
+        warnings: Vec::new(),
+        footnotes: Vec::new(),
+    };
     for (n, layer) in data.spec.layers.iter().enumerate() {
         maker.layer = n;
         match layer.mark {
@@ -106,6 +126,7 @@ pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
             Mark::Waterfall => maker.waterfall(),
             Mark::Gantt => maker.spans(),
             Mark::Rule => maker.rules(),
+            Mark::Smooth => maker.smooth(),
             Mark::Pie
             | Mark::Donut
             | Mark::Calendar
@@ -117,7 +138,8 @@ pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
         }
     }
     maker.notes()?;
-    let Maker { geoms, warnings, .. } = maker;
+    let Maker { geoms, warnings, footnotes, .. } = maker;
+    data.footnotes.extend(footnotes);
     warnings.into_iter().for_each(|warning| data.warn(warning));
     Ok(geoms)
 }
@@ -129,6 +151,7 @@ struct Maker<'a> {
     geoms: Vec<Geom>,
     stacks: bars::Stacks,
     warnings: Vec<String>,
+    footnotes: Vec<String>,
 }
 
 impl<'a> Maker<'a> {

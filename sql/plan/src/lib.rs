@@ -215,7 +215,9 @@ impl NameScope {
 
     fn provider<'a>(&self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
         let NameScope { depth, search_path, reader } = self;
+        let charts = Arc::new(chart::Charts { ctx: ctx.clone(), depth: *depth });
         provider::Provider {
+            relation_planners: state.relation_planners().iter().cloned().chain([charts as _]).collect(),
             ctx,
             state,
             depth: *depth,

@@ -34,7 +34,7 @@ use crate::datatype::{composites, domains, json_populate, row_values};
 use crate::function::{sequences, transaction_time};
 
 /// Views inside views deeper than this are an error: a view can't contain itself, but its text may be replaced.
-const VIEW_DEPTH_MAX: usize = 64;
+pub(crate) const VIEW_DEPTH_MAX: usize = 64;
 
 /// One statement's view of names.
 pub(crate) struct Provider<'a> {
@@ -48,6 +48,8 @@ pub(crate) struct Provider<'a> {
     pub reader: Identity,
     /// Those of the statement, which it may hand to a chart.
     pub parameters: Vec<Option<FieldRef>>,
+    /// Those of `state`, and those that need the statement.
+    pub relation_planners: Vec<Arc<dyn RelationPlanner>>,
 }
 
 impl Provider<'_> {
@@ -179,7 +181,7 @@ impl ContextProvider for Provider<'_> {
     }
 
     fn get_relation_planners(&self) -> &[Arc<dyn RelationPlanner>] {
-        self.state.relation_planners()
+        &self.relation_planners
     }
 
     fn get_type_planner(&self) -> Option<Arc<dyn TypePlanner>> {

@@ -28,7 +28,7 @@ use sightline_syntax::statement_cache::StatementCache;
 use sightline_types::error::Result;
 
 use crate::cache::results::Results;
-use crate::chart::{Charts, Planner};
+use crate::chart::Planner;
 use crate::datatype::row_values::Records;
 use crate::relation::as_of::Past;
 use crate::relation::join_using::Relations;
@@ -216,7 +216,6 @@ impl PlannerRuntime {
             Arc::new(sightline_passes::lower::tablesample::Sample),
             Arc::new(Relations),
             Arc::new(Past),
-            Arc::new(Charts),
         ]);
         let state = builder.with_query_planner(Arc::new(Planner)).build();
         let context = SessionContext::new_with_state(state);

@@ -6,7 +6,7 @@ use sightline_types::chart_words::Channel;
 
 use super::Data;
 use crate::number::Unit;
-use crate::spec::Kind;
+use crate::spec::{Kind, Mark};
 use crate::{Thinning, distinct};
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -62,15 +62,41 @@ impl Data {
         }
         let mut labels = Vec::from_iter(order.into_iter().map(|n| found[n].label.clone()));
         if kept < count {
-            let rest = if rule.rest == Rest::Other { "the others are added up" } else { "the others are left out" };
-            let channel = self.spec.shown(channels[0]);
-            self.warn(format!("{channel} has {count} categories: {kept} are shown, {rest}"));
+            self.report_rest(channels[0], kept, count, rule.rest);
         }
         if kept < count && rule.rest == Rest::Other {
             labels.push(self.other(count - kept));
             self.other_x = self.other_x.or((channels[0] == Channel::X).then_some(kept as f64));
         }
         labels
+    }
+
+    /// Says what became of the categories that are not shown by themselves.
+    fn report_rest(&mut self, channel: Channel, kept: usize, count: usize, rest: Rest) {
+        let mark = self.spec.mark();
+        let non_additive =
+            self.non_additive().filter(|_| channel != Channel::Facet && Thinning::of(mark) == Thinning::Sum);
+        let fate = match (rest, mark, non_additive) {
+            (Rest::Dropped, _, Some(layer)) => format!("are left out, as {}", layer.describe_non_additive()),
+            (Rest::Dropped, ..) => "are left out".to_string(),
+            (Rest::Other, Mark::Scatter | Mark::Text | Mark::Gantt, _) => "share one colour".to_string(),
+            (Rest::Other, Mark::Density | Mark::Box | Mark::Violin, _) => "are drawn as one group".to_string(),
+            (Rest::Other, ..) => "are added up".to_string(),
+        };
+        let name = self.spec.shown(channel);
+        self.warn(format!("{name} has {count} categories: {kept} are shown, the others {fate}"));
+        if rest == Rest::Dropped {
+            let (en, zh) = match channel {
+                Channel::Color => ("series", "个系列"),
+                Channel::Facet => ("facets", "个分面"),
+                _ => ("categories", "类"),
+            };
+            let count = Unit::Number.exact(count as f64, self.locale);
+            let note = self
+                .locale
+                .pick(format!("{kept} of {count} {en} are shown"), format!("共 {count} {zh}，显示 {kept} {zh}"));
+            self.footnotes.push(note);
+        }
     }
 
     /// Numbers the categories as they are met, behind those that were said; answers how many those are.
@@ -101,13 +127,14 @@ impl Data {
                 let own = *known[at].get_or_insert_with(|| number(&mut found, &labels[at], values[at]));
                 let amount = row[mark.value()];
                 let counts = amount.is_nan() || !matches!(Thinning::of(mark), Thinning::Sum | Thinning::M4);
-                found[own].total += if self.spec.layers[n].right {
-                    0.0
-                } else if counts {
-                    row.weight
-                } else {
-                    amount
-                };
+                let total = &mut found[own].total;
+                match &self.spec.layers[n] {
+                    layer if layer.right => {}
+                    _ if counts => *total += row.weight,
+                    layer if layer.can_sum() => *total += amount,
+                    _ if amount.abs() > total.abs() => *total = amount,
+                    _ => {}
+                }
                 row[channel] = own as f64;
             }
         }

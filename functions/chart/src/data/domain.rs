@@ -21,6 +21,10 @@ pub(crate) struct Domain {
     pub grain: Step,
     /// All values are whole numbers.
     pub whole: bool,
+    /// The largest magnitude that is drawn, so that labels are abbreviated alike.
+    pub largest: f64,
+    /// The values are the magnitudes of negative numbers, and are written with their sign.
+    pub negated: bool,
     pub transform: Transform,
     pub limits: [Option<f64>; 2],
     pub breaks: Breaks,
@@ -47,6 +51,8 @@ impl Domain {
             calendar,
             grain: if kind.is_time() { calendar.grain(&mut values) } else { Step::Micros(1) },
             whole: unit != Unit::Percent && values.all(|value| value.is_nan() || value.fract() == 0.0),
+            largest: 0.0,
+            negated: false,
             transform: Transform::Linear,
             limits: [None; 2],
             breaks: Breaks::Auto,
@@ -105,12 +111,18 @@ impl Domain {
 
     /// A value in few characters.
     pub(crate) fn short(&self, value: f64) -> String {
-        self.named(value).unwrap_or_else(|| self.unit.short(value, self.calendar.locale))
+        self.named(value)
+            .unwrap_or_else(|| self.unit.short_among(self.signed(value), self.largest, self.calendar.locale))
     }
 
     /// A value in full.
     pub(crate) fn exact(&self, value: f64) -> String {
-        self.named(value).unwrap_or_else(|| self.unit.exact(value, self.calendar.locale))
+        self.named(value).unwrap_or_else(|| self.unit.exact(self.signed(value), self.calendar.locale))
+    }
+
+    /// The value as the query returned it.
+    pub(crate) fn signed(&self, value: f64) -> f64 {
+        if self.negated { -value } else { value }
     }
 
     fn named(&self, value: f64) -> Option<String> {

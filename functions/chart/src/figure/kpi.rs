@@ -12,7 +12,9 @@ use crate::{extent, font, largest, page, plot, theme};
 
 /// One number, in words.
 pub(crate) struct Card {
-    pub name: String,
+    name: String,
+    /// The x of the value, if x is a time or a key of GROUP BY.
+    period: String,
     pub value: String,
     /// Empty if there is nothing to hold it against.
     pub change: String,
@@ -20,30 +22,51 @@ pub(crate) struct Card {
     color: theme::Color,
 }
 
+impl Card {
+    /// What the number is: its period, after its name if that is wanted.
+    pub(crate) fn heading(&self, data: &Data, named: bool) -> String {
+        let Card { name, period, .. } = self;
+        match (named, period.is_empty()) {
+            (false, _) => period.clone(),
+            (true, true) => name.clone(),
+            (true, false) => data.locale.pick(format!("{name} ({period})"), format!("{name}（{period}）")),
+        }
+    }
+}
+
 pub(crate) fn cards(data: &Data, facet: usize) -> Vec<Card> {
-    let card = |run: &[Row], unit: Unit| {
-        let last = &run[run.len() - 1];
+    let card = |run: &[Row], n: usize| {
+        let (last, layer) = (&run[run.len() - 1], &data.spec.layers[n]);
+        let unit = if layer.kind(Y) == Some(Kind::Duration) { Unit::Seconds } else { data.spec.y.unit };
+        let dated = data.x.kind.is_time() || data.spec.has_key(layer, X);
         let then = earlier(data, run).map(|row| {
             (row[Y], data.spec.compare.map_or_else(|| data.x.short(row[X]), |step| step.earlier(data.locale)))
         });
         let before = if last[Open].is_nan() { then } else { Some((last[Open], unit.short(last[Open], data.locale))) };
-        let falls = before.as_ref().is_some_and(|(value, _)| last[Y] < *value);
+        let color = data.change_color(before.as_ref().map_or(0.0, |(value, _)| last[Y] - value));
         let small = (100.0..1e5).contains(&last[Y].abs()) && last[Y].fract() == 0.0;
         Card {
             name: data.series[last[Color] as usize].name.clone(),
-            value: if small { unit.exact(last[Y], data.locale) } else { unit.short(last[Y], data.locale) },
+            period: if dated { data.x.exact(last[X]) } else { String::new() },
+            value: match layer.kind(Y) {
+                Some(kind) if kind.is_time() => data.reader(n, Y, Unit::Auto)(last[Y]),
+                _ if small => unit.exact(last[Y], data.locale),
+                _ => unit.short(last[Y], data.locale),
+            },
             change: before.map_or_else(String::new, |(value, when)| {
                 format!("{} {}{when}", change(data, value, last[Y]), data.locale.pick("vs ", "较"))
             }),
             trend: run.iter().filter(|row| run.len() > 2 && !row[X].is_nan()).map(|row| (row[X], row[Y])).collect(),
-            color: if falls { data.theme.bad } else { data.theme.good },
+            color,
         }
     };
     let of_layer = |n: usize| {
-        let unit = if data.spec.layers[n].kind(Y) == Some(Kind::Duration) { Unit::Seconds } else { data.spec.y.unit };
-        Vec::from_iter(data.of_facet(n, facet).chunk_by(|a, b| a[Color] == b[Color]).map(|run| card(run, unit)))
+        Vec::from_iter(data.of_facet(n, facet).chunk_by(|a, b| a[Color] == b[Color]).map(|run| card(run, n)))
     };
-    (0..data.rows.len()).flat_map(of_layer).collect()
+    // Dates are the last layers, but the figures follow the order of the columns.
+    let mut layers = Vec::from_iter(data.spec.layers.iter().enumerate());
+    layers.sort_by_key(|(_, layer)| (layer.origin, layer.field(Y).map(|field| field.source)));
+    layers.into_iter().flat_map(|(n, _)| of_layer(n)).collect()
 }
 
 pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
@@ -62,7 +85,8 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
     );
     for (card, mut room) in cards.iter().zip(cell.grid(cards.len(), columns, 2.0 * theme.em)) {
         let small = (room.height() / 14.0).min(room.width() / 16.0).clamp(theme.em, 1.6 * theme.em);
-        let lines = 1.5 * small * (f64::from(named) + f64::from(!card.change.is_empty()));
+        let heading = card.heading(data, named);
+        let lines = 1.5 * small * (f64::from(!heading.is_empty()) + f64::from(!card.change.is_empty()));
         let size = ((room.height() - lines) / if card.trend.is_empty() { 1.3 } else { 2.6 })
             .min(room.width() / widest)
             .clamp(8.0, 110.0);
@@ -70,10 +94,10 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
         let (x, anchor) =
             if card.trend.is_empty() { (room.middle().0, Anchor::Middle) } else { (room.left, Anchor::Start) };
         room.top += if card.trend.is_empty() { (room.height() - lines - 1.25 * size) / 2.0 } else { 0.0 };
-        if named {
+        if !heading.is_empty() {
             scene.text_within(
                 (x, room.take_top(1.5 * small)),
-                &card.name,
+                &heading,
                 room.width(),
                 Pen::new(small, theme.muted, anchor),
             );

@@ -21,9 +21,14 @@ fn total(rows: &[Row]) -> f64 {
 /// Clockwise from the top; each slice has its label beside it, and a line to that.
 pub(super) fn pie(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
     let (theme, total, middle) = (&data.theme, total(rows), cell.middle());
+    // Values that cannot be summed have neither a total nor shares of it.
+    let whole = data.non_additive().is_none();
     let label = |row: &Row| {
         let name = font::cut(&data.x.short(row[X]), theme.em, cell.width() * 0.34 - 3.0 * theme.em - LEADER / 2.0);
-        format!("{name} {}", Unit::Percent.short(row[Y] / total, data.locale))
+        format!(
+            "{name} {}",
+            if whole { Unit::Percent.short(row[Y] / total, data.locale) } else { data.y.short(row[Y]) }
+        )
     };
     let widest = largest(rows.iter().map(|row| font::width(&label(row), theme.em)));
     let radius = (cell.height() / 2.0 - 10.0).min(cell.width() / 2.0 - widest - LEADER + 6.0).max(5.0);
@@ -65,7 +70,7 @@ pub(super) fn pie(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
         }
     }
     let size = (hole * 1.5 / font::width(&data.y.short(total), 1.0)).min(hole / 2.5);
-    if size >= theme.em {
+    if whole && size >= theme.em {
         scene.text(
             (middle.0, middle.1 - 0.6 * theme.em),
             &data.y.short(total),

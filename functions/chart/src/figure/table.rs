@@ -5,6 +5,7 @@ use sightline_types::chart_words::Channel::Y;
 use crate::data::Data;
 use crate::number::Unit;
 use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
+use crate::spec::{Field, Kind, Measure};
 use crate::{font, largest, options};
 
 /// Between two columns.
@@ -15,6 +16,22 @@ pub(crate) struct Column {
     pub cells: Vec<String>,
     /// Of amounts: each by the largest, from -1 to 1.
     pub shares: Option<Vec<f64>>,
+    /// Only texts may be cut: part of a number or a date misleads.
+    is_text: bool,
+}
+
+/// Whether a numeric column labels its rows instead of measuring them: a key of GROUP BY, an id or a year.
+fn is_label(data: &Data, layer: usize, field: &Field) -> bool {
+    let name = field.name.to_lowercase();
+    let last_word = name.rsplit(['_', ' ']).next().unwrap_or_default();
+    let mut values = data.rows[layer].iter().map(|row| row[Y]).filter(|value| !value.is_nan());
+    let is_year = |value: f64| value.fract() == 0.0 && (1900.0..=2100.0).contains(&value);
+    match data.spec.measure(field) {
+        _ if field.kind != Kind::Number => false,
+        Measure::Key => true,
+        Measure::Additive => false,
+        Measure::Plain | Measure::NonAdditive => last_word == "id" || values.all(is_year),
+    }
 }
 
 /// The columns with at most so many rows, and a line that says how many more there are.
@@ -22,15 +39,20 @@ pub(crate) fn columns(data: &Data, facet: usize, most: usize) -> (Vec<Column>, O
     let column = |n: usize| {
         let field = data.spec.layers[n].field(Y)?;
         // The first column names the rows, also if it has numbers.
-        let measures = field.kind.is_amount() && (n > 0 || data.rows.len() == 1);
+        let measures = field.kind.is_amount() && (n > 0 || data.rows.len() == 1) && !is_label(data, n, field);
         let values = Vec::from_iter(data.of_facet(n, facet).iter().take(most).map(|row| row[Y]));
-        let (read, size) = (
-            data.reader(n, Y, if measures { data.spec.y.unit } else { Unit::Plain }),
-            largest(values.iter().map(|v| v.abs())),
-        );
+        let unit = match (data.spec.y.unit, field.kind) {
+            (Unit::Auto, Kind::Duration) => Unit::Seconds,
+            (unit, _) => unit,
+        };
+        let cells = match measures {
+            true => unit.column(&values, data.locale),
+            false => values.iter().copied().map(data.reader(n, Y, Unit::Plain)).collect(),
+        };
+        let size = largest(values.iter().map(|value| value.abs()));
         let shares =
             measures.then(|| values.iter().map(|value| if value.abs() > 0.0 { value / size } else { 0.0 }).collect());
-        Some(Column { name: options::text(&field.name), cells: values.into_iter().map(read).collect(), shares })
+        Some(Column { name: options::text(&field.name), cells, shares, is_text: field.kind == Kind::Category })
     };
     let count = if data.facets.len() == 1 { data.read as usize } else { data.of_facet(0, facet).len() };
     let more = count.saturating_sub(most.min(data.rows[0].len()));
@@ -42,7 +64,9 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
     let (theme, em, count) = (&data.theme, data.theme.em, data.of_facet(0, facet).len());
     let step = (cell.height() / (count + 1) as f64).clamp(1.7 * em, 3.0 * em);
     let fit = ((cell.height() / step + 1e-6) as usize).saturating_sub(1);
-    let shown = if count > fit { fit.saturating_sub(1) } else { count };
+    // The last line says what is left out.
+    let too_wide = count == fit && widths(&columns(data, facet, count).0, em, cell.width()).len() < data.rows.len();
+    let shown = if count > fit || too_wide { fit.saturating_sub(1) } else { count };
     let (columns, more) = columns(data, facet, shown);
     let (y, pen) = (|row: usize| cell.top + (row as f64 + 0.5) * step, |color, anchor| Pen::new(em, color, anchor));
     let widths = widths(&columns, em, cell.width());
@@ -73,16 +97,21 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
     }
     if more.is_some() || widths.len() < columns.len() {
         scene.text((cell.left, y(shown + 1)), &more.unwrap_or_default(), pen(theme.muted, Anchor::Start));
+        if let hidden @ 1.. = columns.len() - widths.len() {
+            let noun = if hidden == 1 { "column" } else { "columns" };
+            let line = data.locale.pick(format!("… and {hidden} more {noun}"), format!("…另有 {hidden} 列"));
+            scene.text((cell.right, y(shown + 1)), &line, pen(theme.muted, Anchor::End));
+        }
         scene.warnings.push(format!("the table has room for only {shown} rows and {} columns", widths.len()));
     }
 }
 
-/// Of as many columns as have room; the widest texts are cut first, and numbers never.
+/// Of as many columns as have room; the widest texts are cut first, numbers and dates never.
 fn widths(columns: &[Column], em: f64, room: f64) -> Vec<f64> {
     let measured = |column: &Column| {
         (largest(column.cells.iter().map(|text| font::width(text, em))), font::width(&column.name, em))
     };
-    let natural = Vec::from_iter(columns.iter().map(|column| (measured(column), column.shares.is_some())));
+    let natural = Vec::from_iter(columns.iter().map(|column| (measured(column), !column.is_text)));
     let within = |most: f64| {
         natural
             .iter()

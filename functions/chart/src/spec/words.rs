@@ -31,6 +31,26 @@ words! {
     ErrorBar = "errorbar" | "range",
     Text = "text",
     Rule = "rule",
+    Smooth = "smooth" | "trend",
+}
+
+words! {
+    /// How a `smooth` layer fits its curve.
+    Fit, "method":
+    /// A weighted line through the neighbours of each point.
+    Loess = "loess",
+    /// A weighted mean of the neighbours of each point (Nadaraya-Watson).
+    Kernel = "nw",
+    /// One straight line, by least squares.
+    Linear = "ols" | "lm" | "linear",
+}
+
+words! {
+    /// Whether an increase is coloured as good or as bad news.
+    Rise, "rise":
+    Good = "good",
+    Bad = "bad",
+    Neutral = "neutral",
 }
 
 words! {

@@ -86,13 +86,7 @@ impl Maker<'_> {
             let mut level = 0.0;
             for (n, row) in run.iter().enumerate() {
                 let (x, next, to) = (row[X], run.get(n + 1).map_or(end, |next| next[X]), level + row[Y]);
-                let color = if n == 0 {
-                    self.color(row)
-                } else if row[Y] < 0.0 {
-                    data.theme.bad
-                } else {
-                    data.theme.good
-                };
+                let color = if n == 0 { self.color(row) } else { data.change_color(row[Y]) };
                 let label = format!("{}{}", if n > 0 && row[Y] > 0.0 { "+" } else { "" }, data.y.short(row[Y]));
                 self.add(row, Shape::Path(vec![(x + half, to), (next - half, to)]), Paint::line(data.theme.other, 1.0));
                 self.add(row, Shape::Bar((x - half, level), (x + half, to)), Paint::fill(color)).label = label;

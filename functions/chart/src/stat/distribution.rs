@@ -4,7 +4,7 @@ use sightline_types::chart_words::Channel::{self, Color, Facet, X, Y};
 
 use super::bars::dodged;
 use super::{Maker, Shape};
-use crate::number::nice;
+use crate::number::{Unit, nice};
 use crate::scene::{Paint, Point};
 use crate::sketch::Row;
 use crate::spec::{Mark, Position, Transform};
@@ -14,6 +14,10 @@ use crate::{distinct, largest};
 const BINS_MAX: f64 = 1000.0;
 /// Places at which a density is worked out.
 const DENSITY_STEPS: usize = 200;
+/// The share of values at each end that a histogram or a density may leave out.
+const TAIL_SHARE: f64 = 0.005;
+/// Tails are left out if they would stretch the axis by more than this factor.
+const STRETCH_MAX: f64 = 3.0;
 
 /// Ascending values, each with how many rows have it or a smaller one. Never empty.
 struct Sample(Vec<(f64, f64)>);
@@ -46,9 +50,9 @@ impl Sample {
         (self.quantile(0.0), self.quantile(1.0))
     }
 
-    /// By a Gaussian kernel as wide as Silverman's rule says, from the least value to the greatest and so many widths beyond.
-    fn density(&self, beyond: f64) -> Vec<Point> {
-        let ((low, high), count) = (self.range(), self.count());
+    /// By a Gaussian kernel as wide as Silverman's rule says, over a range and so many widths beyond.
+    fn density(&self, (low, high): (f64, f64), beyond: f64) -> Vec<Point> {
+        let count = self.count();
         let spread =
             ((self.quantile(0.75) - self.quantile(0.25)) / 1.34).min((self.quantile(0.84) - self.quantile(0.16)) / 2.0);
         let width = if high > low { (0.9 * spread * count.powf(-0.2)).max((high - low) / 150.0) } else { 1.0 };
@@ -65,14 +69,23 @@ impl Sample {
 impl Maker<'_> {
     pub(super) fn histogram(&mut self) {
         let (data, transform) = (self.data, self.data.x.transform);
-        let edges =
-            if self.rows().is_empty() { Vec::new() } else { self.edges(&Sample::new(self.rows(), X, transform)) };
+        if self.rows().is_empty() {
+            return;
+        }
+        let all = Sample::new(self.rows(), X, transform);
+        let core = self.core_range(&all);
+        let edges = self.edges(&all, core.unwrap_or_else(|| all.range()));
+        if core.is_some() {
+            self.report_tails(&all, edges[0], edges[edges.len() - 1]);
+        }
         let stacked = self.layer().position == Position::Stack;
         for run in data.runs(self.layer) {
             let (row, sample) = (&run[0], Sample::new(run, X, transform));
             // The last bin has both its edges.
             let below = |n: usize| {
-                if n == 0 {
+                if core.is_some() {
+                    sample.below(edges[n])
+                } else if n == 0 {
                     0.0
                 } else if n + 1 == edges.len() {
                     sample.count()
@@ -89,9 +102,36 @@ impl Maker<'_> {
         }
     }
 
-    /// As many or as wide as was said; else round ones near to what Freedman and Diaconis advise.
-    fn edges(&mut self, sample: &Sample) -> Vec<f64> {
+    /// The range without the tails, if a few outliers would squeeze all other values into a bar or two.
+    fn core_range(&self, sample: &Sample) -> Option<(f64, f64)> {
         let (x, layer, (low, high)) = (&self.data.x, self.layer(), sample.range());
+        let requested =
+            layer.bins.or(layer.bin_width).is_some() || x.limits != [None; 2] || x.transform != Transform::Linear;
+        let (from, to) = (sample.quantile(TAIL_SHARE), sample.quantile(1.0 - TAIL_SHARE));
+        let stretched = to > from && high - low > STRETCH_MAX * (to - from) && sample.count() * TAIL_SHARE >= 1.0;
+        (stretched && !requested && self.data.spec.layers.len() == 1).then_some((from, to))
+    }
+
+    fn report_tails(&mut self, sample: &Sample, from: f64, to: f64) {
+        let (x, locale, count) = (&self.data.x, self.data.locale, sample.count());
+        let outside = count - (sample.below(to) - sample.below(from));
+        if outside == 0.0 {
+            return;
+        }
+        let [from, to] = [from, to].map(|edge| x.exact(edge));
+        self.warnings.push(format!(
+            "{outside} of {count} values lie outside {from} to {to}, and are left out: set x_min and x_max to show them"
+        ));
+        let [outside, count] = [outside, count].map(|n| Unit::Number.exact(n, locale));
+        self.footnotes.push(locale.pick(
+            format!("Not shown: {outside} of {count} values, outside {from} to {to}"),
+            format!("{count} 个值中有 {outside} 个在 {from} 至 {to} 之外，未显示"),
+        ));
+    }
+
+    /// As many or as wide as was said; else round ones near to what Freedman and Diaconis advise.
+    fn edges(&mut self, sample: &Sample, (low, high): (f64, f64)) -> Vec<f64> {
+        let (x, layer) = (&self.data.x, self.layer());
         let span = if high > low { high - low } else { 1.0 }.max(high.abs() * 1e-11).max(1e-290);
         if let Some(bins) = layer.bins.filter(|_| layer.bin_width.is_none()) {
             return (0..=bins as u32).map(|n| low + span / bins * f64::from(n)).collect();
@@ -118,12 +158,23 @@ impl Maker<'_> {
 
     pub(super) fn density(&mut self) {
         let (data, transform) = (self.data, self.data.x.transform);
+        if self.rows().is_empty() {
+            return;
+        }
+        let all = Sample::new(self.rows(), X, transform);
+        let core = self.core_range(&all);
+        let mut drawn = (f64::INFINITY, f64::NEG_INFINITY);
         for run in data.runs(self.layer) {
-            let mut curve = Sample::new(run, X, transform).density(2.5);
+            let sample = Sample::new(run, X, transform);
+            let mut curve = sample.density(core.unwrap_or_else(|| sample.range()), 2.5);
+            drawn = (drawn.0.min(curve[0].0), drawn.1.max(curve[DENSITY_STEPS].0));
             curve.iter_mut().for_each(|point| point.0 = transform.back(point.0));
             let floor = vec![(curve[0].0, 0.0), (curve[DENSITY_STEPS].0, 0.0)];
             self.add(&run[0], Shape::Area(floor, curve.clone()), self.fill(&run[0], 0.2));
             self.curve(&run[0], curve, 0);
+        }
+        if core.is_some() {
+            self.report_tails(&all, drawn.0, drawn.1);
         }
     }
 
@@ -175,7 +226,7 @@ impl Maker<'_> {
     }
 
     fn violin(&mut self, row: &Row, sample: &Sample, x: f64, half: f64) {
-        let (curve, transform) = (sample.density(1.0), self.data.axis_of(self.layer().right).transform);
+        let (curve, transform) = (sample.density(sample.range(), 1.0), self.data.axis_of(self.layer().right).transform);
         let most = largest(curve.iter().map(|point| point.1)).max(f64::MIN_POSITIVE);
         let side = |way: f64| {
             curve.iter().map(move |(value, density)| (x + way * half * (density / most), transform.back(*value)))

@@ -1,5 +1,6 @@
 //! Lines, steps, bands and areas; and the same line as it was some time before.
 
+use chrono::{Datelike, Weekday};
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, Y};
 
 use super::{Maker, Shape};
@@ -8,12 +9,25 @@ use crate::distinct;
 use crate::number::Unit;
 use crate::scene::{Paint, Point};
 use crate::sketch::Row;
-use crate::spec::{Dash, Layer, Mark, Position};
+use crate::spec::{Dash, Layer, Mark, Measure, Position};
+use crate::time::{DAY, Step};
 
 /// A distance so many times the usual is a gap. A weekend between working days is none.
 const GAP_STEPS: f64 = 4.5;
 /// Of a stack of areas no more places are drawn than this.
 const STACK_PLACES_MAX: usize = 20_000;
+/// A series with more rows than this gets no dots.
+const DOTS_MAX: usize = 1000;
+
+/// How the x values of a series are spaced.
+struct Spacing {
+    /// The shortest distance, taken as the length of one period.
+    period: f64,
+    /// Fewer than half of the periods have a row.
+    sparse: bool,
+    /// x counts days, months or groups, so a longer distance means that rows are missing.
+    periodic: bool,
+}
 
 impl Maker<'_> {
     pub(super) fn lines(&mut self) {
@@ -59,13 +73,69 @@ impl Maker<'_> {
         let rank = steps.len().saturating_sub(1) * 9 / 10;
         let usual = if regular { *steps.select_nth_unstable_by(rank, f64::total_cmp).1 } else { f64::INFINITY };
         let cell = self.data.grids[self.layer].map_or((0.0, 0.0), |[across, _]| across.around(run[0][X]));
-        let longest = (GAP_STEPS * usual).max(cell.1 - cell.0);
+        let spacing = self.spacing(&Vec::from_iter(run.iter().map(|row| row[X]))).filter(|_| needed == [Y]);
+        // A period without a row had nothing to sum or count, so a line across it would show values that do not exist.
+        let totals = self.layer().measure == Measure::Additive;
+        let broken = spacing.as_ref().filter(|spacing| totals && spacing.sparse && spacing.periodic);
+        let longest = broken.map_or((GAP_STEPS * usual).max(cell.1 - cell.0), |spacing| 1.5 * spacing.period);
         let valued = run.split(|row| needed.iter().any(|of| row[*of].is_nan()));
         let stretches = Vec::from_iter(valued.flat_map(|rows| rows.chunk_by(|a, b| b[X] - a[X] <= longest)));
         if stretches.len() > 1 {
             self.warnings.push("a line has gaps, where values are missing".to_string());
         }
+        if let Some(spacing) = spacing {
+            self.mark_rows(&stretches, &spacing);
+        }
         stretches
+    }
+
+    /// None if the distances say nothing about missing rows.
+    fn spacing(&self, places: &[f64]) -> Option<Spacing> {
+        let (x, layer) = (&self.data.x, self.layer());
+        let exact = self.data.grids[self.layer].is_none() && x.transform == Default::default();
+        if !exact || x.is_discrete() || layer.mark == Mark::Step || layer.past {
+            return None;
+        }
+        let steps = places.windows(2).map(|pair| pair[1] - pair[0]).filter(|step| *step > 0.0);
+        let (period, count) = (steps.clone().reduce(f64::min)?, steps.count());
+        let grouped = self.data.spec.has_key(layer, X);
+        let periodic = match x.kind.is_time() {
+            true => x.grain >= Step::Micros(DAY) || grouped && x.grain > Step::Micros(1000),
+            false => grouped && x.whole,
+        };
+        Some(Spacing { period, sparse: places[places.len() - 1] - places[0] > 2.0 * period * count as f64, periodic })
+    }
+
+    /// Whether periods are missing between two x values. A weekend between working days is not missing.
+    fn skips(&self, spacing: &Spacing, from: f64, to: f64) -> bool {
+        let x = &self.data.x;
+        let is_weekend = || {
+            x.kind.is_time()
+                && to - from < 3.5 * DAY as f64
+                && x.calendar.local(from).weekday() == Weekday::Fri
+                && x.calendar.local(to).weekday() == Weekday::Mon
+        };
+        spacing.periodic && to - from > 1.5 * spacing.period && !is_weekend()
+    }
+
+    /// Draws a dot on each row of a sparse series, and on both ends of a segment that crosses missing periods.
+    fn mark_rows(&mut self, stretches: &[&[Row]], spacing: &Spacing) {
+        let count = stretches.iter().map(|rows| rows.len()).sum::<usize>();
+        let radius = if count > 100 { 1.8 } else { 3.0 } * self.data.theme.em / 12.0;
+        let mut crosses = false;
+        for rows in stretches {
+            let skips = Vec::from_iter(rows.windows(2).map(|pair| self.skips(spacing, pair[0][X], pair[1][X])));
+            crosses |= skips.contains(&true);
+            for (n, row) in rows.iter().enumerate().filter(|_| count <= DOTS_MAX) {
+                let beside_gap = skips[n.saturating_sub(1)..skips.len().min(n + 1)].contains(&true);
+                if (spacing.sparse || beside_gap) && self.data.series[row[Color] as usize].listed {
+                    self.add(row, Shape::Dot((row[X], row[Y]), radius), Paint::fill(self.color(row)));
+                }
+            }
+        }
+        if crosses {
+            self.warnings.push("a line runs across missing periods, which have no rows".to_string());
+        }
     }
 
     pub(super) fn areas(&mut self) {
@@ -93,6 +163,10 @@ impl Maker<'_> {
         let apart = together.iter().all(|run| 3 * run.len() < 2 * places.len());
         if run.windows(2).any(|pair| pair[0][X] == pair[1][X]) {
             self.warnings.push("rows of a stacked area that have one x are added up".to_string());
+        }
+        let spacing = self.spacing(&places);
+        if spacing.is_some_and(|spacing| places.windows(2).any(|pair| self.skips(&spacing, pair[0], pair[1]))) {
+            self.warnings.push("an area runs across missing periods, which have no rows".to_string());
         }
         let (mut lower, mut upper) = (Vec::new(), Vec::new());
         for &x in places.iter().step_by(places.len().div_ceil(STACK_PLACES_MAX)) {
@@ -186,6 +260,11 @@ pub(crate) fn change(data: &Data, before: f64, now: f64) -> String {
         },
         ((now - before) / before).abs(),
     );
-    let size = if share < 1e4 { Unit::Percent.short(share, data.locale) } else { data.y.short((now - before).abs()) };
+    let size = match share {
+        // Rounding to 100% would say that nothing is left.
+        0.999..1.0 if now.abs() < before.abs() => ">99.9%".to_string(),
+        ..1e4 => Unit::Percent.short(share, data.locale),
+        _ => data.y.short((now - before).abs()),
+    };
     format!("{sign}{size}")
 }

@@ -20,8 +20,7 @@ pub(crate) fn json(chart: &Chart) -> String {
 pub(crate) fn csv(data: &Data) -> String {
     let cell = |value: Value| match value {
         Value::Null => String::new(),
-        Value::String(text) if text.contains([',', '"']) => format!("\"{}\"", text.replace('"', "\"\"")),
-        Value::String(text) => text,
+        Value::String(text) => csv_text(&text),
         number => number.to_string(),
     };
     let (names, rows) = table(data);
@@ -29,13 +28,26 @@ pub(crate) fn csv(data: &Data) -> String {
     lines.map(|row: Vec<Value>| Vec::from_iter(row.into_iter().map(cell)).join(",") + "\n").collect()
 }
 
+/// A text as a CSV cell. An apostrophe stops a spreadsheet from running it as a formula.
+fn csv_text(text: &str) -> String {
+    // Numbers on a discrete axis arrive as labels, with a typographic minus sign.
+    let is_number = |digits: &&str| digits.starts_with(|c: char| c.is_ascii_digit()) && digits.parse::<f64>().is_ok();
+    if let Some(digits) = text.strip_prefix(['-', '−']).filter(is_number) {
+        return format!("-{digits}");
+    }
+    // Spreadsheets skip leading blanks, and East Asian ones accept the full-width signs.
+    let first = text.trim_start_matches(|c: char| c.is_whitespace() || c.is_control() || c == '\u{feff}');
+    let is_formula = first.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']) || text.starts_with(['\t', '\r']);
+    let text = format!("{}{text}", if is_formula { "'" } else { "" });
+    if text.contains([',', ';', '"', '\t', '\r', '\n']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
+}
+
 /// A column for each field. Layers that have the same places share their rows.
 fn table(data: &Data) -> (Vec<String>, Vec<Vec<Value>>) {
     let (mut names, mut rows) = (Vec::<String>::new(), Vec::<Vec<Value>>::new());
     for (layer, own) in data.layers().filter(|(layer, _)| !layer.past) {
-        let places = |rows: &[Row]| {
-            Vec::from_iter(rows.iter().map(|row| (row[Channel::X].to_bits(), row[Channel::Facet].to_bits())))
-        };
+        let facet = |row: &Row| layer.has(Channel::Facet).then(|| row[Channel::Facet].to_bits());
+        let places = |rows: &[Row]| Vec::from_iter(rows.iter().map(|row| (row[Channel::X].to_bits(), facet(row))));
         let first = if places(own) == places(&data.rows[0]) { 0 } else { rows.len() };
         rows.resize(rows.len().max(first + own.len()), Vec::new());
         let counted = !layer.has(layer.mark.value()) && own.iter().any(|row| !row[layer.mark.value()].is_nan());
@@ -57,6 +69,7 @@ fn table(data: &Data) -> (Vec<String>, Vec<Vec<Value>>) {
 }
 
 fn value(data: &Data, channel: Channel, kind: Kind, grain: Step, value: f64) -> Value {
+    let value = if channel == Channel::Y { data.y.signed(value) } else { value };
     let label = match channel {
         _ if value.is_nan() => return Value::Null,
         Channel::X | Channel::XEnd => data.x.labels.as_ref().and_then(|labels| labels.get(value as usize)),

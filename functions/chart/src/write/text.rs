@@ -11,7 +11,7 @@ use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 use crate::data::Data;
 use crate::figure::{kpi, table};
 use crate::number::Unit;
-use crate::spec::Mark;
+use crate::spec::{Mark, Position};
 use crate::stat::{Geom, Shape};
 use crate::time::DAY;
 use crate::{extent, largest};
@@ -88,6 +88,9 @@ fn shade(data: &Data, value: f64) -> char {
 
 fn legend(data: &Data, geoms: &[Geom], columns: usize) -> Vec<String> {
     let listed = data.series.iter().enumerate().filter(|(_, series)| series.listed && data.series.len() > 1);
+    // Facets that were made from the layers already name the series.
+    let listed = listed
+        .filter(|_| data.series.iter().map(|series| &series.name).ne(&data.facets) || data.spec.legend != Some(false));
     let key = |n: usize| geoms.iter().rfind(|geom| geom.tag.series == Some(n)).map_or(' ', canvas::glyph);
     let series = listed.map(|(n, series)| format!("{} {}", key(n), cut(&series.name, LABEL_COLUMNS)));
     let notes = geoms
@@ -120,9 +123,10 @@ fn parts(data: &Data, facet: usize) -> Vec<Bar> {
     let rows = data.of_facet(0, facet);
     let whole =
         rows.iter().take(if data.spec.mark() == Mark::Funnel { 1 } else { usize::MAX }).map(|row| row[Y]).sum::<f64>();
+    let has_shares = data.spec.mark() == Mark::Funnel || data.non_additive().is_none();
     let bars = rows.iter().map(|row| {
         let target = if row[XEnd].is_nan() { String::new() } else { format!(" → {}", data.x.short(row[XEnd])) };
-        let shared = target.is_empty() && whole > row[Y].abs() / 1e6;
+        let shared = has_shares && target.is_empty() && whole > row[Y].abs() / 1e6;
         let share =
             if shared { format!(" ({})", Unit::Percent.short(row[Y] / whole, data.locale)) } else { String::new() };
         (data.x.short(row[X]) + &target, vec![(0.0, row[Y], FILLS[0])], data.y.short(row[Y]) + &share)
@@ -144,8 +148,12 @@ fn stacks(data: &Data, geoms: &[Geom], facet: usize) -> Vec<Bar> {
     }
     let mut before = f64::NAN;
     let bars = places.into_iter().map(|(place, parts)| {
-        let (category, value) =
-            ((place as f64 / 1e3).round(), data.y.short(parts.iter().map(|part| part.1 - part.0).sum()));
+        let (category, sizes) = ((place as f64 / 1e3).round(), parts.iter().map(|part| part.1 - part.0));
+        // Overlaid bars have no total.
+        let value = match data.spec.layers[0].position {
+            Position::Identity => Vec::from_iter(sizes.map(|size| data.y.short(size))).join(" / "),
+            _ => data.y.short(sizes.sum()),
+        };
         (
             if std::mem::replace(&mut before, category) == category { String::new() } else { data.x.short(category) },
             parts,
@@ -180,7 +188,8 @@ fn bars(bars: &[Bar], columns: usize) -> Vec<String> {
 
 fn cards(data: &Data, facet: usize) -> Vec<String> {
     let cards = kpi::cards(data, facet);
-    let (names, values) = (widest(cards.iter().map(|card| &card.name)), widest(cards.iter().map(|card| &card.value)));
+    let names = cards.iter().map(|card| card.heading(data, true).width()).max().unwrap_or(0).min(2 * LABEL_COLUMNS);
+    let values = widest(cards.iter().map(|card| &card.value));
     let changes = cards.iter().map(|card| card.change.width()).max().unwrap_or(0);
     let line = |card: &kpi::Card| {
         let trend = card.trend.rchunks(card.trend.len().div_ceil(24).max(1)).rev().map(|some| some[some.len() - 1].1);
@@ -190,7 +199,7 @@ fn cards(data: &Data, facet: usize) -> Vec<String> {
         );
         format!(
             "{}  {}  {}  {spark}",
-            padded(&card.name, names, false),
+            padded(&card.heading(data, true), names, false),
             padded(&card.value, values, true),
             padded(&card.change, changes, false)
         )

@@ -6,12 +6,16 @@
 //!     the query
 //! ```
 //! Below the top all is DataFusion's own, so rights, push-down, memory and the caches are those of any query. `call` is the
-//! syntax; a chart that has a name is read as a view is (`named`).
+//! syntax; a chart that has a name is read as a view is (`named`). `measure` finds out which columns may be summed, and
+//! `rollup` removes the rows that hold totals.
 
+mod measure;
 pub mod named;
 mod node;
+mod rollup;
 mod sketch;
 
+use std::fmt;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType, FieldRef};
@@ -22,6 +26,7 @@ use sightline_chart::infer::{self, Asked};
 use sightline_chart::options::{self, Owner};
 use sightline_chart::spec::{Field, Kind, Mark, Note, Spec};
 use sightline_context::chart_call::{self, Call, Source, constant};
+use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::lower::subquery_order;
 use sightline_syntax::column_names::{column_name, unhide};
@@ -31,15 +36,25 @@ use sightline_types::sql_type::SqlType;
 use sightline_types::zone::Zone;
 use sqlparser::ast::{self, TableFactor};
 
+use self::measure::{Origin, Tracer};
 pub(crate) use self::node::Planner;
 pub use self::node::drawing;
 
 /// The column that numbers the rows of a query that has an ORDER BY.
 const RANK: &str = "\u{1}rank";
 
-/// Plans the calls.
-#[derive(Debug)]
-pub(crate) struct Charts;
+/// Plans the calls of one statement.
+pub(crate) struct Charts {
+    pub ctx: Arc<QueryContext>,
+    /// How many views deep.
+    pub depth: usize,
+}
+
+impl fmt::Debug for Charts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Charts").finish_non_exhaustive()
+    }
+}
 
 impl RelationPlanner for Charts {
     fn plan_relation(
@@ -63,7 +78,7 @@ impl RelationPlanner for Charts {
                     alias,
                     sample: None,
                 })?;
-                Lowering::new(input, context).plan(&call)?
+                Lowering::new(input, context).plan(&call, Tracer::new(&self.ctx, self.depth))?
             }
         };
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, Some(call.alias)))))
@@ -98,15 +113,23 @@ impl<'a> Lowering<'a> {
         Lowering { input, context, spec: Spec::new(zone.unwrap_or(Zone::UTC)), sources, whole, drawn, filters, options }
     }
 
-    fn plan(mut self, call: &Call) -> Result<LogicalPlan> {
+    fn plan(mut self, call: &Call, mut tracer: Tracer<'_>) -> Result<LogicalPlan> {
         let columns = Vec::from_iter(self.sources.iter().map(|(_, field)| field.clone()));
         call.arguments.iter().try_fold(Owner::Chart, |owner, (name, value)| self.argument(owner, name, value))?;
-        let asked = self.layers();
+        let (asked, selected) = (self.layers(), tracer.trace_plan(&self.input));
+        let origins = Vec::from_iter(
+            self.sources.iter().map(|(expr, _)| tracer.trace_expr(expr, self.input.schema(), &selected)),
+        );
+        self.spec.measures = origins.iter().map(|origin| origin.measure()).collect();
         infer::layers(&mut self.spec, asked, &columns, self.input.max_rows() == Some(1))?;
         let late = self.set_options()?;
         self.spec.check_size()?;
+        let has_levels = self.exclude_totals(&origins)?;
         self.narrow()?;
         self.rank()?;
+        if has_levels {
+            self.input = rollup::keep_finest_level(self.input)?;
+        }
         let spec = Arc::new(self.spec.clone());
         let sketches = (0..spec.layers.len()).map(|n| self.sketch(&spec, n)).collect::<Result<Vec<_>>>()?;
         let mut plan = LogicalPlanBuilder::from(self.input).aggregate(Vec::<Expr>::new(), sketches)?;
@@ -234,6 +257,35 @@ impl<'a> Lowering<'a> {
             }
         }
         Ok(late)
+    }
+
+    /// Leaves out the totals of ROLLUP and its kin. Returns true if the input got a level column that is still to be filtered:
+    /// that filter would hide the query's order from [`rank`](Self::rank).
+    fn exclude_totals(&mut self, origins: &[Origin]) -> Result<bool> {
+        let (mark, fields) = (self.spec.mark(), self.spec.layers.iter().flat_map(|layer| &layer.fields));
+        if mark == Mark::Table {
+            return Ok(false);
+        }
+        let keys = fields.map(|(_, field)| field.source).filter(|source| origins[*source] == Origin::RollupKey);
+        let all_present = keys.map(|source| self.sources[source].0.clone().is_not_null()).reduce(Expr::and);
+        if let Some((input, keys)) = rollup::add_level(&self.input)? {
+            // A total that the query has labelled is a bar or a figure of its own, as long as nothing is stacked on it.
+            let has_series = self.spec.layers[0].field(Channel::Color).is_some();
+            let labelled = keys == 1 && all_present.is_none() && origins.contains(&Origin::Key);
+            if labelled && (mark == Mark::Kpi || mark == Mark::Bar && !has_series) {
+                return Ok(false);
+            }
+            self.input = input;
+            self.spec.warnings.push("the totals of ROLLUP, CUBE or GROUPING SETS are left out".to_string());
+            return Ok(true);
+        }
+        // Below a join or a materialized view only NULL can identify them.
+        if let Some(all_present) = all_present {
+            self.input = LogicalPlanBuilder::from(self.input.clone()).filter(all_present)?.build()?;
+            let warning = "rows with a NULL key are left out: they may be totals of ROLLUP, CUBE or GROUPING SETS";
+            self.spec.warnings.push(warning.to_string());
+        }
+        Ok(false)
     }
 
     /// Limits of x are a filter, so that a zoom reads little, and is thinned for the range that it shows.

@@ -97,7 +97,12 @@ pub(crate) fn view(
     for (_, value) in arguments.iter().filter(|(_, value)| chart_call::constant(value).is_none()) {
         plan_expr(ctx, value, &DFSchema::empty())?;
     }
-    let view = ViewDef {
+    Ok((as_view(&def), Object::load(&def)?.bound(arguments, lines)?))
+}
+
+/// The view as which an object's query is planned: with the object's owner and search path.
+pub(super) fn as_view(def: &ObjectDef) -> ViewDef {
+    ViewDef {
         id: ViewId(def.id.0),
         schema: def.schema,
         name: def.name.clone(),
@@ -108,8 +113,7 @@ pub(crate) fn view(
         depends_on: def.reads.clone(),
         comment: None,
         column_comments: Vec::new(),
-    };
-    Ok((view, Object::load(&def)?.bound(arguments, lines)?))
+    }
 }
 
 fn find(ctx: &QueryContext, path: &[String], kind: ObjectKind, name: &str) -> Result<Arc<ObjectDef>> {

@@ -129,7 +129,7 @@ impl Drawing {
                 "data_uri" => format!("data:{};base64,{}", spec.format.mime(), BASE64_STANDARD.encode(image()?)).into(),
                 "alt_text" => chart.alt_text().to_string().into(),
                 "warnings" => chart.warnings().into(),
-                "spec" => spec.json().to_string().into(),
+                "spec" => chart.spec().json().to_string().into(),
                 _ => digest(image()?).into(),
             };
             Ok(batch([(name, &ty)].into_iter(), vec![vec![value]]).map_err(to_datafusion)?.column(0).clone())

@@ -166,7 +166,7 @@ impl Resolve<'_> {
         let plan = (self.finish)(inner.clone()).map_err(to_datafusion)?;
         let schema = nullable(&plan, &inner);
         let shared: Arc<dyn TableProvider> =
-            Arc::new(Shared { number: self.known.len() + 1, plan, schema, rows: OnceCell::new() });
+            Arc::new(Shared { number: self.known.len() + 1, plan, written: inner, schema, rows: OnceCell::new() });
         let made: Source = Arc::new(DefaultTableSource::new(shared));
         self.known.insert(at, (source.clone(), made.clone()));
         Ok(made)
@@ -176,6 +176,14 @@ impl Resolve<'_> {
 /// The plan of the query that a relation is, if it is one.
 pub(crate) fn inside(provider: &dyn TableProvider) -> Option<&LogicalPlan> {
     provider.downcast_ref::<Shared>().map(|shared| &shared.plan)
+}
+
+/// The query that a relation stands for, as the planner made it, if it is a shared WITH query.
+pub(crate) fn query_of(source: &Source) -> Option<&LogicalPlan> {
+    if let Some(opaque) = source.downcast_ref::<Opaque>() {
+        return Some(&opaque.plan);
+    }
+    Some(&source.downcast_ref::<DefaultTableSource>()?.table_provider.downcast_ref::<Shared>()?.written)
 }
 
 /// The plan, and those of the queries that it reads, each once.
@@ -221,7 +229,13 @@ pub(crate) fn with_parameters(plan: LogicalPlan, values: &ParamValues) -> Result
                     None => {
                         let plan = bound(shared.plan.clone(), values, known)?;
                         let schema = shared.schema.clone();
-                        let shared = Shared { number: shared.number, plan, schema, rows: OnceCell::new() };
+                        let shared = Shared {
+                            number: shared.number,
+                            plan,
+                            written: shared.written.clone(),
+                            schema,
+                            rows: OnceCell::new(),
+                        };
                         let made: Source = Arc::new(DefaultTableSource::new(Arc::new(shared)));
                         known.insert(at, (scan.source.clone(), made.clone()));
                         made
@@ -242,6 +256,8 @@ pub(crate) fn with_parameters(plan: LogicalPlan, values: &ParamValues) -> Result
 struct Shared {
     number: usize,
     plan: LogicalPlan,
+    /// The plan before any pass, for those who ask how a column was computed.
+    written: LogicalPlan,
     schema: SchemaRef,
     rows: OnceCell<Arc<Rows>>,
 }

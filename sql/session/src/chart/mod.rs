@@ -288,12 +288,16 @@ impl Board {
                 };
                 let size =
                     [pair("width", &width), pair("height", &height)].into_iter().filter(|_| format != Format::Text);
+                let title = [pair("default_title", &chart.def.name)];
                 let by = pair(named::DASHBOARD, &written(&full_name(ctx, &object.def)));
                 board.queries.push(query(
                     ctx,
                     &chart.def,
                     format,
-                    size.chain(said.iter().filter(|(name, _)| passes(name)).cloned()).chain([by]).collect(),
+                    size.chain(title)
+                        .chain(said.iter().filter(|(name, _)| passes(name)).cloned())
+                        .chain([by])
+                        .collect(),
                 ));
                 unused.retain(|name| !is_parameter(name));
                 panels.push(Panel { width, height, drawn: Err(chart.def.name.clone()) });
