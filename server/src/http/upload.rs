@@ -13,6 +13,8 @@ use axum::extract::{ConnectInfo, Path as Segments, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
+use serde_json::{Value as Json, json};
+use sightline_sql::answer::Notice;
 use sightline_sql::statement::load::Load;
 use sightline_storage::error::{Error, Result};
 use tokio::io::AsyncWriteExt;
@@ -88,13 +90,25 @@ pub(super) async fn put(
         Ok(caller) => Request { uploads: &caller.open.uploads, caller, table, options },
         Err(e) => return error::refused(&e),
     };
-    match request.run(body).await {
+    let mut notices = Vec::new();
+    match request.run(body, &mut notices).await {
         Ok(rows) => {
-            let body = format!("{{\"rows\":{rows}}}\n");
+            let warnings = notices.iter().map(|notice| json!({"message": notice.message, "hint": notice.hint}));
+            let warnings = Json::from_iter(warnings);
+            let warnings = if notices.is_empty() { String::new() } else { format!(",\"warnings\":{warnings}") };
+            let body = format!("{{\"rows\":{rows}{warnings}}}\n");
             (StatusCode::OK, [(header::CONTENT_TYPE, "application/json")], body).into_response()
         }
+        Err(Refusal::Sql(e)) if !notices.is_empty() => error::refused(&add_warnings(e, &notices)),
         Err(refusal) => refused(&refusal),
     }
+}
+
+/// Appends the warnings to an error's hint, because a wrong guess about the file is a likely cause.
+fn add_warnings(e: Error, notices: &[Notice]) -> Error {
+    let warnings = notices.iter().map(|n| format!("Warning: {}. {}", n.message, n.hint.as_deref().unwrap_or_default()));
+    let hint = e.get_hint().map(str::to_string).into_iter().chain(warnings).collect::<Vec<_>>().join(" ");
+    e.hint(hint)
 }
 
 struct Request<'a> {
@@ -105,7 +119,7 @@ struct Request<'a> {
 }
 
 impl Request<'_> {
-    async fn run(mut self, body: Body) -> std::result::Result<u64, Refusal> {
+    async fn run(mut self, body: Body, notices: &mut Vec<Notice>) -> std::result::Result<u64, Refusal> {
         let user = self.caller.authenticate().await?;
         let (format, charset) = self.format()?;
         let length = self.caller.header(header::CONTENT_LENGTH).and_then(|n| n.parse::<u64>().ok());
@@ -126,7 +140,10 @@ impl Request<'_> {
             format,
             options,
         };
+        // Notices of the login are not about the file.
+        session.take_notices();
         let rows = session.load(load).await;
+        *notices = session.take_notices();
         drop(spooled);
         Ok(rows?)
     }

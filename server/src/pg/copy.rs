@@ -189,7 +189,7 @@ async fn send(mut encoder: CopyEncoder, format: CopyFormat, mut rows: RowStream,
             }
             writer.relieve().await?;
         }
-        sent += batch.num_rows() as u64;
+        sent += encoder.count_rows(&batch);
     }
     encoder.write_trailer(&mut head);
     if !head.is_empty() {

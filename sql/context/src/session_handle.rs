@@ -61,6 +61,14 @@ impl SessionHandle {
         }
     }
 
+    /// Like [`push_notice`](Self::push_notice), unless the same message is still pending: a statement may be planned twice.
+    pub fn push_notice_once(&self, notice: Notice) {
+        let mut notices = self.0.notices.lock();
+        if notices.len() < NOTICES_MAX && notices.iter().all(|pending| pending.message != notice.message) {
+            notices.push(notice);
+        }
+    }
+
     /// NOTIFY by a function: sent when the transaction has committed.
     ///
     /// # Errors

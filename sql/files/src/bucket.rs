@@ -87,7 +87,7 @@ impl Remote {
         let fixed = parts.iter().position(|p| p.contains(['*', '?', '['])).unwrap_or(0);
         let folder = parts[..fixed].join("/");
         let listing = async move {
-            let prefix = if folder.is_empty() { None } else { Some(ObjectPath::from(folder)) };
+            let prefix = if folder.is_empty() { None } else { Some(ObjectPath::parse(folder)?) };
             let mut listed = objects.list(prefix.as_ref());
             let (mut seen, mut found) = (0, Vec::new());
             while let Some(object) = listed.next().await {

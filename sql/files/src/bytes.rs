@@ -7,8 +7,7 @@ use std::io::{self, BufReader, Cursor, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use encoding_rs::{Decoder, DecoderResult, Encoding, GB18030, UTF_8, UTF_16BE, UTF_16LE};
-use memchr::memchr;
+use encoding_rs::{Decoder, DecoderResult, Encoding, GB18030, UTF_8};
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::Opened;
@@ -27,6 +26,8 @@ pub(crate) struct Text {
     /// UTF-8 without a byte order mark; not yet checked where the file is UTF-8 itself.
     pub(crate) reader: Box<dyn Read + Send>,
     pub(crate) encoding: &'static Encoding,
+    /// False if the encoding is a guess that may be wrong.
+    pub(crate) reliable: bool,
     /// `gzip`, `zstd` or none.
     pub(crate) compression: Option<&'static str>,
 }
@@ -63,11 +64,11 @@ pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -
     let mut start = Vec::new();
     reader.by_ref().take(LOOK_BYTES as u64).read_to_end(&mut start).map_err(crate::chunks::cannot_read)?;
     let whole = start.len() < LOOK_BYTES;
-    let (encoding, mark) = match (Encoding::for_bom(&start), named) {
-        (Some((found, mark)), None) => (found, mark),
-        (Some((found, mark)), Some(named)) if found == named => (named, mark),
-        (_, Some(named)) => (named, 0),
-        (None, None) => (guessed(&start, whole, name)?, 0),
+    let ((encoding, reliable), mark) = match (Encoding::for_bom(&start), named) {
+        (Some((found, mark)), None) => ((found, true), mark),
+        (Some((found, mark)), Some(named)) if found == named => ((named, true), mark),
+        (_, Some(named)) => ((named, true), 0),
+        (None, None) => (crate::encoding::guess(&start, whole, name)?, 0),
     };
     let mut from = Cursor::new(start);
     from.set_position(mark as u64);
@@ -76,7 +77,7 @@ pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -
         Box::new(reader)
     } else {
         let decoder = encoding.new_decoder_without_bom_handling();
-        let encoding = if encoding == GB18030 { "GB18030" } else { encoding.name() };
+        let encoding = encoding_name(encoding);
         Box::new(Converted {
             inner: reader,
             decoder,
@@ -88,7 +89,7 @@ pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -
             ended: false,
         })
     };
-    Ok(Text { reader, encoding, compression })
+    Ok(Text { reader, encoding, reliable, compression })
 }
 
 /// The bytes of a file, unpacked.
@@ -146,45 +147,9 @@ impl Read for Unpacked {
     }
 }
 
-/// What the bytes look like.
-fn guessed(start: &[u8], whole: bool, name: &str) -> Result<&'static Encoding> {
-    let is_utf8 = match std::str::from_utf8(start) {
-        Ok(_) => true,
-        Err(e) => e.error_len().is_none() && !whole,
-    };
-    let has_zero = memchr(0, start).is_some();
-    if is_utf8 && !has_zero {
-        return Ok(UTF_8);
-    }
-    // Letters of ASCII in UTF-16 have a zero on one side.
-    let zeros = |odd: usize| start.iter().skip(odd).step_by(2).filter(|b| **b == 0).count();
-    let (even, odd) = (zeros(0), zeros(1));
-    if (even > 0) != (odd > 0) && (even + odd) * 8 > start.len() {
-        return Ok(if odd > 0 { UTF_16LE } else { UTF_16BE });
-    }
-    let unknown = |why: &str| {
-        let text = format!("could not tell the encoding of file \"{name}\": {why}");
-        Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, text)
-    };
-    if is_utf8 {
-        return Err(unknown("it has zero bytes, which no text has"));
-    }
-    let mut decoder = GB18030.new_decoder_without_bom_handling();
-    let most = decoder.max_utf8_buffer_length_without_replacement(start.len()).unwrap_or(0);
-    let mut out = vec![0; most];
-    let (result, ..) = decoder.decode_to_utf8_without_replacement(start, &mut out, whole);
-    if result != DecoderResult::InputEmpty || has_zero {
-        return Err(unknown("it is neither UTF-8 nor GB18030").hint("Name it, as in encoding => 'latin1'."));
-    }
-    if start.split(|b| *b == b'\n').any(is_surely_utf8) {
-        return Err(unknown("some lines are UTF-8, others are not").hint("Name it, as in encoding => 'gb18030'."));
-    }
-    Ok(GB18030)
-}
-
-/// Whether a line has characters of three bytes of UTF-8, which a line of GB18030 hardly ever looks like.
-fn is_surely_utf8(line: &[u8]) -> bool {
-    !line.is_ascii() && std::str::from_utf8(line).is_ok_and(|text| text.chars().any(|c| c >= '\u{800}'))
+/// The name of an encoding in messages.
+pub(crate) fn encoding_name(encoding: &'static Encoding) -> &'static str {
+    if encoding == GB18030 { "GB18030" } else { encoding.name() }
 }
 
 /// Text of another encoding as UTF-8.
@@ -217,6 +182,7 @@ impl<R: Read> Converted<R> {
                 shown => format!("invalid byte sequence for encoding \"{}\": {shown}", self.encoding),
             };
             let error = Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, text);
+            let error = if self.ended { error } else { error.hint(crate::encoding::HINT) };
             return Err(io::Error::other(error.context(format!("file \"{}\"", self.name))));
         }
         self.out.truncate(written);

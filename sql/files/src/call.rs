@@ -198,6 +198,13 @@ impl Call {
             .transpose()
     }
 
+    /// An argument that is a whole number from 0 to `most`.
+    pub(crate) fn count(&self, key: &str, most: u64) -> Result<Option<u64>> {
+        let parse = |text: &str| text.parse().ok().filter(|count| *count <= most);
+        let invalid = || self.invalid(key, &format!("takes a number from 0 to {most}"));
+        self.option(key).map(|text| parse(text).ok_or_else(invalid)).transpose()
+    }
+
     /// The error for an argument.
     pub(crate) fn invalid(&self, key: &str, what: &str) -> Error {
         let text = format!("argument \"{key}\" of {} {what}", self.function.name());

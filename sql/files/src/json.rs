@@ -1,18 +1,21 @@
-//! JSON files: a list of objects, or one object after another (NDJSON). Each object is a row.
+//! Reads JSON files as rows: an array of objects, a sequence of objects (JSON Lines), or one array of cells on each line.
 //!
-//! The values are found by their braces while the file streams, each is then checked as PostgreSQL's `json` is, and its
-//! members become a row of csv, which takes the way of all rows from there. What is nested stays JSON, in a `jsonb` column.
+//! Values are found by their brackets while the file streams, and then checked as PostgreSQL's `json` is. Nested values stay
+//! JSON, in a `jsonb` column.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
-use std::io::{self, Read};
+use std::io::Read;
 
+use sightline_context::answer::Notice;
 use sightline_functions::json;
-use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::function_error::from_function;
-use sightline_types::sql_type::SqlType;
 
-use crate::detect::{Evidence, Found};
+use crate::detect::{FileColumn, Layout, Origin, detect_table, infer_columns, make_unique};
+use crate::evidence::Evidence;
+use crate::row::{Kind, Row, Visitor};
+use crate::source::Options;
 
 /// A value longer than this is refused: it has to be in memory whole.
 const VALUE_BYTES_MAX: usize = 64 << 20;
@@ -22,7 +25,7 @@ const BLOCK_BYTES: usize = 64 << 10;
 const SCALARS: &str = "json";
 
 /// The values of a file, one after another.
-pub(crate) struct Values<R> {
+struct Values<R> {
     inner: R,
     name: String,
     buffer: Vec<u8>,
@@ -32,16 +35,51 @@ pub(crate) struct Values<R> {
     /// In a list: a value came, and a comma has to.
     behind: bool,
     ended: bool,
-    pub(crate) count: u64,
+    /// The current list has no value yet.
+    opened: bool,
+    count: u64,
     /// Bytes of a value.
     most: usize,
 }
 
 impl<R: Read> Values<R> {
-    pub(crate) fn new(inner: R, name: &str) -> Values<R> {
-        let name = name.to_string();
-        let (list, most) = (None, VALUE_BYTES_MAX);
-        Values { inner, name, buffer: Vec::new(), start: 0, list, behind: false, ended: false, count: 0, most }
+    fn new(inner: R, name: &str, shape: &Shape, most: usize) -> Values<R> {
+        let (name, most) = (name.to_string(), most.min(VALUE_BYTES_MAX));
+        let list = matches!(shape, Shape::Arrays).then_some(false);
+        Values {
+            inner,
+            name,
+            buffer: Vec::new(),
+            start: 0,
+            list,
+            behind: false,
+            ended: false,
+            opened: false,
+            count: 0,
+            most,
+        }
+    }
+
+    /// Visits the text and the number of each value. Unless the input is `complete`, the last value may be cut and is ignored.
+    fn visit(&mut self, complete: bool, mut visit: impl FnMut(&str, u64) -> Result<bool>) -> Result<()> {
+        loop {
+            let (from, to) = match self.find() {
+                Err(_) if !complete && self.ended => return Ok(()),
+                Ok(Some((_, to))) if !complete && self.ended && to == self.buffer.len() => return Ok(()),
+                Ok(Some(span)) => span,
+                other => return other.map(drop),
+            };
+            let at = |e: Error| {
+                if e.get_context().is_some_and(|place| place.starts_with("file ")) { e } else { self.at(e, self.count) }
+            };
+            let text = std::str::from_utf8(&self.buffer[from..to]).map_err(|_| {
+                let message = "invalid byte sequence for encoding \"UTF8\"";
+                at(Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, message).hint(crate::encoding::HINT))
+            })?;
+            if !visit(&quote_special_numbers(text), self.count).map_err(at)? {
+                return Ok(());
+            }
+        }
     }
 
     /// Where the next value lies in the buffer; none at the end.
@@ -51,33 +89,30 @@ impl<R: Read> Values<R> {
                 return if self.list == Some(true) { Err(self.broken("the list is not closed")) } else { Ok(None) };
             };
             match (byte, self.list) {
-                (b' ' | b'\t' | b'\r' | b'\n', _) => self.start += 1,
+                // Ctrl-Z ends a DOS file, and the record separator starts each value of a JSON text sequence.
+                (b' ' | b'\t' | b'\r' | b'\n' | 0x1a | 0x1e, _) => self.start += 1,
                 (b'[', None) => {
-                    self.list = Some(true);
+                    (self.list, self.opened, self.behind) = (Some(true), true, false);
                     self.start += 1;
                 }
                 (b',', Some(true)) if self.behind => {
                     self.behind = false;
                     self.start += 1;
                 }
-                (b']', Some(true)) if self.behind || self.count == 0 => {
+                (b']', Some(true)) if self.behind || self.opened => {
+                    // Another list may follow, as when the pages of an API are appended to one file.
+                    self.list = None;
                     self.start += 1;
-                    while let Some(byte) = self.peek()? {
-                        if !byte.is_ascii_whitespace() {
-                            return Err(self.broken("something follows the list"));
-                        }
-                        self.start += 1;
-                    }
-                    // Whoever asks again is at the end.
-                    self.list = Some(false);
-                    return Ok(None);
                 }
+                (b']', Some(true)) => return Err(self.broken("a comma follows the last value of the list")),
+                (b'/' | b'#', _) => return Err(self.broken("there is a comment, which JSON does not allow")),
+                (_, None) if self.opened || self.count > 0 => return Err(self.broken("something follows the list")),
                 (_, Some(true)) if self.behind => return Err(self.broken("a comma is missing")),
                 _ => {
                     self.list.get_or_insert(false);
                     let end = self.end()?;
                     let from = std::mem::replace(&mut self.start, end);
-                    self.behind = true;
+                    (self.behind, self.opened) = (true, false);
                     self.count += 1;
                     return Ok(Some((from, end)));
                 }
@@ -167,197 +202,200 @@ impl<R: Read> Values<R> {
     }
 }
 
-/// What members of one name have been.
+/// What the rows of a file are.
 #[derive(Debug)]
-struct Member {
-    strings: Option<Evidence>,
-    numbers: Option<Evidence>,
-    booleans: bool,
-    nested: bool,
+pub(crate) enum Shape {
+    /// With the key of each field.
+    Objects {
+        keys: Vec<String>,
+        ignore_others: bool,
+    },
+    Arrays,
 }
 
-impl Member {
-    fn add(&mut self, value: &str, style: &Style) -> Result<()> {
-        match value.as_bytes().first() {
-            Some(b'"') => {
-                let text = json::bare(value).map_err(|e| from_function(&e))?.unwrap_or_default();
-                self.strings.get_or_insert_with(Evidence::of_strings).add(&text, style);
-            }
-            Some(b'{' | b'[') => self.nested = true,
-            Some(b't' | b'f') => self.booleans = true,
-            Some(b'n') => {}
-            _ => self.numbers.get_or_insert_with(|| Evidence::of_column("")).add(value, style),
-        }
-        Ok(())
+/// Quotes the bare `NaN` and `Infinity` that Python writes, which are not JSON.
+fn quote_special_numbers(text: &str) -> Cow<'_, str> {
+    if !text.contains("NaN") && !text.contains("Infinity") {
+        return Cow::Borrowed(text);
     }
-
-    fn found(self, name: String) -> Found {
-        let both = self.strings.is_some() && self.numbers.is_some();
-        let ty = match (self.nested, self.booleans, self.strings.is_some() || self.numbers.is_some()) {
-            (true, ..) => Some(SqlType::Jsonb),
-            (_, true, false) => Some(SqlType::Boolean),
-            (_, true, true) => Some(SqlType::Text),
-            _ => both.then_some(SqlType::Text),
-        };
-        let evidence = self.strings.or(self.numbers).unwrap_or_else(|| Evidence::of_column(""));
-        let found = Found::of(name, evidence);
-        match ty {
-            Some(ty) => Found { ty, evidence: None, ..found },
-            None => found,
+    let (mut out, mut rest, mut inside, mut escaped) = (String::new(), text, false, false);
+    while let Some(c) = rest.chars().next() {
+        if let Some(word) = ["NaN", "Infinity", "-Infinity"].into_iter().find(|word| !inside && rest.starts_with(word))
+        {
+            out.extend(["\"", word, "\""]);
+            rest = &rest[word.len()..];
+            continue;
         }
+        inside ^= c == '"' && !escaped;
+        escaped = inside && c == '\\' && !escaped;
+        out.push(c);
+        rest = &rest[c.len_utf8()..];
     }
+    Cow::Owned(out)
 }
 
-/// The columns that the beginning of a file has; `whole` says that nothing follows.
-///
-/// There are none in a file without values.
-///
-/// # Errors
-/// 22P02, and 22P04 where the first value is longer than what is looked at.
-pub(crate) fn detect(start: &[u8], whole: bool, name: &str, style: &Style) -> Result<Vec<Found>> {
-    let mut columns: Vec<(String, Member)> = Vec::new();
-    let mut known: HashMap<String, usize> = HashMap::new();
-    let mut values = Values::new(start, name);
-    loop {
-        // The last value may be cut.
-        let value = match values.find() {
-            Err(_) if !whole && values.ended => break,
-            found => found?,
-        };
-        let Some((from, to)) = value else { break };
-        if !whole && values.ended && to == values.buffer.len() {
-            break;
+/// Sets a cell to a JSON value. With `raw`, a string keeps its quotes.
+fn set_cell(row: &mut Row, field: usize, value: &str, raw: bool) -> Result<()> {
+    match value.as_bytes().first() {
+        Some(b'n') => row.set(field, "", Kind::Null),
+        Some(b'{' | b'[') => row.set(field, value, Kind::Json),
+        _ if raw => row.set(field, value, Kind::Json),
+        Some(b'"') => {
+            row.set(field, &json::bare(value).map_err(|e| from_function(&e))?.unwrap_or_default(), Kind::JsonString);
         }
-        let text = String::from_utf8_lossy(&values.buffer[from..to]);
-        let at = |e| values.at(e, values.count);
-        let members = json::members(&text).map_err(|e| at(from_function(&e)))?;
-        let scalar = members.is_none();
-        for (key, value) in members.unwrap_or_else(|| vec![(SCALARS.into(), &text)]) {
-            let n = *known.entry(key.to_string()).or_insert_with(|| {
-                let member = Member { strings: None, numbers: None, booleans: false, nested: false };
-                columns.push((key.to_string(), member));
-                columns.len() - 1
+        Some(b't' | b'f') => row.set(field, value, Kind::Plain),
+        _ => row.set(field, value, Kind::Number),
+    }
+    Ok(())
+}
+
+/// Fills a row from an object. `locate` returns the field of a key and whether it is raw JSON, or `None` to ignore the key.
+fn read_object(text: &str, row: &mut Row, mut locate: impl FnMut(&str) -> Result<Option<(usize, bool)>>) -> Result<()> {
+    let Some(members) = json::members(text).map_err(|e| from_function(&e))? else {
+        sightline_types::json::check(text).map_err(|e| from_function(&e))?;
+        return match locate(SCALARS)? {
+            Some((field, raw)) => set_cell(row, field, text, raw),
+            None => Ok(()),
+        };
+    };
+    for (key, value) in members {
+        if let Some((field, raw)) = locate(&key)? {
+            set_cell(row, field, value, raw)?;
+        }
+    }
+    Ok(())
+}
+
+fn read_array(text: &str, row: &mut Row, raw: &[usize]) -> Result<()> {
+    let items = json::items(text).map_err(|e| from_function(&e))?;
+    let items = items
+        .ok_or_else(|| Error::new(SqlState::BAD_COPY_FILE_FORMAT, "expected a JSON array, as in the first line"))?;
+    items.into_iter().enumerate().try_for_each(|(field, item)| set_cell(row, field, item, raw.contains(&field)))
+}
+
+/// Whether the file starts with an array of cells, and continues after it.
+fn has_array_rows(sample: &[u8]) -> bool {
+    let mut values = Values::new(sample, "", &Shape::Arrays, usize::MAX);
+    let first = sample.trim_ascii_start().strip_prefix(b"[").map(<[u8]>::trim_ascii_start);
+    first.is_some_and(|first| !first.starts_with(b"{") && !first.starts_with(b"]"))
+        && (0..2).all(|_| matches!(values.find(), Ok(Some((from, _))) if values.buffer[from] == b'['))
+}
+
+/// Detects the columns from the beginning of a file. There are none in a file without values. If the columns are `declared`,
+/// the sample only shows how their values are written.
+pub(crate) fn detect(
+    sample: &[u8],
+    whole: bool,
+    name: &str,
+    options: &Options,
+    declared: bool,
+    warnings: &mut Vec<Notice>,
+) -> Result<(Shape, (Layout, Vec<FileColumn>))> {
+    let (label, mut row) = (format!("file \"{name}\""), Row::default());
+    if has_array_rows(sample) {
+        let mut read_sample = |visit: Visitor<'_>| {
+            let read = Values::new(sample, name, &Shape::Arrays, usize::MAX).visit(whole, |text, number| {
+                row.reset(number);
+                read_array(text, &mut row, &[])?;
+                visit(&mut row)
             });
-            let column = &mut columns[n].1;
-            column.add(value, style).map_err(at)?;
-            column.nested |= scalar;
-        }
+            read.map(|()| whole)
+        };
+        return Ok((Shape::Arrays, detect_table(&mut read_sample, Origin::JsonArrays, options, &label, warnings)?));
     }
-    if columns.is_empty() && !whole {
-        let text = format!("the first value of file \"{name}\" is longer than the {} bytes looked at", start.len());
-        return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, text).hint(
-            "Name the columns, as in columns => 'id bigint, name text', or let more be looked at by sample_bytes.",
-        ));
-    }
-    Ok(columns.into_iter().map(|(name, member)| member.found(name)).collect())
-}
-
-/// The values of a file as rows of csv: every value in quotes, nothing for NULL.
-pub(crate) struct Rows<R> {
-    values: Values<R>,
-    /// The place of each member, and whether it stays JSON.
-    places: HashMap<String, (usize, bool)>,
-    width: usize,
-    /// Members without a column are passed over.
-    loose: bool,
-    out: Vec<u8>,
-    at: usize,
-}
-
-impl<R: Read> Rows<R> {
-    /// Rows of these columns; a member that is none of them is an error unless `loose`.
-    pub(crate) fn new(inner: R, name: &str, columns: &[(String, SqlType)], loose: bool) -> Rows<R> {
-        let stays = |ty: &SqlType| matches!(ty, SqlType::Json | SqlType::Jsonb);
-        let places = columns.iter().enumerate().map(|(n, (name, ty))| (name.clone(), (n, stays(ty)))).collect();
-        let values = Values::new(inner, name);
-        Rows { values, places, width: columns.len(), loose, out: Vec::new(), at: 0 }
-    }
-
-    /// Refuses values longer than this.
-    pub(crate) fn value_max(mut self, bytes: usize) -> Rows<R> {
-        self.values.most = self.values.most.min(bytes);
-        self
-    }
-
-    fn row(&mut self) -> Result<bool> {
-        let Some((from, to)) = self.values.find()? else { return Ok(false) };
-        let place = || format!("file \"{}\", value {}", self.values.name, self.values.count);
-        let text = std::str::from_utf8(&self.values.buffer[from..to]).map_err(|_| {
-            let text = "invalid byte sequence for encoding \"UTF8\"";
-            Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, text).context(place())
+    let (mut keys, mut columns) = (Vec::<String>::new(), Vec::<Evidence>::new());
+    let mut fields: HashMap<String, usize> = HashMap::new();
+    let shape = Shape::Objects { keys: Vec::new(), ignore_others: false };
+    let read = Values::new(sample, name, &shape, usize::MAX).visit(whole, |text, number| {
+        row.reset(number);
+        let scalar = !text.starts_with('{');
+        read_object(text, &mut row, |key| {
+            let field = fields.get(key).copied().unwrap_or_else(|| {
+                fields.insert(key.to_string(), keys.len());
+                keys.push(key.to_string());
+                columns.push(Evidence::default());
+                keys.len() - 1
+            });
+            Ok(Some((field, scalar)))
         })?;
-        let at = |e: Box<_>| from_function(&e).context(place());
-        let members = json::members(text).map_err(at)?;
-        if members.is_none() {
-            sightline_types::json::check(text).map_err(at)?;
+        for (column, cell) in columns.iter_mut().zip(row.cells()).filter(|(_, cell)| !options.is_null_text(*cell)) {
+            column.add(cell, number);
         }
-        let mut row = vec![None; self.width];
-        for (key, value) in members.unwrap_or_else(|| vec![(SCALARS.into(), text)]) {
-            match self.places.get(key.as_ref()) {
-                Some((n, true)) => row[*n] = (value != "null").then(|| value.into()),
-                Some((n, false)) => row[*n] = json::bare(value).map_err(at)?,
-                None if self.loose => {}
-                None => {
-                    let text = format!("member \"{key}\" is not among the columns that the beginning of the file has");
-                    return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, text)
-                        .hint("Name the columns, as in columns => 'id bigint, name text', or let more be looked at by sample_bytes.")
-                        .context(place()));
-                }
-            }
-        }
-        self.out.clear();
-        self.at = 0;
-        for (n, value) in row.iter().enumerate() {
-            if n > 0 {
-                self.out.push(b',');
-            }
-            let Some(value) = value else { continue };
-            crate::quoted(value, &mut self.out);
-        }
-        self.out.push(b'\n');
         Ok(true)
+    });
+    if !declared {
+        read?;
     }
+    if keys.is_empty() && !whole && !declared {
+        let message = format!("the first value of {label} is longer than the {} bytes looked at", sample.len());
+        return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message).hint(COLUMNS_HINT));
+    }
+    let columns = infer_columns(make_unique(&keys, &label, warnings), columns, options.locale);
+    Ok((Shape::Objects { keys, ignore_others: false }, (Layout::PLAIN, columns)))
 }
 
-impl<R: Read> Read for Rows<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.at == self.out.len() {
-            if !self.row().map_err(io::Error::other)? {
-                return Ok(0);
+const COLUMNS_HINT: &str =
+    "Name the columns, as in columns => 'id bigint, name text', or let more be looked at by sample_bytes.";
+
+/// Reads rows until `visit` declines. The fields in `raw` stay JSON.
+pub(crate) fn read_rows(
+    input: impl Read,
+    shape: &Shape,
+    name: &str,
+    raw: &[usize],
+    value_max: usize,
+    visit: Visitor<'_>,
+) -> Result<()> {
+    let (mut values, mut row) = (Values::new(input, name, shape, value_max), Row::default());
+    let Shape::Objects { keys, ignore_others } = shape else {
+        return values.visit(true, |text, number| {
+            row.reset(number);
+            read_array(text, &mut row, raw)?;
+            visit(&mut row)
+        });
+    };
+    let fields: HashMap<&str, (usize, bool)> =
+        keys.iter().enumerate().map(|(field, key)| (key.as_str(), (field, raw.contains(&field)))).collect();
+    values.visit(true, |text, number| {
+        row.reset(number);
+        read_object(text, &mut row, |key| match fields.get(key) {
+            None if !ignore_others => {
+                let message = format!("member \"{key}\" is not among the columns that the beginning of the file has");
+                Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message).hint(COLUMNS_HINT))
             }
-        }
-        let count = buffer.len().min(self.out.len() - self.at);
-        buffer[..count].copy_from_slice(&self.out[self.at..self.at + count]);
-        self.at += count;
-        Ok(count)
-    }
+            found => Ok(found.copied()),
+        })?;
+        visit(&mut row)
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn columns(text: &str) -> Vec<(String, String)> {
-        let found = detect(text.as_bytes(), true, "f", &Style::default()).unwrap();
-        found.into_iter().map(|c| (c.name, c.ty.to_string())).collect()
+    fn detect_types(text: &str) -> Result<Vec<(String, String)>> {
+        let (_, (_, columns)) = detect(text.as_bytes(), true, "f", &Options::default(), false, &mut Vec::new())?;
+        Ok(columns.into_iter().map(|column| (column.name, column.ty.to_string())).collect())
     }
 
-    fn rows(text: &str, columns: &[(&str, SqlType)]) -> Result<String> {
-        let columns = columns.iter().map(|(name, ty)| (name.to_string(), ty.clone())).collect::<Vec<_>>();
-        let mut out = String::new();
-        let read = Rows::new(text.as_bytes(), "f", &columns, false).read_to_string(&mut out);
-        read.map_err(crate::chunks::cannot_read).map(|_| out)
+    fn read(text: &str, keys: &[&str]) -> Result<Vec<String>> {
+        let shape = Shape::Objects { keys: keys.iter().map(ToString::to_string).collect(), ignore_others: false };
+        let mut rows = Vec::new();
+        read_rows(text.as_bytes(), &shape, "f", &[], usize::MAX, &mut |row| {
+            rows.push(row.cells().map(|cell| cell.text).collect::<Vec<_>>().join("|"));
+            Ok(true)
+        })?;
+        Ok(rows)
     }
 
     #[test]
     fn lists_and_lines_are_rows() {
         let list = r#"[{"a": 1, "b": "x, \"y\""}, {"b": null, "a": 2.5, "c": {"d": [1]}}]"#;
         let lines = "{\"a\": 1, \"b\": \"x, \\\"y\\\"\"}\n{\"b\": null, \"a\": 2.5, \"c\": {\"d\": [1]}}\n";
-        let ty = [("a", SqlType::Double), ("b", SqlType::Text), ("c", SqlType::Jsonb)];
         for text in [list, lines] {
-            let kinds = columns(text);
-            assert_eq!(kinds.iter().map(|c| c.1.as_str()).collect::<Vec<_>>(), ["double precision", "text", "jsonb"]);
-            assert_eq!(rows(text, &ty).unwrap(), "\"1\",\"x, \"\"y\"\"\",\n\"2.5\",,\"{\"\"d\"\": [1]}\"\n");
+            let columns = detect_types(text).unwrap();
+            assert_eq!(columns.iter().map(|c| c.1.as_str()).collect::<Vec<_>>(), ["double precision", "text", "jsonb"]);
+            assert_eq!(read(text, &["a", "b", "c"]).unwrap(), ["1|x, \"y\"", "2.5||{\"d\": [1]}"]);
         }
     }
 
@@ -374,19 +412,18 @@ mod tests {
             ("null null", "text"),
         ] {
             let text = values.split(' ').map(|v| format!("{{\"x\": {v}}}")).collect::<Vec<_>>().join("\n");
-            assert_eq!(columns(&text), [("x".to_string(), ty.to_string())], "{values}");
+            assert_eq!(detect_types(&text).unwrap(), [("x".to_string(), ty.to_string())], "{values}");
         }
-        assert_eq!(columns("[1, [2]]"), [("json".to_string(), "jsonb".to_string())]);
+        assert_eq!(detect_types("[1, [2]]").unwrap(), [("json".to_string(), "jsonb".to_string())]);
     }
 
     #[test]
-    fn what_is_broken_is_told() {
-        let ty = [("a", SqlType::BigInt)];
+    fn malformed_input_is_rejected() {
         for text in
             ["[{\"a\": 1}", "[{\"a\": 1} {\"a\": 2}]", "{\"a\": }", "{\"a\": 1", "[{\"a\": 1}] x", "}", "{\"a\": 1}]"]
         {
-            assert_eq!(rows(text, &ty).unwrap_err().code(), SqlState::INVALID_TEXT_REPRESENTATION, "{text}");
+            assert_eq!(read(text, &["a"]).unwrap_err().code(), SqlState::INVALID_TEXT_REPRESENTATION, "{text}");
         }
-        assert_eq!(rows("{\"b\": 1}", &ty).unwrap_err().code(), SqlState::BAD_COPY_FILE_FORMAT);
+        assert_eq!(read("{\"b\": 1}", &["a"]).unwrap_err().code(), SqlState::BAD_COPY_FILE_FORMAT);
     }
 }

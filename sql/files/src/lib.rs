@@ -6,41 +6,48 @@
 //! slow and the threads of queries must not wait for it. Who may read or write is asked before, by
 //! [`authorize`](sightline_context::authorize).
 //!
-//! A call in FROM ([`call`]) is a relation ([`table`]): the beginning of each file tells its columns ([`detect`]), and every
-//! format but Parquet becomes rows of csv in UTF-8 ([`bytes`], [`json`], [`xlsx`]) that COPY's decoder reads, so that values,
-//! types and errors are those of COPY. [`parquet`] has types of its own. An [`upload`] takes the same way into a table.
+//! A call in FROM ([`call`]) is a relation ([`table`]) of one or more files ([`source`]). [`csv`], [`json`] and [`xlsx`] read
+//! rows of text cells ([`row`]). From a sample of them, [`detect`] finds the header ([`layout`]) and the types ([`evidence`]),
+//! and [`convert`] builds the batches. [`parquet`] has types of its own. An [`upload`] takes the same path into a table.
+//! [`export`] encodes Parquet and JSON for COPY TO.
 
 mod bucket;
 mod bytes;
 mod call;
 mod chunks;
+mod convert;
+mod csv;
 mod detect;
+mod encoding;
+mod evidence;
+mod export;
 mod glob;
 mod json;
+mod layout;
+mod moment;
+mod number;
 mod opened;
 mod parquet;
 mod preview;
 mod root;
+mod row;
+mod source;
 mod table;
 mod upload;
 mod xlsx;
 
+use sightline_context::answer::Notice;
+use sightline_types::error::SqlState;
+
 pub use self::call::{Call, relation};
 pub use self::chunks::{Chunks, Sink};
+pub use self::export::{ExportFormat, export};
 use self::opened::Opened;
 pub use self::root::Root;
 use self::root::Target;
 pub use self::table::open;
 pub use self::upload::Upload;
 
-/// Appends a value of csv in quotes.
-fn quoted(value: &str, out: &mut Vec<u8>) {
-    out.push(b'"');
-    for b in value.bytes() {
-        if b == b'"' {
-            out.push(b'"');
-        }
-        out.push(b);
-    }
-    out.push(b'"');
+fn warning(message: impl Into<String>, hint: impl Into<String>) -> Notice {
+    Notice { hint: Some(hint.into()), ..Notice::warning(SqlState::new("01000"), message) }
 }

@@ -8,24 +8,28 @@ use arrow::datatypes::Schema;
 use datafusion::catalog::TableProvider;
 use datafusion::datasource::MemTable;
 use sightline_context::error::from_datafusion;
-use sightline_types::codec::Style;
+use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
 use crate::Root;
+use crate::bytes::encoding_name;
 use crate::call::Call;
-use crate::table::{look, sample_bytes};
+use crate::csv::NO_QUOTE;
+use crate::source::{Options, Source};
+use crate::table::report_guesses;
 
 /// The preview of all files that the call names.
-pub(crate) fn open(root: &Root, call: &Call, style: &Style) -> Result<Arc<dyn TableProvider>> {
+pub(crate) fn open(ctx: &QueryContext, root: &Root, call: &Call) -> Result<Arc<dyn TableProvider>> {
     let paths = root.list(&call.paths)?;
-    let sample = sample_bytes(call, paths.len())?;
+    let options = Options::new(call, paths.len())?;
     let mut rows: [Vec<Option<String>>; 7] = Default::default();
     let (mut headers, mut samples, mut lengths) = (Vec::new(), Vec::new(), Vec::new());
     let mut empty = None;
     for path in &paths {
-        let file = look(root, path, call, sample, style)?;
-        if file.is_empty() {
+        let file = Source::detect(root, path, call, &options)?;
+        report_guesses(ctx, std::slice::from_ref(&file), &file.columns);
+        if file.columns.is_empty() {
             empty.get_or_insert(file);
             continue;
         }
@@ -35,25 +39,25 @@ pub(crate) fn open(root: &Root, call: &Call, style: &Style) -> Result<Arc<dyn Ta
             (_, b'\t') => "\\t".to_string(),
             (_, delimiter) => char::from(delimiter).to_string(),
         });
-        let encoding = file.encoding.map(|e| if e.name() == "gb18030" { "GB18030" } else { e.name() });
+        let encoding = file.encoding.map(encoding_name);
         for column in &file.columns {
             let cells = [
                 Some(file.path.clone()),
                 Some(column.name.clone()),
                 column.refused.is_none().then(|| column.ty.to_string()),
                 delimiter.clone(),
-                dialect.map(|d| char::from(d.quote).to_string()),
+                dialect.filter(|d| d.quote != NO_QUOTE).map(|d| char::from(d.quote).to_string()),
                 encoding.map(str::to_string),
                 file.compression.map(str::to_string),
             ];
             rows.iter_mut().zip(cells).for_each(|(column, cell)| column.push(cell));
-            headers.push(dialect.map(|d| d.header));
-            lengths.push(column.samples.len());
-            samples.extend(column.samples.iter().cloned());
+            headers.push(file.header());
+            lengths.push(column.evidence.samples.len());
+            samples.extend(column.evidence.samples.iter().cloned());
         }
     }
     if let (Some(file), true) = (&empty, headers.is_empty()) {
-        return Err(file.unknown());
+        return Err(file.empty_error());
     }
     let [files, names, types, delimiters, quotes, encodings, compressions] =
         rows.map(|cells| Arc::new(StringViewArray::from_iter(cells)) as ArrayRef);

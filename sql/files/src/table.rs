@@ -1,14 +1,12 @@
-//! Files as a relation: which files, what columns they have together, and their rows as a plan reads them.
+//! Files as a relation: which files, which columns they have together, and their rows as a plan reads them.
 //!
-//! 1. [`FileTable::open`] lists the files and looks at the beginning of each, while the statement is planned.
+//! 1. [`FileTable::open`] lists the files and samples each of them, while the statement is planned.
 //! 2. Columns are matched by name. All files must have the same ones, or with `union_by_name` each may lack some.
-//! 3. A scan reads each file aside ([`Chunks`]) as rows of csv, which [`CopyDecoder`] makes batches of: types, limits and
-//!    errors are those of COPY. Columns that the query does not name are passed over.
+//! 3. A scan reads each file on a blocking thread. Columns that the query does not name are not converted.
 
-use std::io::Read;
 use std::sync::Arc;
 
-use arrow::array::{RecordBatch, RecordBatchOptions, new_null_array};
+use arrow::array::RecordBatch;
 use arrow::datatypes::{Schema, SchemaRef};
 use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
@@ -19,188 +17,63 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::streaming::{PartitionStream, StreamingTableExec};
 use datafusion::sql::sqlparser::ast::ColumnDef;
-use encoding_rs::Encoding;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
+use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
+use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
 use sightline_syntax::file_call::Function;
 use sightline_types::codec::Style;
-use sightline_types::codec::copy::{CopyDecoder, CopyFormat, CopyOptions, Header};
-use sightline_types::codec::round_trip::Faithful;
-use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
+use tokio::sync::mpsc;
 
-use crate::bytes::{self, BlankRuns};
 use crate::call::Call;
-use crate::detect::{self, Dialect, Evidence, Found, Told};
-use crate::xlsx::{self, Sheet};
-use crate::{Chunks, Root, json, parquet};
+use crate::detect::FileColumn;
+use crate::evidence::is_number_type;
+use crate::source::{Options, Source};
+use crate::{Root, warning};
 
-/// Bytes of a file that tell what it holds, unless `sample_bytes` says else …
-const SAMPLE_BYTES: usize = 4 << 20;
-/// … and of all files together.
-const SAMPLE_BYTES_ALL: usize = 64 << 20;
-/// The least of one file.
-const SAMPLE_BYTES_MIN: usize = 64 << 10;
-/// The most that can be asked for.
-const SAMPLE_BYTES_MAX: usize = 256 << 20;
-/// Rows of a batch.
-const BATCH_ROWS: usize = 8192;
+/// Batches that wait to be taken.
+const BATCHES_AHEAD: usize = 2;
 
-/// A file to be read.
-#[derive(Debug)]
-pub(crate) struct Source {
-    pub(crate) path: String,
-    /// What errors call it.
-    label: String,
-    kind: Kind,
-    /// The columns of the file in its order.
-    pub(crate) columns: Vec<Found>,
-    pub(crate) encoding: Option<&'static Encoding>,
-    pub(crate) compression: Option<&'static str>,
-}
-
-#[derive(Clone, Debug)]
-enum Kind {
-    Csv(Dialect),
-    /// With `true` members that are no columns are passed over.
-    Json(bool),
-    Xlsx(Sheet, Dialect),
-    Parquet,
-    /// Without any row, so that nothing tells the columns.
-    Empty,
-}
-
-/// A column of a relation of files.
-#[derive(Clone, Debug)]
-pub(crate) struct FileColumn {
-    pub(crate) name: String,
-    pub(crate) ty: SqlType,
-    /// How the type was found out, in all files together.
-    evidence: Option<Evidence>,
-    /// Why it cannot be read.
-    refused: Option<String>,
-}
-
-impl FileColumn {
-    pub(crate) fn of(found: &Found) -> FileColumn {
-        let Found { name, ty, evidence, refused, samples: _ } = found.clone();
-        FileColumn { name, ty, evidence, refused }
-    }
-
-    /// What values further down have to be like.
-    fn rule(&self) -> Option<Faithful> {
-        self.evidence.as_ref().map(|evidence| evidence.rule(&self.ty))
-    }
-}
-
-/// How values are read.
-#[derive(Clone, Debug)]
-pub(crate) struct Manner {
+/// What reading needs from the statement.
+#[derive(Clone)]
+pub(crate) struct ReadContext {
     pub(crate) style: Style,
-    /// Bytes of a line.
+    /// The most bytes of a line.
     pub(crate) line_max: usize,
+    session: SessionHandle,
 }
 
-impl Manner {
-    pub(crate) fn of(ctx: &QueryContext) -> Manner {
+impl ReadContext {
+    pub(crate) fn new(ctx: &QueryContext) -> ReadContext {
         let style = Style { now_us: Some(ctx.now_us), ..ctx.settings.style().clone() };
-        Manner { style, line_max: ctx.memory.line_max() }
+        ReadContext { style, line_max: ctx.memory.line_max(), session: ctx.limits.clone() }
+    }
+
+    pub(crate) fn warn(&self, notice: Notice) {
+        self.session.push_notice_once(notice);
     }
 }
 
-impl Source {
-    pub(crate) fn dialect(&self) -> Option<&Dialect> {
-        match &self.kind {
-            Kind::Csv(dialect) | Kind::Xlsx(_, dialect) => Some(dialect),
-            Kind::Json(_) | Kind::Parquet | Kind::Empty => None,
-        }
-    }
-
-    /// Whether it has no rows, and its columns are not known.
-    pub(crate) fn is_empty(&self) -> bool {
-        matches!(self.kind, Kind::Empty)
-    }
-
-    /// The error for a file whose columns nobody knows.
-    pub(crate) fn unknown(&self) -> Error {
-        let text = format!("{} is empty: its columns cannot be told", self.label);
-        Error::new(SqlState::BAD_COPY_FILE_FORMAT, text)
-    }
-
-    /// Whether the file itself says of what types its columns are.
-    pub(crate) fn is_typed(&self) -> bool {
-        matches!(self.kind, Kind::Parquet)
+impl std::fmt::Debug for ReadContext {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ReadContext").finish_non_exhaustive()
     }
 }
 
-/// Looks at the beginning of a file.
-pub(crate) fn look(root: &Root, path: &str, call: &Call, sample: usize, style: &Style) -> Result<Source> {
-    let named = call.option("encoding").map(bytes::encoding).transpose()?;
-    let told = Told {
-        delimiter: call.byte("delim")?,
-        quote: call.byte("quote")?,
-        escape: call.byte("escape")?,
-        null: call.option("nullstr").map(str::to_string),
-        header: call.boolean("header")?,
-    };
-    let made = |kind, columns: Vec<Found>| {
-        let (path, label) = (path.to_string(), format!("file \"{path}\""));
-        let kind = if columns.is_empty() && !matches!(kind, Kind::Json(true)) { Kind::Empty } else { kind };
-        Source { path, label, kind, columns, encoding: None, compression: None }
-    };
-    match kind_of(call.function, path) {
-        Function::Parquet => Ok(made(Kind::Parquet, parquet::detect(root.open(path)?, path)?)),
-        Function::Xlsx => {
-            let (sheet, start, whole) = xlsx::look(root.open(path)?, path, call.option("sheet"))?;
-            let told = Told { delimiter: Some(b','), header: told.header, ..Told::default() };
-            let (dialect, columns) = detect::csv(&start, whole, path, &told, style)?;
-            Ok(made(Kind::Xlsx(sheet, dialect), columns))
-        }
-        function => {
-            let text = bytes::text(root.open(path)?, path, named)?;
-            let mut start = Vec::new();
-            text.reader.take(sample as u64).read_to_end(&mut start).map_err(crate::chunks::cannot_read)?;
-            let whole = start.len() < sample;
-            let (kind, columns) = if function == Function::Json {
-                let told = call.option("columns").is_some();
-                (Kind::Json(told), if told { vec![] } else { json::detect(&start, whole, path, style)? })
-            } else {
-                let (dialect, columns) = detect::csv(&start, whole, path, &told, style)?;
-                (Kind::Csv(dialect), columns)
-            };
-            Ok(Source { encoding: Some(text.encoding), compression: text.compression, ..made(kind, columns) })
-        }
+/// Sends the warnings of detection. This happens during planning, so that they also explain an error such as `sum(text)`.
+pub(crate) fn report_guesses(ctx: &QueryContext, files: &[Source], columns: &[FileColumn]) {
+    let Some(first) = files.first() else { return };
+    let place = if files.len() == 1 { first.label.clone() } else { format!("one of {} files", files.len()) };
+    let of_columns = columns.iter().filter_map(|c| c.evidence.explain(&c.name, &c.ty, c.inferred, first.unit()));
+    let of_files = files.iter().flat_map(|file| file.warnings.iter().cloned()).take(20);
+    for notice in of_files.chain(of_columns.map(|notice| notice.detail(format!("Found in {place}.")))) {
+        ctx.limits.push_notice_once(notice);
     }
-}
-
-/// What reads a file; for `detect` its name tells.
-fn kind_of(function: Function, path: &str) -> Function {
-    let path = path.to_ascii_lowercase();
-    match function {
-        Function::Detect if path.ends_with(".parquet") => Function::Parquet,
-        Function::Detect if path.ends_with(".xlsx") => Function::Xlsx,
-        Function::Detect if is_json(&path) => Function::Json,
-        Function::Detect => Function::Csv,
-        other => other,
-    }
-}
-
-fn is_json(path: &str) -> bool {
-    let plain = path.strip_suffix(".gz").or_else(|| path.strip_suffix(".zst")).unwrap_or(path);
-    [".json", ".ndjson", ".jsonl"].iter().any(|ending| plain.ends_with(ending))
-}
-
-/// How much is looked at of each of so many files.
-pub(crate) fn sample_bytes(call: &Call, files: usize) -> Result<usize> {
-    let Some(text) = call.option("sample_bytes") else {
-        return Ok(SAMPLE_BYTES.min((SAMPLE_BYTES_ALL / files.max(1)).max(SAMPLE_BYTES_MIN)));
-    };
-    let bytes = text.parse::<usize>().ok().filter(|n| (1..=SAMPLE_BYTES_MAX).contains(n));
-    bytes.ok_or_else(|| call.invalid("sample_bytes", &format!("takes a number from 1 to {SAMPLE_BYTES_MAX}")))
 }
 
 /// One call's files.
@@ -210,7 +83,7 @@ pub(crate) struct FileTable {
     columns: Vec<FileColumn>,
     schema: SchemaRef,
     files: Vec<Arc<Source>>,
-    manner: Manner,
+    context: ReadContext,
 }
 
 /// The relation that a call reads.
@@ -221,45 +94,45 @@ pub fn open(ctx: &Arc<QueryContext>, call: &Call) -> Result<Arc<dyn TableProvide
     authorize(&ctx.identity, Action::ReadFiles(&format!("call {}", call.function.name())))?;
     let root = Root::of(ctx);
     match call.function {
-        Function::Detect => crate::preview::open(&root, call, ctx.settings.style()),
+        Function::Detect => crate::preview::open(ctx, &root, call),
         _ => Ok(Arc::new(FileTable::open(ctx, root, call)?)),
     }
 }
 
 impl FileTable {
     fn open(ctx: &Arc<QueryContext>, root: Root, call: &Call) -> Result<FileTable> {
-        let manner = Manner::of(ctx);
         let paths = root.list(&call.paths)?;
-        let sample = sample_bytes(call, paths.len())?;
+        let options = Options::new(call, paths.len())?;
         let mut files = Vec::with_capacity(paths.len());
         for path in &paths {
             ctx.limits.check()?;
-            files.push(look(&root, path, call, sample, &manner.style)?);
+            files.push(Source::detect(&root, path, call, &options)?);
         }
-        let told = call.option("columns").map(|text| told_columns(ctx, call, text)).transpose()?;
-        // What has no rows changes nothing, unless there is nothing else.
-        if files.iter().any(|file| !file.is_empty()) {
-            files.retain(|file| !file.is_empty());
-        } else if let (None, Some(file)) = (&told, files.first()) {
-            return Err(file.unknown());
+        let declared = call.option("columns").map(|text| parse_columns(ctx, call, text)).transpose()?;
+        // The sample of a JSON file can show no columns although it has rows, if the columns are declared.
+        let keeps_empty = declared.is_some() && call.function == Function::Json;
+        if files.iter().any(|file| !file.columns.is_empty()) {
+            files.retain(|file| keeps_empty || !file.columns.is_empty());
+        } else if let (None, Some(file)) = (&declared, files.first()) {
+            return Err(file.empty_error());
         }
-        for file in &mut files {
-            if let Some(told) = &told {
-                put(file, told, call)?;
-            }
+        if let Some(declared) = &declared {
+            files.iter_mut().try_for_each(|file| file.declare(declared, call))?;
         }
-        let columns = united(&files, call.boolean("union_by_name")?.unwrap_or(false), call.function)?;
-        let schema = schema_of(&columns);
-        Ok(FileTable { root, columns, schema, files: files.into_iter().map(Arc::new).collect(), manner })
+        let by_name = call.boolean("union_by_name")?.unwrap_or(false) || call.function == Function::Json;
+        let columns = unite_columns(ctx, &files, by_name)?;
+        report_guesses(ctx, &files, &columns);
+        let (schema, files) = (schema_of(&columns), files.into_iter().map(Arc::new).collect());
+        Ok(FileTable { root, columns, schema, files, context: ReadContext::new(ctx) })
     }
 }
 
-pub(crate) fn schema_of(columns: &[FileColumn]) -> SchemaRef {
+fn schema_of(columns: &[FileColumn]) -> SchemaRef {
     Arc::new(Schema::new(columns.iter().map(|c| c.ty.field(&c.name, true)).collect::<Vec<_>>()))
 }
 
 /// `columns => 'id integer, name text'`.
-fn told_columns(ctx: &QueryContext, call: &Call, text: &str) -> Result<Vec<(String, SqlType)>> {
+pub(crate) fn parse_columns(ctx: &QueryContext, call: &Call, text: &str) -> Result<Vec<(String, SqlType)>> {
     let wrong = |e: Option<Error>| {
         let error = call.invalid("columns", "takes columns as CREATE TABLE does, as in 'id integer, name text'");
         match e {
@@ -280,51 +153,20 @@ fn told_columns(ctx: &QueryContext, call: &Call, text: &str) -> Result<Vec<(Stri
     table.columns.iter().map(column).collect()
 }
 
-/// Gives the columns of a file the types that are told: by name where the file has names, else in order.
-fn put(file: &mut Source, told: &[(String, SqlType)], call: &Call) -> Result<()> {
-    match &file.kind {
-        Kind::Parquet => {}
-        Kind::Json(_) | Kind::Empty => {
-            file.columns = told.iter().map(|(name, ty)| Found::told(name, ty)).collect();
-        }
-        Kind::Csv(dialect) | Kind::Xlsx(_, dialect) if dialect.header => {
-            for (name, ty) in told {
-                let Some(column) = file.columns.iter_mut().find(|c| c.name == *name) else {
-                    let text = format!("column \"{name}\" does not exist in file \"{}\"", file.path);
-                    return Err(Error::new(SqlState::UNDEFINED_COLUMN, text));
-                };
-                *column = Found::told(name, ty);
-            }
-        }
-        Kind::Csv(_) | Kind::Xlsx(..) => {
-            if file.columns.len() != told.len() {
-                let text =
-                    format!("names {} columns, but file \"{}\" has {}", told.len(), file.path, file.columns.len());
-                return Err(call.invalid("columns", &text));
-            }
-            for (column, (name, ty)) in file.columns.iter_mut().zip(told) {
-                *column = Found::told(name, ty);
-            }
-        }
-    }
-    Ok(())
-}
-
 /// The columns of all files together.
-fn united(files: &[Source], by_name: bool, function: Function) -> Result<Vec<FileColumn>> {
+fn unite_columns(ctx: &QueryContext, files: &[Source], by_name: bool) -> Result<Vec<FileColumn>> {
     let mut all: Vec<FileColumn> = Vec::new();
     for (n, file) in files.iter().enumerate() {
         for column in &file.columns {
             match all.iter_mut().find(|known| known.name == column.name) {
-                Some(known) => known.join(column),
-                None if n == 0 || by_name || function == Function::Json => all.push(FileColumn::of(column)),
+                Some(known) => {
+                    merge_column(known, column, file).into_iter().for_each(|notice| ctx.limits.push_notice_once(notice))
+                }
+                None if n == 0 || by_name => all.push(column.clone()),
                 None => return Err(different(&files[0].path, &file.path, &column.name)),
             }
         }
-        if !by_name
-            && function != Function::Json
-            && let Some(missing) = all.iter().find(|known| file.columns.iter().all(|c| c.name != known.name))
-        {
+        if !by_name && let Some(missing) = all.iter().find(|known| file.column(&known.name).is_none()) {
             return Err(different(&file.path, &files[0].path, &missing.name));
         }
     }
@@ -336,36 +178,53 @@ fn different(without: &str, with: &str, column: &str) -> Error {
     Error::new(SqlState::DATATYPE_MISMATCH, text).hint("With union_by_name => true what a file lacks is NULL.")
 }
 
-impl FileColumn {
-    /// Makes it the column of one more file too.
-    fn join(&mut self, column: &Found) {
-        self.refused = self.refused.take().or_else(|| column.refused.clone());
-        match (&self.evidence, &column.evidence) {
-            (Some(ours), Some(theirs)) => {
-                let both = ours.with(theirs);
-                self.ty = both.ty();
-                self.evidence = Some(both);
-            }
-            _ => {
-                self.ty = common(&self.ty, column);
-                self.evidence = None;
-            }
-        }
+/// Widens a column for the values of another file. Returns a warning if only text can hold both.
+fn merge_column(known: &mut FileColumn, column: &FileColumn, file: &Source) -> Option<Notice> {
+    known.refused = known.refused.take().or_else(|| column.refused.clone());
+    known.evidence.merge(&column.evidence);
+    let (before, was_empty) = (known.ty.clone(), known.empty);
+    known.empty &= column.empty;
+    if known.inferred {
+        known.ty = known.evidence.ty();
+    } else if let Some(common) = common_type(&before, &column.ty) {
+        known.ty = common;
+    } else if was_empty {
+        known.ty = column.ty.clone();
+    } else if !column.empty {
+        known.ty = SqlType::Text;
+        let message = format!("column \"{}\" is read as text, because its type differs between files", known.name);
+        let notice = warning(message, "Read the files separately, cast the column, and combine them with UNION ALL.");
+        return Some(
+            notice.detail(format!("It is {} in {}, and {before} in the files before.", column.ty, file.label)),
+        );
     }
+    None
 }
 
-/// A type for values of both; a column without any value says nothing.
-fn common(ty: &SqlType, column: &Found) -> SqlType {
+/// The type that holds the values of both, as in a UNION.
+fn common_type(a: &SqlType, b: &SqlType) -> Option<SqlType> {
     use sightline_types::sql_type::SqlType as T;
-    let number = |ty: &SqlType| matches!(ty, T::BigInt | T::Double | T::Numeric(None));
-    match (ty, &column.ty) {
-        (a, b) if a == b => a.clone(),
-        (a, T::Text) if column.samples.is_empty() => a.clone(),
-        (T::BigInt, T::Double) | (T::Double, T::BigInt) => T::Double,
-        (a, b) if number(a) && number(b) => T::Numeric(None),
-        (T::Date, T::Timestamp) | (T::Timestamp, T::Date) => T::Timestamp,
-        (T::Jsonb, _) | (_, T::Jsonb) => T::Jsonb,
-        _ => T::Text,
+    let wider =
+        |order: &[T]| Some(order[order.iter().position(|t| t == a)?.max(order.iter().position(|t| t == b)?)].clone());
+    // Digits before and after the point.
+    let digits = |ty: &T| match ty {
+        T::SmallInt => Some((5, 0)),
+        T::Integer => Some((10, 0)),
+        T::BigInt => Some((19, 0)),
+        T::Numeric(Some((precision, scale))) => Some((precision.cast_signed() - scale, *scale)),
+        _ => None,
+    };
+    let ordered =
+        wider(&[T::SmallInt, T::Integer, T::BigInt]).or_else(|| wider(&[T::Date, T::Timestamp, T::TimestampTz]));
+    match (a, b) {
+        _ if a == b => Some(a.clone()),
+        _ if ordered.is_some() => ordered,
+        (T::Array(a), T::Array(b)) => Some(T::Array(Box::new(common_type(a, b)?))),
+        _ if !is_number_type(a) || !is_number_type(b) => None,
+        (T::Real | T::Double, _) | (_, T::Real | T::Double) => Some(T::Double),
+        _ => Some(T::Numeric(
+            digits(a).zip(digits(b)).map(|(a, b)| ((a.0.max(b.0) + a.1.max(b.1)).cast_unsigned(), a.1.max(b.1))),
+        )),
     }
 }
 
@@ -400,7 +259,7 @@ impl TableProvider for FileTable {
                 files: files.to_vec(),
                 columns: columns.clone(),
                 schema: schema.clone(),
-                manner: self.manner.clone(),
+                context: self.context.clone(),
             }) as Arc<dyn PartitionStream>
         };
         let parts = self.files.chunks(share).map(part).collect();
@@ -416,7 +275,7 @@ struct Reading {
     /// Those that are asked for.
     columns: Arc<[FileColumn]>,
     schema: SchemaRef,
-    manner: Manner,
+    context: ReadContext,
 }
 
 impl PartitionStream for Reading {
@@ -425,130 +284,31 @@ impl PartitionStream for Reading {
     }
 
     fn execute(&self, _: Arc<TaskContext>) -> SendableRecordBatchStream {
-        let (root, columns, schema) = (self.root.clone(), self.columns.clone(), self.schema.clone());
-        let manner = self.manner.clone();
+        let (root, columns, context) = (self.root.clone(), self.columns.clone(), self.context.clone());
         let rows = futures::stream::iter(self.files.clone())
-            .flat_map(move |file| rows_in(&root, file, &columns, &schema, &manner))
+            .flat_map(move |file| stream_rows(root.clone(), file, columns.clone(), context.clone()))
             .map_err(to_datafusion);
         Box::pin(RecordBatchStreamAdapter::new(self.schema.clone(), rows))
     }
 }
 
-/// The rows of a file in the columns asked for.
-pub(crate) fn rows_in(
-    root: &Root,
+/// Reads the given columns of a file on a blocking thread, which stops when the stream is dropped.
+pub(crate) fn stream_rows(
+    root: Root,
     file: Arc<Source>,
-    columns: &Arc<[FileColumn]>,
-    schema: &SchemaRef,
-    manner: &Manner,
+    columns: Arc<[FileColumn]>,
+    context: ReadContext,
 ) -> BoxStream<'static, Result<RecordBatch>> {
-    if file.is_empty() {
-        return futures::stream::empty().boxed();
-    }
-    if !file.is_typed() {
-        return rows(root, file, columns, schema, manner).boxed();
-    }
-    let places = columns.iter().map(|column| file.columns.iter().position(|c| c.name == column.name)).collect();
-    let (root, path) = (root.clone(), file.path.clone());
-    let batches = parquet::start(move || root.open(&path), file.path.clone(), places, schema.clone());
-    futures::stream::unfold(batches, |mut batches| async move { batches.recv().await.map(|batch| (batch, batches)) })
-        .boxed()
-}
-
-/// The rows of a file that becomes csv.
-fn rows(
-    root: &Root,
-    file: Arc<Source>,
-    columns: &Arc<[FileColumn]>,
-    schema: &SchemaRef,
-    manner: &Manner,
-) -> impl futures::Stream<Item = Result<RecordBatch>> + Send + use<> {
-    // What nobody asks for is cut out of the line and not read.
-    let wanted = |found: &Found| columns.iter().find(|column| column.name == found.name);
-    let described = file.columns.iter().map(|c| Column {
-        name: c.name.clone(),
-        ty: wanted(c).map_or(SqlType::Void, |column| column.ty.clone()),
-        table: 0,
-        number: 0,
+    let (sender, receiver) = mpsc::channel(BATCHES_AHEAD);
+    let reader = tokio::task::spawn_blocking(move || {
+        file.read(&root, &columns, schema_of(&columns), &context, &mut |batch| sender.blocking_send(batch).is_ok())
     });
-    let described = described.collect::<Arc<[Column]>>();
-    let rules = file.columns.iter().map(|c| wanted(c).and_then(FileColumn::rule)).collect();
-    let only_cr = file.dialect().is_some_and(|d| d.only_cr);
-    let decoder = CopyDecoder::new(described, &options(&file), "")
-        .with_style(manner.style.clone())
-        .with_line_max(manner.line_max)
-        .of_file(file.label.clone(), only_cr, rules);
-    let places = columns.iter().map(|column| file.columns.iter().position(|c| c.name == column.name));
-    let places = places.collect::<Vec<_>>();
-    let (root, source, line_max) = (root.clone(), file, manner.line_max);
-    let chunks = match source.kind.clone() {
-        Kind::Xlsx(sheet, _) => {
-            Chunks::produce(move |give| xlsx::read(root.open(&source.path)?, &source.path, &sheet, give))
+    let batches = futures::stream::try_unfold((receiver, reader), |(mut receiver, reader)| async move {
+        if let Some(batch) = receiver.recv().await {
+            return Ok(Some((batch, (receiver, reader))));
         }
-        _ => Chunks::start(move || reader(&root, &source, line_max)),
-    };
-    let state = (chunks, decoder, false);
-    let schema = schema.clone();
-    let batches = futures::stream::try_unfold(state, |(mut chunks, mut decoder, mut ended)| async move {
-        loop {
-            if let Some(batch) = decoder.take_batch(BATCH_ROWS)? {
-                return Ok(Some((batch, (chunks, decoder, ended))));
-            }
-            if ended {
-                return Ok(None);
-            }
-            match chunks.next().await? {
-                Some(chunk) => decoder.push(&chunk)?,
-                None => {
-                    ended = true;
-                    if let Some(batch) = decoder.finish()? {
-                        return Ok(Some((batch, (chunks, decoder, ended))));
-                    }
-                }
-            }
-        }
+        // A reader that panicked must not look like the end of the file.
+        reader.await.map_err(|e| Error::internal(format!("reading a file ended early: {e}")))?.map(|()| None)
     });
-    batches.and_then(move |batch: RecordBatch| {
-        let placed = placed(&batch, &places, &schema);
-        async move { placed }
-    })
-}
-
-/// The columns asked for, NULL where the file has none.
-fn placed(batch: &RecordBatch, places: &[Option<usize>], schema: &SchemaRef) -> Result<RecordBatch> {
-    let columns = places.iter().zip(schema.fields()).map(|(place, field)| match place {
-        Some(n) => batch.column(*n).clone(),
-        None => new_null_array(field.data_type(), batch.num_rows()),
-    });
-    let options = RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-    Ok(RecordBatch::try_new_with_options(schema.clone(), columns.collect(), &options)?)
-}
-
-/// How the rows are cut.
-fn options(file: &Source) -> CopyOptions {
-    let csv = CopyOptions::of(CopyFormat::Csv);
-    match &file.kind {
-        Kind::Csv(dialect) | Kind::Xlsx(_, dialect) => CopyOptions {
-            delimiter: dialect.delimiter,
-            quote: dialect.quote,
-            escape: dialect.escape,
-            null: dialect.null.clone(),
-            header: if dialect.header { Header::Yes } else { Header::No },
-            ..csv
-        },
-        Kind::Json(_) | Kind::Parquet | Kind::Empty => csv,
-    }
-}
-
-/// The file as csv.
-fn reader(root: &Root, file: &Source, line_max: usize) -> Result<Box<dyn Read + Send>> {
-    let text = bytes::text(root.open(&file.path)?, &file.path, file.encoding)?;
-    Ok(match &file.kind {
-        Kind::Csv(dialect) if dialect.blanks => Box::new(BlankRuns::new(text.reader)),
-        Kind::Csv(_) | Kind::Xlsx(..) | Kind::Parquet | Kind::Empty => text.reader,
-        Kind::Json(loose) => {
-            let columns = file.columns.iter().map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
-            Box::new(json::Rows::new(text.reader, &file.path, &columns, *loose).value_max(line_max))
-        }
-    })
+    batches.boxed()
 }

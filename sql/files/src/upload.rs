@@ -5,76 +5,155 @@ use std::path::PathBuf;
 use arrow::array::RecordBatch;
 use futures::Stream;
 use sightline_context::query::QueryContext;
-use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use crate::Root;
 use crate::call::Call;
-use crate::detect::Found;
-use crate::table::{FileColumn, Manner, Source, look, rows_in, sample_bytes, schema_of};
+use crate::detect::FileColumn;
+use crate::layout::fold_name;
+use crate::source::{Options, Source};
+use crate::table::{ReadContext, parse_columns, report_guesses, stream_rows};
 
-/// The file, looked at.
+/// An uploaded file whose format has been detected.
 #[derive(Debug)]
 pub struct Upload {
     root: Root,
+    call: Call,
     source: Source,
+    /// The file's columns that are loaded, with the types to which they are converted.
+    loaded: Vec<FileColumn>,
 }
 
 impl Upload {
-    /// Looks at a file of this format. It waits for the disk.
+    /// Detects the file's layout. `expected` are the names of the table's columns, if it exists. It blocks.
     ///
     /// # Errors
-    /// 22023 for a format or an option that there is not; 22P04 for a file that cannot be read.
+    /// 22023 for an unknown format or option; 22P04 for a file that cannot be read.
     pub fn new(
         folder: PathBuf,
-        file: String,
+        file: &str,
         format: &str,
         options: Vec<(String, String)>,
-        style: &Style,
+        expected: Vec<String>,
     ) -> Result<Upload> {
         let root = Root::new(Some(&folder));
-        let call = Call::of_format(format, &file, options)?;
-        let source = look(&root, &file, &call, sample_bytes(&call, 1)?, style)?;
-        Ok(Upload { root, source })
+        let call = Call::of_format(format, file, options)?;
+        let mut options = Options::new(&call, 1)?;
+        options.expected = expected;
+        let source = Source::detect(&root, file, &call, &options)?;
+        Ok(Upload { root, call, source, loaded: Vec::new() })
     }
 
-    /// Gives the columns of the file the types of the table's columns of their names, or of their places where the file has
-    /// no names; the names.
+    /// Applies the `columns` option, if there is one.
+    fn declare_columns(&mut self, ctx: &QueryContext) -> Result<()> {
+        let Some(text) = self.call.option("columns") else { return Ok(()) };
+        self.source.declare(&parse_columns(ctx, &self.call, text)?, &self.call)
+    }
+
+    /// Loads all columns with their detected types. Returns the columns of a table for them.
     ///
     /// # Errors
-    /// 22P04 for a file without names that has more or fewer columns.
-    pub fn fit(&mut self, wanted: &[(String, SqlType)]) -> Result<Vec<String>> {
-        if self.source.is_empty() {
-            self.source.columns = wanted.iter().map(|(name, ty)| Found::told(name, ty)).collect();
+    /// 22P04 for an empty file; 0A000 for a column that cannot be read.
+    pub fn define_table(&mut self, ctx: &QueryContext) -> Result<Vec<(String, SqlType)>> {
+        self.declare_columns(ctx)?;
+        if self.source.columns.is_empty() {
+            return Err(self.source.empty_error());
         }
-        let nameless = self.source.dialect().is_some_and(|d| !d.header);
-        if nameless && self.source.columns.len() != wanted.len() {
-            let text = format!("the file has {} columns and the table {}", self.source.columns.len(), wanted.len());
-            return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, text).hint(
-                "A first line with the columns' names tells which are there; header=true says that there is one.",
-            ));
-        }
-        let typed = self.source.is_typed();
-        for (n, column) in self.source.columns.iter_mut().enumerate() {
-            let place = if nameless { wanted.get(n) } else { wanted.iter().find(|(name, _)| *name == column.name) };
-            let Some((name, ty)) = place else { continue };
-            if typed {
-                column.name = name.clone();
-            } else {
-                *column = Found::told(name, ty);
-            }
-        }
-        if let Some(refused) = self.source.columns.iter().find_map(|c| c.refused.as_ref()) {
-            return Err(Error::unsupported(format!("{refused}, which is not supported")));
-        }
-        Ok(self.source.columns.iter().map(|c| c.name.clone()).collect())
+        self.loaded = self.source.columns.clone();
+        self.check(ctx)?;
+        Ok(self.loaded.iter().map(|column| (column.name.clone(), column.ty.clone())).collect())
     }
 
-    /// The rows.
-    pub fn rows(self, ctx: &QueryContext) -> impl Stream<Item = Result<RecordBatch>> + Send + use<> {
-        let columns = self.source.columns.iter().map(FileColumn::of).collect::<Vec<_>>();
-        let schema = schema_of(&columns);
-        rows_in(&self.root, self.source.into(), &columns.into(), &schema, &Manner::of(ctx))
+    /// Matches the file's columns to a table's: by name, or by position if the file has no header. Returns the names in the
+    /// table. A name that matches none is returned as it is, unless `ignore_unknown` is set.
+    ///
+    /// # Errors
+    /// 22P04 for a file without a header that has more or fewer columns; 42702 for a name that matches two columns.
+    pub fn fit(
+        &mut self,
+        ctx: &QueryContext,
+        table: &[(String, SqlType)],
+        ignore_unknown: bool,
+    ) -> Result<Vec<String>> {
+        let by_position = self.source.header() == Some(false) && !self.source.columns.is_empty();
+        if self.source.columns.is_empty() {
+            self.declare_columns(ctx)?;
+        }
+        if self.source.columns.is_empty() {
+            self.source.declare(table, &self.call)?;
+        }
+        if by_position {
+            self.source.drop_empty_columns_after(table.len());
+            if self.source.columns.len() != table.len() {
+                report_guesses(ctx, std::slice::from_ref(&self.source), &[]);
+                let text = format!("the file has {} columns and the table {}", self.source.columns.len(), table.len());
+                return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, text).hint(
+                    "A first line with the columns' names tells which are there; header=true says that there is one.",
+                ));
+            }
+            self.source.columns.iter_mut().zip(table).for_each(|(column, (name, _))| column.name.clone_from(name));
+        } else {
+            self.source.columns.retain(|column| column.named || !column.empty);
+        }
+        let (typed, mut names) = (self.source.is_typed(), Vec::new());
+        for column in &mut self.source.columns {
+            match find_target(&column.name, table)? {
+                Some((name, ty)) => {
+                    names.push(name.clone());
+                    let ty = if typed { choose_parquet_type(column, ty) } else { ty.clone() };
+                    self.loaded.push(FileColumn { ty, inferred: false, ..column.clone() });
+                }
+                None if ignore_unknown => {}
+                None => names.push(column.name.clone()),
+            }
+        }
+        self.check(ctx)?;
+        if names.is_empty() {
+            return Err(Error::new(SqlState::UNDEFINED_COLUMN, "the file has none of the table's columns"));
+        }
+        Ok(names)
     }
+
+    fn check(&self, ctx: &QueryContext) -> Result<()> {
+        report_guesses(ctx, std::slice::from_ref(&self.source), &self.loaded);
+        match self.loaded.iter().find_map(|column| column.refused.as_ref()) {
+            Some(refused) => Err(Error::unsupported(format!("{refused}, which is not supported"))),
+            None => Ok(()),
+        }
+    }
+
+    /// The rows of the columns that [`fit`](Upload::fit) or [`define_table`](Upload::define_table) chose.
+    pub fn rows(self, ctx: &QueryContext) -> impl Stream<Item = Result<RecordBatch>> + Send + use<> {
+        stream_rows(self.root, self.source.into(), self.loaded.into(), ReadContext::new(ctx))
+    }
+}
+
+/// The table's column with exactly this name, or else the only one with the same folded name.
+fn find_target<'a>(name: &str, table: &'a [(String, SqlType)]) -> Result<Option<&'a (String, SqlType)>> {
+    if let Some(exact) = table.iter().find(|(known, _)| known == name) {
+        return Ok(Some(exact));
+    }
+    let folded = fold_name(name);
+    let mut similar = table.iter().filter(|(known, _)| fold_name(known) == folded);
+    match (similar.next(), similar.next()) {
+        (Some((first, _)), Some((second, _))) => {
+            let message = format!("column \"{name}\" of the file matches both \"{first}\" and \"{second}\"");
+            Err(Error::new(SqlState::AMBIGUOUS_COLUMN, message).hint("Write the name exactly as in the table."))
+        }
+        (found, _) => Ok(found),
+    }
+}
+
+/// The type in which a Parquet column is passed to the table. Most are left to assignment casts, but text has none to other
+/// types, and the annotations UUID and JSON must not keep a column out of `bytea` or `text`.
+fn choose_parquet_type(column: &mut FileColumn, target: &SqlType) -> SqlType {
+    match (&column.ty, target.base()) {
+        (SqlType::Uuid, SqlType::Bytea) => column.ty = SqlType::Bytea,
+        (SqlType::Jsonb, SqlType::Text | SqlType::Varchar(_) | SqlType::Json) => column.ty = SqlType::Text,
+        _ => {}
+    }
+    let is_text = |ty: &SqlType| *ty == SqlType::Text;
+    let textual = is_text(&column.ty) || matches!(&column.ty, SqlType::Array(item) if is_text(item));
+    if textual || column.empty { target.base().clone() } else { column.ty.clone() }
 }

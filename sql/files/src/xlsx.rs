@@ -1,12 +1,18 @@
-//! Excel's sheets (`.xlsx`) as rows of csv. calamine reads the cells one after another; what it holds in memory, the table
-//! of strings and the formats, is measured before.
+//! Reads the sheets of an Excel workbook (`.xlsx`) as rows. calamine streams the cells, but holds the shared strings and the
+//! formats in memory, so their size is checked first.
 
 use std::io::{BufReader, Read, Seek};
 
-use calamine::{DataRef, Reader, Xlsx};
+use calamine::{DataRef, ExcelDateTime, ExcelDateTimeType, Reader, SheetType, SheetVisible, Xlsx};
+use sightline_context::answer::Notice;
 use sightline_types::error::{Error, Result, SqlState};
 
-use crate::Opened;
+use crate::bucket::Faults;
+use crate::detect::{FileColumn, Layout, Origin, detect_table};
+use crate::moment::format_duration;
+use crate::row::{Kind, Row, Visitor};
+use crate::source::Options;
+use crate::{Opened, warning};
 
 /// A workbook may be unpacked to so many times its size …
 const RATIO_MAX: u64 = 200;
@@ -14,176 +20,144 @@ const RATIO_MAX: u64 = 200;
 const UNPACKED_MIN: u64 = 64 << 20;
 /// Parts of it that are held in memory.
 const HELD_MAX: u64 = 128 << 20;
-/// Rows that tell where a table lies in its sheet.
-const ROWS_LOOKED_AT: usize = 20_000;
-/// Bytes that are handed on together.
-const CHUNK_BYTES: usize = 256 << 10;
+/// Excel's limit.
+const COLUMNS_MAX: u32 = 16_384;
+const DAY_MILLISECONDS: f64 = 86_400_000.0;
 
-/// Where the table lies.
-#[derive(Clone, Debug)]
-pub(crate) struct Sheet {
-    name: String,
-    /// The first column, and how many there are.
-    first: u32,
-    width: usize,
+pub(crate) struct Workbook<'a> {
+    book: Xlsx<BufReader<Opened>>,
+    path: &'a str,
+    faults: Faults,
 }
 
-/// Where the table of a sheet lies, and its beginning as csv; true if that is all. Without a name it is the first sheet.
-///
-/// # Errors
-/// 22P04 for what is no workbook; 54000 for one that unpacks to too much; 22023 for a sheet that there is not.
-pub(crate) fn look(file: Opened, path: &str, sheet: Option<&str>) -> Result<(Sheet, Vec<u8>, bool)> {
-    let faults = file.faults();
-    looked_at(file, path, sheet).map_err(|e| faults.or(e))
-}
-
-fn looked_at(mut file: Opened, path: &str, sheet: Option<&str>) -> Result<(Sheet, Vec<u8>, bool)> {
-    measure(&mut file, path)?;
-    let mut book = open(file, path)?;
-    let names = book.sheet_names();
-    let name = match sheet {
-        Some(name) if names.iter().any(|n| n == name) => name.to_string(),
-        Some(name) => {
-            return Err(Error::new(
-                SqlState::INVALID_PARAMETER_VALUE,
-                format!("file \"{path}\" has no sheet \"{name}\""),
-            )
-            .hint(format!("Its sheets are {}.", names.join(", "))));
+impl<'a> Workbook<'a> {
+    /// # Errors
+    /// 22P04 for a file that is not a workbook; with `check_size`, 54000 for one that unpacks to too much.
+    pub(crate) fn open(mut file: Opened, path: &'a str, check_size: bool) -> Result<Workbook<'a>> {
+        let faults = file.faults();
+        if check_size {
+            measure(&mut file, path).map_err(|e| faults.or(e))?;
         }
-        None => names.first().cloned().ok_or_else(|| broken(path, "It has no sheet."))?,
-    };
-    let mut rows: Vec<Vec<(u32, String)>> = Vec::new();
-    let mut whole = true;
-    each_row(&mut book, path, &name, |cells| {
-        whole = rows.len() < ROWS_LOOKED_AT;
-        if whole {
-            rows.push(cells);
-        }
-        Ok(whole)
-    })?;
-    let columns = || rows.iter().flatten().map(|(column, _)| *column);
-    let first = columns().min().unwrap_or(0);
-    let width = columns().max().map_or(0, |last| (last - first + 1) as usize);
-    let sheet = Sheet { name, first, width };
-    let mut out = Vec::new();
-    rows.into_iter().try_for_each(|row| sheet.write(row, &mut out, path))?;
-    Ok((sheet, out, whole))
-}
-
-/// Hands on the rows of a sheet as csv, until nobody takes them.
-///
-/// # Errors
-/// As [`look`].
-pub(crate) fn read(file: Opened, path: &str, sheet: &Sheet, give: impl FnMut(Vec<u8>) -> bool) -> Result<()> {
-    let faults = file.faults();
-    give_rows(file, path, sheet, give).map_err(|e| faults.or(e))
-}
-
-fn give_rows(file: Opened, path: &str, sheet: &Sheet, mut give: impl FnMut(Vec<u8>) -> bool) -> Result<()> {
-    let mut book = open(file, path)?;
-    let mut out = Vec::new();
-    each_row(&mut book, path, &sheet.name, |cells| {
-        sheet.write(cells, &mut out, path)?;
-        Ok(out.len() < CHUNK_BYTES || give(std::mem::take(&mut out)))
-    })?;
-    if !out.is_empty() {
-        give(out);
+        file.rewind()?;
+        let book = Xlsx::new(BufReader::new(file)).map_err(|e| faults.or(broken(path, &e.to_string())))?;
+        Ok(Workbook { book, path, faults })
     }
-    Ok(())
-}
 
-impl Sheet {
-    /// Appends a row of csv.
-    fn write(&self, cells: Vec<(u32, String)>, out: &mut Vec<u8>, path: &str) -> Result<()> {
-        let mut at = 0;
-        for (column, text) in cells {
-            let place = column.checked_sub(self.first).map(|n| n as usize).filter(|n| *n < self.width && *n >= at);
-            let Some(place) = place else {
-                let text = format!("a cell of file \"{path}\" stands outside of the columns that the table has");
-                return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, text));
-            };
-            out.extend(std::iter::repeat_n(b',', place - at));
-            at = place;
-            crate::quoted(&text, out);
+    /// Detects the table on the named sheet, or else on the first visible sheet that is not empty. Returns the sheet's name.
+    pub(crate) fn detect(
+        &mut self,
+        named: Option<&str>,
+        options: &Options,
+        warnings: &mut Vec<Notice>,
+    ) -> Result<(String, Layout, Vec<FileColumn>)> {
+        let (all, label) = (self.book.sheet_names(), format!("file \"{}\"", self.path));
+        let visible = self.book.sheets_metadata().iter();
+        let visible =
+            visible.filter(|sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet);
+        let mut candidates: Vec<String> = visible.map(|sheet| sheet.name.clone()).collect();
+        if let Some(name) = named {
+            if !all.iter().any(|known| known == name) {
+                let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{label} has no sheet \"{name}\""));
+                return Err(error.hint(format!("Its sheets are {}.", all.join(", "))));
+            }
+            candidates = vec![name.to_string()];
+        } else if candidates.is_empty() {
+            candidates.extend(all.first().cloned());
         }
-        out.extend(std::iter::repeat_n(b',', self.width.saturating_sub(at + 1)));
-        out.push(b'\n');
+        for (n, sheet) in candidates.iter().enumerate() {
+            let mut read_sample = |visit: Visitor<'_>| {
+                let mut bytes = 0;
+                self.read_rows(sheet, &mut |row| {
+                    bytes += row.text.len() + row.len();
+                    Ok(visit(row)? && bytes < options.sample_bytes)
+                })?;
+                Ok(bytes < options.sample_bytes)
+            };
+            let (layout, columns) = detect_table(&mut read_sample, Origin::Sheet, options, &label, warnings)?;
+            let others = &candidates[n + 1..];
+            if !others.is_empty() && columns.is_empty() {
+                continue;
+            }
+            if !others.is_empty() {
+                let hint = format!("Use sheet to choose. The other sheets are {}.", others.join(", "));
+                let notice = warning(format!("only sheet \"{sheet}\" of {label} is read"), hint);
+                // A single column is more likely a cover sheet than the data.
+                warnings.push(if columns.len() == 1 { notice } else { Notice { severity: "NOTICE", ..notice } });
+            }
+            return Ok((sheet.clone(), layout, columns));
+        }
+        Err(broken(self.path, "It has no sheet."))
+    }
+
+    /// Reads the rows that have cells, until `visit` declines.
+    pub(crate) fn read_rows(&mut self, sheet: &str, visit: Visitor<'_>) -> Result<()> {
+        let (path, faults, from_1904) = (self.path, &self.faults, self.book.has_1904_epoch());
+        let fault = |e: calamine::XlsxError| faults.or(broken(path, &e.to_string()));
+        let mut cells = self.book.worksheet_cells_reader(sheet).map_err(fault)?;
+        let mut row = Row::default();
+        while let Some(cell) = cells.next_cell().map_err(fault)? {
+            let (number, column) = cell.get_position();
+            let Some((text, kind)) = format_value(cell.get_value(), from_1904) else { continue };
+            if column >= COLUMNS_MAX || text.contains('\0') {
+                return Err(broken(path, &format!("Row {} has an invalid cell.", u64::from(number) + 1)));
+            }
+            if row.line != u64::from(number) + 1 {
+                if row.len() > 0 && !visit(&mut row)? {
+                    return Ok(());
+                }
+                row.reset(u64::from(number) + 1);
+            }
+            row.set(column as usize, &text, kind);
+        }
+        if row.len() > 0 {
+            visit(&mut row)?;
+        }
         Ok(())
     }
 }
 
-type Book = Xlsx<BufReader<Opened>>;
-
-fn open(mut file: Opened, path: &str) -> Result<Book> {
-    file.rewind()?;
-    Xlsx::new(BufReader::new(file)).map_err(|e| broken(path, &e.to_string()))
-}
-
-/// The rows that have cells: their columns and texts. `take` answers whether to go on.
-fn each_row(
-    book: &mut Book,
-    path: &str,
-    sheet: &str,
-    mut take: impl FnMut(Vec<(u32, String)>) -> Result<bool>,
-) -> Result<()> {
-    let fault = |e: calamine::XlsxError| broken(path, &e.to_string());
-    let mut cells = book.worksheet_cells_reader(sheet).map_err(fault)?;
-    let mut row: Option<(u32, Vec<(u32, String)>)> = None;
-    while let Some(cell) = cells.next_cell().map_err(fault)? {
-        let (number, column) = cell.get_position();
-        let Some(text) = text(cell.get_value()) else { continue };
-        match &mut row {
-            Some((at, cells)) if *at == number => cells.push((column, text)),
-            _ => {
-                if let Some((_, cells)) = row.replace((number, vec![(column, text)]))
-                    && !take(cells)?
-                {
-                    return Ok(());
-                }
-            }
-        }
-    }
-    if let Some((_, cells)) = row {
-        take(cells)?;
-    }
-    Ok(())
-}
-
-/// A value as text; none for an empty cell, and for a fault such as `#N/A`.
-fn text(value: &DataRef<'_>) -> Option<String> {
+/// Returns `None` for an empty cell and for an error such as `#N/A`.
+fn format_value(value: &DataRef<'_>, from_1904: bool) -> Option<(String, Kind)> {
     Some(match value {
         DataRef::Empty | DataRef::Error(_) => return None,
-        DataRef::Int(n) => n.to_string(),
-        // Excel knows no integers: 5 is 5.0.
-        DataRef::Float(n) if n.fract() == 0.0 && n.abs() < 1e15 => format!("{n:.0}"),
-        DataRef::Float(n) => n.to_string(),
-        DataRef::String(text) => text.clone(),
-        DataRef::SharedString(text) => (*text).to_string(),
-        DataRef::Bool(value) => value.to_string(),
-        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => text.clone(),
-        DataRef::DateTime(moment) => {
-            let (year, month, day, hour, minute, second, milli) = moment.to_ymd_hms_milli();
-            let fraction = if milli == 0 { String::new() } else { format!(".{milli:03}") };
-            let value = moment.as_f64();
-            if moment.is_duration() {
-                let hours = (value * 24.0).floor();
-                format!("{hours:02.0}:{minute:02}:{second:02}{fraction}")
-            } else if value < 1.0 {
-                format!("{hour:02}:{minute:02}:{second:02}{fraction}")
-            } else if value.fract() == 0.0 {
-                format!("{year:04}-{month:02}-{day:02}")
-            } else {
-                format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}{fraction}")
-            }
-        }
+        DataRef::Int(n) => (n.to_string(), Kind::Number),
+        DataRef::Float(n) => (n.to_string(), Kind::Number),
+        DataRef::String(text) => (text.clone(), Kind::SheetText),
+        DataRef::SharedString(text) => ((*text).to_string(), Kind::SheetText),
+        DataRef::Bool(value) => (value.to_string(), Kind::Plain),
+        DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => (text.clone(), Kind::Plain),
+        DataRef::DateTime(moment) => format_serial(moment, from_1904),
     })
+}
+
+fn format_serial(moment: &ExcelDateTime, from_1904: bool) -> (String, Kind) {
+    // The fraction of a day is rarely exact, so round once before splitting it into fields.
+    let total = (moment.as_f64() * DAY_MILLISECONDS).round() as i64;
+    let (days, time) = (total / DAY_MILLISECONDS as i64, total % DAY_MILLISECONDS as i64);
+    if moment.is_duration() || total < 0 {
+        return (format_duration(total), Kind::Duration);
+    }
+    if days == 0 {
+        return (format_duration(time), Kind::Plain);
+    }
+    // Excel shows no date after the year 9999.
+    if days > 2_958_465 {
+        return (moment.as_f64().to_string(), Kind::Number);
+    }
+    let (year, month, day, ..) =
+        ExcelDateTime::new(days as f64, ExcelDateTimeType::DateTime, from_1904).to_ymd_hms_milli();
+    let clock = if time == 0 { String::new() } else { format!(" {}", format_duration(time)) };
+    let kind = if days == 1 { Kind::DateOrHours(total as u32) } else { Kind::Plain };
+    (format!("{year:04}-{month:02}-{day:02}{clock}"), kind)
 }
 
 /// Unpacks all of the workbook once, to see how much it is.
 fn measure(file: &mut Opened, path: &str) -> Result<()> {
     let size = file.size()?;
     let fault = |e: &dyn std::fmt::Display| broken(path, &e.to_string());
-    let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(|e| fault(&e))?;
+    let hint =
+        "Save an .xls or password-protected workbook as plain .xlsx. Read a CSV file with read_csv or format=csv.";
+    let mut archive = zip::ZipArchive::new(BufReader::new(file)).map_err(|e| fault(&e).hint(hint))?;
     let most = UNPACKED_MIN.max(size.saturating_mul(RATIO_MAX));
     let mut total = 0;
     for n in 0..archive.len() {

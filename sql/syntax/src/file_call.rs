@@ -15,20 +15,24 @@ pub enum Function {
     Detect,
 }
 
+#[rustfmt::skip]
 pub const FUNCTIONS: [(&str, Function, &[&str]); 5] = [
-    (
-        "read_csv",
-        Function::Csv,
-        &["header", "delim", "quote", "escape", "nullstr", "encoding", "columns", "union_by_name", "sample_bytes"],
-    ),
-    ("read_json", Function::Json, &["encoding", "columns", "union_by_name", "sample_bytes"]),
+    ("read_csv", Function::Csv, &[
+        "header", "delim", "quote", "escape", "nullstr", "encoding", "columns", "union_by_name", "sample_bytes", "skip",
+        "skip_footer", "null_padding", "trim_spaces", "decimal_separator", "date_order",
+    ]),
+    ("read_json", Function::Json, &[
+        "encoding", "columns", "union_by_name", "sample_bytes", "header", "nullstr", "decimal_separator", "date_order",
+    ]),
     ("read_parquet", Function::Parquet, &["union_by_name"]),
-    ("read_xlsx", Function::Xlsx, &["sheet", "header", "columns", "union_by_name", "sample_bytes"]),
-    (
-        "detect",
-        Function::Detect,
-        &["header", "delim", "quote", "escape", "nullstr", "encoding", "sheet", "sample_bytes"],
-    ),
+    ("read_xlsx", Function::Xlsx, &[
+        "sheet", "header", "columns", "union_by_name", "sample_bytes", "nullstr", "skip", "skip_footer", "trim_spaces",
+        "decimal_separator", "date_order",
+    ]),
+    ("detect", Function::Detect, &[
+        "header", "delim", "quote", "escape", "nullstr", "encoding", "sheet", "sample_bytes", "skip", "skip_footer",
+        "null_padding", "trim_spaces", "decimal_separator", "date_order",
+    ]),
 ];
 
 impl Function {

@@ -435,6 +435,8 @@ async fn files() -> Outcome {
                 "SELECT count(*), sum(column1), count(DISTINCT column2) FROM read_csv('s3://data/out/large.csv')",
                 "120000,7200060000,120000",
             ),
+            ("COPY made TO 's3://data/out/made.parquet' (FORMAT parquet)", "COPY 1"),
+            ("SELECT * FROM read_parquet('s3://data/out/made.parquet')", "3,three"),
             ("COPY t FROM 's3://data/out/large.csv' (FORMAT csv)", "COPY 120000"),
         ],
     )

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use arrow::array::{
-    ArrayRef, DurationSecondArray, Int32Array, RecordBatch, StringArray, TimestampMicrosecondArray,
+    ArrayRef, DurationSecondArray, Int32Array, RecordBatch, StringArray, StructArray, TimestampMicrosecondArray,
     TimestampMillisecondArray, TimestampNanosecondArray, UInt64Array,
 };
 use libtest_mimic::Trial;
@@ -127,7 +127,7 @@ async fn csv() -> Outcome {
             ("SELECT sum(a) FROM v", "6"),
             ("PREPARE p AS SELECT count(*) FROM read_csv('plain.csv') WHERE id >= $1", "PREPARE"),
             ("EXECUTE p (2)", "2"),
-            ("SELECT * FROM read_csv('ragged.csv')", "22P04 missing data for column \"b\" | file \"ragged.csv\", line 3: \"3\""),
+            ("SELECT * FROM read_csv('ragged.csv')", "22P04 missing data for column \"b\" | The file may be cut off. Use null_padding => true to read missing fields as NULL, or skip_footer to leave out the last rows. | file \"ragged.csv\", line 3: \"3\""),
             ("INSERT INTO t SELECT a, b::text FROM read_csv('ragged.csv')", "22P04 missing data for column \"b\""),
             ("SELECT count(*) FROM t", "4"),
             ("SELECT * FROM read_csv('wide.csv')", "22P04 extra data after last expected column | file \"wide.csv\", line 3: \"3,4,5\""),
@@ -258,7 +258,7 @@ async fn odd() -> Outcome {
             ("SELECT * FROM read_csv('mixed.csv')", &format!("{unknown} \"mixed.csv\": some lines are UTF-8, others are not | Name it, as in encoding => 'gb18030'.")),
             ("SELECT * FROM read_csv('zero.csv')", &format!("{unknown} \"zero.csv\": it has zero bytes, which no text has")),
             ("SELECT * FROM read_csv('cut.csv')", "22021 the file ends within a character of encoding \"UTF-16LE\" | file \"cut.csv\""),
-            ("SELECT string_agg(data_type, ',') FROM sys.detect('dates.csv')", "text,date,text"),
+            ("SELECT string_agg(data_type, ',') FROM sys.detect('dates.csv')", "text,date,date"),
             ("SELECT * FROM read_json('zero.json')", "22P05 unsupported Unicode escape sequence | \\u0000 cannot be converted to text. | file \"zero.json\", value 2"),
             ("SELECT * FROM read_json('wrong.json')", "22P02 invalid input syntax for type json | Expected JSON value, but found \"}\". | file \"wrong.json\", value 1"),
             ("SELECT * FROM read_json('long.json', sample_bytes => 1000)", "22P04 the first value of file \"long.json\" is longer than the 1000 bytes looked at"),
@@ -526,6 +526,7 @@ async fn parquet() -> Outcome {
         ("at", Arc::new(TimestampMillisecondArray::from(vec![1_i64 << 62])) as ArrayRef),
         ("old", Arc::new(TimestampMicrosecondArray::from(vec![i64::MIN + 1])) as ArrayRef),
         ("lasts", Arc::new(DurationSecondArray::from(vec![1])) as ArrayRef),
+        ("nested", Arc::new(StructArray::from(batch.project(&[0])?.slice(0, 1))) as ArrayRef),
     ])?;
     let mut writer = ::parquet::arrow::ArrowWriter::try_new(Vec::new(), odd.schema(), None)?;
     writer.write(&odd)?;
@@ -563,9 +564,10 @@ async fn parquet() -> Outcome {
             ),
             (
                 "SELECT * FROM read_parquet('odd.parquet')",
-                "0A000 column \"lasts\" of file \"odd.parquet\" has the type Duration(s), which is not supported",
+                "0A000 column \"nested\" of file \"odd.parquet\" has the type struct, which is not supported",
             ),
-            ("SELECT count(data_type) FROM sys.detect('odd.parquet')", "4"),
+            ("SELECT lasts FROM read_parquet('odd.parquet')", "00:00:01"),
+            ("SELECT count(data_type) FROM sys.detect('odd.parquet')", "5"),
             ("SELECT * FROM read_parquet('cut.parquet')", "22P04 file \"cut.parquet\" is no valid Parquet file"),
             ("SELECT * FROM read_parquet('none.parquet')", "22P04 file \"none.parquet\" is no valid Parquet file"),
             (

@@ -33,7 +33,8 @@ pub enum CopyFormat {
     Text,
     Csv,
     Binary,
-    /// The bytes of the only value, and nothing else: a picture.
+    /// The bytes of the first column and nothing else: a picture, or chunks of a file that is already encoded. A second,
+    /// `UInt64` column gives the number of rows in each chunk.
     Raw,
 }
 

@@ -4,6 +4,7 @@
 //! [`TableWriter`], which sorts and writes parts in the background while the next bytes are read. Nothing is visible
 //! before `finish`: then all rows are one command, or join those of the block it runs in.
 
+mod export;
 mod file;
 mod options;
 mod picture;
@@ -31,6 +32,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::keywords::quote_ident;
+use sightline_types::sql_type::SqlType;
 
 use self::rejects::Rejects;
 use super::{insert, names};
@@ -149,6 +151,14 @@ async fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> 
     }
     let planned = plan_query(ctx, source, &[])?;
     let columns = planned.columns.clone();
+    if let Some(notice) = export::check_chart(source, &columns)? {
+        ctx.limits.push_notice_once(notice);
+    }
+    if let Some(format) = export::parse_format(copy)? {
+        let chunks = sightline_files::export(ctx, format, columns, run_plan(ctx, planned, Vec::new()).await?)?;
+        let column = Column { name: "chunk".into(), ty: SqlType::Bytea, table: 0, number: 0 };
+        return Ok(([column].into(), CopyOptions::of(CopyFormat::Raw), chunks));
+    }
     let options = options::options(&copy.options, false, ctx.settings.style().encoding)?;
     let table = match &copy.source {
         CopySource::Table(name, _) => Some(name),

@@ -1,7 +1,7 @@
 //! A file that a client has sent whole (`PUT /api/v1/tables/…`) becomes rows of a table: all of them or none.
 //!
-//! It lies in a folder of the server's own, so nobody's privilege on files is asked. What kind of text it is, is found out
-//! as `read_csv` does; its columns go to those of the table by name, and in their types.
+//! The file is in a folder of the server's own, so no privilege on files is needed. Its format is detected as by `read_csv`.
+//! Its columns are matched to the table's by name, or, with the option `create`, define a table that does not exist yet.
 
 use std::sync::Arc;
 
@@ -10,28 +10,53 @@ use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
 use sightline_files::Upload;
 use sightline_syntax::parser::load::Load;
+use sightline_syntax::parser::{self, Body};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
 
-use super::{done, insert, made, names};
+use super::{done, insert, made, names, table};
 use crate::answer::Answer;
 use crate::exec::write::TableWriter;
 use crate::session::Session;
 
 pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
-    let ctx = session.context()?;
+    let mut ctx = session.context()?;
     let name = ObjectName::from(load.table.iter().map(|part| Ident::with_quote('"', part)).collect::<Vec<_>>());
-    let table = names::table(&ctx, &name)?;
+    let mut options = load.options.clone();
+    let create = take_flag(&mut options, "create")?;
+    let ignore_unknown = take_flag(&mut options, "ignore_unknown_columns")?;
+    let mut created = None;
+    let table = match names::table(&ctx, &name) {
+        Err(e) if e.code() == SqlState::UNDEFINED_TABLE && create => {
+            session.writable()?;
+            let mut upload = detect_file(load, std::mem::take(&mut options), Vec::new()).await?;
+            create_table(session, load, &upload.define_table(&ctx)?)?;
+            (ctx, created) = (session.context()?, Some(upload));
+            names::table(&ctx, &name)?
+        }
+        Err(e) if e.code() == SqlState::UNDEFINED_TABLE => {
+            return Err(e.hint("Add the query parameter create=true to create the table from the file."));
+        }
+        found => found?,
+    };
     let allowed = authorize(&ctx.identity, Action::Insert(&table))?;
     session.writable()?;
-    let (folder, file, format, options) =
-        (load.folder.clone(), load.file.clone(), load.format.clone(), load.options.clone());
-    let style = ctx.settings.style().clone();
-    let looked = tokio::task::spawn_blocking(move || Upload::new(folder, file, &format, options, &style));
-    let mut upload = looked.await.map_err(|e| Error::internal(format!("looking at a file ended early: {e}")))??;
-    let wanted = table.columns.iter().filter(|c| c.generated.is_none());
-    let wanted = wanted.map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
-    let columns = upload.fit(&wanted)?;
-    let targets = insert::columns(&table, columns.iter().cloned())?;
+    let (upload, targets) = match created {
+        Some(upload) => (upload, (0..table.columns.len()).collect()),
+        None => {
+            let wanted = table.columns.iter().filter(|c| c.generated.is_none());
+            let wanted = wanted.map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
+            let mut upload = detect_file(load, options, wanted.iter().map(|(name, _)| name.clone()).collect()).await?;
+            let columns = upload.fit(&ctx, &wanted, ignore_unknown)?;
+            let targets = insert::columns(&table, columns.into_iter()).map_err(|e| match e.code() {
+                SqlState::UNDEFINED_COLUMN => e.hint(
+                    "Use ignore_unknown_columns=true to leave out the file's other columns, or header=false if its first row is data.",
+                ),
+                _ => e,
+            })?;
+            (upload, targets)
+        }
+    };
     let mut writer = TableWriter::new(&ctx, &table, targets)?;
     let mut rows = Box::pin(upload.rows(&ctx));
     while let Some(batch) = ctx.limits.race(rows.try_next()).await?? {
@@ -44,6 +69,33 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     Ok(done(format!("COPY {count}")))
 }
 
+/// Removes a Boolean option that is not one of the file's.
+fn take_flag(options: &mut Vec<(String, String)>, name: &str) -> Result<bool> {
+    let Some(at) = options.iter().position(|(key, _)| key == name) else { return Ok(false) };
+    let (_, value) = options.remove(at);
+    let invalid =
+        |_| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("parameter \"{name}\" takes true or false"));
+    Ok(value.is_empty() || sightline_types::codec::scalar::parse_bool(&value).map_err(invalid)?)
+}
+
+async fn detect_file(load: &Load, options: Vec<(String, String)>, expected: Vec<String>) -> Result<Box<Upload>> {
+    let (folder, file, format) = (load.folder.clone(), load.file.clone(), load.format.clone());
+    let detected =
+        tokio::task::spawn_blocking(move || Upload::new(folder, &file, &format, options, expected).map(Box::new));
+    detected.await.map_err(|e| Error::internal(format!("looking at a file ended early: {e}")))?
+}
+
+/// Runs CREATE TABLE in the load's transaction, with its usual checks.
+fn create_table(session: &mut Session, load: &Load, columns: &[(String, SqlType)]) -> Result<()> {
+    let quote = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
+    let name = load.table.iter().map(|part| quote(part)).collect::<Vec<_>>().join(".");
+    let columns = columns.iter().map(|(name, ty)| format!("{} {ty}", quote(name))).collect::<Vec<_>>().join(", ");
+    match parser::parse(&format!("CREATE TABLE {name} ({columns})"))?.first().map(|statement| &statement.body) {
+        Some(Body::CreateTable(create)) => table::create(session, create).map(drop),
+        _ => Err(Error::internal("the definition of an uploaded table is not CREATE TABLE")),
+    }
+}
+
 impl Session {
     /// Loads a file into a table, as a transaction of its own; how many rows.
     ///
@@ -52,13 +104,13 @@ impl Session {
     /// of a write.
     pub async fn load(&mut self, load: Load) -> Result<u64> {
         let text = format!("PUT {}", load.table.join("."));
-        let statement = sightline_syntax::parser::Statement {
+        let statement = parser::Statement {
             source: Arc::from(text.as_str()),
             text,
             offset: 0,
             before: String::new(),
-            body: sightline_syntax::parser::Body::Load(Box::new(load)),
-            plans: sightline_syntax::parser::plan_slot::PlanSlot::default(),
+            body: Body::Load(Box::new(load)),
+            plans: parser::plan_slot::PlanSlot::default(),
             shape: Default::default(),
             long_names: Vec::new(),
         };

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow::array::{AsArray, RecordBatch};
+use arrow::datatypes::UInt64Type;
 
 use super::{CopyFormat, CopyOptions, Header};
 use crate::codec::binary::with_length;
@@ -62,6 +63,15 @@ impl CopyEncoder {
     /// XX000 as [`Cells::new`].
     pub fn prepare(&self, batch: &RecordBatch) -> Result<Vec<Cells>> {
         batch.columns().iter().zip(self.columns.iter()).map(|(array, c)| Cells::new(array, &c.ty)).collect()
+    }
+
+    /// The number of rows that a batch adds to the command tag. See [`CopyFormat::Raw`].
+    pub fn count_rows(&self, batch: &RecordBatch) -> u64 {
+        let counts = batch.columns().get(1).filter(|_| self.options.format == CopyFormat::Raw);
+        match counts.and_then(|counts| counts.as_primitive_opt::<UInt64Type>()) {
+            Some(counts) => counts.values().iter().sum(),
+            None => batch.num_rows() as u64,
+        }
     }
 
     /// Appends a row of a prepared batch.

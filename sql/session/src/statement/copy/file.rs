@@ -107,12 +107,15 @@ pub(super) async fn write(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &C
                 ctx.limits.race(sink.write(std::mem::take(&mut out))).await??;
             }
         }
-        sent += batch.num_rows();
-        progress.set_rows(sent as u64, 0);
+        sent += encoder.count_rows(&batch);
+        progress.set_rows(sent, 0);
     }
     encoder.write_trailer(&mut out);
     ctx.limits.race(sink.write(out)).await??;
     // Not raced: the thread that names the file looks for a cancel itself, and nothing may be written after the answer.
     sink.finish().await?;
+    if let Some(notice) = super::export::check_extension(copy, path) {
+        ctx.limits.push_notice_once(notice);
+    }
     Ok(done(format!("COPY {sent}")))
 }

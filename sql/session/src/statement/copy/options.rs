@@ -180,6 +180,10 @@ fn format_of(value: &Value) -> Result<CopyFormat> {
         "text" => Ok(CopyFormat::Text),
         "csv" => Ok(CopyFormat::Csv),
         "binary" => Ok(CopyFormat::Binary),
+        other @ ("parquet" | "json" | "xlsx") => Err(invalid(format!("COPY format \"{other}\" not recognized")).hint(format!(
+            "Load such a file with INSERT INTO ... SELECT * FROM read_{other}('...'), or upload it over HTTP. COPY TO writes \
+             text, csv, binary, parquet and json."
+        ))),
         other => Err(invalid(format!("COPY format \"{other}\" not recognized"))),
     }
 }
@@ -198,7 +202,7 @@ fn csv_byte(text: &str, what: &str, csv: bool) -> Result<u8> {
     one_byte(text, what)
 }
 
-fn boolean(name: &str, value: &Value) -> Result<bool> {
+pub(super) fn boolean(name: &str, value: &Value) -> Result<bool> {
     match value {
         Value::None => Ok(true),
         Value::Text(text) => match text.to_ascii_lowercase().as_str() {

@@ -1,0 +1,314 @@
+//! One file: its detected format and columns, and how its rows are read.
+
+use std::io::Read;
+
+use arrow::array::RecordBatch;
+use arrow::datatypes::SchemaRef;
+use encoding_rs::Encoding;
+use sightline_context::answer::Notice;
+use sightline_syntax::file_call::Function;
+use sightline_types::codec::DateOrder;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
+
+use crate::call::Call;
+use crate::convert::Converter;
+use crate::csv::{self, Dialect};
+use crate::detect::{FileColumn, Layout, Origin, detect_table};
+use crate::evidence::Locale;
+use crate::number::Separator;
+use crate::row::{Cell, DataRows, Kind, Row};
+use crate::table::ReadContext;
+use crate::xlsx::Workbook;
+use crate::{Root, bytes, json, parquet, warning};
+
+/// The default sample of one file, of all files together, and the least of one file among many.
+const SAMPLE_BYTES: usize = 4 << 20;
+const SAMPLE_BYTES_ALL: usize = 64 << 20;
+const SAMPLE_BYTES_MIN: usize = 64 << 10;
+const SAMPLE_BYTES_MAX: usize = 256 << 20;
+/// Footer rows are held in memory until the file ends.
+const FOOTER_ROWS_MAX: u64 = 100;
+
+/// The options of a call that apply to all text formats.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Options {
+    pub(crate) header: Option<bool>,
+    pub(crate) skip: Option<u64>,
+    pub(crate) skip_footer: Option<usize>,
+    pub(crate) null_padding: Option<bool>,
+    pub(crate) trim: bool,
+    null: Option<String>,
+    pub(crate) locale: Locale,
+    pub(crate) sample_bytes: usize,
+    /// The columns of the table that receives the file, if there is one.
+    pub(crate) expected: Vec<String>,
+}
+
+impl Options {
+    /// The options of a call that reads `files` files.
+    pub(crate) fn new(call: &Call, files: usize) -> Result<Options> {
+        let separator_option = match call.option("decimal_separator") {
+            None => None,
+            Some(".") => Some(Separator::Point),
+            Some(",") => Some(Separator::Comma),
+            Some(_) => return Err(call.invalid("decimal_separator", "takes '.' or ','")),
+        };
+        let order_option = match call.option("date_order").map(str::to_ascii_lowercase).as_deref() {
+            None => None,
+            Some("dmy") => Some(DateOrder::Dmy),
+            Some("mdy") => Some(DateOrder::Mdy),
+            Some("ymd") => Some(DateOrder::Ymd),
+            Some(_) => return Err(call.invalid("date_order", "takes 'dmy', 'mdy' or 'ymd'")),
+        };
+        let sample_bytes = match call.option("sample_bytes") {
+            None => (SAMPLE_BYTES_ALL / files.max(1)).clamp(SAMPLE_BYTES_MIN, SAMPLE_BYTES),
+            Some(text) => (text.parse().ok().filter(|bytes| (1..=SAMPLE_BYTES_MAX).contains(bytes)))
+                .ok_or_else(|| call.invalid("sample_bytes", &format!("takes a number from 1 to {SAMPLE_BYTES_MAX}")))?,
+        };
+        Ok(Options {
+            header: call.boolean("header")?,
+            skip: call.count("skip", u32::MAX.into())?,
+            skip_footer: call.count("skip_footer", FOOTER_ROWS_MAX)?.map(|rows| rows as usize),
+            null_padding: call.boolean("null_padding")?,
+            trim: call.boolean("trim_spaces")?.unwrap_or(false),
+            null: call.option("nullstr").map(str::to_string),
+            locale: Locale { separator_option, order_option, ..Locale::default() },
+            sample_bytes,
+            expected: Vec::new(),
+        })
+    }
+
+    /// Whether a cell is NULL in a text column.
+    pub(crate) fn is_null(&self, cell: Cell<'_>) -> bool {
+        match cell.kind {
+            Kind::Null => true,
+            Kind::Quoted => false,
+            Kind::Plain => cell.text == self.null.as_deref().unwrap_or_default(),
+            _ => self.null.as_deref() == Some(cell.text),
+        }
+    }
+
+    /// Whether a cell has the text of `nullstr`. In a column that is not text, quotes and spaces make no difference.
+    pub(crate) fn is_null_text(&self, cell: Cell<'_>) -> bool {
+        self.null.as_deref().is_some_and(|null| null == cell.text.trim())
+    }
+}
+
+#[derive(Debug)]
+enum Format {
+    Csv(Dialect),
+    Json(json::Shape),
+    /// With the name of the sheet.
+    Xlsx(String),
+    Parquet,
+}
+
+#[derive(Debug)]
+pub(crate) struct Source {
+    pub(crate) path: String,
+    /// What messages call it.
+    pub(crate) label: String,
+    format: Format,
+    layout: Layout,
+    pub(crate) options: Options,
+    /// Empty if the file has no rows.
+    pub(crate) columns: Vec<FileColumn>,
+    pub(crate) encoding: Option<&'static Encoding>,
+    pub(crate) compression: Option<&'static str>,
+    /// The guesses that detection made about the file as a whole.
+    pub(crate) warnings: Vec<Notice>,
+}
+
+impl Source {
+    /// Detects the format and the columns from the beginning of a file.
+    pub(crate) fn detect(root: &Root, path: &str, call: &Call, options: &Options) -> Result<Source> {
+        let mut source = Source {
+            path: path.to_string(),
+            label: format!("file \"{path}\""),
+            format: Format::Parquet,
+            layout: Layout::PLAIN,
+            options: options.clone(),
+            columns: Vec::new(),
+            encoding: None,
+            compression: None,
+            warnings: Vec::new(),
+        };
+        let named = call.option("encoding").map(bytes::encoding).transpose()?;
+        let (file, function) = (root.open(path)?, choose_reader(call.function, path));
+        let Source { label, warnings, .. } = &mut source;
+        if function == Function::Parquet {
+            source.columns = parquet::detect(file, path, warnings)?;
+            return Ok(source);
+        }
+        if function == Function::Xlsx {
+            let (sheet, layout, columns) =
+                Workbook::open(file, path, true)?.detect(call.option("sheet"), options, warnings)?;
+            return Ok(Source { format: Format::Xlsx(sheet), layout, columns, ..source });
+        }
+        let text = bytes::text(file, path, named)?;
+        if !text.reliable {
+            let message = format!("the encoding of {label} is guessed to be {}", bytes::encoding_name(text.encoding));
+            warnings.push(warning(message, crate::encoding::HINT));
+        }
+        let mut sample = Vec::new();
+        text.reader.take(options.sample_bytes as u64).read_to_end(&mut sample).map_err(crate::chunks::cannot_read)?;
+        let whole = sample.len() < options.sample_bytes;
+        if named.is_some() && std::str::from_utf8(&sample).is_err_and(|e| e.error_len().is_some()) {
+            let error = Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, format!("{label} is not valid UTF-8"));
+            return Err(error.hint(crate::encoding::HINT));
+        }
+        let (format, (layout, columns)) = if function == Function::Json {
+            let (shape, table) =
+                json::detect(&sample, whole, path, options, call.option("columns").is_some(), warnings)?;
+            (Format::Json(shape), table)
+        } else {
+            let (dialect, guessed) = Dialect::detect(&sample, whole, call)?;
+            if guessed {
+                let hint = "Use delim => ' ' to confirm this, or delim => ',' to read each line as one value.";
+                warnings.push(warning(format!("{label} is split into columns at spaces"), hint));
+            }
+            let table = detect_table(
+                &mut |visit| csv::read_rows(&sample[..], &dialect, path, whole, usize::MAX, visit).map(|()| whole),
+                Origin::Csv(dialect.delimiter),
+                options,
+                label,
+                warnings,
+            )?;
+            (Format::Csv(dialect), table)
+        };
+        Ok(Source { format, layout, columns, encoding: Some(text.encoding), compression: text.compression, ..source })
+    }
+
+    pub(crate) fn dialect(&self) -> Option<&Dialect> {
+        if let Format::Csv(dialect) = &self.format { Some(dialect) } else { None }
+    }
+
+    /// Whether it has a header row. `None` for formats that name their columns in another way.
+    pub(crate) fn header(&self) -> Option<bool> {
+        let tabular = matches!(self.format, Format::Csv(_) | Format::Xlsx(_) | Format::Json(json::Shape::Arrays));
+        tabular.then_some(self.layout.header)
+    }
+
+    /// Whether the file declares the types of its columns.
+    pub(crate) fn is_typed(&self) -> bool {
+        matches!(self.format, Format::Parquet)
+    }
+
+    /// The word for a position in the file.
+    pub(crate) fn unit(&self) -> &'static str {
+        if matches!(self.format, Format::Json(_)) { "value" } else { "line" }
+    }
+
+    pub(crate) fn may_have_totals(&self) -> bool {
+        let undecided = self.options.skip_footer.is_none() && self.layout.footer_rows == 0;
+        undecided && self.columns.len() > 1 && !matches!(self.format, Format::Json(_))
+    }
+
+    pub(crate) fn column(&self, name: &str) -> Option<&FileColumn> {
+        self.columns.iter().find(|column| column.name == name)
+    }
+
+    /// The error for a file without rows, whose columns are unknown.
+    pub(crate) fn empty_error(&self) -> Error {
+        Error::new(SqlState::BAD_COPY_FILE_FORMAT, format!("{} is empty: its columns cannot be told", self.label))
+    }
+
+    /// Applies the `columns` option: by name if the file has a header, otherwise as the list of all columns.
+    pub(crate) fn declare(&mut self, declared: &[(String, SqlType)], call: &Call) -> Result<()> {
+        if self.header() == Some(true) && !self.columns.is_empty() {
+            for (name, ty) in declared {
+                let Some(column) = self.columns.iter_mut().find(|column| column.name == *name) else {
+                    let message = format!("column \"{name}\" does not exist in {}", self.label);
+                    return Err(Error::new(SqlState::UNDEFINED_COLUMN, message));
+                };
+                column.declare(ty);
+            }
+        } else if let Format::Json(json::Shape::Objects { keys, ignore_others }) = &mut self.format {
+            let detected = std::mem::take(&mut self.columns);
+            let detected_keys = std::mem::take(keys);
+            for (field, (name, ty)) in declared.iter().enumerate() {
+                let found = detected.iter().find(|column| column.name == *name);
+                keys.push(found.map_or(name, |column| &detected_keys[column.field]).clone());
+                let evidence = found.map(|column| column.evidence.clone()).unwrap_or_default();
+                self.columns.push(FileColumn { evidence, ..FileColumn::declared(name, field, ty) });
+            }
+            *ignore_others = true;
+        } else if self.columns.is_empty() {
+            self.columns =
+                declared.iter().enumerate().map(|(field, (name, ty))| FileColumn::declared(name, field, ty)).collect();
+        } else {
+            self.drop_empty_columns_after(declared.len());
+            if self.columns.len() != declared.len() {
+                let text = format!("names {} columns, but {} has {}", declared.len(), self.label, self.columns.len());
+                return Err(call.invalid("columns", &text));
+            }
+            for (column, (name, ty)) in self.columns.iter_mut().zip(declared) {
+                column.name.clone_from(name);
+                column.declare(ty);
+            }
+        }
+        Ok(())
+    }
+
+    /// Drops the empty last columns beyond `count`, which a delimiter at the end of each line produces.
+    pub(crate) fn drop_empty_columns_after(&mut self, count: usize) {
+        while self.columns.len() > count && self.columns.pop_if(|column| column.empty).is_some() {}
+    }
+
+    /// Reads the given columns until `send` returns false. Those that the file lacks are NULL. It blocks.
+    pub(crate) fn read(
+        &self,
+        root: &Root,
+        columns: &[FileColumn],
+        schema: SchemaRef,
+        context: &ReadContext,
+        send: &mut dyn FnMut(RecordBatch) -> bool,
+    ) -> Result<()> {
+        let (file, path) = (root.open(&self.path)?, self.path.as_str());
+        let mut converter = Converter::new(self, columns, schema.clone(), context);
+        let mut data = DataRows::new(self.layout.last_head_line, self.layout.footer_rows, self.layout.blank_rows);
+        let mut wanted = true;
+        let mut visit = |row: &mut Row| {
+            data.push(row, &mut |row| {
+                wanted = converter.push(row)?.is_none_or(&mut *send);
+                Ok(wanted)
+            })
+        };
+        match &self.format {
+            Format::Parquet => return parquet::read(file, self, columns, &schema, &context.style, send),
+            Format::Xlsx(sheet) => Workbook::open(file, path, false)?.read_rows(sheet, &mut visit)?,
+            Format::Csv(dialect) => {
+                let text = bytes::text(file, path, self.encoding)?;
+                csv::read_rows(text.reader, dialect, path, true, context.line_max, &mut visit)?;
+            }
+            Format::Json(shape) => {
+                let text = bytes::text(file, path, self.encoding)?;
+                let is_json = |column: &&FileColumn| matches!(column.ty.base(), SqlType::Json | SqlType::Jsonb);
+                let raw = columns.iter().filter(is_json).filter_map(|column| Some(self.column(&column.name)?.field));
+                json::read_rows(text.reader, shape, path, &raw.collect::<Vec<_>>(), context.line_max, &mut visit)?;
+            }
+        }
+        if let Some(line) = data.skipped_line.filter(|_| self.dialect().is_some()) {
+            let message = format!("rows without any value in {} are skipped, the first in line {line}", self.label);
+            context.warn(warning(message, "COPY FROM loads such rows as NULLs."));
+        }
+        if wanted && let Some(batch) = converter.finish()? {
+            send(batch);
+        }
+        Ok(())
+    }
+}
+
+/// `sys.detect` chooses the reader by the file's extension.
+fn choose_reader(function: Function, path: &str) -> Function {
+    let path = path.to_ascii_lowercase();
+    let unpacked = path.strip_suffix(".gz").or_else(|| path.strip_suffix(".zst")).unwrap_or(&path);
+    match function {
+        Function::Detect if path.ends_with(".parquet") => Function::Parquet,
+        Function::Detect if path.ends_with(".xlsx") => Function::Xlsx,
+        Function::Detect if [".json", ".ndjson", ".jsonl"].iter().any(|end| unpacked.ends_with(end)) => Function::Json,
+        Function::Detect => Function::Csv,
+        other => other,
+    }
+}
