@@ -35,16 +35,12 @@ def sheet(*rows, **options):
 
 class FileTest(ServerTest):
     def call(self, data, kind="csv", options=""):
-        (self.server.files / f"f.{kind}").write_bytes(
-            data.encode() if isinstance(data, str) else data
-        )
+        (self.server.files / f"f.{kind}").write_bytes(data.encode() if isinstance(data, str) else data)
         return f"read_{kind}('f.{kind}'{options and ', '}{options})"
 
     def upload(self, table, data, kind="csv", query=""):
         body = data.encode() if isinstance(data, str) else data
-        status, answer = self.server.http(
-            f"/api/v1/tables/{self.tenant}/{table}?format={kind}&{query}", "PUT", body
-        )
+        status, answer = self.server.http(f"/api/v1/tables/{self.tenant}/{table}?format={kind}&{query}", "PUT", body)
         return status, json.loads(answer)
 
     def columns(self, table):
@@ -57,9 +53,7 @@ class FileTest(ServerTest):
         """Reads a file, and without options also uploads it into a new and into an existing table."""
         with self.subTest(data=data[:200], options=options):
             self.db.run("DROP TABLE IF EXISTS t, created")
-            self.db.run(
-                f"CREATE TABLE t AS SELECT * FROM {self.call(data, kind, options)}"
-            )
+            self.db.run(f"CREATE TABLE t AS SELECT * FROM {self.call(data, kind, options)}")
             notices = "\n".join(self.db.notices)
             self.assertEqual(self.db.run("SELECT * FROM t").replace("\n", ";"), rows)
             if columns:
@@ -74,9 +68,7 @@ class FileTest(ServerTest):
             for table, query in (("created", "create=true"), ("t", "")):
                 status, answer = self.upload(table, data, kind, query)
                 self.assertEqual(status, 200, answer)
-                self.assertEqual(
-                    self.db.run(f"SELECT * FROM {table}").replace("\n", ";"), rows
-                )
+                self.assertEqual(self.db.run(f"SELECT * FROM {table}").replace("\n", ";"), rows)
                 self.assertEqual(
                     "warnings" in answer and bool(query),
                     bool(warning and query),
@@ -135,9 +127,7 @@ class Syntax(FileTest):
         self.refuse("a,b\n1\n2,y\n", "missing data", options="null_padding => false")
 
     def test_rows_across_read_blocks(self):
-        text = "id,note\r\n" + "".join(
-            f'{n},"é, ""{n}""\r\nx"\r\n{n},5" é\r\n' for n in range(20000)
-        )
+        text = "id,note\r\n" + "".join(f'{n},"é, ""{n}""\r\nx"\r\n{n},5" é\r\n' for n in range(20000))
         query = "SELECT count(*), count(*) FILTER (WHERE note IN (E'é, \"' || id || E'\"\\r\\nx', '5\" é')) FROM "
         self.assertEqual(
             self.db.run(query + self.call(text, options="sample_bytes => 999")),
@@ -153,9 +143,7 @@ class Syntax(FileTest):
         self.check("price\n19,99\n4,5\n", "19.99;4.5")
         self.check("1;19,99\n2;4,51\n", "1|19.99;2|4.51")
         self.check("created at\n2024-01-02 10:00\n", "2024-01-02 10:00:00")
-        self.check(
-            "name age\nAnna 30\n", "Anna|30", warning="split into columns at spaces"
-        )
+        self.check("name age\nAnna 30\n", "Anna|30", warning="split into columns at spaces")
 
     def test_encodings(self):
         for encoding, name, cities in (
@@ -223,9 +211,7 @@ class Layout(FileTest):
             "name text, city text",
             "starts at line 3",
         )
-        self.check(
-            '"odd\nx,y\na,b\n1,2\n', "1|2", "a bigint, b bigint", options="skip => 2"
-        )
+        self.check('"odd\nx,y\na,b\n1,2\n', "1|2", "a bigint, b bigint", options="skip => 2")
 
     def test_headers(self):
         self.check(
@@ -239,9 +225,7 @@ class Layout(FileTest):
             "x|Anna|Köln",
             "column1 text, name text, city text",
         )
-        self.check(
-            ",name\n0,Anna\n1,Bob\n", "0|Anna;1|Bob", "column1 bigint, name text"
-        )
+        self.check(",name\n0,Anna\n1,Bob\n", "0|Anna;1|Bob", "column1 bigint, name text")
         self.check("1,n/a\n2,5\n", "1|;2|5", warning="is read as NULL")
         self.check(
             "id,Sales,\n,Q1,Q2\n1,2,3\n",
@@ -296,16 +280,12 @@ class Layout(FileTest):
             f"{name[:20]}_2",
         )
         call = self.call(f'{{"{name}甲": 1, "{name}乙": 2}}', "json")
-        self.assertEqual(
-            self.db.run(f'SELECT "{name}甲", "{name[:20]}_2" FROM {call}'), "1|2"
-        )
+        self.assertEqual(self.db.run(f'SELECT "{name}甲", "{name[:20]}_2" FROM {call}'), "1|2")
 
 
 class Values(FileTest):
     def column(self, values, rows, ty, warning=None, delimiter=",", **options):
-        text = f"id{delimiter}v\n" + "".join(
-            f'1{delimiter}"{value}"\n' for value in values
-        )
+        text = f"id{delimiter}v\n" + "".join(f'1{delimiter}"{value}"\n' for value in values)
         self.check(
             text,
             ";".join(f"1|{row}" for row in rows),
@@ -322,12 +302,8 @@ class Values(FileTest):
             double,
             delimiter=";",
         )
-        self.column(
-            ["1,234.50", "19.99", "12,34,567"], [1234.5, 19.99, 1234567], double
-        )
-        self.column(
-            ["$19.99", "-$1,000.25", "($2.75)"], [19.99, -1000.25, -2.75], double
-        )
+        self.column(["1,234.50", "19.99", "12,34,567"], [1234.5, 19.99, 1234567], double)
+        self.column(["$19.99", "-$1,000.25", "($2.75)"], [19.99, -1000.25, -2.75], double)
         self.column(["１２", "\u22123", "4-", "(5)"], [12, -3, -4, -5], "bigint")
         self.column(["1.5E+03", "2e-1"], [1500, 0.2], double)
         self.column(["1,200", "950"], [1200, 950], "bigint", "decimal_separator => ','")
@@ -338,9 +314,7 @@ class Values(FileTest):
             "decimal_separator => ','",
             delimiter=";",
         )
-        self.column(
-            ["1.200", "950"], [1200, 950], "bigint", options="decimal_separator => ','"
-        )
+        self.column(["1.200", "950"], [1200, 950], "bigint", options="decimal_separator => ','")
         self.check(
             "qty;price\n1.200;19,99\n950;4,50\n",
             "1200|19.99;950|4.5",
@@ -366,9 +340,7 @@ class Values(FileTest):
     def test_warning_explains_a_planning_error(self):
         call = self.call("v\n1\n2\nabout 3\n")
         self.assertIn("42883", self.db.error(f"SELECT sum(v) FROM {call}"))
-        self.assertEqual(
-            len([notice for notice in self.db.notices if "about 3" in notice]), 1
-        )
+        self.assertEqual(len([notice for notice in self.db.notices if "about 3" in notice]), 1)
 
     def test_missing_values(self):
         self.column(["1", "", " "], [1, "", ""], "bigint")
@@ -398,9 +370,7 @@ class Values(FileTest):
             ["March 5, 2024", "Jan 23, 2024"],
         ):
             self.column(values, ["2024-03-05", "2024-01-23"], "date")
-        self.column(
-            ["05/03/2024"], ["2024-03-05"], "date", options="date_order => 'dmy'"
-        )
+        self.column(["05/03/2024"], ["2024-03-05"], "date", options="date_order => 'dmy'")
         self.column(
             ["05/03/24"],
             ["2024-03-05"],
@@ -452,10 +422,7 @@ class Values(FileTest):
         def check(data, *expected, **options):
             self.check(data, *expected, kind="xlsx", **options)
 
-        hours = [
-            [(value, "[h]:mm:ss")]
-            for value in (0.333333333333333, 0.0833333333333333, 100 / 24)
-        ]
+        hours = [[(value, "[h]:mm:ss")] for value in (0.333333333333333, 0.0833333333333333, 100 / 24)]
         check(sheet(["v"], *hours), "08:00:00;02:00:00;100:00:00", "v interval")
         check(
             sheet(["v"], [(-0.0625, "[h]:mm")], epoch=datetime.datetime(1904, 1, 1)),
@@ -494,9 +461,7 @@ class Values(FileTest):
         )
         data = ("Data", "visible", [["id", "n"], [1, 2]])
         check(
-            workbook(
-                ("Lookup", "hidden", [["x"], [0]]), ("Empty", "visible", []), data
-            ),
+            workbook(("Lookup", "hidden", [["x"], [0]]), ("Empty", "visible", []), data),
             "1|2",
         )
         check(
@@ -516,17 +481,11 @@ class Upload(FileTest):
             "order-id,note,",
         ):
             self.assertEqual(self.upload("o", f"{header}\n1,x\n"), (200, {"rows": 1}))
-        self.assertEqual(
-            self.upload("o", '{"Order ID": 1, "NOTE": "x"}', "json"), (200, {"rows": 1})
-        )
-        self.assertEqual(
-            self.db.run("SELECT order_id, note, count(*) FROM o GROUP BY 1, 2"), "1|x|5"
-        )
+        self.assertEqual(self.upload("o", '{"Order ID": 1, "NOTE": "x"}', "json"), (200, {"rows": 1}))
+        self.assertEqual(self.db.run("SELECT order_id, note, count(*) FROM o GROUP BY 1, 2"), "1|x|5")
         self.assertEqual(self.upload("o", "aB\n1\n")[0], 200)
         self.assertEqual(self.upload("o", "AB\n1\n")[1]["error"]["code"], "42702")
-        self.assertEqual(
-            self.upload("o", "note,Note\nx,y\n")[1]["error"]["code"], "42701"
-        )
+        self.assertEqual(self.upload("o", "note,Note\nx,y\n")[1]["error"]["code"], "42701")
         self.assertIn(
             "ignore_unknown_columns",
             self.upload("o", "order_id,more\n1,x\n")[1]["error"]["detail"],
@@ -544,9 +503,7 @@ class Upload(FileTest):
             self.upload("d", "n,day\n1,01/02/2024\n", query="date_order=dmy"),
             (200, {"rows": 1}),
         )
-        self.assertEqual(
-            self.upload("d", '{"tags": ["a,\\"b", null]}', "json"), (200, {"rows": 1})
-        )
+        self.assertEqual(self.upload("d", '{"tags": ["a,\\"b", null]}', "json"), (200, {"rows": 1}))
         self.assertEqual(
             self.db.run("TABLE d"),
             '12|2024-01-02|1.10|\n1|2024-02-01||\n|||{"a,\\"b",NULL}',
@@ -564,9 +521,7 @@ class Upload(FileTest):
         self.assertEqual(status, 404)
         self.assertIn("create=true", answer["error"]["detail"])
         self.assertEqual(
-            self.upload(
-                "made", "a\n" + "1\n" * 99 + "x\n", query="create=true&sample_bytes=50"
-            )[0],
+            self.upload("made", "a\n" + "1\n" * 99 + "x\n", query="create=true&sample_bytes=50")[0],
             400,
         )
         self.assertEqual(self.upload("made", "", query="create=true")[0], 400)
@@ -574,9 +529,7 @@ class Upload(FileTest):
         self.assertIn("42P01", self.db.error("TABLE made"))
         for _ in range(2):
             self.assertEqual(
-                self.upload(
-                    "made", 'a,b"; --\n1,x\n', query="create=true&columns=a%20text"
-                )[0],
+                self.upload("made", 'a,b"; --\n1,x\n', query="create=true&columns=a%20text")[0],
                 200,
             )
         self.assertEqual(self.columns("made"), 'a text, b"; -- text')
@@ -585,13 +538,9 @@ class Upload(FileTest):
     def test_create_needs_the_privilege(self):
         self.db.run("CREATE ROLE ann LOGIN PASSWORD 'secret'")
         path = f"/api/v1/tables/{self.tenant}/made?format=csv&create=true"
-        self.assertEqual(
-            self.server.http(path, "PUT", b"a\n1\n", login="ann:secret")[0], 403
-        )
+        self.assertEqual(self.server.http(path, "PUT", b"a\n1\n", login="ann:secret")[0], 403)
         self.db.run("GRANT CREATE ON SCHEMA public TO ann")
-        self.assertEqual(
-            self.server.http(path, "PUT", b"a\n1\n", login="ann:secret")[0], 200
-        )
+        self.assertEqual(self.server.http(path, "PUT", b"a\n1\n", login="ann:secret")[0], 200)
 
 
 class WithoutFileRoot(FileTest):
@@ -601,7 +550,5 @@ class WithoutFileRoot(FileTest):
 
     def test_create(self):
         self.assertIn("55000", self.db.error("SELECT * FROM read_csv('f.csv')"))
-        self.assertEqual(
-            self.upload("made", "a\n1\n", query="create"), (200, {"rows": 1})
-        )
+        self.assertEqual(self.upload("made", "a\n1\n", query="create"), (200, {"rows": 1}))
         self.assertEqual(self.db.run("SELECT a + 1 FROM made"), "2")
