@@ -7,6 +7,7 @@
 pub mod aggregate;
 pub mod anomaly;
 pub mod array;
+pub mod broadcast;
 pub mod comparable;
 pub mod error;
 mod explicit;

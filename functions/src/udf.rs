@@ -574,9 +574,10 @@ impl ScalarUDFImpl for Udf {
         let scalars = args.args.iter().map(|a| matches!(a, ColumnarValue::Scalar(_))).collect::<Vec<_>>();
         let constant = !scalars.contains(&false);
         let rows = if constant { 1 } else { args.number_rows };
-        let arrays = args.args.iter().map(|a| a.to_array(rows)).collect::<Result<Vec<_>>>()?;
-        let call = Call::with_scalars(arrays, rows, scalars, args.config_options).of_fields(&args.arg_fields);
-        let result = (form.call)(&call)?;
+        let result = crate::broadcast::call_with_arrays(&args.args, rows, &|arrays, rows| {
+            let call = Call::with_scalars(arrays, rows, scalars.clone(), args.config_options.clone());
+            (form.call)(&call.of_fields(&args.arg_fields))
+        })?;
         if constant {
             return Ok(ColumnarValue::Scalar(ScalarValue::try_from_array(&result, 0)?));
         }

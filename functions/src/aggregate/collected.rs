@@ -12,7 +12,18 @@ use datafusion_common::utils::SingleRowListArrayBuilder;
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::StateFieldsArgs;
 
+use super::size::{ARRAY_BYTES, copied_bytes, shared_bytes};
 use crate::comparable::comparable;
+
+/// The working memory of a sort for each row: indices, and keys paired with them. The pool charges an aggregate twice its size,
+/// so this is half of what is needed.
+const SORT_ROW_BYTES: usize = 16;
+/// Groups are evaluated one at a time, so working memory is counted only for groups with more rows than this.
+const LARGE_GROUP_ROWS: usize = 16 * 1024;
+/// With many groups each batch brings a group only a few rows. Chunks with fewer rows than this are merged …
+const SMALL_CHUNK_ROWS: usize = 256;
+/// … once there are this many in a row.
+const SMALL_CHUNKS_MAX: usize = 16;
 
 /// How the columns of an order are sorted, as the planner writes it: for each two letters, `a` or `d` for the direction,
 /// `f` or `l` for NULLs first or last, with commas between.
@@ -38,6 +49,11 @@ pub(super) struct Collected {
     seen: bool,
     /// What the chunks hold. They are slices of batches that all groups share, so each counts its rows only.
     bytes: usize,
+    rows: usize,
+    /// How many of the last chunks are small and not merged yet.
+    small_chunks: usize,
+    /// The working memory that evaluation needs for each row.
+    row_overhead: usize,
 }
 
 impl Collected {
@@ -46,7 +62,13 @@ impl Collected {
         let (first, rest) = fields.split_at(direct);
         let chunks = vec![Vec::new(); rest.len()];
         let direct = first.iter().map(|field| ScalarValue::try_from(field.data_type())).collect::<Result<Vec<_>>>()?;
-        Ok(Collected { fields: rest.to_vec(), chunks, direct, seen: false, bytes: 0 })
+        let (fields, row_overhead) = (rest.to_vec(), SORT_ROW_BYTES);
+        Ok(Collected { fields, chunks, direct, seen: false, bytes: 0, rows: 0, small_chunks: 0, row_overhead })
+    }
+
+    /// For an aggregate that needs less working memory than a sort.
+    pub(super) fn with_row_overhead(self, row_overhead: usize) -> Collected {
+        Collected { row_overhead, ..self }
     }
 
     pub(super) fn add(&mut self, values: &[ArrayRef]) -> Result<()> {
@@ -54,15 +76,44 @@ impl Collected {
             return Ok(());
         }
         let (direct, rest) = values.split_at(self.direct.len());
+        self.set_direct(direct, 0)?;
+        self.append(rest)
+    }
+
+    fn set_direct(&mut self, direct: &[ArrayRef], row: usize) -> Result<()> {
         if !self.seen {
-            self.direct = direct.iter().map(|v| ScalarValue::try_from_array(v, 0)).collect::<Result<_>>()?;
+            self.direct = direct.iter().map(|v| ScalarValue::try_from_array(v, row)).collect::<Result<_>>()?;
             self.seen = true;
         }
-        for (chunks, column) in self.chunks.iter_mut().zip(rest) {
-            self.bytes += bytes_of(column);
+        Ok(())
+    }
+
+    fn append(&mut self, columns: &[ArrayRef]) -> Result<()> {
+        for (chunks, column) in self.chunks.iter_mut().zip(columns) {
+            self.bytes += copied_bytes(column) + shared_bytes(column);
             chunks.push(column.clone());
         }
+        let rows = columns.first().map_or(0, |column| column.len());
+        self.rows += rows;
+        self.small_chunks = if rows < SMALL_CHUNK_ROWS { self.small_chunks + 1 } else { 0 };
+        if self.small_chunks == SMALL_CHUNKS_MAX {
+            for chunks in &mut self.chunks {
+                let small = chunks.split_off(chunks.len() - SMALL_CHUNKS_MAX);
+                let merged = concat(&small.iter().map(AsRef::as_ref).collect::<Vec<_>>())?;
+                // Otherwise each group would list the text buffers of every batch.
+                chunks.push(match merged.as_string_view_opt() {
+                    Some(views) => Arc::new(views.gc()),
+                    None => merged,
+                });
+            }
+            self.small_chunks = 0;
+        }
         Ok(())
+    }
+
+    /// The chunks of the first collected column.
+    pub(super) fn first_chunks(&self) -> &[ArrayRef] {
+        &self.chunks[0]
     }
 
     /// The collected columns, each in one piece.
@@ -75,6 +126,7 @@ impl Collected {
             };
             *chunks = vec![whole];
         }
+        self.small_chunks = 0;
         Ok(self.chunks.iter().map(|chunks| chunks[0].clone()).collect())
     }
 
@@ -93,8 +145,12 @@ impl Collected {
     }
 
     pub(super) fn size(&self) -> usize {
-        let places = self.chunks.iter().map(|c| c.capacity() * size_of::<ArrayRef>()).sum::<usize>();
-        size_of_val(self) + self.bytes + places + self.direct.iter().map(ScalarValue::size).sum::<usize>()
+        let column = |chunks: &Vec<ArrayRef>| {
+            size_of_val(chunks) + chunks.capacity() * size_of::<ArrayRef>() + chunks.len() * ARRAY_BYTES
+        };
+        let headers = self.chunks.iter().map(column).sum::<usize>();
+        let working = if self.rows > LARGE_GROUP_ROWS { self.rows * self.row_overhead } else { 0 };
+        size_of_val(self) + self.bytes + headers + working + self.direct.iter().map(ScalarValue::size).sum::<usize>()
     }
 
     pub(super) fn state(&mut self) -> Result<Vec<ScalarValue>> {
@@ -111,26 +167,10 @@ impl Collected {
             if rows == 0 {
                 continue;
             }
-            let first = states[..direct].iter().map(|s| ScalarValue::try_from_array(s, row)?.to_array_of_size(rows));
-            let values = first.chain(lists.into_iter().map(Ok)).collect::<Result<Vec<_>>>()?;
-            self.add(&values)?;
+            self.set_direct(&states[..direct], row)?;
+            self.append(&lists)?;
         }
         Ok(())
-    }
-}
-
-/// The bytes of an array's own rows, without what else lies in its buffers.
-fn bytes_of(array: &ArrayRef) -> usize {
-    /// What a row of a view takes, and up to which length its text is in there.
-    const VIEW: usize = 16;
-    const INLINE: u32 = 12;
-    let outside = |lengths: &mut dyn Iterator<Item = u32>| {
-        lengths.filter(|n| *n > INLINE).map(|n| n as usize).sum::<usize>() + VIEW * array.len()
-    };
-    match array.data_type() {
-        DataType::Utf8View => outside(&mut array.as_string_view().lengths()),
-        DataType::BinaryView => outside(&mut array.as_binary_view().lengths()),
-        _ => array.to_data().get_slice_memory_size().unwrap_or_else(|_| array.get_array_memory_size()),
     }
 }
 

@@ -1,7 +1,6 @@
 //! `rank`, `dense_rank`, `percent_rank`, `cume_dist` of a row that is not there: where it would stand in the group
 //! (<https://www.postgresql.org/docs/15/functions-aggregate.html#FUNCTIONS-HYPOTHETICAL-TABLE>).
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::array::ArrayRef;
@@ -106,7 +105,7 @@ impl Accumulator for Rows {
     fn evaluate(&mut self) -> Result<ScalarValue> {
         let columns = self.rows.columns()?;
         let count = columns.first().map_or(0, |c| c.len());
-        let (mut before, mut upto, mut distinct) = (0_usize, 0_usize, HashSet::new());
+        let (mut before, mut upto, mut distinct) = (0_usize, 0_usize, 0_usize);
         if count > 0 {
             let options = sort_options(self.rows.spec());
             let keys = self.rows.keys(&columns)?;
@@ -116,18 +115,20 @@ impl Accumulator for Rows {
             let row = self.rows.direct[1..].iter().map(ScalarValue::to_array).collect::<Result<Vec<_>>>()?;
             let row = converter.convert_columns(&self.rows.keys(&row)?)?;
             let rows = converter.convert_columns(&keys)?;
-            for other in &rows {
-                upto += usize::from(other <= row.row(0));
-                if other < row.row(0) {
-                    before += 1;
-                    distinct.insert(other.data().to_vec());
-                }
+            before = rows.iter().filter(|other| *other < row.row(0)).count();
+            upto = rows.iter().filter(|other| *other <= row.row(0)).count();
+            if self.name == "ordered_dense_rank" {
+                let mut earlier = Vec::with_capacity(before);
+                earlier.extend(rows.iter().filter(|other| *other < row.row(0)).map(|other| other.data()));
+                earlier.sort_unstable();
+                earlier.dedup();
+                distinct = earlier.len();
             }
         }
         let whole = |n: usize| ScalarValue::Int64(Some(i64::try_from(n).unwrap_or(i64::MAX)));
         Ok(match self.name.as_str() {
             "ordered_rank" => whole(before + 1),
-            "ordered_dense_rank" => whole(distinct.len() + 1),
+            "ordered_dense_rank" => whole(distinct + 1),
             "ordered_percent_rank" => {
                 ScalarValue::Float64(Some(if count == 0 { 0.0 } else { before as f64 / count as f64 }))
             }

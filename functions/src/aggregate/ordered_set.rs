@@ -3,16 +3,16 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, Float64Array, UInt32Array};
-use arrow::compute::{cast, partition, take};
+use arrow::array::{Array, ArrayRef, AsArray, Float64Array, Int64Array, UInt32Array};
+use arrow::compute::{SortColumn, cast, lexsort_to_indices, partition, take};
 use arrow::datatypes::{
-    DataType, Field, FieldRef, Float64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, IntervalUnit,
+    DataType, Field, FieldRef, Float64Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, IntervalUnit,
 };
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
 
-use super::collected::{Collected, sort_options, sorted, state_fields, without_nulls};
+use super::collected::{Collected, sort_options, state_fields, without_nulls};
 use crate::array::polymorphic::{base, item, with_base};
 use crate::error::refuse;
 use crate::numeric::{NUMERIC, left_open};
@@ -83,8 +83,13 @@ impl AggregateUDFImpl for OrderedSet {
     }
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        let rows = Collected::new(args.expr_fields, self.direct())?;
-        Ok(Box::new(Rows { kind: self.kind, rows, result: args.return_field.data_type().clone() }))
+        let mut rows = Collected::new(args.expr_fields, self.direct())?;
+        let ty = args.expr_fields[self.direct()].data_type();
+        let selects = self.kind != Kind::Mode && has_integer_key(ty);
+        if selects {
+            rows = rows.with_row_overhead((size_of::<i64>() - ty.primitive_width().unwrap_or(0)) / 2);
+        }
+        Ok(Box::new(Rows { kind: self.kind, rows, selects, result: args.return_field.data_type().clone() }))
     }
 
     fn state_fields(&self, args: StateFieldsArgs) -> Result<Vec<FieldRef>> {
@@ -128,6 +133,8 @@ pub(super) fn wanted(function: &AggregateUDF, given: &[DataType]) -> Option<Vec<
 struct Rows {
     kind: Kind,
     rows: Collected,
+    /// Whether the percentiles are selected from integer keys, without a sort.
+    selects: bool,
     result: DataType,
 }
 
@@ -137,21 +144,26 @@ impl Accumulator for Rows {
     }
 
     fn evaluate(&mut self) -> Result<ScalarValue> {
-        let columns = without_nulls(self.rows.columns()?, 0)?;
-        let both = [columns[0].clone(), self.rows.keys(&columns)?.remove(0)];
-        let both = sorted(&both, &both[1..], &sort_options(self.rows.spec()))?;
-        let (values, keys) = (&both[0], &both[1..]);
-        if values.is_empty() {
+        if self.rows.first_chunks().iter().all(|chunk| chunk.logical_null_count() == chunk.len()) {
             return ScalarValue::try_from(&self.result);
         }
-        match self.kind {
-            Kind::Mode => mode(values, keys),
-            Kind::Discrete | Kind::Continuous => {
-                let fractions = self.rows.direct[1].to_array()?;
-                let answer = self.percentiles(&fractions, values)?;
-                ScalarValue::try_from_array(&answer, 0)
+        let options = sort_options(self.rows.spec()).first().copied();
+        let mut ranked = if self.selects {
+            let chunks = self.rows.first_chunks();
+            let descending = options.is_some_and(|options| options.descending);
+            Ranked::Keys { keys: to_keys(chunks)?, ty: chunks[0].data_type().clone(), descending }
+        } else {
+            let mut columns = without_nulls(self.rows.columns()?, 0)?;
+            let keys = self.rows.keys(&columns)?.remove(0);
+            let order = lexsort_to_indices(&[SortColumn { values: keys.clone(), options }], None)?;
+            let values = columns.remove(0);
+            if self.kind == Kind::Mode {
+                return mode(&values, &keys, &order);
             }
-        }
+            Ranked::Sorted { values, order }
+        };
+        let fractions = self.rows.direct[1].to_array()?;
+        ScalarValue::try_from_array(&self.percentiles(&fractions, &mut ranked)?, 0)
     }
 
     fn size(&self) -> usize {
@@ -168,15 +180,100 @@ impl Accumulator for Rows {
 }
 
 /// The first of the values whose keys are most frequent.
-fn mode(values: &ArrayRef, keys: &[ArrayRef]) -> Result<ScalarValue> {
-    let runs = partition(keys)?.ranges();
+fn mode(values: &ArrayRef, keys: &ArrayRef, order: &UInt32Array) -> Result<ScalarValue> {
+    let runs = partition(&[take(keys, order, None)?])?.ranges();
     let longest = runs.into_iter().reduce(|best, run| if run.len() > best.len() { run } else { best });
-    ScalarValue::try_from_array(values, longest.map_or(0, |run| run.start))
+    ScalarValue::try_from_array(values, order.value(longest.map_or(0, |run| run.start)) as usize)
+}
+
+/// The values of a group that are not NULL, accessible by their rank.
+enum Ranked {
+    /// Integers that compare like the values, in no particular order.
+    Keys {
+        keys: Vec<i64>,
+        ty: DataType,
+        descending: bool,
+    },
+    Sorted {
+        values: ArrayRef,
+        order: UInt32Array,
+    },
+}
+
+impl Ranked {
+    /// For more ranks than this, one sort is faster than a selection for each.
+    const SELECTIONS_MAX: usize = 8;
+
+    fn count(&self) -> usize {
+        match self {
+            Ranked::Keys { keys, .. } => keys.len(),
+            Ranked::Sorted { order, .. } => order.len(),
+        }
+    }
+
+    /// The value at the rank of each fraction, counted from 0.
+    fn pick(&mut self, fractions: &Float64Array, rank: impl Fn(f64) -> f64) -> Result<ArrayRef> {
+        let ranks = fractions.iter().map(|fraction| fraction.map(|fraction| rank(fraction) as usize));
+        match self {
+            Ranked::Sorted { values, order } => {
+                let indices = ranks.map(|rank| rank.map(|rank| order.value(rank))).collect::<UInt32Array>();
+                Ok(take(values.as_ref(), &indices, None)?)
+            }
+            Ranked::Keys { keys, ty, descending } => {
+                let sorts = fractions.len() > Ranked::SELECTIONS_MAX;
+                if sorts {
+                    keys.sort_unstable();
+                }
+                let mut select = |rank: usize| {
+                    let rank = if *descending { keys.len() - 1 - rank } else { rank };
+                    if sorts { keys[rank] } else { *keys.select_nth_unstable(rank).1 }
+                };
+                from_keys(&ranks.map(|rank| rank.map(&mut select)).collect(), ty)
+            }
+        }
+    }
+}
+
+fn has_integer_key(ty: &DataType) -> bool {
+    ty.is_signed_integer() || matches!(ty, DataType::Float64 | DataType::Date32 | DataType::Timestamp(..))
+}
+
+/// Maps the bits of a float to an integer of the same order, and back.
+fn flip_negative(bits: i64) -> i64 {
+    if bits < 0 { bits ^ i64::MAX } else { bits }
+}
+
+fn to_keys(chunks: &[ArrayRef]) -> Result<Vec<i64>> {
+    /// Narrow integers are widened so many at a time, because a chunk may have all rows.
+    const CAST_ROWS: usize = 64 * 1024;
+    let mut keys = Vec::with_capacity(chunks.iter().map(|chunk| chunk.len() - chunk.null_count()).sum());
+    for chunk in chunks {
+        if let Some(floats) = chunk.as_primitive_opt::<Float64Type>() {
+            // NaN is the greatest value, whatever its sign.
+            let key = |v: f64| flip_negative((if v.is_nan() { f64::NAN } else { v }).to_bits().cast_signed());
+            keys.extend(floats.iter().flatten().map(key));
+            continue;
+        }
+        for start in (0..chunk.len()).step_by(CAST_ROWS) {
+            let wide = cast(&chunk.slice(start, CAST_ROWS.min(chunk.len() - start)), &DataType::Int64)?;
+            keys.extend(wide.as_primitive::<Int64Type>().iter().flatten());
+        }
+    }
+    Ok(keys)
+}
+
+fn from_keys(keys: &Int64Array, ty: &DataType) -> Result<ArrayRef> {
+    Ok(match ty {
+        DataType::Float64 => {
+            Arc::new(keys.unary::<_, Float64Type>(|key| f64::from_bits(flip_negative(key).cast_unsigned())))
+        }
+        _ => cast(keys, ty)?,
+    })
 }
 
 impl Rows {
-    /// The percentiles of sorted values, in arrays where the fractions are.
-    fn percentiles(&self, fractions: &ArrayRef, values: &ArrayRef) -> Result<ArrayRef> {
+    /// The percentiles of the values, in arrays where the fractions are.
+    fn percentiles(&self, fractions: &ArrayRef, values: &mut Ranked) -> Result<ArrayRef> {
         if item(fractions.data_type()).is_some() {
             let list = fractions.as_list::<i32>();
             let items = self.percentiles(list.values(), values)?;
@@ -193,39 +290,31 @@ impl Rows {
         match self.kind {
             Kind::Continuous => continuous(fractions, values),
             _ => {
-                let count = values.len() as f64;
-                let at = |fraction: f64| ((fraction * count).ceil() - 1.0).max(0.0) as u32;
-                let indices = fractions.iter().map(|f| f.map(at)).collect::<UInt32Array>();
-                Ok(take(values, &indices, None)?)
+                let count = values.count() as f64;
+                values.pick(fractions, |fraction| ((fraction * count).ceil() - 1.0).max(0.0))
             }
         }
     }
 }
 
 /// Between two values as far as the fraction says.
-fn continuous(fractions: &Float64Array, values: &ArrayRef) -> Result<ArrayRef> {
-    let last = values.len() as f64 - 1.0;
-    let place = |fraction: f64| {
-        let at = fraction * last;
-        (at.floor() as usize, at.ceil() as usize, at - at.floor())
-    };
-    if let DataType::Interval(_) = values.data_type() {
-        let values = values.as_primitive::<IntervalMonthDayNanoType>();
-        let one = |fraction: f64| {
-            let (low, high, part) = place(fraction);
-            between(values.value(low), values.value(high), part)
-        };
-        let out = fractions.iter().map(|f| f.map(one)).collect::<arrow::array::IntervalMonthDayNanoArray>();
-        return Ok(Arc::new(out));
+fn continuous(fractions: &Float64Array, values: &mut Ranked) -> Result<ArrayRef> {
+    let last = values.count() as f64 - 1.0;
+    let lows = values.pick(fractions, |fraction| (fraction * last).floor())?;
+    let highs = values.pick(fractions, |fraction| (fraction * last).ceil())?;
+    let parts = fractions.iter().map(|fraction| fraction.map(|fraction| (fraction * last).fract())).enumerate();
+    if let Some(lows) = lows.as_primitive_opt::<IntervalMonthDayNanoType>() {
+        let highs = highs.as_primitive::<IntervalMonthDayNanoType>();
+        let out = parts.map(|(n, part)| part.map(|part| between(lows.value(n), highs.value(n), part)));
+        return Ok(Arc::new(out.collect::<arrow::array::IntervalMonthDayNanoArray>()));
     }
-    let values = cast(values, &DataType::Float64)?;
-    let values = values.as_primitive::<Float64Type>();
-    let one = |fraction: f64| {
-        let (low, high, part) = place(fraction);
-        let (low, high) = (values.value(low), values.value(high));
+    let (lows, highs) = (cast(&lows, &DataType::Float64)?, cast(&highs, &DataType::Float64)?);
+    let (lows, highs) = (lows.as_primitive::<Float64Type>(), highs.as_primitive::<Float64Type>());
+    let one = |n: usize, part: f64| {
+        let (low, high) = (lows.value(n), highs.value(n));
         if part == 0.0 { low } else { low + part * (high - low) }
     };
-    Ok(Arc::new(fractions.iter().map(|f| f.map(one)).collect::<Float64Array>()))
+    Ok(Arc::new(parts.map(|(n, part)| part.map(|part| one(n, part))).collect::<Float64Array>()))
 }
 
 const DAY_US: f64 = 86_400_000_000.0;

@@ -75,6 +75,7 @@ impl AggregateUDFImpl for StringAgg {
 
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
         let rows = Collected::new(args.expr_fields, usize::from(self.ordered))?;
+        let rows = if self.ordered { rows } else { rows.with_row_overhead(0) };
         Ok(Box::new(Rows { rows, result: args.return_field.data_type().clone() }))
     }
 

@@ -140,8 +140,9 @@ impl ScalarUDFImpl for OverArray {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let rows = if constant { 1 } else { args.number_rows };
-        let (x, list) = (args.args[0].to_array(rows)?, args.args[1].to_array(rows)?);
-        let answers: ArrayRef = Arc::new(self.answers(&x, &list, rows)?);
+        let answers = crate::broadcast::call_with_arrays(&args.args, rows, &|arrays, rows| {
+            Ok(Arc::new(self.answers(&arrays[0], &arrays[1], rows)?))
+        })?;
         if constant {
             return Ok(ColumnarValue::Scalar(ScalarValue::try_from_array(&answers, 0)?));
         }

@@ -95,10 +95,10 @@ impl ScalarUDFImpl for Udf {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
         let rows = if constant { 1 } else { args.number_rows };
-        let arrays = args.args.iter().map(|a| a.to_array(rows)).collect::<Result<Vec<_>>>()?;
-        let call = Call::new(arrays, rows, args.config_options).of_fields(&args.arg_fields);
-        let result = (self.function.call)(&call)?;
-        let result = promised(result, args.return_field.data_type())?;
+        let result = crate::broadcast::call_with_arrays(&args.args, rows, &|arrays, rows| {
+            let call = Call::new(arrays, rows, args.config_options.clone()).of_fields(&args.arg_fields);
+            promised((self.function.call)(&call)?, args.return_field.data_type())
+        })?;
         if constant {
             return Ok(ColumnarValue::Scalar(only_value(&result)?));
         }

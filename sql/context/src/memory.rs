@@ -288,6 +288,19 @@ impl Pool {
     }
 }
 
+/// Parts of the names of operators that reserve their state but not the copy that they make of it. An aggregate or a sort copies
+/// its state to emit or spill it, a hash table exists twice while it grows, and a nested loop join concatenates its buffered side.
+const COPYING_CONSUMERS: [&str; 5] =
+    ["Aggregate", "ExternalSorter", "TopK", "NestedLoopJoinLoad", "RecursiveQueryHash"];
+
+/// What the node's budget is charged for bytes that a consumer reserves. The limits of statements and tenants count them once.
+fn charge(reservation: &MemoryReservation, bytes: u64) -> u64 {
+    let name = reservation.consumer().name();
+    // The rest of a name may be that of a table.
+    let operator = name.split_once(' ').map_or(name, |(first, _)| first);
+    if COPYING_CONSUMERS.iter().any(|kind| operator.contains(kind)) { bytes.saturating_mul(2) } else { bytes }
+}
+
 /// Adds to a counter with a limit; the error is what it holds.
 fn add(counter: &AtomicU64, bytes: u64, limit: u64) -> Result<u64, u64> {
     let more = |held: u64| held.checked_add(bytes).filter(|sum| *sum <= limit);
@@ -299,19 +312,19 @@ impl MemoryPool for Pool {
         "statement"
     }
 
-    fn grow(&self, _: &MemoryReservation, additional: usize) {
+    fn grow(&self, reservation: &MemoryReservation, additional: usize) {
         let bytes = additional as u64;
         let held = self.usage.held.fetch_add(bytes, Ordering::Relaxed) + bytes;
         self.usage.tenant.held.fetch_add(bytes, Ordering::Relaxed);
-        self.memory.budget.take(self.holder, bytes);
+        self.memory.budget.take(self.holder, charge(reservation, bytes));
         self.grown(held);
     }
 
-    fn shrink(&self, _: &MemoryReservation, shrink: usize) {
+    fn shrink(&self, reservation: &MemoryReservation, shrink: usize) {
         let bytes = shrink as u64;
         self.usage.held.fetch_sub(bytes, Ordering::Relaxed);
         self.usage.tenant.held.fetch_sub(bytes, Ordering::Relaxed);
-        self.memory.budget.give(self.holder, bytes);
+        self.memory.budget.give(self.holder, charge(reservation, bytes));
     }
 
     fn try_grow(&self, reservation: &MemoryReservation, additional: usize) -> Result<()> {
@@ -331,12 +344,13 @@ impl MemoryPool for Pool {
         }
         let budget = &self.memory.budget;
         let can_spill = reservation.consumer().can_spill();
-        let most = if can_spill { self.memory.most_for_spilling(held) } else { u64::MAX };
+        let charged = charge(reservation, bytes);
+        let most = if can_spill { self.memory.most_for_spilling(charge(reservation, held)) } else { u64::MAX };
         let taken = match self.asks {
             // What it holds beside what is counted is let go with it.
             true if can_spill && reservation.size() >= SPILLED_MIN && budget.is_crowded() => Err(0),
-            true => budget.try_take(self.holder, bytes, most),
-            false => budget.try_take_counted(self.holder, bytes, most),
+            true => budget.try_take(self.holder, charged, most),
+            false => budget.try_take_counted(self.holder, charged, most),
         };
         if taken.is_err() {
             usage.held.fetch_sub(bytes, Ordering::Relaxed);

@@ -129,10 +129,12 @@ impl ScalarUDFImpl for Kernel {
             return datafusion::common::exec_err!("{} of a column without a type", self.name);
         }
         let constant = args.args.iter().all(|a| matches!(a, ColumnarValue::Scalar(_)));
-        let arrays = ColumnarValue::values_to_arrays(&args.args)?;
-        let out = (self.body)(&arrays)?;
-        let wanted = self.field.data_type();
-        let out = if out.data_type() == wanted { out } else { cast(&out, wanted)? };
+        let length = |arg: &ColumnarValue| if let ColumnarValue::Array(array) = arg { Some(array.len()) } else { None };
+        let (rows, wanted) = (args.args.iter().find_map(length).unwrap_or(1), self.field.data_type());
+        let out = sightline_functions::broadcast::call_with_arrays(&args.args, rows, &|arrays, _| {
+            let out = (self.body)(&arrays)?;
+            Ok(if out.data_type() == wanted { out } else { cast(&out, wanted)? })
+        })?;
         if constant && out.len() == 1 {
             return Ok(ColumnarValue::Scalar(only_scalar(&out)?));
         }

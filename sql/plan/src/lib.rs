@@ -16,6 +16,7 @@ mod datatype;
 pub mod error_position;
 pub mod execute;
 mod function;
+mod memory;
 mod output_columns;
 mod pipeline;
 mod provider;

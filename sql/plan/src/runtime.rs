@@ -30,6 +30,7 @@ use sightline_types::error::Result;
 use crate::cache::results::Results;
 use crate::chart::Planner;
 use crate::datatype::row_values::Records;
+use crate::memory::{BoundMemory, measured_array_agg, with_join_sides};
 use crate::relation::as_of::Past;
 use crate::relation::join_using::Relations;
 
@@ -201,9 +202,10 @@ impl PlannerRuntime {
             .with_default_features()
             .with_analyzer_rules(rules)
             .with_optimizer_rules(sightline_passes::workaround::logical())
-            .with_physical_optimizer_rules(physical_rules())
+            .with_physical_optimizer_rules(with_join_sides(physical_rules()))
             .with_physical_optimizer_rule(Arc::new(Guards))
-            .with_physical_optimizer_rule(Arc::new(Ties));
+            .with_physical_optimizer_rule(Arc::new(Ties))
+            .with_physical_optimizer_rule(Arc::new(BoundMemory));
         let planners = [
             Arc::new(Records) as _,
             Arc::new(JsonOperators) as _,
@@ -230,6 +232,7 @@ impl PlannerRuntime {
         for function in sightline_passes::datatype::json::functions(&settings.format()) {
             context.register_udf(function);
         }
+        context.register_udaf(measured_array_agg());
         for function in sightline_functions::register_all_aggregates() {
             context.register_udaf(function.as_ref().clone());
         }

@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 
 use super::PartMeta;
 use super::encode::Cancel;
-use super::memory::held_bytes;
+use super::memory::{Coalescer, held_bytes};
 use super::part::{PartJob, Written, WrittenPart};
 use super::partition::Partitioner;
 use super::store::PartStore;
@@ -38,6 +38,7 @@ const SYNCS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct BulkWriter {
     job: PartJob,
+    coalescer: Coalescer,
     buffer: Vec<RecordBatch>,
     bytes: u64,
     buffer_bytes: u64,
@@ -61,6 +62,7 @@ impl BulkWriter {
             PartJob { store, tenant, def, first, last, created_at, cancel, counted: None, pace: None, dense: false };
         BulkWriter {
             job,
+            coalescer: Coalescer::default(),
             buffer: Vec::new(),
             bytes: 0,
             buffer_bytes: BUFFER_BYTES,
@@ -94,9 +96,15 @@ impl BulkWriter {
         }
         let rows = to_stored(&self.job.def, &rows)?;
         self.rows += rows.num_rows() as u64;
+        for rows in self.coalescer.push(rows)? {
+            self.append(rows);
+        }
+        if self.bytes >= self.buffer_bytes { self.write_buffer(1).await } else { Ok(()) }
+    }
+
+    fn append(&mut self, rows: RecordBatch) {
         self.bytes += held_bytes(&rows);
         self.buffer.push(rows);
-        if self.bytes >= self.buffer_bytes { self.write_buffer(1).await } else { Ok(()) }
     }
 
     /// Writes what is left. The parts are durable, and the caller's: to be published by
@@ -105,6 +113,9 @@ impl BulkWriter {
     /// # Errors
     /// As for [`write`](BulkWriter::write); no part is left then.
     pub async fn finish(mut self) -> Result<Vec<PartMeta>> {
+        if let Some(rows) = self.coalescer.flush()? {
+            self.append(rows);
+        }
         if !self.buffer.is_empty() {
             let threads = std::thread::available_parallelism().map_or(1, NonZero::get);
             self.write_buffer(threads.min(LAST_AT_ONCE_MAX)).await?;

@@ -7,7 +7,7 @@ use arrow::array::{
     Array, ArrayData, ArrayRef, AsArray, GenericByteViewArray, ListArray, RecordBatch, RecordBatchOptions, UInt32Array,
 };
 use arrow::buffer::{Buffer, OffsetBuffer};
-use arrow::compute::take;
+use arrow::compute::{concat_batches, take};
 use arrow::datatypes::{BinaryViewType, ByteViewType, DataType, StringViewType};
 
 use crate::error::Result;
@@ -16,6 +16,62 @@ use crate::error::Result;
 const WASTE_FACTOR: u64 = 2;
 /// … and this much more (bytes): below it a copy is not worth its time.
 const WASTE_MIN: u64 = 4096;
+
+/// Merges runs of small batches, in order. A batch of one row costs kilobytes in headers and spare capacity, so code that retains
+/// batches passes them through this first.
+#[derive(Debug, Default)]
+pub struct Coalescer {
+    small: Vec<RecordBatch>,
+    rows: usize,
+    bytes: u64,
+}
+
+impl Coalescer {
+    /// A batch with this many rows or bytes is passed on without a copy.
+    const LARGE_ROWS: usize = 512;
+    const LARGE_BYTES: u64 = 256 << 10;
+    /// Small batches are merged when they reach one of these limits.
+    const BATCHES_MAX: usize = 256;
+    const ROWS_MAX: usize = 4096;
+    const BYTES_MAX: u64 = 1 << 20;
+
+    /// Adds a batch, and returns the batches that are complete.
+    ///
+    /// # Errors
+    /// XX000 if batches cannot be concatenated.
+    pub fn push(&mut self, batch: RecordBatch) -> Result<Vec<RecordBatch>> {
+        let rows = batch.num_rows();
+        if rows == 0 {
+            return Ok(Vec::new());
+        }
+        let bytes = if rows < Coalescer::LARGE_ROWS { used_by_rows(&batch) } else { Coalescer::LARGE_BYTES };
+        if bytes >= Coalescer::LARGE_BYTES {
+            return Ok(self.flush()?.into_iter().chain([batch]).collect());
+        }
+        let is_full = self.small.len() >= Coalescer::BATCHES_MAX
+            || self.rows >= Coalescer::ROWS_MAX
+            || self.bytes >= Coalescer::BYTES_MAX;
+        // The batches of one stream may disagree on which columns are nullable.
+        let differs = self.small.first().is_some_and(|first| first.schema_ref() != batch.schema_ref());
+        let complete = if is_full || differs { self.flush()? } else { None };
+        self.small.push(batch);
+        self.rows += rows;
+        self.bytes += bytes;
+        Ok(complete.into_iter().collect())
+    }
+
+    /// Returns the rows that are still buffered.
+    ///
+    /// # Errors
+    /// XX000 if batches cannot be concatenated.
+    pub fn flush(&mut self) -> Result<Option<RecordBatch>> {
+        let mut small = std::mem::take(self).small;
+        if small.len() <= 1 {
+            return Ok(small.pop());
+        }
+        with_joined_views(&concat_batches(small[0].schema_ref(), &small)?).map(Some)
+    }
+}
 
 /// Bytes of all buffers that the batch keeps in memory, each counted once.
 pub fn held_bytes(batch: &RecordBatch) -> u64 {

@@ -9,6 +9,7 @@ use datafusion::common::Result;
 use datafusion::functions_nested::range::gen_series_udf;
 use datafusion::logical_expr::type_coercion::functions::fields_with_udf;
 use datafusion::logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature};
+use sightline_functions::check_batch;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric;
 use sightline_functions::time::interval::comparable;
@@ -73,9 +74,11 @@ impl ScalarUDFImpl for Series {
         if is_exact(&arrays.iter().map(|a| a.data_type().clone()).collect::<Vec<_>>()) {
             return Ok(ColumnarValue::Array(numeric::series(&arrays, VALUES_MAX)?));
         }
-        if lengths(&arrays)? > i128::from(VALUES_MAX) {
+        let values = lengths(&arrays)?;
+        if values > i128::from(VALUES_MAX) {
             return Err(too_long());
         }
+        check_batch(usize::try_from(values).unwrap_or(0) * size_of::<i64>())?;
         let wanted = args.return_type().clone();
         let wide = args.args.iter().map(|a| a.cast_to(&DataType::Int64, None)).collect::<Result<_>>()?;
         let return_field =
@@ -141,6 +144,7 @@ fn moments(args: &ScalarFunctionArgs, zoned: bool) -> Result<ColumnarValue> {
             if total > VALUES_MAX {
                 return Err(too_long());
             }
+            check_batch(total as usize * size_of::<i64>())?;
             lists.values().append_value(at);
             at = shift(zone, at, step, 1).ok_or_else(|| {
                 to_datafusion(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "timestamp out of range"))

@@ -588,6 +588,9 @@ impl AsyncScalarUDFImpl for Dependent {
         let nothing = ScalarValue::try_new_null(self.field.data_type())?;
         let anew = self.signature.volatility == Volatility::Volatile;
         let mut values = Vec::with_capacity(args.number_rows);
+        // Each row gets its own copy of a value, which may be a large array.
+        let reservation = MemoryConsumer::new("values of a subquery").register(&self.ctx.memory.pool());
+        let mut unreserved = 0;
         for row in 0..args.number_rows {
             if guard.is_some_and(|g| g.is_null(row) || !g.value(row)) {
                 values.push(nothing.clone());
@@ -603,6 +606,10 @@ impl AsyncScalarUDFImpl for Dependent {
                     value
                 }
             };
+            unreserved += crate::memory::heap_bytes(&value);
+            if unreserved >= 1 << 20 {
+                reservation.try_grow(std::mem::take(&mut unreserved))?;
+            }
             values.push(value);
         }
         if bytes <= KNOWN_BYTES_MAX {

@@ -342,7 +342,7 @@ async fn fill(input: Arc<dyn ExecutionPlan>, schema: SchemaRef, context: Arc<Tas
     let metrics = ExecutionPlanMetricsSet::new();
     let mut tasks = JoinSet::new();
     for partition in 0..input.output_partitioning().partition_count() {
-        let stream = input.execute(partition, context.clone())?;
+        let stream = crate::memory::coalesce(input.execute(partition, context.clone())?);
         let spill = SpillMetrics::new(&metrics, partition);
         let spill = SpillManager::new(context.runtime_env(), spill, schema.clone());
         let held = MemoryConsumer::new("WITH query").with_can_spill(true).register(context.memory_pool());

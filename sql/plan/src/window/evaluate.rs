@@ -19,6 +19,7 @@ use sightline_types::error::{Error, SqlState};
 
 use super::range_offsets::{Keys, counts};
 use super::{Bound, Exclude, Frame, Framed, Keyed, Units, What};
+use crate::memory::heap_bytes;
 
 /// Computes one window function for one partition at a time.
 #[derive(Debug)]
@@ -345,6 +346,7 @@ impl Evaluator {
             if let Some(last) = values.last()
                 && wanted == running.held
             {
+                held.try_grow(heap_bytes(last))?;
                 values.push(last.clone());
                 continue;
             }
@@ -356,10 +358,10 @@ impl Evaluator {
                 running.held = wanted;
             }
             let value = running.accumulator.evaluate()?;
-            let more = value.size() - size_of::<ScalarValue>();
+            let more = heap_bytes(&value);
             bytes += more;
             held.try_grow(more)?;
-            if bytes > BYTES_MAX {
+            if bytes / 2 > BYTES_MAX {
                 return Err(to_datafusion(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "requested length too large")));
             }
             values.push(value);

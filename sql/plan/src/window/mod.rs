@@ -187,7 +187,13 @@ impl What {
     /// What a call is, if we compute it: all with a frame of ours that heed it, and some always.
     fn of(call: &WindowFunction, marked: bool, schema: &DFSchema) -> Result<Option<What>> {
         let udwf = match &call.fun {
-            WindowFunctionDefinition::AggregateUDF(f) => return Ok(marked.then(|| What::Aggregate(f.clone()))),
+            WindowFunctionDefinition::AggregateUDF(f) => {
+                // These results grow with the square of the partition, and DataFusion reserves no memory for them. One string
+                // for a whole partition is shared by its rows.
+                let grows =
+                    f.name().starts_with("array_agg") || f.name() == "string_agg" && !call.params.order_by.is_empty();
+                return Ok((marked || grows).then(|| What::Aggregate(f.clone())));
+            }
             WindowFunctionDefinition::WindowUDF(f) => f,
         };
         let args = &call.params.args;
