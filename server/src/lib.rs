@@ -8,6 +8,7 @@ pub mod node;
 pub mod config;
 pub mod logging;
 
+mod allocator;
 pub mod authenticate;
 pub mod http;
 pub mod jobs;

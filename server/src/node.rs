@@ -269,6 +269,7 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
     }
     let engine = Engine::open(options, Arc::new(SystemClock)).await?;
     check_file_root(config)?;
+    crate::allocator::start_purging(Arc::downgrade(&engine), config.memory_limit)?;
     let options = DatabaseOptions {
         threads: config.threads,
         max_connections,

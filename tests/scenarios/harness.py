@@ -1,10 +1,12 @@
 """What scenario tests share: a server process of their own, connections to it, and waiting.
 
 `tests/src/it/scenarios.rs` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
+That is the test binary, or the `sightline` of `./dev build`.
 """
 
 import base64
 import os
+import re
 import subprocess
 import tempfile
 import time
@@ -33,20 +35,23 @@ class Server:
     def start(self):
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         settings = {f"SIGHTLINE_{key.upper()}": str(value) for key, value in self.settings.items()}
+        binary = os.environ["SIGHTLINE_IT_BINARY"]
+        ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
+        arguments = ["serve", *ports, "--data-dir"] if Path(binary).name == "sightline" else ["--serve"]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
-                [os.environ["SIGHTLINE_IT_BINARY"], "--serve", self.data],
+                [binary, *arguments, self.data],
                 env=inherited | settings | self.environment,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,
                 text=True,
             )
-        ready = self.process.stdout.readline().split()
+        ready = re.findall(r"[ :](\d+)(?=[/\s])", self.process.stdout.readline())
         if not ready:
             self.kill()
             raise RuntimeError(f"the server did not start: {self.log.read_text()}")
-        self.port, self.http_port = int(ready[1]), int(ready[2])
+        self.port, self.http_port = map(int, ready)
 
     def kill(self):
         self.process.kill()

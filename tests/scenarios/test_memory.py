@@ -1,8 +1,8 @@
 """Each kind of operator stays within 1.3 times memory_limit or fails with 53200, and the server goes on.
 
-The measure is the peak resident size without the pages of the binary, of which a debug build has many. A debug build is also slow,
-so the short form runs only the statements that stream quickly or fail early. To run the long form on a release build, point
-SIGHTLINE_IT_BINARY at a `tests` binary that was built with `--release`.
+The measure is the peak resident size without the pages of the binary, of which a debug build has many. A debug build is
+also slow, so the short form runs only the statements that stream quickly or fail early. For the long form on a release
+build, set SIGHTLINE_TEST_SIZE=soak and point SIGHTLINE_IT_BINARY at `sightline`.
 """
 
 import re
@@ -15,17 +15,13 @@ from harness import SOAK, Server, ServerTest
 LIMIT_MIB = 256 if SOAK else 64
 ROWS = 3_000_000 if SOAK else 200_000
 TABLE_ROWS = ROWS if SOAK else 10_000
-# The allocator returns freed memory after a second, which would hide the operators' own use under a small limit.
-ENVIRONMENT = {} if SOAK else {"MIMALLOC_PURGE_DELAY": "0"}
 # What an idle debug process has.
 BASE_MIB = 32
 
 TABLE = """CREATE TABLE t AS SELECT i AS id, (i % 1000)::int AS k, 'the name of number ' || i AS name,
     (i * 7919 % 1000003)::float8 AS v FROM generate_series(1, {n}) i"""
 # Rows of 1 kB, and many narrow rows. Each source is several times the limit.
-WIDE = (
-    "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
-)
+WIDE = "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
 LONG = "generate_series(1, {n}00) i"
 ARRAY = "(SELECT array_agg(id) a FROM t WHERE id <= 5000)"
 
@@ -56,7 +52,10 @@ STREAMING = {
         8000,
     ),
     "large value in a hash join": (
-        f"SELECT count(a[i % 1000 + 1]) FROM {ARRAY} x JOIN generate_series(1, 8000) i ON cardinality(a) = i / i * 5000",
+        (
+            f"SELECT count(a[i % 1000 + 1]) FROM {ARRAY} x "
+            "JOIN generate_series(1, 8000) i ON cardinality(a) = i / i * 5000"
+        ),
         8000,
     ),
 }
@@ -98,7 +97,9 @@ BOUNDED = {
     "far lag": f"SELECT count(p) FROM (SELECT lag(s, {{n}}) OVER () p FROM {WIDE}) x",
     "array_agg as a window": "SELECT max(cardinality(a)) FROM (SELECT array_agg(id) OVER (ORDER BY id) a FROM t) x",
     "array_agg over all rows": "SELECT max(cardinality(a)) FROM (SELECT array_agg(k) OVER () a FROM t) x",
-    "large value beside its items": "SELECT sum(a[u]) FROM (SELECT a, unnest(a)::int u FROM (SELECT array_agg(id) a FROM t WHERE id <= 10000) x) y",
+    "large value beside its items": (
+        "SELECT sum(a[u]) FROM (SELECT a, unnest(a)::int u FROM (SELECT array_agg(id) a FROM t WHERE id <= 10000) x) y"
+    ),
     "series in the select list": "SELECT sum(g) FROM (SELECT generate_series(1, 9000000) g) x",
     "scroll cursor": f"BEGIN; DECLARE c SCROLL CURSOR FOR SELECT * FROM {WIDE}; MOVE ALL c; COMMIT",
     "held cursor": f"DECLARE c CURSOR WITH HOLD FOR SELECT * FROM {WIDE}; CLOSE c",
@@ -108,11 +109,15 @@ BOUNDED = {
 BOUNDED_SLOW = {
     "cross join": "SELECT a.*, b.* FROM t a, t b LIMIT 1",
     "array_agg in order": "SELECT cardinality(array_agg(name ORDER BY v)) FROM t",
-    "window with equal rows": f"SELECT max(length(s) + c) FROM (SELECT s, count(*) OVER (ORDER BY i / {{n}}) c FROM {WIDE}) x",
+    "window with equal rows": (
+        f"SELECT max(length(s) + c) FROM (SELECT s, count(*) OVER (ORDER BY i / {{n}}) c FROM {WIDE}) x"
+    ),
     "percentile_cont of a table": "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY v) FROM t",
     "percentile_disc of text": "SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY name) FROM t",
     "percentile by few groups": "SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY v) FROM t GROUP BY k % 2",
-    "percentile by many groups": "SELECT max(p) FROM (SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY v) p FROM t GROUP BY id % 20000) x",
+    "percentile by many groups": (
+        "SELECT max(p) FROM (SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY v) p FROM t GROUP BY id % 20000) x"
+    ),
     "mode": "SELECT mode() WITHIN GROUP (ORDER BY id) FROM t",
     "dense_rank of a value": "SELECT dense_rank(1000000000) WITHIN GROUP (ORDER BY id) FROM t",
     "array_agg by groups": f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 100) x",
@@ -136,14 +141,22 @@ BOUNDED_SLOW = {
     "union": "SELECT count(*) FROM (SELECT name FROM t UNION SELECT name || 'x' FROM t) x",
     "except all": "SELECT count(*) FROM (SELECT name FROM t EXCEPT ALL SELECT name FROM t WHERE k = 1) x",
     "intersect": "SELECT count(*) FROM (SELECT name FROM t INTERSECT SELECT name FROM t WHERE k > 1) x",
-    "recursive union": "WITH RECURSIVE r(i) AS (SELECT id FROM t UNION SELECT i + {n} FROM r WHERE i < 4 * {n}) SELECT count(*) FROM r",
+    "recursive union": (
+        "WITH RECURSIVE r(i) AS (SELECT id FROM t UNION SELECT i + {n} FROM r WHERE i < 4 * {n}) SELECT count(*) FROM r"
+    ),
     "unnest": "SELECT count(u) FROM t, unnest(string_to_array(name, ' ')) u",
     "update": "BEGIN; UPDATE t SET v = v + 1",
     "update from": "BEGIN; UPDATE t SET v = b.v + 1 FROM t b WHERE b.id = t.id",
     "delete returning": "BEGIN; WITH d AS (DELETE FROM t RETURNING *) SELECT count(*) FROM d",
     "merge": "BEGIN; MERGE INTO t USING t s ON s.id = t.id WHEN MATCHED THEN UPDATE SET v = 0",
-    "upsert": "BEGIN; CREATE TABLE u (id bigint PRIMARY KEY, name text); INSERT INTO u SELECT id, name FROM t ON CONFLICT (id) DO UPDATE SET name = 'x'",
-    "for update": "BEGIN; CREATE TABLE l AS TABLE t; ALTER TABLE l ADD PRIMARY KEY (id); DECLARE c CURSOR FOR SELECT * FROM l FOR UPDATE; MOVE ALL c",
+    "upsert": (
+        "BEGIN; CREATE TABLE u (id bigint PRIMARY KEY, name text); INSERT INTO u SELECT id, name "
+        "FROM t ON CONFLICT (id) DO UPDATE SET name = 'x'"
+    ),
+    "for update": (
+        "BEGIN; CREATE TABLE l AS TABLE t; ALTER TABLE l ADD PRIMARY KEY (id); "
+        "DECLARE c CURSOR FOR SELECT * FROM l FOR UPDATE; MOVE ALL c"
+    ),
 }
 
 
@@ -169,7 +182,7 @@ def measure(server, sql):
 class MemoryLimit(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.server = Server(ENVIRONMENT, memory_limit=f"{LIMIT_MIB}MiB")
+        cls.server = Server(memory_limit=f"{LIMIT_MIB}MiB")
         cls.addClassCleanup(cls.server.close)
         cls.db = cls.server.connect()
         cls.addClassCleanup(cls.db.close)
@@ -182,9 +195,7 @@ class MemoryLimit(unittest.TestCase):
         return result
 
     def test_streaming_and_spilling_operators_succeed(self):
-        for name, (sql, expected) in (
-            STREAMING | SPILLING if SOAK else STREAMING
-        ).items():
+        for name, (sql, expected) in (STREAMING | SPILLING if SOAK else STREAMING).items():
             with self.subTest(name):
                 self.assertEqual(self.run_within_limit(sql), str(expected))
 
@@ -199,7 +210,8 @@ class Results(ServerTest):
 
     def test_small_batches_are_stored_in_order(self):
         self.db.run(
-            "CREATE TABLE g AS SELECT i, 'row number ' || i AS s FROM generate_series(1, 140000) i, generate_series(1, 1)"
+            "CREATE TABLE g AS SELECT i, 'row number ' || i AS s "
+            "FROM generate_series(1, 140000) i, generate_series(1, 1)"
         )
         self.assertEqual(
             self.db.run("SELECT count(*), sum(i) FROM g WHERE s = 'row number ' || i"),
@@ -208,30 +220,28 @@ class Results(ServerTest):
 
     def test_window_partitions_span_batches(self):
         for size in (3, 8192, 10000):
-            rows = f"SELECT i, sum(i) OVER (PARTITION BY i / {size}) s FROM generate_series(0, {size * (20000 // size) - 1}) i"
+            rows = (
+                f"SELECT i, sum(i) OVER (PARTITION BY i / {size}) s "
+                f"FROM generate_series(0, {size * (20000 // size) - 1}) i"
+            )
             right = f"s = i / {size} * {size} * {size} + {size * (size - 1) // 2}"
             found = self.db.run(f"SELECT count(*) FROM ({rows}) x WHERE {right}")
             self.assertEqual(found, str(size * (20000 // size)))
 
     def test_text_stays_with_its_row_in_a_running_window(self):
-        self.db.run(
-            "CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i"
-        )
+        self.db.run("CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i")
         rows = "SELECT s, lead(i, 100) OVER (ORDER BY i) n FROM t"
         self.assertEqual(
-            self.db.run(
-                f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"
-            ),
+            self.db.run(f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"),
             "19900",
         )
 
     def test_percentiles_of_many_chunks(self):
-        calls = """percentile_cont(0.25) WITHIN GROUP (ORDER BY -i), percentile_cont(0.25) WITHIN GROUP (ORDER BY i DESC),
+        calls = """percentile_cont(0.25) WITHIN GROUP (ORDER BY -i),
+            percentile_cont(0.25) WITHIN GROUP (ORDER BY i DESC),
             percentile_disc(ARRAY[0, 0.5, NULL, 1]) WITHIN GROUP (ORDER BY date '2000-01-01' + i)"""
         found = self.db.run(f"SELECT {calls} FROM generate_series(1, 20000) i")
-        self.assertEqual(
-            found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}"
-        )
+        self.assertEqual(found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}")
 
     def test_nested_loop_join_spills_without_losing_rows(self):
         self.db.run("CREATE TABLE t AS SELECT i FROM generate_series(1, 400000) i")
