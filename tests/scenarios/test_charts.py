@@ -11,7 +11,8 @@ from harness import ServerTest
 
 # 30 airports with 40 flights each. The mean delay of airport n is n + 1.5, and its total is 40 times that.
 FLIGHTS = """CREATE TABLE flights AS
-SELECT 'A' || i % 30 AS origin, 'size ' || i / 30 % 2 AS size, i % 30 + i / 30 % 4 AS delay, date '2001-01-01' + i AS day
+SELECT 'A' || i % 30 AS origin, 'size ' || i / 30 % 2 AS size, i %
+    30 + i / 30 % 4 AS delay, date '2001-01-01' + i AS day
 FROM generate_series(0, 1199) i"""
 AVERAGES = "SELECT origin, avg(delay) AS v FROM flights GROUP BY 1"
 BY_SIZE = "SELECT origin, size, {} AS v FROM flights WHERE origin IN ('A1', 'A2') GROUP BY 1, 2"
@@ -49,14 +50,18 @@ class ChartTest(ServerTest):
 
     def draw(self, query, options=""):
         columns = "convert_from(image, 'UTF8'), svg, text"
-        [(image, svg, text)] = self.db.rows(f"SELECT {columns} FROM chart(({query}), format => 'json'{options and ', '}{options})")
+        [(image, svg, text)] = self.db.rows(
+            f"SELECT {columns} FROM chart(({query}), format => 'json'{options and ', '}{options})"
+        )
         about = json.loads(image)
         return Chart(about["data"], "\n".join(about["warnings"]), about["alt_text"], about["spec"], svg, text)
 
     def picture(self, query, options=""):
         """As `draw`, with the layout of a picture and without the rows."""
         columns = "array_to_string(warnings, E'\\n'), alt_text, spec, svg, text"
-        [(warnings, alt_text, spec, svg, text)] = self.db.rows(f"SELECT {columns} FROM chart(({query}){options and ', '}{options})")
+        [(warnings, alt_text, spec, svg, text)] = self.db.rows(
+            f"SELECT {columns} FROM chart(({query}){options and ', '}{options})"
+        )
         return Chart([], warnings, alt_text, json.loads(spec), svg, text)
 
 
@@ -67,7 +72,9 @@ class Measures(ChartTest):
     def test_averages_have_no_other(self):
         chart = self.draw(AVERAGES)
         self.assertEqual([row["v"] for row in chart.rows], [30.5 - n for n in range(13)])
-        self.assertEqual(chart.warnings, 'x has 30 categories: 13 are shown, the others are left out, as "v" is not a sum or a count')
+        self.assertEqual(
+            chart.warnings, 'x has 30 categories: 13 are shown, the others are left out, as "v" is not a sum or a count'
+        )
         self.assertIn("Highest 30.5 (A29)", chart.alt_text)
         self.assertIn("13 of 30 categories are shown", chart.labels)
         self.assertEqual([row["v"] for row in self.draw(AVERAGES + " ORDER BY 2", "top => 2").rows], [1.5, 2.5])
@@ -102,14 +109,18 @@ class Measures(ChartTest):
             query = f"SELECT origin, {expression} AS v FROM flights GROUP BY 1"
             self.db.run(f"CREATE VIEW e{n} AS {query}")
             with self.subTest(expression):
-                self.assertEqual([self.has_other(query), self.has_other(f"SELECT * FROM e{n}")], [expression in additive] * 2)
+                self.assertEqual(
+                    [self.has_other(query), self.has_other(f"SELECT * FROM e{n}")], [expression in additive] * 2
+                )
 
     def test_relations_between_the_aggregate_and_the_chart(self):
         for function in ("sum", "avg"):
             query = f"SELECT origin, {function}(delay) AS v FROM flights GROUP BY 1"
             shared = f"WITH s AS ({query}) SELECT a.origin, b.v FROM s a JOIN s b USING (origin)"
             self.db.run(f"CREATE MATERIALIZED VIEW m_{function} AS {query}")
-            self.db.run(f"CREATE VIEW over_{function} AS SELECT * FROM m_{function}; CREATE VIEW shared_{function} AS {shared}")
+            self.db.run(
+                f"CREATE VIEW over_{function} AS SELECT * FROM m_{function}; CREATE VIEW shared_{function} AS {shared}"
+            )
             for wrapped in (
                 f"SELECT DISTINCT a AS origin, b AS v FROM ({query}) s (a, b) WHERE b > 0 LIMIT 29",
                 f"SELECT 'none' AS origin, 0 AS v UNION ALL {query}",
@@ -122,7 +133,9 @@ class Measures(ChartTest):
                     self.assertEqual(self.has_other(wrapped), function == "sum")
 
     def test_stored_columns_are_judged_by_name(self):
-        self.db.run("CREATE TABLE stored AS SELECT origin, avg(delay) AS avg_delay, count(*) AS n FROM flights GROUP BY 1")
+        self.db.run(
+            "CREATE TABLE stored AS SELECT origin, avg(delay) AS avg_delay, count(*) AS n FROM flights GROUP BY 1"
+        )
         for column, summed in (("avg_delay", False), ("n", True), ("n * avg_delay", True), ("n / avg_delay", False)):
             self.assertEqual(self.has_other(f"SELECT origin, {column} AS v FROM stored"), summed, column)
 
@@ -134,9 +147,14 @@ class Measures(ChartTest):
         self.assertEqual(ends(self.draw(BY_SIZE.format("count(*)"))), ["40", "40"])
         self.assertEqual((ends(self.draw(averages)), self.draw(averages).warnings), (["3", "4", "2", "3"], ""))
         stacked = self.draw(averages, "position => 'stack'")
-        self.assertEqual((ends(stacked), stacked.warnings), (["7", "5"], '"v" is not a sum or a count: the height of its stacks means nothing'))
+        self.assertEqual(
+            (ends(stacked), stacked.warnings),
+            (["7", "5"], '"v" is not a sum or a count: the height of its stacks means nothing'),
+        )
         for function, top in (("max", "100"), ("sum", "200")):
-            areas = f"SELECT d, s, {function}(100) FROM generate_series(1, 3) d, (VALUES ('a'), ('b')) v (s) GROUP BY 1, 2"
+            areas = (
+                f"SELECT d, s, {function}(100) FROM generate_series(1, 3) d, (VALUES ('a'), ('b')) v (s) GROUP BY 1, 2"
+            )
             ticks = [int(label) for label in self.draw(areas, "mark => 'area'").labels if label.isdigit()]
             self.assertEqual(str(max(ticks)), top)
 
@@ -153,19 +171,30 @@ class Measures(ChartTest):
         self.assertIn("no parts of a whole", chart.warnings)
 
     def test_every_route(self):
-        self.db.run(f"CREATE CHART delays AS {AVERAGES}; CREATE CHART titled AS {AVERAGES} VISUALISE LABEL title => 'Own title'")
+        self.db.run(
+            f"CREATE CHART delays AS {AVERAGES}; CREATE CHART titled AS {AVERAGES} VISUALISE LABEL title => 'Own title'"
+        )
         self.db.run("CREATE DASHBOARD board AS ROW (delays, titled)")
         with self.db.raw.cursor().copy(f"COPY ({AVERAGES}) TO STDOUT (FORMAT svg)") as copy:
             pictures = [b"".join(bytes(part) for part in copy).decode()]
         self.assertIn("not a sum or a count", self.db.notices[-1])
-        pictures += [self.db.run(f"SELECT svg FROM {source}") for source in ("delays", "chart('delays')", f"({AVERAGES} VISUALISE DRAW bar) c")]
-        pictures += [self.server.http(path)[1].decode() for path in ("/charts/sightline/delays.svg", "/dashboards/sightline/board.svg")]
+        pictures += [
+            self.db.run(f"SELECT svg FROM {source}")
+            for source in ("delays", "chart('delays')", f"({AVERAGES} VISUALISE DRAW bar) c")
+        ]
+        pictures += [
+            self.server.http(path)[1].decode()
+            for path in ("/charts/sightline/delays.svg", "/dashboards/sightline/board.svg")
+        ]
         for picture in pictures:
             self.assertTrue("13 of 30 categories" in picture and "Other" not in picture, picture)
         self.assertEqual(re.findall(r">(delays|titled|Own title)</text>", pictures[-1]), ["delays", "Own title"])
 
     def test_rollup_totals_are_not_parts(self):
-        self.db.run("CREATE TABLE parts AS SELECT * FROM (VALUES ('a', 1.5, 1), ('a', 2.5, 2), ('b', 1.5, 4), (NULL, 1.5, 8)) v (k, j, n)")
+        self.db.run(
+            "CREATE TABLE parts AS SELECT * FROM (VALUES ('a', 1.5, 1), ('a', "
+            "2.5, 2), ('b', 1.5, 4), (NULL, 1.5, 8)) v (k, j, n)"
+        )
         self.db.run("CREATE VIEW rolled AS SELECT k, j, sum(n) FROM parts GROUP BY CUBE (k, j)")
         self.db.run("CREATE MATERIALIZED VIEW stored_rollup AS SELECT k, sum(n) FROM parts GROUP BY ROLLUP (k)")
         labelled = "SELECT CASE grouping(k) WHEN 1 THEN 'all' ELSE k END, sum(n) FROM parts GROUP BY ROLLUP (k)"
@@ -182,33 +211,50 @@ class Measures(ChartTest):
         ):
             with self.subTest(query, mark=mark):
                 chart = self.draw(query, f"mark => '{mark}'")
-                self.assertEqual(([row["sum"] for row in chart.rows], "ROLLUP" in chart.warnings), (values, 15 not in values))
+                self.assertEqual(
+                    ([row["sum"] for row in chart.rows], "ROLLUP" in chart.warnings), (values, 15 not in values)
+                )
 
 
 class FirstGuesses(ChartTest):
     def test_numeric_keys_are_not_amounts(self):
         year, month = "extract(year FROM day) AS year", "extract(month FROM day) AS month"
-        self.db.run(f"CREATE VIEW yearly AS SELECT count(*), {year}, delay::numeric AS d FROM flights WHERE delay = 1 GROUP BY 2, 3")
+        self.db.run(
+            f"CREATE VIEW yearly AS SELECT count(*), {year}, delay::numeric "
+            "AS d FROM flights WHERE delay = 1 GROUP BY 2, 3"
+        )
         for query, roles in (
             (f"SELECT {year}, count(*) FROM flights GROUP BY 1", ("bar", {"x": "year", "y": "count"})),
             ("SELECT count, year FROM yearly", ("bar", {"x": "year", "y": "count"})),
             ("SELECT count, d FROM yearly", ("bar", {"x": "d", "y": "count"})),
             (f"SELECT {year}, count(*), sum(delay) FROM flights GROUP BY 1", ("line", {"x": "year", "y": "count"})),
-            (f"SELECT size, {year}, count(*) FROM flights GROUP BY 1, 2", ("bar", {"x": "size", "y": "count", "color": "year"})),
-            (f"SELECT {month}, {year}, count(*) FROM flights GROUP BY 1, 2", ("heatmap", {"x": "month", "y": "year", "color": "count"})),
+            (
+                f"SELECT size, {year}, count(*) FROM flights GROUP BY 1, 2",
+                ("bar", {"x": "size", "y": "count", "color": "year"}),
+            ),
+            (
+                f"SELECT {month}, {year}, count(*) FROM flights GROUP BY 1, 2",
+                ("heatmap", {"x": "month", "y": "year", "color": "count"}),
+            ),
             ("SELECT i, count(*) FROM generate_series(1, 900) i GROUP BY 1", ("line", {"x": "i", "y": "count"})),
             ("SELECT count(*), sum(delay) FROM flights GROUP BY origin", ("scatter", {"x": "count", "y": "sum"})),
         ):
             with self.subTest(query):
                 self.assertEqual(self.draw(query).roles, roles)
         counts = f"SELECT count(*), size, {year} FROM flights GROUP BY 2, 3"
-        self.assertEqual(self.draw(counts, "mark => 'line'").roles, ("line", {"x": "year", "y": "count", "color": "size"}))
+        self.assertEqual(
+            self.draw(counts, "mark => 'line'").roles, ("line", {"x": "year", "y": "count", "color": "size"})
+        )
         for channel in ("x => year", "y => count"):
-            self.assertEqual(self.draw("SELECT year, count FROM yearly", channel).roles, ("bar", {"x": "year", "y": "count"}))
+            self.assertEqual(
+                self.draw("SELECT year, count FROM yearly", channel).roles, ("bar", {"x": "year", "y": "count"})
+            )
 
     def test_lines_show_missing_days(self):
         def draw(function, condition):
-            chart = self.draw(f"SELECT day, {function}(delay) FROM flights WHERE day < '2001-05-01' AND {condition} GROUP BY 1")
+            chart = self.draw(
+                f"SELECT day, {function}(delay) FROM flights WHERE day < '2001-05-01' AND {condition} GROUP BY 1"
+            )
             return len(re.findall(r'<path d="[^"]*[aA]', chart.svg)), chart.warnings
 
         across = "a line runs across missing periods, which have no rows"
@@ -217,17 +263,45 @@ class FirstGuesses(ChartTest):
         self.assertEqual(draw("count", "day <> '2001-02-01'"), (2, across))
         self.assertEqual(draw("count", "extract(isodow FROM day) < 6"), (0, ""))
 
+    def test_stacked_counts_are_zero_in_missing_periods(self):
+        query = (
+            "SELECT date '2001-01-01' + d AS day, s, count(*) FROM unnest(ARRAY[0, "
+            "1, 9]) d, (VALUES ('a'), ('b')) v (s) GROUP BY 1, 2"
+        )
+        self.assertEqual(
+            self.draw(query, "mark => 'area'").warnings, "an area is zero in missing periods, which have no rows"
+        )
+
+    def test_a_parameter_may_be_called_rise(self):
+        self.db.run("CREATE CHART growth (rise int DEFAULT 1) AS SELECT 41 + rise AS n")
+        self.assertIn("43", self.db.run("SELECT alt_text FROM chart('growth', rise => 2)"))
+
     def test_measures_of_different_sizes(self):
-        query = "SELECT extract(month FROM day) AS month, sum(delay) * 1000 AS revenue, avg(delay) AS aov FROM flights GROUP BY 1"
+        query = (
+            "SELECT extract(month FROM day) AS month, sum(delay) * 1000 "
+            "AS revenue, avg(delay) AS aov FROM flights GROUP BY 1"
+        )
         chart = self.draw(query)
-        self.assertEqual(chart.warnings, '"aov" is much smaller than "revenue": each measure is drawn in its own facet; map one to y2 to share a panel')
-        self.assertEqual((chart.labels.count("12"), len(chart.rows), sorted(chart.rows[0])), (2, 12, ["aov", "month", "revenue"]))
-        self.assertIn("lies flat", self.draw(query, "x => month, draw => 'line', y => revenue, draw => 'line', y => aov").warnings)
+        self.assertEqual(
+            chart.warnings,
+            (
+                '"aov" is much smaller than "revenue": each measure is drawn in '
+                "its own facet; map one to y2 to share a panel"
+            ),
+        )
+        self.assertEqual(
+            (chart.labels.count("12"), len(chart.rows), sorted(chart.rows[0])), (2, 12, ["aov", "month", "revenue"])
+        )
+        self.assertIn(
+            "lies flat", self.draw(query, "x => month, draw => 'line', y => revenue, draw => 'line', y => aov").warnings
+        )
         self.assertNotIn("smaller", self.draw(query, "x => month, y => revenue, y2 => aov").warnings)
 
     def test_kpi(self):
         def change_color(values, options=""):
-            svg = self.draw(f"VALUES (date '2001-06-01', {values[0]}), ('2001-07-01', {values[1]})", f"mark => 'kpi'{options}").svg
+            svg = self.draw(
+                f"VALUES (date '2001-06-01', {values[0]}), ('2001-07-01', {values[1]})", f"mark => 'kpi'{options}"
+            ).svg
             return re.search(r'fill="(#\w+)"[^>]*>[▲▼]', svg)[1]
 
         good, bad = change_color((1, 2)), change_color((2, 1))
@@ -237,15 +311,19 @@ class FirstGuesses(ChartTest):
         months = "SELECT * FROM (VALUES (date '2001-06-01', 500000), ('2001-07-01', 6)) v (month, n)"
         self.assertEqual(self.draw(months, "mark => 'kpi'").labels, ["n (Jul 2001)", "6", "▼ >99.9% vs Jun 2001"])
         self.assertEqual(self.draw(months, "mark => 'kpi', title => 'T'").labels[:3], ["T", "Jul 2001", "6"])
-        self.assertEqual(self.draw("SELECT min(day), count(*) FROM flights").labels, ["min", "Jan 1, 2001", "count", "1,200"])
+        self.assertEqual(
+            self.draw("SELECT min(day), count(*) FROM flights").labels, ["min", "Jan 1, 2001", "count", "1,200"]
+        )
         unused = self.draw("SELECT day, day + 1 AS next, delay FROM flights WHERE day < '2001-01-09'", "mark => 'kpi'")
         self.assertEqual(unused.warnings, 'column "next" is left out of the kpi')
 
     def test_table(self):
         rows = "VALUES ('a', 1998, 13990.9::float8), ('b', 1997, 8976.33), ('c', 1997, 4968), ('d', 1996, 0)"
         chart = self.draw(rows, "mark => 'table'")
-        self.assertEqual([line.split()[:3] for line in chart.text.splitlines()[1:]],
-                         [["a", "1998", "13,990.90"], ["b", "1997", "8,976.33"], ["c", "1997", "4,968.00"], ["d", "1996", "0.00"]])
+        self.assertEqual(
+            [line.split()[:3] for line in chart.text.splitlines()[1:]],
+            [["a", "1998", "13,990.90"], ["b", "1997", "8,976.33"], ["c", "1997", "4,968.00"], ["d", "1996", "0.00"]],
+        )
         wide = self.draw("SELECT date '1990-01-11'" + ", repeat('word ', 9)" * 13, "mark => 'table'")
         self.assertIn("Jan 11, 1990", wide.labels)
         self.assertRegex(wide.labels[-1], r"… and \d more columns")
@@ -270,7 +348,9 @@ class FirstGuesses(ChartTest):
 
     def test_smooth(self):
         def heights(query, options=""):
-            svg = self.picture(query, f"mark => 'smooth', y_min => 0, y_max => 100, y_label => 'y', x_label => 'x'{options}").svg
+            svg = self.picture(
+                query, f"mark => 'smooth', y_min => 0, y_max => 100, y_label => 'y', x_label => 'x'{options}"
+            ).svg
             return [float(y) for y in re.findall(r"[\d.]+[ ,]([\d.]+)", max(re.findall(r' d="([^"]*)"', svg), key=len))]
 
         straight = heights("VALUES (0, 0), (1, 100)", ", method => 'ols'")
@@ -281,8 +361,13 @@ class FirstGuesses(ChartTest):
                 self.assertLess(max(errors), 2)
         arch = "SELECT i, i * (100 - i) / 25.0 FROM generate_series(0, 100) i"
         for options, peak in ((", span => 0.1", 1), (", method => 'nw', span => 0.1", 1), (", method => 'ols'", 0.66)):
-            self.assertAlmostEqual((straight[0] - min(heights(arch, options))) / (straight[0] - straight[-1]), peak, delta=0.02)
-        self.assertIn("delay trend", self.db.run("SELECT svg FROM (SELECT day, delay FROM flights VISUALISE DRAW point DRAW smooth) c"))
+            self.assertAlmostEqual(
+                (straight[0] - min(heights(arch, options))) / (straight[0] - straight[-1]), peak, delta=0.02
+            )
+        self.assertIn(
+            "delay trend",
+            self.db.run("SELECT svg FROM (SELECT day, delay FROM flights VISUALISE DRAW point DRAW smooth) c"),
+        )
         self.assertIn("two different x values", self.draw("VALUES (1, 1), (1, 2)", "mark => 'smooth'").warnings)
 
     def test_warnings_are_true(self):
@@ -291,7 +376,10 @@ class FirstGuesses(ChartTest):
         self.assertRegex(self.picture("VALUES (0), (1)", "x_scale => 'log'").warnings, "^1 value is negative or zero")
         series = "SELECT i / 100, 's' || i % 100, i FROM generate_series(0, 20099) i"
         self.assertNotIn("thinned", self.picture(series, "mark => 'line'").warnings)
-        self.assertRegex(self.picture("SELECT delay, delay, origin FROM flights", "mark => 'scatter'").warnings, "the others share one colour$")
+        self.assertRegex(
+            self.picture("SELECT delay, delay, origin FROM flights", "mark => 'scatter'").warnings,
+            "the others share one colour$",
+        )
 
     def test_negative_parts(self):
         costs = "VALUES ('rent', -800), ('food', -300), ('fun', -60)"
@@ -304,12 +392,20 @@ class FirstGuesses(ChartTest):
     def test_null_is_a_category_among_numbers(self):
         for mark in ("bar", "pie", "funnel", "box"):
             chart = self.draw("VALUES (0, 5), (NULL, 9), (1, 3)", f"mark => '{mark}'")
-            self.assertEqual(({row["column1"]: row["column2"] for row in chart.rows}, chart.warnings), ({"0": 5, "1": 3, "(null)": 9}, ""))
+            self.assertEqual(
+                ({row["column1"]: row["column2"] for row in chart.rows}, chart.warnings),
+                ({"0": 5, "1": 3, "(null)": 9}, ""),
+            )
         continuous = self.draw("SELECT nullif(i, 7), i FROM generate_series(1, 99) i", "mark => 'bar'")
         self.assertRegex(continuous.warnings, "^1 of 99 rows are dropped")
 
     def test_units_follow_the_title(self):
-        for options, label in (("title => 'Requests'", "85.7k"), ("title => '请求'", "8.57万"), ("", "8.57万"), ("title => 'R', locale => 'zh'", "8.57万")):
+        for options, label in (
+            ("title => 'Requests'", "85.7k"),
+            ("title => '请求'", "8.57万"),
+            ("", "8.57万"),
+            ("title => 'R', locale => 'zh'", "8.57万"),
+        ):
             self.assertIn(label, self.draw("VALUES ('/价格', 85700), ('/', 1)", options).labels)
 
     def test_csv_has_no_formulas(self):
@@ -317,6 +413,8 @@ class FirstGuesses(ChartTest):
         values = ", ".join(f"('{text}', -2.5)" for text in [*texts, "-7", "a=b"])
         self.db.run(f"""CREATE CHART risky AS SELECT * FROM (VALUES {values}) v ("=name", "a\n=b")""")
         rows = list(csv.reader(io.StringIO(self.server.http("/charts/sightline/risky.csv")[1].decode())))
-        self.assertEqual(rows, [["'=name", "a\n=b"], *(["'" + text, "-2.5"] for text in texts), ["-7", "-2.5"], ["a=b", "-2.5"]])
+        self.assertEqual(
+            rows, [["'=name", "a\n=b"], *(["'" + text, "-2.5"] for text in texts), ["-7", "-2.5"], ["a=b", "-2.5"]]
+        )
         numbers = self.db.run("SELECT convert_from(image, 'UTF8') FROM bar_chart((VALUES (-5, -1)), format => 'csv')")
         self.assertEqual(numbers, "column1,column2\n-5,-1\n")

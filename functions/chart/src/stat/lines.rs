@@ -164,10 +164,24 @@ impl Maker<'_> {
         if run.windows(2).any(|pair| pair[0][X] == pair[1][X]) {
             self.warnings.push("rows of a stacked area that have one x are added up".to_string());
         }
-        let spacing = self.spacing(&places);
-        if spacing.is_some_and(|spacing| places.windows(2).any(|pair| self.skips(&spacing, pair[0], pair[1]))) {
-            self.warnings.push("an area runs across missing periods, which have no rows".to_string());
+        let spacing = self.spacing(&places).filter(|spacing| spacing.periodic);
+        // A period without a row had nothing to sum or count.
+        let totals = spacing.is_some() && self.layer().measure == Measure::Additive;
+        let apart = apart && !totals;
+        let mut empty = Vec::new();
+        if let Some(spacing) = spacing {
+            for gap in places.windows(2).filter(|pair| self.skips(&spacing, pair[0], pair[1])) {
+                empty.extend([gap[0] + spacing.period, gap[1] - spacing.period]);
+            }
         }
+        if !empty.is_empty() {
+            let warning = match totals {
+                true => "an area is zero in missing periods, which have no rows",
+                false => "an area runs across missing periods, which have no rows",
+            };
+            self.warnings.push(warning.to_string());
+        }
+        let places = distinct(places.into_iter().chain(empty.into_iter().filter(|_| totals)));
         let (mut lower, mut upper) = (Vec::new(), Vec::new());
         for &x in places.iter().step_by(places.len().div_ceil(STACK_PLACES_MAX)) {
             let total = || together.iter().map(|run| height(run, x, apart).abs()).sum::<f64>().max(f64::MIN_POSITIVE);

@@ -94,7 +94,8 @@ impl Request {
 
 /// Whether a name means something else than a parameter in a call or an address.
 pub fn is_reserved(name: &str) -> bool {
-    is_of_chart(name)
+    // Charts had parameters called `rise` before it became an option. Such a parameter hides the option.
+    is_of_chart(name) && name != "rise"
         || SHORT.iter().any(|(short, _)| *short == name)
         || [PANEL, named::DASHBOARD, token::SIGNATURE].contains(&name)
 }
@@ -284,7 +285,9 @@ impl Board {
                 let is_parameter = |name: &str| chart.parameters().iter().any(|parameter| parameter.name == name);
                 let passes = |name: &str| {
                     is_parameter(name)
-                        || is_of_chart(name) && name != "title" && (alone || !matches!(name, "width" | "height"))
+                        || is_of_chart(name)
+                            && !matches!(name, "title" | "rise")
+                            && (alone || !matches!(name, "width" | "height"))
                 };
                 let size =
                     [pair("width", &width), pair("height", &height)].into_iter().filter(|_| format != Format::Text);
