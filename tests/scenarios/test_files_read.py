@@ -219,6 +219,12 @@ class Layout(FileTest):
             "N|10|20;S|30|40",
             "region text, 2022 bigint, 2023 bigint",
         )
+        self.check(
+            "shop,1,2,3\ny,1.5,2.5,3.5\n",
+            "y|1.5|2.5|3.5",
+            "shop text, 1 double precision, 2 double precision, 3 double precision",
+            "may be data",
+        )
         self.check("Ann,2001,2002\nBob,1999,2005\n", "Ann|2001|2002;Bob|1999|2005")
         self.check(
             ",name,city\nx,Anna,Köln\n",

@@ -231,6 +231,9 @@ fn judge_header(row: &Row, below: &[Row]) -> Verdict {
     if differs_from_all || differs && !fits {
         return if fits { Verdict::ProbablyHeader } else { Verdict::Header };
     }
+    if numbers_columns(row, below) {
+        return Verdict::ProbablyHeader;
+    }
     let years = judge_years(row, below);
     if years != Verdict::Data {
         return years;
@@ -254,6 +257,15 @@ fn judge_header(row: &Row, below: &[Row]) -> Verdict {
         true if names.len() * 2 > used => Verdict::ProbablyHeader,
         true => Verdict::Data,
     }
+}
+
+/// Whether the row is one such as `shop,1,2,3`, above columns that all have fractions.
+fn numbers_columns(row: &Row, below: &[Row]) -> bool {
+    let number = |row: &Row, field: usize| row.cell(field).text.trim().parse::<i64>().ok();
+    let has_fraction =
+        |field: usize| below.iter().any(|row| !row.cell(field).is_blank() && number(row, field).is_none());
+    let Some(first @ (0 | 1)) = number(row, 1).filter(|_| row.len() > 3 && is_name(row.cell(0))) else { return false };
+    (1..row.len()).zip(first..).all(|(field, expected)| number(row, field) == Some(expected) && has_fraction(field))
 }
 
 /// Judges a row such as `region,2022,2023`.
