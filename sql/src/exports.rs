@@ -175,7 +175,9 @@ pub mod watch {
     pub mod options {}
 
     pub mod outbox {
-        pub use sightline_watch::outbox::{Delivery, Failure, Next};
+        pub use sightline_watch::outbox::{
+            Delivery, Failure, Next, Outcome, RecentSends, Recipients, load_recent_sends,
+        };
     }
 
     pub mod samples {
@@ -188,10 +190,10 @@ pub mod watch {
     }
 
     pub mod template {
-        pub use sightline_watch::template::{Message, render};
+        pub use sightline_watch::template::{Excerpt, Message, Wording, render};
     }
 }
 
 pub mod work {
-    pub use sightline_watch::work::{Lease, Work, Worked};
+    pub use sightline_watch::work::{Lease, Work, Worked, record_end, tenant_name};
 }

@@ -56,14 +56,29 @@ class AlertTest(ServerTest):
         self.assertEqual(self.evaluate("('x', 1), ('z', NULL)"), ["nodata y", "nodata z"])
         self.assertEqual((self.status(), self.evaluate()), ("nodata|firing", []))
         self.assertEqual(self.evaluate(""), ["nodata"])
-        self.assertEqual(self.evaluate("('y', 99), ('z', 1)"),
-                         ["firing y", "nodata x", "resolved nodata", "resolved nodata y", "resolved nodata z"])
+        self.assertEqual(
+            self.evaluate("('y', 99), ('z', 1)"),
+            ["firing y", "nodata x", "resolved nodata", "resolved nodata y", "resolved nodata z"],
+        )
         self.db.run("ALTER ALERT a SET (forget_after = '1 ms')")
         self.assertEqual([self.evaluate(), self.evaluate()], [["resolved missing x"], []])
 
+    def test_no_data_stays_open_while_its_key_is_held(self):
+        self.alert(KEYED)
+        self.assertEqual(self.evaluate("('x', 99), ('y', 1), ('z', 1)"), ["firing x"])
+        self.assertEqual(self.evaluate("('x', NULL), ('y', NULL), ('z', 1)"), ["nodata x", "nodata y"])
+        self.assertEqual(
+            [self.evaluate("('z', 1)"), self.evaluate(), self.evaluate()], [["resolved missing y"], [], []]
+        )
+        self.assertEqual(self.evaluate("('x', 1)"), ["resolved nodata x", "resolved x"])
+
     def test_a_missing_key_follows_on_no_data(self):
-        for clauses, expected in [("ON NO DATA OK", ["resolved y"]), ("", []), ("ON NO DATA OK WITH (missing = 'hold')", []),
-                                  ("WITH (missing = 'fire')", ["nodata y"])]:
+        for clauses, expected in [
+            ("ON NO DATA OK", ["resolved y"]),
+            ("", []),
+            ("ON NO DATA OK WITH (missing = 'hold')", []),
+            ("WITH (missing = 'fire')", ["nodata y"]),
+        ]:
             self.alert(f"{KEYED} {clauses}")
             self.evaluate("('x', 99), ('y', 99)")
             self.assertEqual(self.evaluate("('x', 99)") + self.evaluate(), expected, clauses)
@@ -92,7 +107,7 @@ class AlertTest(ServerTest):
         self.assertIn("RESET NOTIFY", self.db.error("DROP CHANNEL hook"))
         self.db.run("ALTER ALERT b RESET NOTIFY; DROP CHANNEL hook")
         self.assertEqual(self.news(), ["resolved definition x new"])
-        self.assertRegex(self.server.log.read_text(), f'alert event.*{self.tenant}.*firing')
+        self.assertRegex(self.server.log.read_text(), f"alert event.*{self.tenant}.*firing")
 
     def test_definitions_that_surprise_get_a_warning(self):
         self.alert("", "SELECT count(*) FROM load WHERE cpu > 999")
@@ -122,16 +137,29 @@ class AlertTest(ServerTest):
     def test_ddl_under_a_schedule_warns(self):
         self.db.run("""CREATE TABLE other (cpu int); CREATE SCHEDULE s MANUAL DO DELETE FROM load WHERE cpu > 1;
                        CREATE SCHEDULE t MANUAL DO EXECUTE CHANNEL hook""")
-        for ddl, warned in [("DROP TABLE load", "s"), ("ALTER TABLE load RENAME TO x", "s"), ("DROP CHANNEL hook", "t"),
-                            ("ALTER TABLE load RENAME cpu TO c", "s"), ("ALTER TABLE load DROP cpu", "s"),
-                            ("ALTER TABLE load DROP host", ""), ("DROP TABLE other", "")]:
+        for ddl, warned in [
+            ("DROP TABLE load", "s"),
+            ("ALTER TABLE load RENAME TO x", "s"),
+            ("DROP CHANNEL hook", "t"),
+            ("ALTER TABLE load RENAME cpu TO c", "s"),
+            ("ALTER TABLE load DROP cpu", "s"),
+            ("ALTER TABLE load DROP host", ""),
+            ("DROP TABLE other", ""),
+        ]:
             self.db.run(f"BEGIN; {ddl}; ROLLBACK")
-            self.assertEqual([n.split(":")[0] for n in self.db.notices], [f'01000 schedule "{s}" may fail from now on' for s in warned], ddl)
+            self.assertEqual(
+                [n.split(":")[0] for n in self.db.notices],
+                [f'01000 schedule "{s}" may fail from now on' for s in warned],
+                ddl,
+            )
 
     def test_pg_cron_functions(self):
         job = self.db.run("SELECT cron.schedule('0 3 */2 * 3', 'SELECT 1')")
         self.assertEqual(self.db.rows("SELECT schedule, jobname FROM cron.job"), [("0 3 */2 * 3", None)])
-        self.assertEqual(self.db.run("SELECT extract(dow FROM next_run_at), extract(day FROM next_run_at) % 2 FROM sys.schedules"), "3|1")
+        self.assertEqual(
+            self.db.run("SELECT extract(dow FROM next_run_at), extract(day FROM next_run_at) % 2 FROM sys.schedules"),
+            "3|1",
+        )
         self.db.run(f"SELECT cron.alter_job({job}, '@midnight', active := false)")
         self.db.run(f"SELECT cron.alter_job(job_id => {job}, command => 'SELECT 2')")
         self.assertEqual(self.db.run("SELECT schedule, command, active FROM cron.job"), "@midnight|SELECT 2|f")
@@ -148,6 +176,14 @@ class AlertTest(ServerTest):
         db.run("SELECT cron.unschedule('often')")
 
     def test_show_lists(self):
-        self.db.run("SILENCE ALERT ALL FOR '1 hour'; CREATE PROBE p MANUAL TYPE tcp WITH (host = '127.0.0.1', port = 1)")
+        self.db.run(
+            "SILENCE ALERT ALL FOR '1 hour'; CREATE PROBE p MANUAL TYPE tcp WITH (host = '127.0.0.1', port = 1)"
+        )
         self.assertEqual(self.db.run("SHOW TABLES"), "public|load|BASE TABLE")
-        self.assertEqual([len(self.db.rows(f"SHOW {what}")) for what in ("SILENCES", "TENANTS LIKE 'sight%'", "PROBE HISTORY LIKE 'p'")], [1, 1, 0])
+        self.assertEqual(
+            [
+                len(self.db.rows(f"SHOW {what}"))
+                for what in ("SILENCES", "TENANTS LIKE 'sight%'", "PROBE HISTORY LIKE 'p'")
+            ],
+            [1, 1, 0],
+        )

@@ -27,11 +27,16 @@ class ChannelTest(ServerTest):
                         CREATE CHANNEL {name} TYPE {kind} WITH (url = SECRET {name}{options})""")
 
     def fire(self, name, query="SELECT 'x' AS host", clauses=""):
-        self.db.run(f"CREATE ALERT {name} MANUAL KEYED BY (host) ANNOTATIONS (runbook = 'r42') NOTIFY {name} {clauses} AS {query}")
+        self.db.run(
+            f"CREATE ALERT {name} MANUAL KEYED BY (host) ANNOTATIONS (runbook "
+            f"= 'r42') NOTIFY {name} {clauses} AS {query}"
+        )
         self.db.run(f"SELECT wait_run(run_alert('{name}'))")
 
     def outcome(self, name, statuses="'delivered', 'failed'"):
-        sql = f"SELECT status, attempts, error FROM sys.notifications WHERE channel = '{name}' AND status IN ({statuses})"
+        sql = (
+            f"SELECT status, attempts, error FROM sys.notifications WHERE channel = '{name}' AND status IN ({statuses})"
+        )
         return wait_for(lambda: self.db.run(sql))
 
     def text(self, name):
@@ -56,23 +61,35 @@ class ChannelTest(ServerTest):
         self.assertEqual(len(self.receiver.requests["shared"]), 3)
 
     def test_values_are_not_markup(self):
-        values = ["<!channel>", '<at user_id=', "<@boss>", "[words](http://x)", "**bold**"]
-        self.db.run("""CREATE TEMPLATE md FORMAT markdown BODY '**own** [link](http://own) <!here> {{ instances[0].labels.host }}';
+        values = ["<!channel>", "<at user_id=", "<@boss>", "@all", "[words](http://x)", "**bold**"]
+        self.db.run("""CREATE TEMPLATE md FORMAT markdown BODY
+            '**own** [link](http://own) <!here> {{ instances[0].labels.host }}';
                        CREATE TEMPLATE js FORMAT json BODY '{"text": {{ instances[0].labels.host | tojson }}}'""")
-        cases = [(kind, template) for kind in ("slack", "teams", "wecom", "dingtalk", "feishu") for template in ("", "md", "js")]
+        cases = [
+            (kind, template)
+            for kind in ("slack", "teams", "wecom", "dingtalk", "feishu")
+            for template in ("", "md", "js")
+        ]
         for kind, template in cases:
             self.channel(kind + template, kind)
-            self.fire(kind + template, f"SELECT '{' '.join(values)}' AS host", template and f"USING TEMPLATE {template}")
+            self.fire(
+                kind + template, f"SELECT '{' '.join(values)}' AS host", template and f"USING TEMPLATE {template}"
+            )
         for kind, template in cases:
             text, plain = self.text(kind + template), not template and kind in ("wecom", "dingtalk", "feishu")
             self.assertEqual([value for value in values if value in text], ["**bold**"] * plain, text)
             self.assertIn("boss", text)
             if template == "md":
-                self.assertIn("*own* <http://own|link> <!here>" if kind == "slack" else "**own** [link](http://own) <!here>", text)
+                self.assertIn(
+                    "*own* <http://own|link> <!here>" if kind == "slack" else "**own** [link](http://own) <!here>", text
+                )
 
     def test_long_messages_lose_instances_and_not_their_end(self):
-        sizes = {"wecom": lambda body: len(json.loads(body)["text"]["content"].encode()) / 2048,
-                 "feishu": lambda body: len(body) / 20_000, "sms": lambda body: len(json.loads(body)["text"]) / 1600}
+        sizes = {
+            "wecom": lambda body: len(json.loads(body)["text"]["content"].encode()) / 2048,
+            "feishu": lambda body: len(body) / 20_000,
+            "sms": lambda body: len(json.loads(body)["text"]) / 1600,
+        }
         for kind, size in sizes.items():
             self.channel(kind, kind, ", recipients = '1'" * (kind == "sms"))
             self.fire(kind, MANY.replace("150", "300"))
@@ -87,8 +104,20 @@ class ChannelTest(ServerTest):
             ("other", "whatsapp", gateway + ", expect_text = 'queued'", "no credit", "failed"),
             ("later", "webhook", ", expect_text = 'queued', retry_text = 'later'", "try later", "retrying"),
             ("fine", "sms", gateway + ", expect_text = 'queued'", "queued", "delivered"),
-            ("large", "teams", "", "Webhook message delivery failed with error: endpoint returned HTTP error 413", "failed"),
-            ("down", "teams", "", "Webhook message delivery failed with error: endpoint returned HTTP error 502", "retrying"),
+            (
+                "large",
+                "teams",
+                "",
+                "Webhook message delivery failed with error: endpoint returned HTTP error 413",
+                "failed",
+            ),
+            (
+                "down",
+                "teams",
+                "",
+                "Webhook message delivery failed with error: endpoint returned HTTP error 502",
+                "retrying",
+            ),
         ]:
             self.channel(name, kind, options, lambda _, body=body: (200, body))
             self.db.run(f"EXECUTE CHANNEL {name}")
@@ -97,16 +126,29 @@ class ChannelTest(ServerTest):
 
     def test_each_number_has_its_outcome(self):
         statuses = {"1": [503, 200], "2": [400], "3": [200]}
-        self.channel("sms", "sms", ", recipients = '1, 2, 3'", lambda request: (statuses[json.loads(request.body)["to"]].pop(0), "x"))
+        self.channel(
+            "sms",
+            "sms",
+            ", recipients = '1, 2, 3'",
+            lambda request: (statuses[json.loads(request.body)["to"]].pop(0), "x"),
+        )
         self.fire("sms")
-        self.assertEqual(self.outcome("sms"), "failed|2|delivered to 2 of 3; 2: failed (HTTP 400: x); 1: delivered; 3: delivered")
+        self.assertEqual(
+            self.outcome("sms"), "failed|2|delivered to 2 of 3; 2: failed (HTTP 400: x); 1: delivered; 3: delivered"
+        )
         self.assertEqual([body["to"] for body in self.receiver.bodies("sms")], ["1", "2", "3", "1"])
 
     def test_retry_after_may_be_a_date(self):
-        self.channel("hook", "webhook", answer=lambda _: (429, "", {"Retry-After": email.utils.formatdate(time.time() + 120, usegmt=True)}))
+        self.channel(
+            "hook",
+            "webhook",
+            answer=lambda _: (429, "", {"Retry-After": email.utils.formatdate(time.time() + 120, usegmt=True)}),
+        )
         self.fire("hook")
         self.outcome("hook", "'retrying'")
-        self.assertEqual(self.db.run("SELECT next_attempt_at - created_at BETWEEN '115 s' AND '150 s' FROM sys.notifications"), "t")
+        self.assertEqual(
+            self.db.run("SELECT next_attempt_at - created_at BETWEEN '115 s' AND '150 s' FROM sys.notifications"), "t"
+        )
 
     def test_a_json_template_is_sent_as_written(self):
         body = '{"z": 1.10, "a": 12345678901234567890123}'
@@ -135,15 +177,21 @@ class ChannelTest(ServerTest):
         self.db.run("DROP ALERT pd")
         wait_for(lambda: len(self.receiver.requests["pd"]) == 4)
         events = self.receiver.bodies("pd")
-        self.assertEqual([(e["routing_key"], e["event_action"]) for e in events], [("routing-key", a) for a in ["trigger"] * 2 + ["resolve"] * 2])
+        self.assertEqual(
+            [(e["routing_key"], e["event_action"]) for e in events],
+            [("routing-key", a) for a in ["trigger"] * 2 + ["resolve"] * 2],
+        )
         keys = [event["dedup_key"] for event in events]
         self.assertEqual((len(set(keys)), keys[:2]), (2, keys[2:]))
-        self.assertEqual([events[0]["payload"][name] for name in ("severity", "source", "summary")],
-                         ["critical", self.tenant, "[P0] pd is firing (2): host=x"])
+        self.assertEqual(
+            [events[0]["payload"][name] for name in ("severity", "source", "summary")],
+            ["critical", self.tenant, "[P0] pd is firing (2): host=x"],
+        )
 
     def mail(self, name, smtp, recipients="a@x.example", options="tls = 'none'"):
         self.addCleanup(smtp.close)
-        self.db.run(f"""CREATE CHANNEL {name} TYPE email WITH (host = '127.0.0.1', port = {smtp.port}, sender = 'bot@x.example',
+        self.db.run(f"""CREATE CHANNEL {name} TYPE email WITH (host = '127.0.0.1',
+            port = {smtp.port}, sender = 'bot@x.example',
                         recipients = '{recipients}', {options}); EXECUTE CHANNEL {name}""")
         return self.outcome(name)
 
@@ -156,7 +204,9 @@ class ChannelTest(ServerTest):
 
     def test_a_slow_mail_server_gets_one_copy(self):
         smtp = SmtpMock(greeting="220 邮件".encode("gbk"), delays={".": 3, "QUIT": 10})
-        self.assertEqual(self.mail("m", smtp, options="tls = 'none', timeout = '2 s', helo = 'db.example'"), "delivered|1|")
+        self.assertEqual(
+            self.mail("m", smtp, options="tls = 'none', timeout = '2 s', helo = 'db.example'"), "delivered|1|"
+        )
         self.assertEqual((len(smtp.mails), smtp.greetings), (1, ["db.example"]))
 
     def test_what_cannot_work_fails_at_once(self):

@@ -47,14 +47,18 @@ class NodeTest(OperationsTest):
 
     def test_zone_rules_come_from_a_directory(self):
         # TZif version 1 with a single type and no transitions.
-        rules = b"TZif" + bytes(16) + struct.pack(">6l", 0, 0, 0, 0, 1, 4) + struct.pack(">lBB", 5 * 3600, 0, 0) + b"NEW\0"
+        rules = (
+            b"TZif" + bytes(16) + struct.pack(">6l", 0, 0, 0, 0, 1, 4) + struct.pack(">lBB", 5 * 3600, 0, 0) + b"NEW\0"
+        )
         with tempfile.TemporaryDirectory() as folder:
             (Path(folder) / "Europe").mkdir()
             for name in ("Berlin", "Atlantis"):
                 (Path(folder) / "Europe" / name).write_bytes(rules)
             server, db = self.start(timezone_dir=folder, file_root="/nonexistent")
         zones = ("Europe/Berlin", "europe/atlantis", "America/Vancouver")
-        hours = [db.run(f"SELECT extract(hour FROM timestamptz '2027-01-15 12:00Z' AT TIME ZONE '{zone}')") for zone in zones]
+        hours = [
+            db.run(f"SELECT extract(hour FROM timestamptz '2027-01-15 12:00Z' AT TIME ZONE '{zone}')") for zone in zones
+        ]
         self.assertEqual(hours, ["17", "17", "5"])
         self.assertIn("file_root is not a directory", server.log.read_text())
 
@@ -77,7 +81,14 @@ class Store:
 
     def settings(self, **more):
         endpoint = f"http://127.0.0.1:{self.http.port}"
-        return {"s3_endpoint": endpoint, "s3_allow_http": "true", "s3_access_key": "k", "s3_secret_key": "s", "s3_timeout": "3s", **more}
+        return {
+            "s3_endpoint": endpoint,
+            "s3_allow_http": "true",
+            "s3_access_key": "k",
+            "s3_secret_key": "s",
+            "s3_timeout": "3s",
+            **more,
+        }
 
     def answer(self, request):
         self.requests.append(request)
@@ -86,7 +97,11 @@ class Store:
         if "delete" in query or "If-None-Match" in request.headers:
             return 501, "<Error><Code>NotImplemented</Code></Error>"
         if "list-type" in query:
-            listed = [name[len(key) + 1 :] for name in sorted(self.objects) if name.startswith(f"{key}/{query.get('prefix', '')}")]
+            listed = [
+                name[len(key) + 1 :]
+                for name in sorted(self.objects)
+                if name.startswith(f"{key}/{query.get('prefix', '')}")
+            ]
             entry = "<Contents><Key>{}</Key><Size>1</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>"
             return 200, f"<ListBucketResult>{''.join(entry.format(escape(name)) for name in listed)}</ListBucketResult>"
         if "uploads" in query:
@@ -116,13 +131,28 @@ class ObjectStoreTest(OperationsTest):
         self.addCleanup(self.store.http.close)
 
     def test_files_in_buckets(self):
-        self.store.objects = {"first/销售/": b"", "first/销售/a.csv": b"n\n1\n", "first/销售//b.csv": b"n\n9\n", "first/a~%3A/a.csv": b"n\n2\n",
-                              "second/销售/a.csv": b"n\n3\n", "first/slow.csv": b"n\n123456789012\n"}
-        settings = self.store.settings(s3_files="s3://first,s3://second", s3_path_style="false", s3_access_key="", s3_secret_key="")
+        self.store.objects = {
+            "first/销售/": b"",
+            "first/销售/a.csv": b"n\n1\n",
+            "first/销售//b.csv": b"n\n9\n",
+            "first/a~%3A/a.csv": b"n\n2\n",
+            "second/销售/a.csv": b"n\n3\n",
+            "first/slow.csv": b"n\n123456789012\n",
+        }
+        settings = self.store.settings(
+            s3_files="s3://first,s3://second", s3_path_style="false", s3_access_key="", s3_secret_key=""
+        )
         settings["s3_endpoint"] += "/first"
-        _, db = self.start({"AWS_ACCESS_KEY_ID": "temporary", "AWS_SECRET_ACCESS_KEY": "s", "AWS_SESSION_TOKEN": "token"}, **settings)
+        _, db = self.start(
+            {"AWS_ACCESS_KEY_ID": "temporary", "AWS_SECRET_ACCESS_KEY": "s", "AWS_SESSION_TOKEN": "token"}, **settings
+        )
         self.store.stalls = 1
-        for name, expected in [("first/销售/*", "1"), ("first/a~%3A/*.csv", "2"), ("second/销售/a.csv", "3"), ("first/slow.csv", "123456789012")]:
+        for name, expected in [
+            ("first/销售/*", "1"),
+            ("first/a~%3A/*.csv", "2"),
+            ("second/销售/a.csv", "3"),
+            ("first/slow.csv", "123456789012"),
+        ]:
             self.assertEqual(db.run(f"SELECT n FROM read_csv('s3://{name}')"), expected)
         self.assertEqual({request.headers["x-amz-security-token"] for request in self.store.requests}, {"token"})
 
@@ -142,6 +172,8 @@ class ObjectStoreTest(OperationsTest):
         db.run("DROP TABLE b")
         server.kill()
         # Where release 42e8ef5 stored them.
-        self.store.objects = {name.replace("数据", urllib.parse.quote("数据")): body for name, body in self.store.objects.items()}
+        self.store.objects = {
+            name.replace("数据", urllib.parse.quote("数据")): body for name, body in self.store.objects.items()
+        }
         server.start()
         self.assertEqual(self.connect(server).run("SELECT sum(g) FROM c"), "9800070000")

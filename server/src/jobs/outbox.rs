@@ -7,7 +7,7 @@ use std::time::Duration;
 use sightline_sql::database::Database;
 use sightline_sql::watch::outbox::{Delivery, Failure, Next, load_recent_sends};
 use sightline_sql::work::tenant_name;
-use sightline_storage::error::Result;
+use sightline_storage::error::{Result, SqlState};
 use sightline_storage::failpoint;
 use sightline_storage::ids::{ObjectId, TenantId};
 use sightline_storage::records::RecordKind;
@@ -77,7 +77,10 @@ async fn drain(
     (tenant, channel): (TenantId, ObjectId),
     more: Arc<Notify>,
 ) {
-    if let Err(error) = deliver_all(&database, &outbound, &limiter, (tenant, channel), &more).await {
+    if let Err(error) = deliver_all(&database, &outbound, &limiter, (tenant, channel), &more).await
+        // The channel was dropped.
+        && error.code() != SqlState::UNDEFINED_OBJECT
+    {
         warn!(%error, tenant = tenant_name(&database, tenant), %channel, "a channel cannot go on");
         sleep(LOOKS_EVERY).await;
     }

@@ -21,8 +21,11 @@ pub(super) async fn send(outbound: &Outbound, delivery: &Delivery, now_us: i64) 
     let message = shorten(delivery, move |message| limits.as_ref().is_none_or(|chat| chat.fits(message))).await?;
     let body = match chat {
         _ if message.format == "json" => {
-            serde_json::from_str::<IgnoredAny>(&message.body)
-                .map_err(|e| permanent(format!("the template makes no JSON: {e}")))?;
+            serde_json::from_str::<IgnoredAny>(&message.body).map_err(|e| {
+                permanent(format!(
+                    "the template makes no JSON: {e}; values are quoted for you, so put no quotes around them"
+                ))
+            })?;
             message.body.clone()
         }
         Some(chat) => chat.build_payload(&message).to_string(),

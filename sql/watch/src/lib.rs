@@ -24,7 +24,9 @@ pub mod trigger;
 pub mod work;
 
 use sightline_context::registry::{FunctionFamily, NodeState, Registry, SqlMacros, TemplateCheck};
-use sightline_session::hooks::{AfterCatalogChange, BeforeDrop, ObjectStatements, RelationChangeCheck, StaticSegmentCommit};
+use sightline_session::hooks::{
+    AfterCatalogChange, BeforeDrop, ObjectStatements, RelationChangeCheck, StaticSegmentCommit,
+};
 use sightline_types::object_kind::ObjectKind;
 
 /// Registers alerts, schedules, segments and the other objects: their statements, relations, functions and state.

@@ -39,6 +39,8 @@ impl Markup {
             let active = match c {
                 '<' => !next.is_some_and(|next| next == ' ' || next == '=' || next.is_ascii_digit()),
                 '[' | ']' => self == Markup::Teams || (c == ']' && matches!(next, None | Some('(' | ':'))),
+                // A mention, unlike the sign in an email address, starts a word.
+                '@' => !previous.is_some_and(|c| c.is_ascii_alphanumeric()),
                 '*' | '`' | '~' => self != Markup::Tags,
                 '_' => {
                     self != Markup::Tags
@@ -49,13 +51,15 @@ impl Markup {
                 _ => false,
             };
             match (self, c) {
+                // A value must not pass for the line of another instance.
+                (_, '\n' | '\r') => escaped.push(' '),
                 (Markup::Slack { entities: true }, '&') => escaped.push_str("&amp;"),
                 (Markup::Slack { entities: true }, '<') => escaped.push_str("&lt;"),
                 (Markup::Slack { entities: true }, '>') => escaped.push_str("&gt;"),
                 (Markup::Slack { .. }, '<' | '>') => escaped.push(c),
                 _ if !active => escaped.push(c),
                 // Teams looks for `<at>` before it reads Markdown.
-                (Markup::Teams, _) if c != '<' => escaped.extend(['\\', c]),
+                (Markup::Teams, _) if !matches!(c, '<' | '@') => escaped.extend(['\\', c]),
                 _ => escaped.push(char::from_u32(u32::from(c) + 0xfee0).unwrap_or(c)),
             }
         }
@@ -89,7 +93,7 @@ mod tests {
         for markup in [Markup::Tags, Markup::Markdown, Markup::Teams] {
             assert_eq!(markup.escape("db_1: p99 < 5, a@b.c 支付"), "db_1: p99 < 5, a@b.c 支付");
         }
-        assert_eq!(Markup::Tags.escape("<@all> *a* [b](c)"), "＜@all> *a* [b］(c)");
+        assert_eq!(Markup::Tags.escape("<@all> *a* [b](c)"), "＜＠all> *a* [b］(c)");
         assert_eq!(Markup::Markdown.escape("# *a* _b_"), "＃ ＊a＊ ＿b＿");
         assert_eq!(Markup::Teams.escape("[b](c) <at>"), "\\[b\\](c) ＜at>");
         assert_eq!(Markup::Slack { entities: true }.escape("<!channel> &"), "&lt;!channel&gt; &amp;");

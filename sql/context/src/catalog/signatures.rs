@@ -59,6 +59,10 @@ pub fn function_as_operator(name: &str) -> Option<&'static str> {
 
 /// Names and defaults of a function's parameters, if they have names; of several forms those of the longest.
 pub fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
+    if name == "cron_alter_job" {
+        let optional = ["schedule", "command", "database", "username", "active"].map(|name| (name, Some("NULL")));
+        return Some([("job_id", None)].into_iter().chain(optional).collect());
+    }
     let forms = pg_proc::all().iter().filter(|f| f.name == name && !f.names.is_empty());
     let function = forms.max_by_key(|f| f.takes().len())?;
     let default = |n: usize| Some(function.shown?.split(", ").nth(n)?.split_once(" DEFAULT ")?.1);

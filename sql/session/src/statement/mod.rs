@@ -37,10 +37,10 @@ mod tuning;
 mod user_type;
 mod view;
 
-use sightline_syntax::parser::object::Verb;
 use datafusion::scalar::ScalarValue;
 use sightline_context::notify::Change;
 use sightline_syntax::parser::definition::Kind;
+use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
 use sightline_types::error::{Error, Result, SqlState};
 

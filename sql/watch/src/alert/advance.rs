@@ -100,6 +100,12 @@ impl Evaluation<'_> {
                 }
             };
             if !holds && row.is_none() && old.is_some_and(|old| old.phase.fires()) {
+                // It stays open for as long as the key itself is held.
+                if self.remaining.get(&key).is_some_and(|own| own.phase.fires())
+                    && missing_policy(alert) == Missing::Hold
+                {
+                    continue;
+                }
                 // The data has not come back, so this must not read as a recovery.
                 self.end(&fingerprint, "missing");
                 continue;

@@ -143,7 +143,8 @@ pub(super) fn store(session: &mut Session, allowed: Allowed, mut def: ObjectDef)
     if ctx.snapshot.catalog.schema(def.schema).is_some_and(|schema| is_temporary(&schema.name)) {
         return Err(Error::unsupported(format!("the {} cannot be temporary", def.kind.noun())));
     }
-    let old = ctx.snapshot.catalog.object(def.id).filter(|old| matches!(old.kind, ObjectKind::Alert | ObjectKind::Schedule));
+    let old =
+        ctx.snapshot.catalog.object(def.id).filter(|old| matches!(old.kind, ObjectKind::Alert | ObjectKind::Schedule));
     if let Some(old) = old {
         session.apply(allowed, close_changed(&ctx, &Object::load(old)?, &Object::load(&Arc::new(def.clone()))?)?)?;
     }

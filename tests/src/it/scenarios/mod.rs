@@ -14,7 +14,8 @@ const PACKAGES: [&str; 4] = ["psycopg[binary]>=3.2,<4", "duckdb", "pyarrow", "op
 /// One trial for each `test_*.py`.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     let files = std::fs::read_dir(folder()).expect("the repository has tests/scenarios").filter_map(Result::ok);
-    let names = files.filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("test_")?.strip_suffix(".py")?.to_string()));
+    let names = files
+        .filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("test_")?.strip_suffix(".py")?.to_string()));
     for name in names.collect::<std::collections::BTreeSet<_>>() {
         trials.push(trial(format!("scenarios::{name}"), move || run_file(name)));
     }
