@@ -203,7 +203,9 @@ fn is_units_row(rows: &[Row]) -> bool {
     let [row, below @ ..] = rows else { return false };
     let is_unit =
         |cell: Cell<'_>| is_name(cell) && cell.text.chars().count() <= 12 && !is_missing_marker(cell.text.trim());
-    row.filled().all(|(_, cell)| is_unit(cell)) && {
+    // A row of only such placeholders is data without values.
+    let is_placeholder = |cell: Cell<'_>| matches!(cell.text.trim(), "-" | "--" | "–" | "—" | "+" | "?" | ".");
+    !row.filled().all(|(_, cell)| is_placeholder(cell)) && row.filled().all(|(_, cell)| is_unit(cell)) && {
         let columns = profile(below);
         row.filled().all(|(field, _)| columns.get(field).is_some_and(Evidence::is_mostly_typed))
     }

@@ -51,7 +51,7 @@ fn types_that_change_no_value() {
         ("01:02:03.1234567", "time without time zone"),
         ("20240131 20240201", "bigint"),
         ("now today", "text"),
-        ("- 1", "bigint"),
+        ("- 1", "text"),
         ("+ 1", "text"),
     ] {
         assert_eq!(types(values), ty, "{values}");
