@@ -436,7 +436,7 @@ async fn files() -> Outcome {
                 "120000,7200060000,120000",
             ),
             ("COPY made TO 's3://data/out/made.parquet' (FORMAT parquet)", "COPY 1"),
-            ("SELECT * FROM read_parquet('s3://data/out/made.parquet')", "3,three"),
+            ("SELECT * FROM read_parquet('s3://data/out/made.parquet')", "three,3"),
             ("COPY t FROM 's3://data/out/large.csv' (FORMAT csv)", "COPY 120000"),
         ],
     )
@@ -489,7 +489,8 @@ async fn files() -> Outcome {
     // The old one or the new one, as after any request whose answer is lost; never half of one.
     let left = weed.get("data/out/small.csv").await?;
     ensure!(left == "id,name\n1,one\n2,two\n" || left == "3\tthree\n", "the small file: {left}");
-    ensure_eq!(weed.list("data/out").await?, ["data/out/large.csv", "data/out/small.csv"], "files");
+    let written = ["data/out/large.csv", "data/out/made.parquet", "data/out/small.csv"];
+    ensure_eq!(weed.list("data/out").await?, written, "files");
     let begun = Instant::now();
     while weed.uploads("data").await? > 0 {
         ensure!(begun.elapsed() < Duration::from_secs(90), "uploads are left");
