@@ -19,7 +19,7 @@ TABLE_ROWS = ROWS if SOAK else 10_000
 BASE_MIB = 32
 
 TABLE = """CREATE TABLE t AS SELECT i AS id, (i % 1000)::int AS k, 'the name of number ' || i AS name,
-    (i * 7919 % 1000003)::float8 AS v FROM generate_series(1, {n}) i"""
+    (i::bigint * 7919 % 1000003)::float8 AS v FROM generate_series(1, {n}) i"""
 # Rows of 1 kB, and many narrow rows. Each source is several times the limit.
 WIDE = "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
 LONG = "generate_series(1, {n}00) i"
