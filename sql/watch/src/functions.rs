@@ -226,9 +226,10 @@ impl Control {
                 numbers.push(None);
                 continue;
             }
-            let name = pg_cron::generate_name();
+            let name;
             let mut arguments = texts.iter().map(|text| text.value(row)).collect::<Vec<_>>();
             if self.name == "cron_schedule" && arguments.len() == 2 {
+                name = pg_cron::generate_name();
                 arguments.insert(0, &name);
             }
             // A parameter of a prepared statement arrives as text.

@@ -259,7 +259,7 @@ impl<'a> Lowering<'a> {
         Ok(late)
     }
 
-    /// Leaves out the totals of ROLLUP and its kin. Returns true if the input got a level column that is still to be filtered:
+    /// Leaves out the totals of ROLLUP, CUBE and GROUPING SETS. Returns true if the input got a level column that is still to be filtered:
     /// that filter would hide the query's order from [`rank`](Self::rank).
     fn exclude_totals(&mut self, origins: &[Origin]) -> Result<bool> {
         let (mark, fields) = (self.spec.mark(), self.spec.layers.iter().flat_map(|layer| &layer.fields));
