@@ -55,8 +55,14 @@ impl Door {
     /// # Errors
     /// XX000 if the system has no random numbers.
     pub fn new(trust_remote: bool) -> Result<Door> {
-        let (failures, warned) = (Arc::default(), Arc::default());
-        Ok(Door { trust_remote, secret: password::random()?, failures, warned })
+        Ok(Door::with_key(trust_remote, &password::random()?))
+    }
+
+    /// Derives the salts of unknown roles from the secret key. A salt that changed with the node or with a restart would
+    /// reveal that its role does not exist.
+    pub(crate) fn with_key(trust_remote: bool, key: &[u8; 32]) -> Door {
+        let secret = crate::secret_key::derive(key, "salts of unknown roles");
+        Door { trust_remote, secret, failures: Arc::default(), warned: Arc::default() }
     }
 
     /// What the client must do to come in.

@@ -39,6 +39,13 @@ pub struct Config {
     pub data_dir: PathBuf,
     pub pg_listen: SocketAddr,
     pub http_listen: SocketAddr,
+    /// None: the node has no peers.
+    pub peer_listen: Option<SocketAddr>,
+    /// `host:port`; none for `peer_listen`.
+    pub peer_advertise: Option<String>,
+    /// Peer addresses of the cluster that a new node joins.
+    pub join: Vec<String>,
+    pub cluster_tick: Duration,
     pub trust_remote: bool,
     pub tls: bool,
     /// None: one is made in the data directory.
@@ -58,6 +65,7 @@ pub struct Config {
     pub parts_url: Option<S3Url>,
     /// Bytes.
     pub part_cache_size: u64,
+    pub part_grace_period: Duration,
     /// Bytes; none for a share of the memory.
     pub column_cache_size: Option<u64>,
     pub result_cache_size: u64,
@@ -68,6 +76,8 @@ pub struct Config {
     pub http_upload_max: u64,
     /// None: no files of the server.
     pub file_root: Option<PathBuf>,
+    /// Whether all nodes of a cluster see the same files in `file_root`.
+    pub file_root_shared: bool,
     /// More fonts for charts.
     pub chart_font_dir: Option<PathBuf>,
     /// Private ranges that channels and probes may reach.
@@ -200,6 +210,12 @@ impl Layers {
             data_dir: self.get("data_dir", |s| non_empty(s).map(PathBuf::from))?,
             pg_listen: self.get("pg_listen", address)?,
             http_listen: self.get("http_listen", address)?,
+            peer_listen: self.get("peer_listen", |s| if s.is_empty() { Some(None) } else { address(s).map(Some) })?,
+            peer_advertise: self
+                .get("peer_advertise", |s| if s.is_empty() { Some(None) } else { peer_address(s).map(Some) })?,
+            join: self
+                .get("join", |s| s.split(',').map(str::trim).filter(|s| !s.is_empty()).map(peer_address).collect())?,
+            cluster_tick: self.get("cluster_tick", |s| duration(s).filter(|d| (10..=1000).contains(&d.as_millis())))?,
             trust_remote: self.get("trust_remote", boolean)?,
             tls: self.get("tls", boolean)?,
             tls_cert_file: self.get("tls_cert_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
@@ -215,6 +231,7 @@ impl Layers {
             maintenance_rate: self.get("maintenance_rate", |s| if s == "0" { Some(0) } else { size(s) })?,
             parts_url: self.get("parts_url", |s| if s.is_empty() { Some(None) } else { S3Url::parse(s).map(Some) })?,
             part_cache_size: self.get("part_cache_size", |s| if s == "0" { Some(0) } else { size(s) })?,
+            part_grace_period: self.get("part_grace_period", duration)?,
             column_cache_size: self.get("column_cache_size", |s| match s {
                 "auto" => Some(None),
                 "0" => Some(Some(0)),
@@ -228,6 +245,7 @@ impl Layers {
             http_upload_max: self.get("http_upload_max", size)?,
             chart_font_dir: self.get("chart_font_dir", |s| Some(non_empty(s).map(PathBuf::from)))?,
             file_root: self.get("file_root", |s| Some(non_empty(s).map(PathBuf::from)))?,
+            file_root_shared: self.get("file_root_shared", boolean)?,
             outbound_allow: self.get("outbound_allow", |s| {
                 let range =
                     |text: &str| text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(IpNet::from));
@@ -288,18 +306,27 @@ impl Origin {
 fn expected(key: &str) -> Option<&'static str> {
     Some(match key {
         "pg_listen" | "http_listen" => "It takes an address and a port, such as 127.0.0.1:5433.",
+        "peer_listen" => "It takes an address and a port, such as 10.0.0.1:5434, or nothing.",
+        "peer_advertise" => "It takes a host and a port that other nodes can reach, such as db1:5434, or nothing.",
+        "join" => "It takes hosts and ports such as db1:5434, with commas between them.",
+        "cluster_tick" => "It takes a time from 10ms to 1s.",
         "tls_min_version" => "It takes 1.3 or 1.2.",
         "parts_url" => "It takes an URL such as s3://bucket/prefix, or nothing.",
         "s3_files" => "It takes URLs such as s3://bucket/prefix, with commas between them.",
         "part_cache_size" => "It takes a size such as 4GiB; 0 is none.",
+        "part_grace_period" => "It takes a time such as 15min.",
         "column_cache_size" => "It takes auto, or a size such as 1GiB; 0 is none.",
         "result_cache_size" => "It takes a size such as 16MiB; 0 is none.",
         "maintenance_rate" => "It takes a size such as 128MiB; 0 is no limit.",
         "s3_region" => "It takes a name such as us-east-1.",
         "s3_timeout" => "It takes a time such as 30s.",
-        "tls" | "trust_remote" | "unsafe_no_sync" | "s3_path_style" | "s3_allow_http" | "metrics_public_tenants" => {
-            "It takes true or false."
-        }
+        "tls"
+        | "trust_remote"
+        | "unsafe_no_sync"
+        | "s3_path_style"
+        | "s3_allow_http"
+        | "metrics_public_tenants"
+        | "file_root_shared" => "It takes true or false.",
         "max_connections" => "It takes a number from 1.",
         "threads" => "It takes a number; 0 is one for each core.",
         "memory_limit" => "It takes auto, or a size such as 4GiB, at least 64MiB.",
@@ -337,6 +364,14 @@ fn non_empty(s: &str) -> Option<&str> {
 /// `host:port`; a name is looked up.
 fn address(s: &str) -> Option<SocketAddr> {
     s.to_socket_addrs().ok()?.next()
+}
+
+/// `host:port` to dial. A name is looked up at each connection, because its node may not exist yet.
+fn peer_address(s: &str) -> Option<String> {
+    let is_name = |host: &str| !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
+    let (host, port) = s.rsplit_once(':')?;
+    let usable = s.parse::<SocketAddr>().map_or_else(|_| is_name(host), |address| !address.ip().is_unspecified());
+    (usable && port.parse::<u16>().ok()? != 0).then(|| s.to_owned())
 }
 
 fn boolean(s: &str) -> Option<bool> {

@@ -3,6 +3,7 @@
 // That a delivery is `Send` is proved through all futures of the query that draws its chart.
 #![recursion_limit = "256"]
 
+pub mod cli;
 pub mod node;
 
 pub mod config;
@@ -10,12 +11,14 @@ pub mod logging;
 
 mod allocator;
 pub mod authenticate;
+pub mod cluster;
 pub mod http;
 pub mod jobs;
 pub mod metrics;
 pub mod outbound;
 pub mod pg;
 mod secret_key;
+mod test_overrides;
 pub mod tls;
 
 pub mod demo;

@@ -2,8 +2,8 @@
 //!
 //! 1. both ports are bound, so that a start that cannot succeed fails before a long replay;
 //! 2. HTTP answers: `/health` 200, `/ready` 503;
-//! 3. storage opens: the lock on the directory, the log's replay, the background flush;
-//! 4. the database: memory, caches, functions, sessions;
+//! 3. a new node of a cluster joins; storage opens: the lock on the directory, the log's replay, the background flush;
+//! 4. the database: memory, caches, functions, sessions; in a cluster, replication;
 //! 5. what runs by itself begins, and what a crash has left of it;
 //! 6. PostgreSQL clients are let in, `/ready` turns 200, and one line on standard output says so.
 
@@ -13,9 +13,10 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_replication::Cluster;
 use sightline_sql::database::{Database, DatabaseOptions};
 use sightline_sql::files::S3Files;
-use sightline_storage::clock::SystemClock;
+use sightline_sql::watch::secret::SecretKey;
 use sightline_storage::engine::{Engine, Options};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::{TcpListener, TcpSocket};
@@ -25,7 +26,10 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use crate::authenticate::Door;
+use crate::cluster::relay::Relay;
+use crate::cluster::startup::Membership;
 use crate::config::{self, Config};
+use crate::http;
 use crate::http::caller::Open;
 use crate::http::health::Phase;
 use crate::http::router::{Shared, router};
@@ -34,8 +38,8 @@ use crate::jobs;
 use crate::logging;
 use crate::metrics;
 use crate::outbound::Outbound;
-use crate::pg::listen::{PgOptions, serve};
-use crate::tls;
+use crate::pg::listen::{PgOptions, serve_with};
+use crate::{secret_key, test_overrides, tls};
 
 /// The version this binary says it is.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -47,12 +51,16 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Connections the kernel queues for us while we are busy accepting: a pool of clients starts all at once.
 const BACKLOG: u32 = 1024;
 
+/// How long the ready line waits for the cluster. It is printed even without a majority.
+const CLUSTER_READY_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// A running node. Dropping it leaves its tasks running: call [`Node::stop`].
 pub struct Node {
     pub pg_address: SocketAddr,
     pub http_address: SocketAddr,
     pub database: Arc<Database>,
     engine: Arc<Engine>,
+    cluster: Option<(Arc<Cluster>, Arc<Relay>)>,
     shared: Arc<Shared>,
     jobs: Service,
     outbox: Service,
@@ -70,12 +78,18 @@ pub async fn run(config: Config) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let node = tokio::select! {
-        node = start(config) => node?,
+        node = Box::pin(start(config)) => node?,
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
-    say_ready(&node)?;
+    let announce = async {
+        let _ready = tokio::time::timeout(CLUSTER_READY_TIMEOUT, node.wait_for_cluster()).await;
+        say_ready(&node)?;
+        std::future::pending::<Result<()>>().await
+    };
     tokio::select! {
+        biased;
+        failed = announce => failed?,
         _ = terminate.recv() => info!("stopping: SIGTERM"),
         _ = interrupt.recv() => info!("stopping: SIGINT"),
     }
@@ -94,7 +108,8 @@ pub async fn start(config: Config) -> Result<Node> {
     warn_of(&config);
     let zones = sightline_types::zone::load_rules(config.timezone_dir.as_deref())?;
     info!(version = zones, "time zone rules");
-    let connections = allow_files(config.max_connections);
+    // In a cluster, each session may have a relayed connection beside it, which takes two files.
+    let connections = allow_files(config.max_connections, if config.peer_listen.is_some() { 3 } else { 1 });
     let pg_socket = bind(config.pg_listen, "pg_listen")?;
     let http_socket = bind(config.http_listen, "http_listen")?;
 
@@ -103,8 +118,8 @@ pub async fn start(config: Config) -> Result<Node> {
     let http_address = http_listener.local_addr()?;
     let http = Service::start(|stop| serve_http(http_listener, Arc::clone(&shared), stop));
 
-    let opened = open(&config, connections).await;
-    let (engine, database) = match opened {
+    let opened = Box::pin(open(&config, connections)).await;
+    let Opened { engine, database, key, membership } = match opened {
         Ok(opened) => opened,
         Err(e) => {
             http.stop("http").await;
@@ -113,8 +128,14 @@ pub async fn start(config: Config) -> Result<Node> {
     };
     shared.database.get_or_init(|| Arc::clone(&database));
 
-    let tls = match tls::acceptor(&config) {
-        Ok(tls) => tls,
+    let prepared = tls::acceptor(&config).and_then(|tls| {
+        let pg_listener = listen(pg_socket, "pg_listen")?;
+        let uploads = Uploads::new(&config.data_dir, config.http_upload_max)?;
+        let cluster = membership.map(|membership| membership.start(&database)).transpose()?;
+        Ok((tls, pg_listener, uploads, cluster))
+    });
+    let (tls, pg_listener, uploads, cluster) = match prepared {
+        Ok(prepared) => prepared,
         Err(e) => {
             http.stop("http").await;
             // What was opened is durable as it is; the error that the caller needs is the first.
@@ -122,10 +143,9 @@ pub async fn start(config: Config) -> Result<Node> {
             return Err(e);
         }
     };
-    let pg_listener = listen(pg_socket, "pg_listen")?;
     let pg_address = pg_listener.local_addr()?;
     // One count of wrong passwords for all listeners.
-    let door = Door::new(config.trust_remote)?;
+    let door = Door::with_key(config.trust_remote, &key);
     let options = PgOptions {
         door,
         tls,
@@ -134,10 +154,13 @@ pub async fn start(config: Config) -> Result<Node> {
         authentication_timeout: config.authentication_timeout,
         statements: Arc::clone(&shared.statements),
     };
-    let uploads = Uploads::new(&config.data_dir, config.http_upload_max)?;
+    let relay = cluster.as_ref().map(|(_, relay)| Arc::clone(relay));
+    if let Some(relay) = &relay {
+        http::relay::start(&shared, relay);
+    }
     shared.open.get_or_init(|| Open { door: options.door.clone(), defaults: options.defaults(), uploads });
     let (outbound, statements) = (Outbound::allowing(&config.outbound_allow), Arc::clone(&shared.statements));
-    if config.metrics_interval.is_some() {
+    if config.metrics_interval.is_some() && cluster.is_none() {
         // The first makes its table, which would fail a client's transaction that defines something just then.
         metrics::sample(&database, &statements).await;
     }
@@ -146,31 +169,47 @@ pub async fn start(config: Config) -> Result<Node> {
     let outbox = Service::start(|stop| jobs::outbox::serve(Arc::clone(&database), outbound.clone(), stop));
     let jobs = Service::start(|stop| jobs::serve(Arc::clone(&database), outbound, stop));
     let served = Arc::clone(&database);
-    let pg = Service::start(|stop| serve(pg_listener, served, stop, options));
+    let pg = Service::start(|stop| serve_with(pg_listener, served, stop, options, relay));
     shared.readiness.set(Phase::Serving);
     info!(%pg_address, %http_address, data_dir = %config.data_dir.display(), version = VERSION, "ready");
-    Ok(Node { pg_address, http_address, database, engine, shared, jobs, outbox, sampler, pg, http })
+    Ok(Node { pg_address, http_address, database, engine, cluster, shared, jobs, outbox, sampler, pg, http })
 }
 
 impl Node {
     /// Stops everything, last started first. Statements that run are cancelled, sessions end with 57P01; what was
-    /// acknowledged is durable already.
+    /// acknowledged is durable already. A node of a cluster first hands its groups over, while it still serves clients.
     ///
     /// # Errors
     /// From closing the files.
     pub async fn stop(self) -> Result<()> {
-        let Node { pg_address: _, http_address: _, database, engine, shared, jobs, outbox, sampler, pg, http } = self;
+        let Node { pg_address: _, http_address: _, database, engine, cluster, shared, jobs, outbox, sampler, pg, http } =
+            self;
         shared.readiness.set(Phase::Stopping);
+        if let Some((cluster, _)) = &cluster {
+            Box::pin(cluster.hand_over_all()).await;
+        }
         pg.stop("pg").await;
         jobs.stop("jobs").await;
         outbox.stop("outbox").await;
         sampler.stop("sampler").await;
-        database.settle_sequences();
+        match cluster {
+            Some((cluster, relay)) => {
+                relay.stop();
+                Box::pin(cluster.stop()).await;
+            }
+            None => database.settle_sequences(),
+        }
         drop(database);
         let closed = engine.close().await;
         http.stop("http").await;
         info!("stopped");
         closed
+    }
+
+    async fn wait_for_cluster(&self) {
+        while self.engine.agreement().is_some_and(|agreement| agreement.status().unready.is_some()) {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
     }
 
     /// The line that tells a person or a script where to connect.
@@ -210,10 +249,10 @@ const FILES_BESIDE: u64 = 600;
 
 /// Raises the limit of open files as far as the system allows, and answers how many connections fit below it: without a
 /// file descriptor left the log could not be written either.
-fn allow_files(connections: usize) -> usize {
+fn allow_files(connections: usize, files_each: u64) -> usize {
     let raised = rlimit::increase_nofile_limit(u64::MAX).or_else(|_| rlimit::Resource::NOFILE.get_soft());
     let Ok(files) = raised else { return connections };
-    let room = usize::try_from(files.saturating_sub(FILES_BESIDE)).unwrap_or(usize::MAX).max(1);
+    let room = usize::try_from(files.saturating_sub(FILES_BESIDE) / files_each).unwrap_or(usize::MAX).max(1);
     if room < connections {
         warn!(files, max_connections = room, "the limit of open files (ulimit -Hn) lowers max_connections");
     }
@@ -249,8 +288,9 @@ fn resolved(path: &Path) -> std::io::Result<PathBuf> {
     Ok(resolved)
 }
 
-async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, Arc<Database>)> {
-    let options = Options {
+/// The settings of storage.
+pub(crate) fn engine_options(config: &Config) -> Options {
+    Options {
         data_dir: config.data_dir.clone(),
         flush_bytes: config.flush_bytes,
         hot_bytes_max: config.hot_bytes_max,
@@ -258,17 +298,31 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
         memory_limit: config.memory_limit,
         parts: config.parts_url.clone().map(|url| (url, config.s3.clone())),
         part_cache_bytes: config.part_cache_size,
+        part_grace_period: config.part_grace_period,
         column_cache_bytes: config.column_cache_size,
         unsafe_no_sync: config.unsafe_no_sync,
-    };
+    }
+}
+
+/// A node that serves nobody yet.
+struct Opened {
+    engine: Arc<Engine>,
+    database: Arc<Database>,
+    key: [u8; 32],
+    membership: Option<Membership>,
+}
+
+async fn open(config: &Config, max_connections: usize) -> Result<Opened> {
     if let Some(folder) = &config.chart_font_dir {
         let unread = |e| {
             Error::new(SqlState::new("F0000"), format!("could not read chart_font_dir \"{}\": {e}", folder.display()))
         };
         sightline_sql::chart::add_fonts(folder).map_err(unread)?;
     }
-    let engine = Engine::open(options, Arc::new(SystemClock)).await?;
     check_file_root(config)?;
+    let membership = Membership::prepare(config).await?;
+    let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
+    let key = membership.as_ref().map_or_else(|| secret_key::read(config), |membership| Ok(membership.key))?;
     crate::allocator::start_purging(Arc::downgrade(&engine), config.memory_limit)?;
     let options = DatabaseOptions {
         threads: config.threads,
@@ -276,12 +330,14 @@ async fn open(config: &Config, max_connections: usize) -> Result<(Arc<Engine>, A
         result_cache_bytes: config.result_cache_size,
         version: VERSION.to_owned(),
         file_root: config.file_root.clone(),
-        secret_key: crate::secret_key::read(config)?,
+        secret_key: SecretKey::new(&key),
         s3_files: Arc::new(S3Files::new(config.s3_for_files(), config.s3_files.clone())),
     };
     let database = Database::new(Arc::clone(&engine), options)?;
-    database.drop_leftovers().await;
-    Ok((engine, database))
+    if membership.is_none() {
+        database.drop_leftovers().await;
+    }
+    Ok(Opened { engine, database, key, membership })
 }
 
 async fn serve_http(listener: TcpListener, shared: Arc<Shared>, stop: CancellationToken) -> Result<()> {
@@ -292,14 +348,14 @@ async fn serve_http(listener: TcpListener, shared: Arc<Shared>, stop: Cancellati
 }
 
 /// Takes the port without accepting anybody yet: until [`listen`] a client is refused, not left waiting.
-fn bind(address: SocketAddr, key: &'static str) -> Result<TcpSocket> {
+pub(crate) fn bind(address: SocketAddr, key: &'static str) -> Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
     socket.bind(address).map_err(|e| cannot_listen(address, key, e))?;
     Ok(socket)
 }
 
-fn listen(socket: TcpSocket, key: &'static str) -> Result<TcpListener> {
+pub(crate) fn listen(socket: TcpSocket, key: &'static str) -> Result<TcpListener> {
     let address = socket.local_addr()?;
     socket.listen(BACKLOG).map_err(|e| cannot_listen(address, key, e))
 }

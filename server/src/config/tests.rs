@@ -88,3 +88,15 @@ fn memory_total_of_meminfo() {
     assert_eq!(memory_total("MemTotal:       16384 kB\nMemFree: 1 kB\n"), Some(16384 * 1024));
     assert_eq!(memory_total("nothing"), None);
 }
+
+#[test]
+fn cluster_settings() {
+    let load = |key, value: &str| Config::load(None, [], &[(key, value.to_owned())]);
+    assert_eq!(load("join", "db1:5434, [::1]:2,10.0.0.1:3").unwrap().join, ["db1:5434", "[::1]:2", "10.0.0.1:3"]);
+    for address in ["db1", "db1:0", "db1:x", ":1", "0.0.0.0:1", "[::]:1", "http://db1:1"] {
+        for key in ["join", "peer_advertise"] {
+            assert!(load(key, address).unwrap_err().get_hint().is_some(), "{key} = {address}");
+        }
+    }
+    assert!(load("cluster_tick", "0").is_err() && load("cluster_tick", "2s").is_err());
+}

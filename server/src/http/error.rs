@@ -13,6 +13,10 @@ pub(super) fn refused(e: &Error) -> Response {
         let challenge = header::HeaderValue::from_static("Basic realm=\"sightline\", charset=\"UTF-8\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
     }
+    if matches!(e.code(), SqlState::CANNOT_CONNECT_NOW | SqlState::ADMIN_SHUTDOWN) {
+        response.headers_mut().insert(header::RETRY_AFTER, header::HeaderValue::from_static("1"));
+    }
+    response.extensions_mut().insert(e.code());
     response
 }
 

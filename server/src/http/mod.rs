@@ -4,6 +4,7 @@ pub mod caller;
 mod chart;
 mod error;
 pub mod health;
+pub(crate) mod relay;
 pub mod router;
 pub mod upload;
 

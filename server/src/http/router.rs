@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{ConnectInfo, Request, State};
@@ -9,11 +10,16 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use sightline_sql::database::Database;
+use sightline_storage::ids::META_GROUP;
 
 use super::caller::{Caller, Open};
-use super::health::{self, Readiness};
-use super::{chart, upload};
+use super::health::{self, Phase, Readiness};
+use super::{chart, relay, upload};
+use crate::cluster::relay::Relay;
 use crate::metrics::{self, Statements};
+
+/// How long a login to `/metrics` waits for the cluster. Without a majority the page still shows the node's totals.
+const METRICS_BARRIER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What endpoints read. HTTP answers before the database is open, so that a start can be watched.
 #[derive(Default)]
@@ -23,6 +29,8 @@ pub struct Shared {
     /// What the listeners count.
     pub statements: Arc<Statements>,
     pub open: OnceLock<Open>,
+    /// Set in a cluster, before `open`.
+    pub relay: OnceLock<Arc<Relay>>,
     /// The setting `metrics_public_tenants`.
     pub public_tenant_metrics: bool,
 }
@@ -32,19 +40,24 @@ impl Shared {
         let engine = self.database.get().map(|database| &database.engine);
         let writable = engine.is_none_or(|engine| engine.is_writable());
         let away = engine.and_then(|engine| engine.traffic()?.away);
-        health::ready(self.readiness.get(), writable, away)
+        let phase = self.readiness.get();
+        match engine.and_then(|engine| engine.agreement()?.status().unready) {
+            Some(reason) if phase == Phase::Serving => (StatusCode::SERVICE_UNAVAILABLE, format!("{reason}\n")),
+            _ => health::ready(phase, writable, away),
+        }
     }
 }
 
 /// The endpoints.
 pub fn router(shared: Arc<Shared>) -> Router {
+    let at_home = axum::middleware::from_fn_with_state(Arc::clone(&shared), relay::route);
     Router::new()
         .route("/health", get(async || health::health()))
         .route("/ready", get(async |State(shared): State<Arc<Shared>>| shared.ready()))
         .route("/metrics", get(serve_metrics))
-        .route("/api/v1/tables/{tenant}/{table}", axum::routing::put(upload::put))
-        .route("/charts/{tenant}/{file}", get(chart::get))
-        .route("/dashboards/{tenant}/{file}", get(chart::get))
+        .route("/api/v1/tables/{tenant}/{table}", axum::routing::put(upload::put).route_layer(at_home.clone()))
+        .route("/charts/{tenant}/{file}", get(chart::get).route_layer(at_home.clone()))
+        .route("/dashboards/{tenant}/{file}", get(chart::get).route_layer(at_home))
         .fallback(async || not_found())
         .method_not_allowed_fallback(async || {
             error(StatusCode::METHOD_NOT_ALLOWED, "the endpoint does not take this method")
@@ -64,11 +77,18 @@ async fn serve_metrics(State(shared): State<Arc<Shared>>, request: Request) -> R
 /// True while no superuser has a password, and afterwards for a superuser's login.
 async fn may_see_tenants(shared: &Shared, peer: Option<SocketAddr>, headers: &HeaderMap) -> bool {
     let Some(database) = shared.database.get() else { return false };
-    let meta = database.engine.meta();
-    let superusers = || meta.roles.values().filter(|role| role.superuser);
-    if superusers().all(|role| role.verifier.is_none()) {
+    if database.engine.meta().roles.values().all(|role| !role.superuser || role.verifier.is_none()) {
         return true;
     }
+    if !headers.contains_key(header::AUTHORIZATION) {
+        return false;
+    }
+    let barrier = tokio::time::timeout(METRICS_BARRIER_TIMEOUT, database.engine.barrier(&[META_GROUP]));
+    if !matches!(barrier.await, Ok(Ok(()))) {
+        return false;
+    }
+    let meta = database.engine.meta();
+    let superusers = || meta.roles.values().filter(|role| role.superuser);
     // No tenant has this name, so only server-wide roles are found.
     let Some(Ok(caller)) = peer.map(|peer| Caller::new(shared, peer, "\0", headers)) else { return false };
     caller.authenticate().await.is_ok_and(|user| superusers().any(|role| role.name == user && role.login))

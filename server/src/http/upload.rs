@@ -127,7 +127,8 @@ impl Request<'_> {
             return Err(Refusal::TooLarge(self.uploads.bytes_max));
         }
         let mut session = self.caller.session(user).await?;
-        let spooled = self.spool(body).await?;
+        let ended = session.end_token().clone();
+        let spooled = ended.run_until_cancelled(self.spool(body)).await.ok_or_else(|| session.end_error())??;
         let mut options = std::mem::take(&mut self.options).into_iter().collect::<Vec<_>>();
         if let Some(charset) = charset.filter(|_| !options.iter().any(|(key, _)| key == "encoding")) {
             options.push(("encoding".to_string(), charset));

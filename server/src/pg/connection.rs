@@ -20,15 +20,16 @@ use tracing::{Instrument, Span, debug, info};
 
 use super::error::{Severity, idle_timeout, notice, response, shutdown};
 use super::message::{Frontend, decode};
+use super::relay;
 use super::retry::Answered;
 use super::wire::{Broken, Reader, Writer, framed};
 use crate::logging;
 use crate::metrics::TenantStatements;
 
 /// How long a running statement may go on when the server stops.
-const STOP_GRACE: Duration = Duration::from_secs(5);
+pub(super) const STOP_GRACE: Duration = Duration::from_secs(5);
 /// How long a client has to read the last message it is sent.
-const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
+pub(super) const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Why the work on a message ended early.
 #[derive(Debug)]
@@ -75,8 +76,10 @@ pub(super) struct Link {
     pub secret: [u8; 32],
     /// The server stops.
     pub stop: CancellationToken,
-    /// Somebody ends the session, by `pg_terminate_backend`.
+    /// Somebody ends the session, by `pg_terminate_backend`, or its tenure closes.
     pub ended: CancellationToken,
+    /// The client is connected to another node.
+    pub relayed: bool,
 }
 
 impl Link {
@@ -154,6 +157,8 @@ pub(super) struct Connection {
     pub pipeline: bool,
     /// What its only statement has answered.
     pub answered: Option<Answered>,
+    /// The last statement to complete was a COMMIT.
+    pub after_commit: bool,
     /// It waits for the client after ReadyForQuery.
     idle: bool,
     /// The tag of the last statement of a query string, until their transaction is committed.
@@ -183,6 +188,7 @@ impl Connection {
             skip_to_sync: false,
             pipeline: false,
             answered: None,
+            after_commit: false,
             idle: false,
             held_tag: HeldTag::None,
             statement: 0,
@@ -197,8 +203,18 @@ impl Connection {
     /// Those of the socket.
     pub(super) async fn run(&mut self) -> io::Result<()> {
         match self.serve().await {
+            Ok(()) | Err(Stop::Left) if self.link.relayed => {
+                self.writer.buffer.clear();
+                self.writer.bare(relay::CLOSED);
+                self.writer.flush().await
+            }
             Ok(()) | Err(Stop::Left) => Ok(()),
             Err(Stop::Io(e)) => Err(e),
+            Err(Stop::Fatal(e)) if e.code() == SqlState::ADMIN_SHUTDOWN && self.link.ended.is_cancelled() => {
+                let e = self.session.end_error();
+                self.bid_farewell(&e).await;
+                Ok(())
+            }
             Err(Stop::Fatal(e) | Stop::Sql(e)) => {
                 self.bid_farewell(&e).await;
                 Ok(())
@@ -217,12 +233,15 @@ impl Connection {
     async fn serve(&mut self) -> Step<()> {
         loop {
             let next = match self.reader.arrived()? {
+                // Drivers report success only at ReadyForQuery, so an error in its place would hide a commit.
+                Some(sync @ (b'S', _)) if !self.pipeline || self.after_commit => Some(sync),
                 Some(_) if self.link.is_over() => return Err(Stop::Fatal(shutdown())),
                 Some(next) => Some(next),
                 None => self.next().await?,
             };
             self.idle = false;
             let Some((kind, body)) = next else { return Ok(()) };
+            self.session.note_input(self.reader.reads);
             if !self.handle(kind, body).await? {
                 return Ok(());
             }
@@ -319,7 +338,8 @@ impl Connection {
     /// Sends what a statement's error is; a transaction block has failed with it.
     pub(super) fn report(&mut self, e: &Error) -> Step<()> {
         if self.link.ended.is_cancelled() {
-            return Err(Stop::Fatal(shutdown()));
+            let unknown = e.code() == SqlState::TRANSACTION_RESOLUTION_UNKNOWN;
+            return Err(Stop::Fatal(if unknown { e.again() } else { shutdown() }));
         }
         self.counters.count_failed();
         info!(code = e.code().as_str(), "statement failed: {}", e.message());
@@ -349,7 +369,11 @@ impl Connection {
         self.session.rest();
         self.tell_notifications().await?;
         let status = self.session.transaction_status();
-        framed(&mut self.writer.buffer, b'Z', |out| out.push(status));
+        if self.link.relayed {
+            relay::write_ready(&mut self.writer.buffer, status, self.reader.consumed());
+        } else {
+            framed(&mut self.writer.buffer, b'Z', |out| out.push(status));
+        }
         self.idle = true;
         self.writer.flush().await
     }
@@ -358,6 +382,9 @@ impl Connection {
     pub(super) async fn bid_farewell(&mut self, e: &Error) {
         if let Err(e) = self.writer.message(&response(e, Severity::Fatal)) {
             return debug!("no farewell: {e}");
+        }
+        if self.link.relayed {
+            self.writer.bare(relay::TERMINATED);
         }
         match tokio::time::timeout(FAREWELL_TIMEOUT, self.writer.flush()).await {
             Ok(Ok(())) => {}

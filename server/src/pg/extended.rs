@@ -133,6 +133,7 @@ impl Connection {
     }
 
     async fn execute(&mut self, name: &str, max_rows: u32) -> Step<()> {
+        self.after_commit = false;
         let begins = self.session.portal(name)?.is_new();
         let alone = begins && !self.pipeline && self.session.transaction_status() == b'I';
         if alone && !self.reader.next_is(b'S') {

@@ -6,18 +6,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use sightline_replication::peer::PeerStream;
 use sightline_sql::database::Database;
+use sightline_storage::cluster::NodeId;
 use sightline_storage::error::Result;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use tracing::{Instrument, debug, warn};
+use tracing::{Instrument, debug, info, warn};
 
 use super::connection::Connection;
 use super::error::after_panic;
-use super::startup;
+use super::relay::{Login, SERVICE};
+use super::startup::{self, Client, Host};
 use crate::authenticate::Door;
+use crate::cluster::relay::Relay;
 use crate::logging;
 use crate::metrics::Statements;
 
@@ -64,15 +70,39 @@ pub async fn serve(
     stop: CancellationToken,
     options: PgOptions,
 ) -> Result<()> {
+    serve_with(listener, database, stop, options, None).await
+}
+
+/// As [`serve`]. With a relay it also passes clients to other nodes, and serves those that they pass here.
+pub(crate) async fn serve_with(
+    listener: TcpListener,
+    database: Arc<Database>,
+    stop: CancellationToken,
+    options: PgOptions,
+    relay: Option<Arc<Relay>>,
+) -> Result<()> {
+    let (sender, mut relayed) = mpsc::unbounded_channel();
+    if let Some(relay) = &relay {
+        relay.peers().serve_streams(SERVICE, Handle::current(), move |node, header, stream| {
+            // Once the listener has stopped the stream is closed, and its relay looks for another home.
+            drop(Login::decode(&header).map(|login| sender.send((node, login, stream))));
+            std::future::ready(()).boxed()
+        });
+    }
+    let host = Host { database, options, relay };
     let mut tasks = JoinSet::new();
     loop {
         tokio::select! {
             () = stop.cancelled() => break,
             Some(_) = tasks.join_next(), if !tasks.is_empty() => {}
+            Some((node, login, stream)) = relayed.recv() => {
+                let span = logging::connection_span(login.peer);
+                tasks.spawn(serve_relayed(node, login, stream, host.clone(), stop.child_token()).instrument(span));
+            }
             accepted = listener.accept() => match accepted {
                 Ok((socket, peer)) => {
                     // A token of its own: who waits for one takes its lock.
-                    let client = serve_client(socket, peer, database.clone(), stop.child_token(), options.clone());
+                    let client = serve_client(socket, peer, host.clone(), stop.child_token());
                     tasks.spawn(client.instrument(logging::connection_span(peer)));
                 }
                 Err(e) => {
@@ -82,7 +112,7 @@ pub async fn serve(
             },
         }
     }
-    drop(listener);
+    drop((listener, relayed));
     let all = async { while tasks.join_next().await.is_some() {} };
     if tokio::time::timeout(STOP_TIMEOUT, all).await.is_err() {
         warn!(connections = tasks.len(), "connections did not end in time and are closed");
@@ -92,13 +122,7 @@ pub async fn serve(
 }
 
 /// One connection from its first byte to its last.
-async fn serve_client(
-    socket: TcpStream,
-    peer: SocketAddr,
-    database: Arc<Database>,
-    stop: CancellationToken,
-    options: PgOptions,
-) {
+async fn serve_client(socket: TcpStream, peer: SocketAddr, host: Host, stop: CancellationToken) {
     if let Err(e) = socket.set_nodelay(true) {
         debug!("cannot set TCP_NODELAY: {e}");
     }
@@ -106,17 +130,40 @@ async fn serve_client(
     if let Err(e) = socket2::SockRef::from(&socket).set_keepalive(true) {
         debug!("cannot set SO_KEEPALIVE: {e}");
     }
-    let login = startup::log_in(socket, peer, database, stop.clone(), &options);
-    let connection = tokio::select! {
-        () = stop.cancelled() => return,
-        done = tokio::time::timeout(options.authentication_timeout, login) => match done {
-            Ok(Ok(Some(connection))) => connection,
-            Ok(Ok(None)) => return,
-            Ok(Err(e)) => return debug!("login failed: {e}"),
-            Err(_) => return debug!("login took too long"),
-        },
-    };
-    run(Box::new(connection)).await;
+    let login = Box::pin(startup::log_in(socket, peer, &host, stop.clone()));
+    match wait_for_login(login, &host, &stop).await {
+        Some(Client::Local(connection)) => run(connection).await,
+        Some(Client::Relayed(tunnel, reader, writer)) => Box::pin(tunnel.run(reader, writer, stop)).await,
+        None => {}
+    }
+}
+
+/// One connection that another node relays here.
+async fn serve_relayed(node: NodeId, login: Login, stream: PeerStream, host: Host, stop: CancellationToken) {
+    let Some(relay) = &host.relay else { return };
+    let login = Box::pin(startup::log_in_relayed(stream, login, &host, relay, stop.clone()));
+    let Some(Client::Local(connection)) = wait_for_login(login, &host, &stop).await else { return };
+    let pid = connection.link.pid;
+    let mut running = Box::pin(run(connection));
+    // A node that is cut off closes no socket, so its sessions would keep their locks.
+    if relay.silence_token(node).run_until_cancelled(&mut running).await.is_none() {
+        info!(%node, "ending a session, because the node that relays it is silent");
+        host.database.terminate_backend(pid);
+        running.await;
+    }
+}
+
+async fn wait_for_login(
+    login: impl Future<Output = std::io::Result<Option<Client>>>,
+    host: &Host,
+    stop: &CancellationToken,
+) -> Option<Client> {
+    match stop.run_until_cancelled(tokio::time::timeout(host.options.authentication_timeout, login)).await? {
+        Ok(Ok(client)) => return client,
+        Ok(Err(e)) => debug!("login failed: {e}"),
+        Err(_) => debug!("login took too long"),
+    }
+    None
 }
 
 /// Runs a logged-in connection; a panic ends it alone.

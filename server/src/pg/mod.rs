@@ -7,6 +7,8 @@
 //! 5. [`rows`] and [`copy`] stream data through a buffer of 64 KiB: a slow client stops the query, not fill memory.
 //! 6. [`error`] says what went wrong.
 //!
+//! In a cluster, [`relay`] carries a connection to the node that leads its database.
+//!
 //! A statement is never dropped half way: when the client leaves or the server stops, it is cancelled and awaited.
 
 pub mod listen;
@@ -20,6 +22,7 @@ mod fuzzed;
 mod message;
 mod portal;
 mod query;
+mod relay;
 mod retry;
 mod rows;
 mod sasl;

@@ -101,6 +101,7 @@ impl Connection {
     /// CommandComplete.
     pub(super) fn complete(&mut self, tag: String) -> Step<()> {
         self.session.count_statement(&tag);
+        self.after_commit = tag == "COMMIT";
         if matches!(tag.as_str(), "DEALLOCATE ALL" | "DISCARD ALL") {
             self.empty_statements.clear();
         }

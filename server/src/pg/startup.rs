@@ -1,5 +1,5 @@
 //! From the first byte to ReadyForQuery: encrypts, asks for the password, negotiates the protocol's version, cancels a statement of
-//! another connection, or opens a session.
+//! another connection, or opens a session, here or at the home of its database.
 
 use std::io;
 use std::net::SocketAddr;
@@ -10,6 +10,7 @@ use pgwire::messages::ProtocolVersion;
 use pgwire::messages::startup::{
     Authentication, BackendKeyData, GssEncRequest, ParameterStatus, SecretKey, SslRequest,
 };
+use sightline_replication::peer::PeerStream;
 use sightline_sql::database::Database;
 use sightline_sql::parser::cut_name;
 use sightline_sql::session::{Session, Startup};
@@ -22,14 +23,39 @@ use tracing::{debug, info};
 use super::connection::{Connection, Link};
 use super::error::{Severity, response};
 use super::listen::PgOptions;
+use super::relay::{self, Attempt, Login, Tunnel};
 use super::sasl;
 use super::startup_packet::{ENCRYPTION_REQUESTS_MAX, first_packet, negotiate, options, parse};
 use super::wire::{Reader, Writer};
 use crate::authenticate::{Demand, wrong_password};
+use crate::cluster::relay::{Relay, Route};
 use crate::logging;
 
 /// The code of CancelRequest, which stands where a version would.
 const CANCEL_REQUEST: i32 = 80_877_102;
+
+/// What a listener's connections share.
+#[derive(Clone)]
+pub(super) struct Host {
+    pub database: Arc<Database>,
+    pub options: PgOptions,
+    /// None without peers.
+    pub relay: Option<Arc<Relay>>,
+}
+
+/// A client that has logged in.
+pub(super) enum Client {
+    Local(Box<Connection>),
+    Relayed(Box<Tunnel>, Reader, Writer),
+}
+
+/// Where a login has led.
+enum Admitted {
+    Session(Box<Session>, ProtocolVersion),
+    Tunnel(Box<Tunnel>),
+    /// The home has refused it.
+    Nowhere,
+}
 
 /// Reads until login succeeds; none if there is nothing to serve.
 ///
@@ -38,39 +64,85 @@ const CANCEL_REQUEST: i32 = 80_877_102;
 pub(super) async fn log_in(
     socket: TcpStream,
     peer: SocketAddr,
-    database: Arc<Database>,
+    host: &Host,
     stop: CancellationToken,
-    options: &PgOptions,
-) -> io::Result<Option<Connection>> {
-    let Some((mut reader, mut writer)) = encrypted(socket, options).await? else { return Ok(None) };
+) -> io::Result<Option<Client>> {
+    let Some((mut reader, mut writer)) = encrypted(socket, &host.options).await? else { return Ok(None) };
     let Some(packet) = first_packet(&mut reader, &mut writer).await? else { return Ok(None) };
     if (&packet[..4]).get_i32() == CANCEL_REQUEST {
         if packet.len() > 8 {
-            database.cancel((&packet[4..8]).get_i32(), &packet[8..]);
+            cancel(host, (&packet[4..8]).get_i32(), &packet[8..]).await;
         }
         return Ok(None);
     }
-    match open(&mut reader, &mut writer, packet, peer, &database, options).await {
-        Ok((session, version)) => {
+    let login = Login { peer, authenticated: false, packet };
+    let admitted = Box::pin(admit(&mut reader, &mut writer, login, host)).await;
+    finish(reader, writer, admitted, host, stop, false).await
+}
+
+/// Logs in a client that another node relays.
+///
+/// # Errors
+/// Those of the socket.
+pub(super) async fn log_in_relayed(
+    stream: PeerStream,
+    mut login: Login,
+    host: &Host,
+    relay: &Relay,
+    stop: CancellationToken,
+) -> io::Result<Option<Client>> {
+    let (read, write) = tokio::io::split(stream);
+    let (mut reader, mut writer) = (Reader::new(read, &[]), Writer::new(write));
+    let admitting = async {
+        let (startup, version) = read_packet(&mut writer, &login, host)?;
+        // The relay has negotiated the version.
+        writer.buffer.clear();
+        relay.admit(&startup.database).await?;
+        open(&mut reader, &mut writer, &mut login, host, startup, version).await
+    };
+    let admitted = Box::pin(admitting).await;
+    finish(reader, writer, admitted, host, stop, true).await
+}
+
+async fn cancel(host: &Host, pid: i32, secret: &[u8]) {
+    match host.relay.as_ref().zip(host.database.node_of_pid(pid)) {
+        Some((relay, node)) => relay.forward_cancel(node, pid, secret).await,
+        None => host.database.cancel(pid, secret),
+    }
+}
+
+/// Sends the result of a login.
+async fn finish(
+    reader: Reader,
+    mut writer: Writer,
+    admitted: Result<Admitted>,
+    host: &Host,
+    stop: CancellationToken,
+    relayed: bool,
+) -> io::Result<Option<Client>> {
+    match admitted {
+        Ok(Admitted::Session(session, version)) => {
             let (pid, secret) = session.cancel_key();
             logging::record_connection(pid);
             info!(role = session.identity().role_name, tenant = session.identity().tenant_name, "logged in");
             greet(&mut writer, &session, version)?;
-            let counters = options.statements.of(session.identity().tenant);
+            let counters = host.options.statements.of(session.identity().tenant);
             let ended = session.end_token().clone();
             writer.ended = ended.clone();
-            let link = Link { database, pid, secret, stop, ended };
-            let mut connection = Connection::new(reader, writer, session, link, counters);
+            let link = Link { database: Arc::clone(&host.database), pid, secret, stop, ended, relayed };
+            let mut connection = Box::new(Connection::new(reader, writer, *session, link, counters));
             connection.ready().await?;
-            Ok(Some(connection))
+            return Ok(Some(Client::Local(connection)));
         }
+        Ok(Admitted::Tunnel(tunnel)) => return Ok(Some(Client::Relayed(tunnel, reader, writer))),
+        Ok(Admitted::Nowhere) => {}
         Err(e) => {
             debug!(code = e.code().as_str(), "refused: {}", e.message());
             writer.message(&response(&e, Severity::Fatal))?;
-            writer.flush().await?;
-            Ok(None)
         }
     }
+    writer.flush().await?;
+    Ok(None)
 }
 
 /// Gives the client the encryption that it asks for, if we have it; none if it left.
@@ -101,24 +173,51 @@ async fn encrypted(mut socket: TcpStream, options: &PgOptions) -> io::Result<Opt
     Ok(None)
 }
 
-/// Opens the session that the packet asks for.
+/// Parses the startup packet and negotiates the version.
+fn read_packet(writer: &mut Writer, login: &Login, host: &Host) -> Result<(Startup, ProtocolVersion)> {
+    let hello = parse(&login.packet)?;
+    let version = negotiate(writer, &hello)?;
+    let mut startup = session_startup(hello.parameters, login.peer)?;
+    startup.defaults.extend(host.options.defaults());
+    Ok((startup, version))
+}
+
+/// Opens the session that the packet asks for, at the home of its database.
+async fn admit(reader: &mut Reader, writer: &mut Writer, mut login: Login, host: &Host) -> Result<Admitted> {
+    let (startup, version) = read_packet(writer, &login, host)?;
+    let Some(relay) = &host.relay else { return open(reader, writer, &mut login, host, startup, version).await };
+    let mut search = relay.search(&startup.database);
+    loop {
+        match search.next().await? {
+            Route::Local => match open(reader, writer, &mut login, host, startup.clone(), version).await {
+                Err(e) if matches!(e.code(), SqlState::CANNOT_CONNECT_NOW | SqlState::ADMIN_SHUTDOWN) => {}
+                opened => return opened,
+            },
+            Route::Remote(home) => match relay::log_in(relay, home, &mut login, reader, writer).await? {
+                Attempt::Accepted(tunnel) => return Ok(Admitted::Tunnel(tunnel)),
+                Attempt::Refused => return Ok(Admitted::Nowhere),
+                Attempt::Retry => {}
+            },
+        }
+    }
+}
+
+/// Opens a session on this node.
 async fn open(
     reader: &mut Reader,
     writer: &mut Writer,
-    packet: Bytes,
-    peer: SocketAddr,
-    database: &Arc<Database>,
-    options: &PgOptions,
-) -> Result<(Session, ProtocolVersion)> {
-    let hello = parse(&packet)?;
-    let version = negotiate(writer, &hello)?;
-    let mut startup = session_startup(hello.parameters, peer)?;
-    startup.defaults.extend(options.defaults());
-    authenticate(reader, writer, peer, database, options, &startup).await?;
-    Ok((database.connect(startup).await?, version))
+    login: &mut Login,
+    host: &Host,
+    startup: Startup,
+    version: ProtocolVersion,
+) -> Result<Admitted> {
+    if !login.authenticated {
+        login.authenticated = authenticate(reader, writer, login.peer, &host.database, &host.options, &startup).await?;
+    }
+    Ok(Admitted::Session(Box::new(host.database.connect(startup).await?), version))
 }
 
-/// Returns if the client is who it says it is.
+/// Checks that the client is who it says it is. Returns whether it proved a password, and was not just trusted.
 async fn authenticate(
     reader: &mut Reader,
     writer: &mut Writer,
@@ -126,15 +225,15 @@ async fn authenticate(
     database: &Database,
     options: &PgOptions,
     startup: &Startup,
-) -> Result<()> {
+) -> Result<bool> {
     let (door, user) = (&options.door, &startup.user);
     let credential = database.credential(startup)?;
     let Demand::Password { verifier, hopeless } = door.demand(peer, user, &startup.database, credential)? else {
-        return Ok(());
+        return Ok(false);
     };
     if sasl::prove(reader, writer, &verifier, hopeless).await? {
         door.succeeded(peer);
-        return Ok(());
+        return Ok(true);
     }
     info!(user, %peer, hopeless, "password authentication failed");
     door.failed(peer).await;

@@ -48,12 +48,16 @@ pub(super) struct Reader {
     room: usize,
     /// The most that a read asked for since the buffer was made.
     largest: usize,
+    /// How many reads have returned bytes.
+    pub reads: u64,
+    received: u64,
 }
 
 impl Reader {
     /// Reads from a socket, encrypted or not, of which `first` was read before.
     pub(super) fn new(socket: impl AsyncRead + Send + Unpin + 'static, first: &[u8]) -> Reader {
-        Reader { socket: Box::new(socket), buffer: BytesMut::from(first), room: READ_BYTES_MIN, largest: 0 }
+        let (buffer, received) = (BytesMut::from(first), first.len() as u64);
+        Reader { socket: Box::new(socket), buffer, room: READ_BYTES_MIN, largest: 0, reads: 0, received }
     }
 
     /// Waits for more bytes; false at the end. Safe to drop at any time.
@@ -68,7 +72,29 @@ impl Reader {
         let free = self.buffer.capacity() - self.buffer.len();
         let read = self.socket.read_buf(&mut self.buffer).await?;
         self.room = if read == free { (2 * free).min(READ_BYTES_MAX) } else { READ_BYTES_MIN.max(self.room / 2) };
+        self.reads += u64::from(read > 0);
+        self.received += read as u64;
         Ok(read > 0)
+    }
+
+    /// Waits for more bytes; false at the end or after an error. Safe to drop at any time.
+    pub(super) async fn receive(&mut self) -> bool {
+        matches!(self.fill(0).await, Ok(true))
+    }
+
+    /// The bytes that have arrived and are not consumed.
+    pub(super) fn pending(&self) -> &[u8] {
+        &self.buffer
+    }
+
+    /// Consumes the first of the [`pending`](Reader::pending) bytes.
+    pub(super) fn consume(&mut self, bytes: usize) {
+        self.buffer.advance(bytes);
+    }
+
+    /// How many bytes have been consumed in all.
+    pub(super) fn consumed(&self) -> u64 {
+        self.received - self.buffer.len() as u64
     }
 
     /// The next message's kind and body, or none when the client has left. Safe to drop at any time.
@@ -170,7 +196,7 @@ impl Reader {
             if self.buffer.len() >= AHEAD_BYTES {
                 std::future::pending::<()>().await;
             }
-            if !matches!(self.fill(0).await, Ok(true)) {
+            if !self.receive().await {
                 return;
             }
         }

@@ -3,6 +3,7 @@
 //! A libtest-mimic binary, so that each script is a test of its own name. A test that needs a server process starts this
 //! binary again as `it --serve DIR` ([`server`]): DataFusion is linked once. `SIGHTLINE_TEST_SIZE=soak` makes rounds and
 //! sizes large. `it --clients [DRIVER…]` prints the table of drivers (`./dev clients`). Run some by name: `./dev it slt::wire`, or scripts by path: `./dev slt tests/slt/types/date.slt`.
+//! `it --sightline ARG…` runs the command line of `sightline`.
 
 mod activity;
 mod advisory;
@@ -60,17 +61,28 @@ use libtest_mimic::{Arguments, Trial};
 
 use self::harness::{driver, proxy, seaweedfs, server, support};
 
-/// Trials that take most of a minute or start a browser: they run in `./dev soak`, or when they are named.
-const LONG: [&str; 6] = [
+/// Trials that take long or start a browser: they run in `./dev soak`, or when they are named.
+const LONG: [&str; 14] = [
+    "alerts::real_receivers",
     "bad_input::clients_that_do_not_log_in",
     "budget::of_the_server_with_wide_rows",
+    "changes::death_at_failpoints",
     "charts::pages",
     "charts::pictures",
+    "clients::like_postgresql::asyncpg",
+    "clients::like_postgresql::node-postgres",
+    "clients::like_postgresql::postgres.js",
+    "clients::like_postgresql::psycopg2",
+    "object_storage::away_and_back",
     "object_storage::faults_on_the_way",
+    "object_storage::files_in_buckets",
     "read_files::bombs_and_long_lines",
 ];
 
 fn main() -> ExitCode {
+    if std::env::args_os().nth(1).is_some_and(|first| first == "--sightline") {
+        return sightline_server::cli::run(std::env::args_os().skip(2));
+    }
     let mut arguments: Vec<String> = std::env::args().collect();
     if let Some(at) = arguments.iter().position(|a| a == "--serve") {
         return server::serve(arguments.get(at + 1).map(String::as_str));
@@ -86,7 +98,10 @@ fn main() -> ExitCode {
             *argument = script.to_string();
         }
     }
-    let conclusion = libtest_mimic::run(&Arguments::from_iter(arguments), trials());
+    let mut arguments = Arguments::from_iter(arguments);
+    // Many trials mostly wait for a timer or a process, which would leave a core idle.
+    arguments.test_threads.get_or_insert(std::thread::available_parallelism().map_or(2, usize::from) + 1);
+    let conclusion = libtest_mimic::run(&arguments, trials());
     server::stop_shared();
     support::print_slowest();
     conclusion.exit_code()

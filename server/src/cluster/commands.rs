@@ -1,0 +1,60 @@
+//! `sightline cluster init` and `sightline cluster alone`, which work on the directory of a stopped node. Each returns its report.
+
+use std::fmt::Write;
+
+use sightline_storage::cluster::{self, Identity};
+use sightline_storage::engine::Engine;
+use sightline_storage::error::Result;
+
+use crate::config::Config;
+use crate::node::engine_options;
+use crate::{secret_key, test_overrides};
+
+/// Makes a new or existing directory the first node of a cluster.
+pub(crate) async fn initialize(config: &Config) -> Result<String> {
+    let key_file = secret_key::path(config);
+    if Identity::read(&config.data_dir)?.is_some() {
+        secret_key::read_shared(config)?;
+    } else if config.secret_key_file.is_some() || key_file.exists() {
+        secret_key::read(config)?;
+    } else {
+        // The key comes first, because a cluster's directory never creates one. Opening checks and locks the directory.
+        let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
+        let created = secret_key::read(config);
+        engine.close().await?;
+        created?;
+    }
+    let identity = cluster::initialize(engine_options(config), test_overrides::clock()).await?;
+    let (directory, key_file) = (config.data_dir.display(), key_file.display());
+    Ok(format!(
+        "\
+\"{directory}\" is now node {} of cluster {}.
+
+Start it:
+  sightline serve --data-dir {directory} --peer-listen THIS_HOST:5434
+
+To add a node, copy {key_file} into its empty data directory as secret.key, and start it:
+  sightline serve --data-dir DIR --peer-listen ITS_HOST:5434 --join THIS_HOST:5434
+
+A cluster needs three nodes to survive the loss of one.
+",
+        identity.node, identity.cluster
+    ))
+}
+
+/// Makes this node the only member, after the majority is lost for good.
+pub(crate) async fn recover_alone(config: &Config) -> Result<String> {
+    let removed = cluster::recover_alone(engine_options(config), test_overrides::clock()).await?;
+    let mut report = format!("\"{}\" is now the only node of its cluster.\n", config.data_dir.display());
+    for node in removed {
+        writeln!(report, "Removed node {} at {}.", node.id, node.address).expect("a String accepts any text");
+    }
+    report.push_str(
+        "
+WARNING: commits may be lost, even acknowledged ones. Whatever had not reached this node is gone.
+
+Start this node as before. Never start a removed node from its old data directory: empty it, and use --join.
+",
+    );
+    Ok(report)
+}

@@ -1,0 +1,104 @@
+//! How a node of a cluster starts: it checks that settings and directory agree, joins if it is new, and starts replication.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use sightline_replication::{Cluster, JoinOptions, Options};
+use sightline_sql::database::Database;
+use sightline_storage::cluster::Identity;
+use sightline_storage::error::{Error, Result, SqlState};
+use tokio::net::TcpSocket;
+
+use super::relay::Relay;
+use super::{services, tenure};
+use crate::config::Config;
+use crate::node::{VERSION, bind, listen};
+use crate::{secret_key, test_overrides};
+
+/// A node that has its id and its peer port, and does not replicate yet.
+pub(crate) struct Membership {
+    pub key: [u8; 32],
+    socket: TcpSocket,
+    address: String,
+    parts_url: String,
+    tick: Duration,
+}
+
+impl Membership {
+    /// Joins the cluster if the directory is new; none for a node without peers.
+    ///
+    /// # Errors
+    /// F0000 if the settings do not fit the directory; the cluster's refusal of a join.
+    pub(crate) async fn prepare(config: &Config) -> Result<Option<Membership>> {
+        check_settings(config, Identity::read(&config.data_dir)?.as_ref())?;
+        let Some(peer_listen) = config.peer_listen else { return Ok(None) };
+        let key = secret_key::read_shared(config)?;
+        let socket = bind(peer_listen, "peer_listen")?;
+        let address = config.peer_advertise.clone().unwrap_or(socket.local_addr()?.to_string());
+        let parts_url = config.parts_url.as_ref().map(ToString::to_string).unwrap_or_default();
+        if !config.join.is_empty() {
+            let options = JoinOptions {
+                key,
+                seeds: config.join.clone(),
+                address: address.clone(),
+                parts_url: parts_url.clone(),
+                version: VERSION.to_owned(),
+                level: test_overrides::level(),
+            };
+            Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await?;
+        }
+        Ok(Some(Membership { key, socket, address, parts_url, tick: config.cluster_tick }))
+    }
+
+    /// Starts replication and the services for peers.
+    ///
+    /// # Errors
+    /// 58030 if the peer port cannot be used; those of [`Cluster::new`].
+    pub(crate) fn start(self, database: &Arc<Database>) -> Result<(Arc<Cluster>, Arc<Relay>)> {
+        let Membership { key, socket, address, parts_url, tick } = self;
+        let listener = listen(socket, "peer_listen")?.into_std()?;
+        let (version, level) = (VERSION.to_owned(), test_overrides::level());
+        let options = Options { key, listener, address, parts_url, version, level, tick };
+        let cluster = Cluster::new(Arc::clone(&database.engine), options)?;
+        services::register(cluster.peers(), database);
+        let relay = Relay::start(database, cluster.peers());
+        cluster.start(Arc::new(tenure::Hooks::new(Arc::clone(database))));
+        Ok((cluster, relay))
+    }
+}
+
+fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
+    let refuse = |message: &str, hint: &str| Err(Error::new(SqlState::new("F0000"), message).hint(hint));
+    let directory = config.data_dir.display();
+    let Some(peer_listen) = config.peer_listen else {
+        let hint = "Name the address on which this node accepts its peers, such as --peer-listen 10.0.0.1:5434.";
+        return match identity {
+            Some(_) => refuse(
+                &format!("data directory \"{directory}\" belongs to a cluster, but peer_listen is not set"),
+                hint,
+            ),
+            None if !config.join.is_empty() => refuse("join needs peer_listen", hint),
+            None if config.peer_advertise.is_some() => refuse("peer_advertise needs peer_listen", hint),
+            None => Ok(()),
+        };
+    };
+    if config.join.is_empty() && !identity.is_some_and(Identity::has_joined) {
+        return refuse(
+            &format!("peer_listen is set, but data directory \"{directory}\" is in no cluster"),
+            "Run `sightline cluster init` to start a cluster with it, or name a node of a cluster with --join.",
+        );
+    }
+    if peer_listen.ip().is_unspecified() && config.peer_advertise.is_none() {
+        return refuse(
+            &format!("peer_listen is the wildcard address {peer_listen}, but peer_advertise is not set"),
+            "Name the address at which other nodes reach this one with --peer-advertise.",
+        );
+    }
+    if config.file_root.is_some() && !config.file_root_shared {
+        return refuse(
+            "file_root cannot be used in a cluster unless file_root_shared is true",
+            "A statement may run on any node. Mount the same folder on all nodes and set file_root_shared, or use s3_files.",
+        );
+    }
+    Ok(())
+}

@@ -1,0 +1,254 @@
+//! Carries a request for a tenant to its home. Each request has a stream of its own, so keep-alive needs no care.
+//!
+//! The home asks for the body only when its endpoint reads it. Until then the request can be repeated at another home, and a
+//! client that waits for `100 Continue` uploads nothing before it is authenticated.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use axum::body::Body;
+use axum::extract::{ConnectInfo, RawPathParams, Request, State};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::middleware::Next;
+use axum::response::Response;
+use axum::{RequestExt, Router, ServiceExt};
+use bytes::Bytes;
+use futures::{FutureExt, StreamExt};
+use serde::{Deserialize, Serialize};
+use sightline_replication::peer::{PeerStream, read_frame, write_frame};
+use sightline_storage::error::{Error, Result, SqlState};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
+use tracing::debug;
+
+use super::error::{answer, refused};
+use super::router::{Shared, router};
+use crate::cluster::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, Route, home_lost, response_lost};
+
+const SERVICE: &str = "http";
+/// The largest frame of a request's body. An empty one ends it.
+const CHUNK_BYTES: usize = 256 << 10;
+/// The largest response: endpoints build theirs in memory.
+const RESPONSE_BYTES_MAX: usize = 256 << 20;
+
+type Headers = Vec<(String, Vec<u8>)>;
+
+/// The header of the stream.
+#[derive(Serialize, Deserialize)]
+struct RequestHead {
+    /// The client's address, by which the home decides on trust.
+    peer: SocketAddr,
+    method: String,
+    uri: String,
+    headers: Headers,
+}
+
+/// A frame from the home.
+#[derive(Serialize, Deserialize)]
+enum Reply {
+    SendBody,
+    /// This node is not the home, and has not read the body.
+    NotHome,
+    /// The next frame is the body.
+    Response {
+        status: u16,
+        headers: Headers,
+    },
+}
+
+/// Marks a request that has been relayed already.
+#[derive(Clone)]
+struct Relayed;
+
+/// Relays requests from now on, and serves those of other nodes.
+pub(crate) fn start(shared: &Arc<Shared>, relay: &Arc<Relay>) {
+    shared.relay.get_or_init(|| Arc::clone(relay));
+    let (endpoints, watcher) = (router(Arc::clone(shared)), Arc::clone(relay));
+    relay.peers().serve_streams(SERVICE, Handle::current(), move |node, header, stream| {
+        let serving = serve(endpoints.clone(), header, stream, watcher.silence_token(node));
+        serving.map(move |served| served.unwrap_or_else(|e| debug!(%node, "a relayed request failed: {e}"))).boxed()
+    });
+}
+
+/// The middleware of routes with `{tenant}`: runs the endpoint at the tenant's home, after the barrier of a login.
+pub(super) async fn route(State(shared): State<Arc<Shared>>, mut request: Request, next: Next) -> Response {
+    let Some(relay) = shared.relay.get() else { return next.run(request).await };
+    let parameters = request.extract_parts::<RawPathParams>().await.ok();
+    let tenant = parameters.iter().flatten().find(|(name, _)| *name == "tenant").map(|(_, tenant)| tenant.to_owned());
+    let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
+    // The endpoint rejects such a request.
+    let Some((tenant, peer)) = tenant.zip(peer) else { return next.run(request).await };
+    let routed = async {
+        if request.extensions().get::<Relayed>().is_some() {
+            relay.admit(&tenant).await?;
+            return Ok(next.run(request).await);
+        }
+        let mut search = relay.search(&tenant);
+        loop {
+            let Route::Remote(home) = search.next().await? else { return Ok(next.run(request).await) };
+            if let Some(response) = forward(relay, &home, peer, &mut request).await? {
+                return Ok(response);
+            }
+        }
+    };
+    Box::pin(routed).await.unwrap_or_else(|e: Error| refused(&e))
+}
+
+/// Returns the home's response; none if the request can be repeated elsewhere.
+async fn forward(
+    relay: &Relay,
+    home: &RemoteHome,
+    peer: SocketAddr,
+    request: &mut Request,
+) -> Result<Option<Response>> {
+    let _slot = relay.take_slot()?;
+    let (method, uri) = (request.method().to_string(), request.uri().to_string());
+    let head = RequestHead { peer, method, uri, headers: encode_headers(request.headers()) };
+    let Some(stream) = relay.open(home, SERVICE, to_json(&head)).await else { return Ok(None) };
+    let (mut from_home, mut to_home) = tokio::io::split(stream);
+    let (mut body_taken, body_sent) = (false, AtomicBool::new(false));
+    let exchange = async {
+        let reply = read_reply(&mut from_home).await?;
+        if !matches!(reply, Reply::SendBody) {
+            return read_response(&mut from_home, reply).await;
+        }
+        body_taken = true;
+        let body = std::mem::take(request.body_mut());
+        // The home may respond before the end of the body, for example that it is too large.
+        let response = async {
+            let reply = read_reply(&mut from_home).await?;
+            read_response(&mut from_home, reply).await
+        };
+        tokio::select! {
+            response = response => response,
+            broken = send_body(&mut to_home, body, &body_sent) => {
+                Some(answer(StatusCode::BAD_REQUEST, "08006", &format!("the body broke off: {broken}"), None))
+            }
+        }
+    };
+    let given_up = async {
+        relay.wait_for_loss(home).await;
+        tokio::time::sleep(LAST_RESPONSE_TIMEOUT).await;
+    };
+    let response = tokio::select! {
+        biased;
+        response = exchange => response,
+        () = given_up => None,
+    };
+    match response {
+        None if body_sent.into_inner() => Err(response_lost()),
+        None if body_taken => Err(home_lost()),
+        response => Ok(response),
+    }
+}
+
+/// Streams the body to the home. Returns only if the client's side fails.
+async fn send_body(to_home: &mut (impl AsyncWrite + Unpin), body: Body, sent: &AtomicBool) -> axum::Error {
+    let mut chunks = body.into_data_stream();
+    let sending = async {
+        while let Some(chunk) = chunks.next().await {
+            let chunk = match chunk {
+                Ok(chunk) => chunk,
+                Err(e) => return Ok(Some(e)),
+            };
+            for frame in chunk.chunks(CHUNK_BYTES) {
+                write_frame(to_home, frame).await?;
+            }
+        }
+        sent.store(true, Ordering::Relaxed);
+        write_frame(to_home, &[]).await.map(|()| None)
+    };
+    // If the home's side fails, its response or the lack of one gives the reason.
+    let Ok(Some(broken)) = sending.await else { return std::future::pending().await };
+    broken
+}
+
+async fn read_reply(from_home: &mut (impl AsyncRead + Unpin)) -> Option<Reply> {
+    serde_json::from_slice(&read_frame(from_home, CHUNK_BYTES).await.ok()??).ok()
+}
+
+async fn read_response(from_home: &mut (impl AsyncRead + Unpin), reply: Reply) -> Option<Response> {
+    let Reply::Response { status, headers } = reply else { return None };
+    let mut response = Response::new(Body::from(read_frame(from_home, RESPONSE_BYTES_MAX).await.ok()??));
+    *response.status_mut() = StatusCode::from_u16(status).ok()?;
+    *response.headers_mut() = decode_headers(headers);
+    Some(response)
+}
+
+/// At the home: runs one relayed request.
+async fn serve(endpoints: Router, header: Bytes, stream: PeerStream, silent: CancellationToken) -> io::Result<()> {
+    let head: RequestHead = serde_json::from_slice(&header)?;
+    let (from_relay, mut to_relay) = tokio::io::split(stream);
+    let (wanted, mut body_wanted) = oneshot::channel();
+    let mut request = Request::builder()
+        .method(head.method.as_str())
+        .uri(head.uri)
+        .extension(ConnectInfo(head.peer))
+        .extension(Relayed)
+        .body(receive_body(from_relay, wanted, silent.clone()))
+        .map_err(io::Error::other)?;
+    *request.headers_mut() = decode_headers(head.headers);
+    let mut running = call_endpoint(endpoints, request).boxed();
+    let (body_read, response) = tokio::select! {
+        response = &mut running => (false, response),
+        Ok(()) = &mut body_wanted => {
+            write_frame(&mut to_relay, &to_json(&Reply::SendBody)).await?;
+            (true, running.await)
+        }
+    };
+    let responding = async {
+        let code = response.extensions().get::<SqlState>().copied();
+        if !body_read && matches!(code, Some(SqlState::CANNOT_CONNECT_NOW | SqlState::ADMIN_SHUTDOWN)) {
+            return write_frame(&mut to_relay, &to_json(&Reply::NotHome)).await;
+        }
+        let (parts, body) = response.into_parts();
+        let body = axum::body::to_bytes(body, RESPONSE_BYTES_MAX).await.map_err(io::Error::other)?;
+        let reply = Reply::Response { status: parts.status.as_u16(), headers: encode_headers(&parts.headers) };
+        write_frame(&mut to_relay, &to_json(&reply)).await?;
+        write_frame(&mut to_relay, &body).await
+    };
+    silent.run_until_cancelled(responding).await.unwrap_or(Ok(()))
+}
+
+/// Calls tower's `Service`, which axum exposes only as a supertrait. A router is always ready.
+async fn call_endpoint<S>(mut endpoints: S, request: Request) -> Response
+where
+    S: ServiceExt<Request, Response = Response, Error = Infallible>,
+{
+    let Ok(response) = endpoints.call(request).await;
+    response
+}
+
+/// A body that signals `wanted` when it is first read, and fails if it ends without its end mark.
+fn receive_body(
+    from_relay: impl AsyncRead + Send + Unpin + 'static,
+    wanted: oneshot::Sender<()>,
+    silent: CancellationToken,
+) -> Body {
+    let state = (from_relay, Some(wanted), silent);
+    Body::from_stream(futures::stream::try_unfold(state, |(mut from_relay, wanted, silent)| async move {
+        let _asked = wanted.map(|wanted| wanted.send(()));
+        let frame = silent.run_until_cancelled(read_frame(&mut from_relay, CHUNK_BYTES)).await;
+        let frame = frame.ok_or(io::ErrorKind::TimedOut)??.ok_or(io::ErrorKind::UnexpectedEof)?;
+        Ok::<_, io::Error>((!frame.is_empty()).then_some((frame, (from_relay, None, silent))))
+    }))
+}
+
+fn to_json(value: &impl Serialize) -> Bytes {
+    serde_json::to_vec(value).expect("these types have no maps").into()
+}
+
+fn encode_headers(headers: &HeaderMap) -> Headers {
+    headers.iter().map(|(name, value)| (name.as_str().to_owned(), value.as_bytes().to_vec())).collect()
+}
+
+fn decode_headers(headers: Headers) -> HeaderMap {
+    let decode =
+        |(name, value): (String, Vec<u8>)| Some((HeaderName::try_from(name).ok()?, HeaderValue::try_from(value).ok()?));
+    headers.into_iter().filter_map(decode).collect()
+}
