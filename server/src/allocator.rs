@@ -2,30 +2,60 @@
 //!
 //! mimalloc waits a second before it does, which saves page faults. A sort or an aggregate frees more in that time than
 //! the 30% that the process may exceed its limit by.
+//!
+//! Transparent huge pages are off near the limit. With them, touching one returned page brings back the 2 MiB around it, and
+//! mimalloc does not return those again.
 
+use std::ffi::{c_int, c_ulong};
 use std::sync::Weak;
 use std::time::Duration;
 
 use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
 
-const THRESHOLD_PERCENT: u64 = 80;
+/// The threshold is this far below the limit …
+const ROOM_BYTES: u64 = 256 << 20;
+/// … but within these percentages of it.
+const THRESHOLD_PERCENT: [u64; 2] = [60, 80];
+/// Huge pages are used only while the process is this far below the threshold.
+const HUGE_PAGES_ROOM_BYTES: u64 = 512 << 20;
 /// Faster than a process can fault in new pages; it determines when the threshold can be reached at the earliest.
 const GROWTH_BYTES_PER_MS: u64 = 2 << 20;
 const PAUSE_MS: std::ops::RangeInclusive<u64> = 5..=500;
 
-#[expect(unsafe_code, reason = "the mimalloc crate does not wrap this function, which has no preconditions")]
+const PR_SET_THP_DISABLE: c_int = 41;
+const PR_GET_THP_DISABLE: c_int = 42;
+
+#[expect(unsafe_code, reason = "no dependency wraps these functions")]
 unsafe extern "C" {
     safe fn mi_collect(force: bool);
+    fn prctl(option: c_int, ...) -> c_int;
+}
+
+/// Calls `prctl` with one of the two options above.
+#[expect(unsafe_code, reason = "other options of prctl take pointers")]
+fn control_huge_pages(option: c_int, is_disabled: bool) -> c_int {
+    let unused: c_ulong = 0;
+    // SAFETY: both options take four integers, and access no memory of the process.
+    unsafe { prctl(option, c_ulong::from(is_disabled), unused, unused, unused) }
 }
 
 /// Starts the thread that watches the size of the process. It ends when the engine is dropped.
 pub(crate) fn start_purging(engine: Weak<Engine>, memory_limit: u64) -> Result<()> {
-    let threshold = memory_limit / 100 * THRESHOLD_PERCENT;
+    let [lowest, highest] = THRESHOLD_PERCENT.map(|percent| memory_limit / 100 * percent);
+    let threshold = memory_limit.saturating_sub(ROOM_BYTES).clamp(lowest, highest);
+    // If whoever started the process has turned them off, they stay off.
+    let controls_huge_pages = control_huge_pages(PR_GET_THP_DISABLE, false) == 0;
     let watch = move || {
+        let mut was_near = false;
         while let Some(resident) = read_resident_bytes().filter(|_| engine.strong_count() > 0) {
             if resident > threshold {
                 mi_collect(true);
+            }
+            let is_near = resident + HUGE_PAGES_ROOM_BYTES > threshold;
+            if controls_huge_pages && is_near != was_near {
+                control_huge_pages(PR_SET_THP_DISABLE, is_near);
+                was_near = is_near;
             }
             let pause_ms = threshold.saturating_sub(resident) / GROWTH_BYTES_PER_MS;
             std::thread::park_timeout(Duration::from_millis(pause_ms.clamp(*PAUSE_MS.start(), *PAUSE_MS.end())));

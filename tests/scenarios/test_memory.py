@@ -3,10 +3,14 @@
 The measure is the peak resident size without the pages of the binary, of which a debug build has many. A debug build is
 also slow, so the short form runs only the statements that stream quickly or fail early. For the long form on a release
 build, set SIGHTLINE_TEST_SIZE=soak and point SIGHTLINE_IT_BINARY at `sightline`.
+
+SIGHTLINE_TEST_STATEMENTS="sort,hash join" runs only the statements of these names, and prints their peaks.
 """
 
+import os
 import re
 import unittest
+from collections import Counter
 from pathlib import Path
 
 import psycopg
@@ -15,13 +19,21 @@ from harness import SOAK, Server, ServerTest
 LIMIT_MIB = 256 if SOAK else 64
 ROWS = 3_000_000 if SOAK else 200_000
 TABLE_ROWS = ROWS if SOAK else 10_000
-# What an idle debug process has.
-BASE_MIB = 32
+# The short form has a limit so low that what an idle debug process has is added to it.
+BOUND_MIB = 1.3 * LIMIT_MIB + (0 if SOAK else 32)
+CHOSEN = {
+    name.strip() for name in os.environ.get("SIGHTLINE_TEST_STATEMENTS", "").split(",")
+} - {""}
 
 TABLE = """CREATE TABLE t AS SELECT i AS id, (i % 1000)::int AS k, 'the name of number ' || i AS name,
     (i::bigint * 7919 % 1000003)::float8 AS v FROM generate_series(1, {n}) i"""
 # Rows of 1 kB, and many narrow rows. Each source is several times the limit.
-WIDE = "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
+WIDE = (
+    "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
+)
+WIDE_TABLE = "(SELECT k, repeat('xxxxxxxxxx', 100) || id AS s FROM t) w"
+SORTED = """(SELECT half, i, repeat('xxxxxxxxxx', 100) || i AS s
+    FROM (SELECT i, 2 * i / {n} AS half FROM generate_series(1, {n}) i ORDER BY 2) o) w"""
 LONG = "generate_series(1, {n}00) i"
 ARRAY = "(SELECT array_agg(id) a FROM t WHERE id <= 5000)"
 
@@ -84,6 +96,65 @@ SPILLING = {
     ),
 }
 
+# Aggregates whose state grows. All groups together are several times the limit, but each one fits.
+GROWING = {
+    "array_agg by groups": (
+        f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 200) x",
+        ROWS,
+    ),
+    "string_agg by groups, with HAVING": (
+        f"SELECT count(a) FROM (SELECT string_agg(s, ',') a FROM {WIDE} GROUP BY i % 200 HAVING min(i) > 1) x",
+        199,
+    ),
+    "string_agg of a few rows": (
+        (
+            f"SELECT count(a) FROM (SELECT string_agg(s, ',') FILTER (WHERE i % 1001 = 0) a FROM {WIDE} "
+            "GROUP BY i % 100) x"
+        ),
+        100,
+    ),
+    "count distinct by many groups": (
+        (
+            "SELECT sum(a * b) FROM (SELECT count(DISTINCT 'number ' || i) a, count(DISTINCT -i) b "
+            "FROM generate_series(1, {n} / 10) i GROUP BY i / 1) x"
+        ),
+        ROWS // 10,
+    ),
+}
+
+# Like GROWING, but slow in a debug build.
+GROWING_SLOW = {
+    "array_agg by groups in parallel": (
+        f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE_TABLE} GROUP BY k) x",
+        ROWS,
+    ),
+    "array_agg by sorted groups": (
+        (
+            f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {SORTED} GROUP BY half, i % 200) x"
+        ),
+        ROWS,
+    ),
+    "array_agg by grouping sets": (
+        (
+            f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} WHERE i % 2 = 0 "
+            "GROUP BY GROUPING SETS (i % 199, i % 211)) x"
+        ),
+        ROWS,
+    ),
+    "json_agg by groups": (
+        f"SELECT count(a) FROM (SELECT json_agg(s) a FROM {WIDE} WHERE i % 3 = 0 GROUP BY i % 200) x",
+        200,
+    ),
+    "percentile of text by groups": (
+        f"SELECT count(p) FROM (SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY s) p FROM {WIDE} GROUP BY i % 200) x",
+        200,
+    ),
+    "count distinct by groups": (
+        "SELECT sum(a + b) FROM (SELECT count(DISTINCT name) a, count(DISTINCT id) b FROM t GROUP BY k) x",
+        2 * ROWS,
+    ),
+}
+
 # These may fail with 53200.
 BOUNDED = {
     "large value of a subquery": f"SELECT count({ARRAY}[i % 1000 + 1]) FROM generate_series(1, 8000) i",
@@ -91,6 +162,10 @@ BOUNDED = {
     "array_agg": f"SELECT cardinality(array_agg(i)) FROM {LONG}",
     "array_agg of text": f"SELECT cardinality(array_agg(s)) FROM {WIDE}",
     "string_agg": f"SELECT length(string_agg(s, ',')) FROM {WIDE}",
+    "array_agg by two groups": f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 2) x",
+    "sort of large groups": (
+        f"SELECT count(a) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 200 ORDER BY min(i) OFFSET 1) x"
+    ),
     "large limit": f"SELECT count(s) FROM (SELECT * FROM {WIDE} ORDER BY i % 977 LIMIT {{n}} / 2) x",
     "window over all rows": f"SELECT max(length(s) + c) FROM (SELECT s, count(*) OVER () c FROM {WIDE}) x",
     "window over many rows": f"SELECT max(c) FROM (SELECT sum(i) OVER () c FROM {LONG}) x",
@@ -120,13 +195,15 @@ BOUNDED_SLOW = {
     ),
     "mode": "SELECT mode() WITHIN GROUP (ORDER BY id) FROM t",
     "dense_rank of a value": "SELECT dense_rank(1000000000) WITHIN GROUP (ORDER BY id) FROM t",
-    "array_agg by groups": f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 100) x",
+    "array_agg by few groups": f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 100) x",
+    "array_agg in order by groups": "SELECT count(a) FROM (SELECT array_agg(name ORDER BY v) a FROM t GROUP BY k) x",
+    "array_agg distinct by groups": "SELECT count(a) FROM (SELECT array_agg(DISTINCT name) a FROM t GROUP BY k) x",
+    "sum distinct by groups": "SELECT sum(DISTINCT v), count(DISTINCT id) FROM t GROUP BY k % 10",
     "array_agg distinct": "SELECT cardinality(array_agg(DISTINCT name)) FROM t",
     "string_agg in order": "SELECT length(string_agg(DISTINCT name, ',' ORDER BY name)) FROM t",
     "json_agg": "SELECT length(json_agg(t)::text) FROM t",
     "jsonb_object_agg": "SELECT length(jsonb_object_agg(name, v)::text) FROM t",
     "count distinct": "SELECT count(DISTINCT name), count(DISTINCT id), sum(DISTINCT v) FROM t",
-    "count distinct by groups": "SELECT count(DISTINCT name), count(DISTINCT id) FROM t GROUP BY k",
     "grouping sets": "SELECT count(*), max(s) FROM (SELECT sum(v) s FROM t GROUP BY ROLLUP (k, name)) x",
     "top groups": "SELECT count(*) FROM (SELECT id, max(v) FROM t GROUP BY id ORDER BY 2 DESC LIMIT {n} / 2) x",
     "distinct on": "SELECT count(name) FROM (SELECT DISTINCT ON (id) id, name FROM t ORDER BY id, v) x",
@@ -160,6 +237,16 @@ BOUNDED_SLOW = {
 }
 
 
+def choose(quick, slow):
+    """The names and statements to run."""
+    statements = quick | slow if SOAK else quick
+    return [
+        (name, case)
+        for name, case in statements.items()
+        if name in CHOSEN or not CHOSEN
+    ]
+
+
 def status_mib(server, field):
     status = Path(f"/proc/{server.process.pid}/status").read_text()
     return int(re.search(rf"{field}:\s*(\d+) kB", status)[1]) >> 10
@@ -182,31 +269,52 @@ def measure(server, sql):
 class MemoryLimit(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        unknown = (
+            CHOSEN
+            - dict(
+                choose(
+                    STREAMING | GROWING | BOUNDED,
+                    SPILLING | GROWING_SLOW | BOUNDED_SLOW,
+                )
+            ).keys()
+        )
+        assert not unknown, f"no such statements at this size: {unknown}"
         cls.server = Server(memory_limit=f"{LIMIT_MIB}MiB")
         cls.addClassCleanup(cls.server.close)
         cls.db = cls.server.connect()
         cls.addClassCleanup(cls.db.close)
         cls.db.run(TABLE.format(n=TABLE_ROWS))
 
-    def run_within_limit(self, sql):
+    def run_within_limit(self, name, sql):
         result, peak = measure(self.server, sql.format(n=ROWS))
-        self.assertLessEqual(peak, 1.3 * LIMIT_MIB + BASE_MIB)
+        if CHOSEN:
+            print(
+                f"{name}: {peak} MiB, {'53200' if result is None else 'succeeded'}",
+                flush=True,
+            )
+        self.assertLessEqual(peak, BOUND_MIB)
         self.assertEqual(self.db.run("SELECT count(*) FROM t"), str(TABLE_ROWS))
         return result
 
     def test_streaming_and_spilling_operators_succeed(self):
-        for name, (sql, expected) in (STREAMING | SPILLING if SOAK else STREAMING).items():
+        for name, (sql, expected) in choose(
+            STREAMING | GROWING, SPILLING | GROWING_SLOW
+        ):
             with self.subTest(name):
-                self.assertEqual(self.run_within_limit(sql), str(expected))
+                self.assertEqual(self.run_within_limit(name, sql), str(expected))
 
     def test_other_operators_stay_within_the_limit(self):
-        for name, sql in (BOUNDED | BOUNDED_SLOW if SOAK else BOUNDED).items():
+        for name, sql in choose(BOUNDED, BOUNDED_SLOW):
             with self.subTest(name):
-                self.run_within_limit(sql)
+                self.run_within_limit(name, sql)
 
 
 class Results(ServerTest):
     """The code that saves memory returns the right rows when its input has several batches."""
+
+    @classmethod
+    def settings(cls):
+        return {"result_cache_size": "0"}
 
     def test_small_batches_are_stored_in_order(self):
         self.db.run(
@@ -229,10 +337,14 @@ class Results(ServerTest):
             self.assertEqual(found, str(size * (20000 // size)))
 
     def test_text_stays_with_its_row_in_a_running_window(self):
-        self.db.run("CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i")
+        self.db.run(
+            "CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i"
+        )
         rows = "SELECT s, lead(i, 100) OVER (ORDER BY i) n FROM t"
         self.assertEqual(
-            self.db.run(f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"),
+            self.db.run(
+                f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"
+            ),
             "19900",
         )
 
@@ -241,7 +353,9 @@ class Results(ServerTest):
             percentile_cont(0.25) WITHIN GROUP (ORDER BY i DESC),
             percentile_disc(ARRAY[0, 0.5, NULL, 1]) WITHIN GROUP (ORDER BY date '2000-01-01' + i)"""
         found = self.db.run(f"SELECT {calls} FROM generate_series(1, 20000) i")
-        self.assertEqual(found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}")
+        self.assertEqual(
+            found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}"
+        )
 
     def test_nested_loop_join_spills_without_losing_rows(self):
         self.db.run("CREATE TABLE t AS SELECT i FROM generate_series(1, 400000) i")
@@ -252,3 +366,59 @@ class Results(ServerTest):
             self.db.run(f"SELECT count(*) FROM t a JOIN {right} ON a.i <= b.i"),
             "400001",
         )
+
+    def test_spilled_groups_equal_those_in_memory(self):
+        self.db.run(
+            "CREATE TABLE t AS SELECT i, i / 9000 AS part, nullif(i % 300, 7) AS k, "
+            "CASE WHEN i % 11 > 0 THEN repeat('text ', 40) || i % 1700 END AS s FROM generate_series(1, 20000) i"
+        )
+        calls = """count(DISTINCT s) a, count(DISTINCT s) FILTER (WHERE i % 7 = 0) b, sum(DISTINCT i % 9) c, avg(i) d,
+            md5(string_agg(s, ',' ORDER BY i)) e, cardinality(array_agg(s) FILTER (WHERE k > 5)) f,
+            percentile_disc(0.5) WITHIN GROUP (ORDER BY s) g"""
+        for source, keys in (
+            ("t", "k"),
+            ("t", "GROUPING SETS (k, i % 200)"),
+            ("(SELECT * FROM t ORDER BY part) o", "part, k"),
+        ):
+            with self.subTest(keys):
+                query = f"SELECT k, {calls} FROM {source} GROUP BY {keys}"
+                self.db.run("RESET ALL")
+                expected = sorted(self.db.rows(query), key=str)
+                self.db.run("SET statement_memory_limit = '12MB'")
+                self.assertEqual(sorted(self.db.rows(query), key=str), expected)
+                self.db.run("SET temp_file_limit = '1kB'")
+                self.assertIn("53400", self.db.error(query))
+
+    def test_distinct_texts_are_counted_by_group(self):
+        rows = """SELECT i % 3 AS k, CASE WHEN i % 3 > 0 AND i % 5 > 0 THEN 'a longer text ' || i % 50 END AS s, i
+            FROM generate_series(1, 300) i"""
+        self.db.run(f"CREATE TABLE t AS {rows}")
+        calls = "count(DISTINCT s), count(DISTINCT s) FILTER (WHERE i < 10), count(DISTINCT s::bytea)"
+        for mode in ("off", "regress"):
+            self.db.run(f"SET force_parallel_mode = {mode}")
+            found = self.db.run(
+                f"SELECT k, {calls} FROM t GROUP BY ROLLUP (k) ORDER BY k"
+            )
+            self.assertEqual(found, "0|0|0|0\n1|40|3|40\n2|40|2|40\n|40|5|40")
+            found = self.db.run(f"SELECT k, {calls} FROM t GROUP BY k ORDER BY k")
+            self.assertEqual(found, "0|0|0|0\n1|40|3|40\n2|40|2|40")
+            self.assertEqual(
+                self.db.run(
+                    f"SELECT k, {calls} FROM t WHERE i < 0 GROUP BY ROLLUP (k)"
+                ),
+                "|0|0|0",
+            )
+
+    def test_groups_of_sorted_rows_stay_in_order(self):
+        for size in (3, 8192, 10000):
+            rows = f"SELECT i, i / {size} AS part FROM generate_series(0, 19999) i ORDER BY 2"
+            query = f"SELECT part, cardinality(array_agg(i)) FROM ({rows}) o GROUP BY part, i % 2 ORDER BY part"
+            found = [(int(part), int(count)) for part, count in self.db.rows(query)]
+            groups = Counter((i // size, i % 2) for i in range(20000))
+            self.assertEqual(
+                [part for part, _ in found], sorted(part for part, _ in groups)
+            )
+            self.assertEqual(
+                sorted(found),
+                sorted((part, count) for (part, _), count in groups.items()),
+            )

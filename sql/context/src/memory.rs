@@ -41,6 +41,10 @@ const SORT_RESERVE_FRACTION: u64 = 64;
 const SORT_RESERVE_MAX: usize = 10 << 20;
 /// An operator that holds less spills only if what is counted leaves no room.
 const SPILLED_MIN: usize = 4 << 20;
+/// Operators spill once the process exceeds the limit by this fraction of it, because spilling takes memory too.
+const EXCESS_FRACTION: u64 = 10;
+/// That does not apply to a smaller process: under a very low limit, much of it is what an idle server has.
+const SPILLING_RESIDENT_MIN: u64 = 256 << 20;
 /// So many tenants are remembered before those without statements are forgotten.
 const TENANTS_MIN: usize = 1024;
 
@@ -190,6 +194,12 @@ impl Memory {
         let statements = self.many.load(Ordering::Relaxed) as u64;
         if held <= for_spilling / statements.max(1) { limit } else { fixed + for_spilling }
     }
+
+    /// By how many bytes the process is larger than operators that can spill should let it become.
+    fn excess(&self) -> u64 {
+        let limit = self.budget.limit();
+        self.budget.real().saturating_sub(limit.saturating_add(limit / EXCESS_FRACTION).max(SPILLING_RESIDENT_MIN))
+    }
 }
 
 impl fmt::Debug for Memory {
@@ -290,15 +300,17 @@ impl Pool {
 
 /// Parts of the names of operators that reserve their state but not the copy that they make of it. An aggregate or a sort copies
 /// its state to emit or spill it, a hash table exists twice while it grows, and a nested loop join concatenates its buffered side.
-const COPYING_CONSUMERS: [&str; 5] =
-    ["Aggregate", "ExternalSorter", "TopK", "NestedLoopJoinLoad", "RecursiveQueryHash"];
+const COPYING_CONSUMERS: [&str; 4] = ["Aggregate", "ExternalSorter", "TopK", "NestedLoopJoinLoad"];
+/// An operator whose state is nearly all one hash table. The new table is twice the size of the old one.
+const REHASHING_CONSUMER: &str = "RecursiveQueryHashTable";
 
 /// What the node's budget is charged for bytes that a consumer reserves. The limits of statements and tenants count them once.
 fn charge(reservation: &MemoryReservation, bytes: u64) -> u64 {
     let name = reservation.consumer().name();
     // The rest of a name may be that of a table.
     let operator = name.split_once(' ').map_or(name, |(first, _)| first);
-    if COPYING_CONSUMERS.iter().any(|kind| operator.contains(kind)) { bytes.saturating_mul(2) } else { bytes }
+    let copies = COPYING_CONSUMERS.iter().any(|kind| operator.contains(kind));
+    bytes.saturating_mul(if operator == REHASHING_CONSUMER { 3 } else { 1 + u64::from(copies) })
 }
 
 /// Adds to a counter with a limit; the error is what it holds.
@@ -349,6 +361,14 @@ impl MemoryPool for Pool {
         let taken = match self.asks {
             // What it holds beside what is counted is let go with it.
             true if can_spill && reservation.size() >= SPILLED_MIN && budget.is_crowded() => Err(0),
+            true if can_spill && reservation.size() >= SPILLED_MIN => {
+                // The request succeeds only if cached columns make up for the excess.
+                let most = match self.memory.excess() {
+                    0 => most,
+                    excess => most.min(budget.total().saturating_add(charged).saturating_sub(excess)),
+                };
+                budget.try_take(self.holder, charged, most)
+            }
             true => budget.try_take(self.holder, charged, most),
             false => budget.try_take_counted(self.holder, charged, most),
         };

@@ -5,9 +5,11 @@
 
 mod array_agg;
 mod backlog;
+mod groups;
 mod join;
 mod join_sides;
 mod repeat;
+mod sort;
 mod window;
 
 use std::any::Any;
@@ -17,16 +19,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use arrow::array::RecordBatch;
+use arrow::datatypes::{DataType, Schema};
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
-use datafusion::common::{Result, ScalarValue};
+use datafusion::common::{Result, ScalarValue, internal_err};
+use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_optimizer::PhysicalOptimizerRule;
 use datafusion::physical_plan::aggregates::AggregateExec;
 use datafusion::physical_plan::execution_plan::replace_children_if_necessary;
+use datafusion::physical_plan::filter::FilterExec;
 use datafusion::physical_plan::joins::{CrossJoinExec, HashJoinExec, NestedLoopJoinExec};
-use datafusion::physical_plan::metrics::{BaselineMetrics, ExecutionPlanMetricsSet, MetricsSet, RecordOutput};
+use datafusion::physical_plan::metrics::{
+    BaselineMetrics, ExecutionPlanMetricsSet, MetricsSet, RecordOutput, SpillMetrics,
+};
 use datafusion::physical_plan::recursive_query::RecursiveQueryExec;
+use datafusion::physical_plan::repartition::RepartitionExec;
 use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use datafusion::physical_plan::unnest::UnnestExec;
 use datafusion::physical_plan::windows::{BoundedWindowAggExec, WindowAggExec};
@@ -36,7 +44,7 @@ use datafusion::physical_plan::{
 use futures::stream::{iter, try_unfold};
 use futures::{Stream, TryStreamExt};
 use parking_lot::Mutex;
-use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes};
+use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes, shared_bytes};
 use sightline_functions::error::to_datafusion;
 use sightline_passes::walk::Walk;
 use sightline_storage::table::memory::Coalescer;
@@ -49,6 +57,9 @@ type Plan = Arc<dyn ExecutionPlan>;
 /// State that two wrappers share, by partition.
 type Shared<T> = Arc<Mutex<HashMap<usize, T>>>;
 
+/// With this batch size, a filter or an exchange passes on each batch as it is.
+const UNMERGED_BATCH_ROWS: usize = 1;
+
 /// The rule.
 #[derive(Debug)]
 pub(crate) struct BoundMemory;
@@ -58,7 +69,12 @@ impl PhysicalOptimizerRule for BoundMemory {
         // Other operators merge small batches themselves.
         let has_small_batches =
             plan.exists(|node| Ok(node.is::<RecursiveQueryExec>() || node.is::<CrossJoinExec>()))?;
-        Ok(plan.transform_up(|node| bound_operator(node, has_small_batches))?.data)
+        let has_large_groups = plan.exists(|node| Ok(emits_large_groups(node)))?;
+        let bound = |node: Plan| {
+            let operator = bound_operator(node, has_small_batches)?;
+            operator.transform_data(|node| bound_large_rows(node, has_large_groups))
+        };
+        Ok(plan.transform_up(bound)?.data)
     }
 
     fn name(&self) -> &'static str {
@@ -101,6 +117,39 @@ fn bound_operator(node: Plan, has_small_batches: bool) -> Result<Transformed<Pla
     Ok(Transformed::yes(bounded))
 }
 
+/// Bounds the aggregates that produce large rows, and the operators that would gather thousands of those in a batch.
+fn bound_large_rows(node: Plan, has_large_groups: bool) -> Result<Transformed<Plan>> {
+    let reads_large_groups = || -> Result<bool> {
+        Ok(has_large_groups && has_varying_width(&node.schema()) && node.exists(|node| Ok(emits_large_groups(node)))?)
+    };
+    let has_arrays = || node.schema().fields().iter().any(|field| matches!(field.data_type(), DataType::List(_)));
+    let with_input =
+        |role: Role| replace_children_if_necessary(node.clone(), vec![wrap(node.children()[0].clone(), role)]);
+    let is_exchange = node.downcast_ref::<RepartitionExec>().is_some_and(|exchange| !exchange.preserve_order());
+    let bounded: Plan = if node.downcast_ref::<AggregateExec>().is_some_and(groups::has_growing_state) {
+        wrap(node.clone(), Role::Groups)
+    } else if node.name() == "SortExec" && (has_arrays() || reads_large_groups()?) {
+        with_input(Role::SortInput(sort::Estimates::default()))?
+    } else if is_exchange && reads_large_groups()? {
+        wrap(with_input(Role::ExchangeInput)?, Role::Exchange)
+    } else if let Some(filter) = node.downcast_ref::<FilterExec>()
+        && reads_large_groups()?
+    {
+        Arc::new(filter.with_batch_size(UNMERGED_BATCH_ROWS)?)
+    } else {
+        return Ok(Transformed::no(node));
+    };
+    Ok(Transformed::yes(bounded))
+}
+
+fn emits_large_groups(node: &Plan) -> bool {
+    node.downcast_ref::<AggregateExec>().is_some_and(groups::has_growing_state) && has_varying_width(&node.schema())
+}
+
+fn has_varying_width(schema: &Schema) -> bool {
+    schema.fields().iter().any(|field| !field.data_type().is_primitive() && *field.data_type() != DataType::Boolean)
+}
+
 fn bound_join(join: Plan, inputs: Vec<Plan>) -> Result<Plan> {
     if !repeat::has_large_values(&join.schema()) {
         return replace_children_if_necessary(join, inputs);
@@ -141,6 +190,14 @@ enum Role {
     UnnestInput(Arc<[usize]>),
     /// Runs in place of a `CrossJoinExec`.
     CrossJoin(join::LeftSide),
+    /// Runs in place of an `AggregateExec` whose state grows with its input.
+    Groups,
+    /// A `RepartitionExec` that must not merge batches.
+    Exchange,
+    /// Its input, which runs with the usual batch size.
+    ExchangeInput,
+    /// The input of a sort whose rows may be large.
+    SortInput(sort::Estimates),
     /// Runs in place of a `WindowAggExec`.
     Window,
     /// The input of a `BoundedWindowAggExec`.
@@ -229,7 +286,7 @@ impl ExecutionPlan for Wrapper {
 
     fn metrics(&self) -> Option<MetricsSet> {
         match self.role {
-            Role::CrossJoin(_) | Role::Window => Some(self.metrics.clone_inner()),
+            Role::CrossJoin(_) | Role::Groups | Role::Window => Some(self.metrics.clone_inner()),
             _ => self.inner.metrics(),
         }
     }
@@ -245,11 +302,26 @@ impl ExecutionPlan for Wrapper {
                 false => rows()?,
                 true => join::read_again(&self.inner, *may_spill, &context)?,
             }),
-            Role::LargeJoin => self.inner.execute(partition, repeat::with_small_batches(&context))?,
+            Role::LargeJoin => {
+                self.inner.execute(partition, repeat::with_batch_rows(&context, repeat::JOIN_BATCH_ROWS))?
+            }
             Role::LargeLeft(row_bytes) => adapt(self, repeat::measure_rows(rows()?, row_bytes)),
             Role::LargeRight(left_bytes) => adapt(self, repeat::reserve_join_output(rows()?, left_bytes, &context)),
             Role::UnnestInput(lists) => adapt(self, repeat::reserve_unnest_output(rows()?, lists.clone(), &context)),
             Role::CrossJoin(left) => self.record(partition, join::cross(self, left, partition, &context)?),
+            Role::Groups => {
+                let Some(plan) = self.inner.downcast_ref::<AggregateExec>() else {
+                    return internal_err!("{} is not an aggregate", self.name());
+                };
+                let metrics = SpillMetrics::new(&self.metrics, partition);
+                self.record(partition, groups::aggregate(plan, partition, &context, metrics)?)
+            }
+            Role::Exchange => self.inner.execute(partition, repeat::with_batch_rows(&context, UNMERGED_BATCH_ROWS))?,
+            Role::ExchangeInput => rows()?,
+            Role::SortInput(estimates) => {
+                let partitions = self.properties().output_partitioning().partition_count();
+                adapt(self, sort::check_merge(rows()?, estimates, (partition, partitions), &context))
+            }
             Role::Window => self.record(partition, window::by_partition(self, partition, &context)?),
             Role::WindowInput(backlogs) => adapt(self, backlog::input(rows()?, backlogs, partition, &context)),
             Role::WindowOutput(backlogs) => adapt(self, backlog::output(rows()?, backlogs, partition)),
@@ -281,6 +353,19 @@ pub(crate) fn coalesce(rows: SendableRecordBatchStream) -> SendableRecordBatchSt
 /// The bytes that a copy of a batch's rows takes.
 fn copy_size(batch: &RecordBatch) -> usize {
     batch.columns().iter().map(|column| copied_bytes(column)).sum()
+}
+
+/// The bytes of a batch's rows, with their text.
+fn used_bytes(batch: &RecordBatch) -> usize {
+    copy_size(batch) + batch.columns().iter().map(|column| shared_bytes(column)).sum::<usize>()
+}
+
+/// The most bytes that the statement may hold.
+fn memory_limit(context: &TaskContext) -> usize {
+    match context.memory_pool().memory_limit() {
+        MemoryLimit::Finite(bytes) => bytes,
+        MemoryLimit::Infinite | MemoryLimit::Unknown => usize::MAX,
+    }
 }
 
 /// The memory that a value has beside the enum, and again for its copy in the result.

@@ -18,7 +18,7 @@ use sightline_functions::aggregate::size::copied_bytes;
 use super::copy_size;
 
 /// The batch size of a join with such columns.
-const JOIN_BATCH_ROWS: usize = 128;
+pub(super) const JOIN_BATCH_ROWS: usize = 128;
 /// A smaller output batch is not reserved.
 const RESERVED_BYTES_MIN: usize = 4 << 20;
 
@@ -28,19 +28,19 @@ pub(super) fn has_large_values(schema: &Schema) -> bool {
     schema.fields().iter().any(|field| is_large(field.data_type()))
 }
 
-/// The statement's context, carried by the context of a join for the join's inputs.
+/// The statement's context, carried by the context of an operator for the operator's inputs.
 struct Original(Arc<TaskContext>);
 
-pub(super) fn with_small_batches(context: &Arc<TaskContext>) -> Arc<TaskContext> {
+pub(super) fn with_batch_rows(context: &Arc<TaskContext>, rows_max: usize) -> Arc<TaskContext> {
     let config = context.session_config();
-    let config = config.clone().with_batch_size(config.batch_size().min(JOIN_BATCH_ROWS));
+    let config = config.clone().with_batch_size(config.batch_size().min(rows_max));
     let config = config.with_extension(Arc::new(Original(context.clone())));
     let (scalar, higher, aggregate, window) = Default::default();
     let (session, runtime) = (context.session_id(), context.runtime_env());
     Arc::new(TaskContext::new(None, session, config, scalar, higher, aggregate, window, runtime))
 }
 
-/// Undoes [`with_small_batches`].
+/// Undoes [`with_batch_rows`].
 pub(super) fn original_context(context: Arc<TaskContext>) -> Arc<TaskContext> {
     context.session_config().get_extension::<Original>().map_or(context, |original| original.0.clone())
 }
