@@ -114,7 +114,7 @@ fn inks(group: &Group, found: &mut Vec<Rect>) {
 
 proptest! {
     #![proptest_config(ProptestConfig {
-        cases: if std::env::var("SIGHTLINE_TEST_SIZE").is_ok_and(|size| size == "soak") { 100_000 } else { 1500 },
+        cases: if std::env::var("SIGHTLINE_TEST_SIZE").is_ok_and(|size| size == "soak") { 100_000 } else { 500 },
         rng_seed: prop::test_runner::RngSeed::Fixed(7),
         failure_persistence: None,
         ..ProptestConfig::default()

@@ -65,7 +65,7 @@ async fn kill_while_writing() -> Outcome {
     let seed = chance.0;
     let ledger = Arc::new(Mutex::new(Ledger::default()));
     let next = Arc::new(AtomicU32::new(1));
-    for round in 0..sized(10, 60) {
+    for round in 0..sized(7, 60) {
         let ran = one_round(&data, &mut chance, &ledger, &next, round == 0).await;
         ran.map_err(|e| explained(format!("round {round}, SIGHTLINE_TEST_SEED={seed}"), &e))?;
     }

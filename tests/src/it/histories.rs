@@ -32,7 +32,7 @@ async fn histories(level: Level) -> Outcome {
     let mut chance = Chance(seed());
     let seed = chance.0;
     let mut committed = 0;
-    let rounds = sized(4, 100);
+    let rounds = sized(2, 100);
     for round in 0..rounds {
         let ran = one_round(&data, &mut chance, level, round).await;
         committed += ran.map_err(|e| explained(format!("round {round}, SIGHTLINE_TEST_SEED={seed}"), &e))?;

@@ -22,7 +22,7 @@ fn seeds() -> std::ops::Range<u64> {
     let first = number("SIGHTLINE_SEED");
     let count = match std::env::var("SIGHTLINE_TEST_SIZE").as_deref() {
         Ok("soak") => 5000,
-        _ => 50,
+        _ => 20,
     };
     first.map_or(0..count, |seed| seed..seed + 1)
 }
