@@ -1,6 +1,7 @@
 //! Every change of durable state, as one enum. A command is deterministic: no clock, no randomness, positions resolved
 //! against a snapshot at `base` before it is proposed.
 
+use crate::cluster::{ClusterChange, Tenure};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -27,6 +28,8 @@ pub struct Command {
     /// definitions worked out from a snapshot, like a transaction with DDL in it.
     pub catalog_version: Option<u64>,
     pub ops: Vec<Op>,
+    /// If set, the command commits in this tenure or not at all. It is not stored.
+    pub tenure: Option<Tenure>,
 }
 
 /// One operation. Definitions with id 0 are new: apply gives out the id.
@@ -34,6 +37,8 @@ pub struct Command {
 pub enum Op {
     /// Meta group: the data directory was opened.
     Boot,
+    /// Meta group: changes the nodes of the cluster.
+    Cluster(ClusterChange),
     /// Meta group: a new tenant (42P04 if the name is taken). Its `group` is given out by apply as well.
     CreateTenant(TenantDef),
     /// Meta group: replaces the definition with the same id (42P04 if its new name is taken).
@@ -197,7 +202,13 @@ pub struct Applied {
 impl Command {
     /// A command for `tenant` with a fresh id.
     pub fn new(tenant: Option<TenantId>, at: i64, base: Index, ops: Vec<Op>) -> Command {
-        Command { id: fresh_id(), tenant, at, base, catalog_version: None, ops }
+        Command { id: fresh_id(), tenant, at, base, catalog_version: None, ops, tenure: None }
+    }
+
+    /// Binds the command to the tenure in which its snapshot was read.
+    #[must_use]
+    pub fn within(self, tenure: Option<&Tenure>) -> Command {
+        Command { tenure: tenure.cloned(), ..self }
     }
 }
 

@@ -10,6 +10,8 @@
 //! | `cold/` | parts, Parquet, unless they lie in a bucket |
 //! | `PARTS` | where parts lie, and the directory's own name (`objects/place.rs`) |
 //! | `cache/` | what was read of parts in a bucket |
+//! | `CLUSTER` | in a cluster: its id and this node's (`cluster/identity.rs`) |
+//! | `snapshots/` | in a cluster: snapshots that are being received or installed |
 //! | `tls/` | the certificate that the server made for itself, if it was given none |
 
 use std::collections::HashSet;
@@ -25,11 +27,29 @@ const RESERVE_BYTES: u64 = 32 << 20;
 /// The same on a small disk: one part in so many of it.
 const RESERVE_FRACTION: u64 = 16;
 
-const FORMAT_VERSION: u32 = 1;
+/// The format of a node without peers, which releases without clusters can open.
+pub(crate) const FORMAT_ALONE: u32 = 1;
+/// The format of a cluster's node.
+pub(crate) const FORMAT_CLUSTER: u32 = 2;
+const FORMAT_VERSION: u32 = FORMAT_CLUSTER;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
-const OURS: [&str; 11] =
-    ["LOCK", "FORMAT.new", "PARTS", "PARTS.new", "cache", "raft", "hot", "cold", "tls", "tmp", "lost+found"];
+const OURS: [&str; 14] = [
+    "LOCK",
+    "FORMAT.new",
+    "PARTS",
+    "PARTS.new",
+    "CLUSTER",
+    "CLUSTER.new",
+    "secret.key",
+    "cache",
+    "raft",
+    "hot",
+    "cold",
+    "tls",
+    "tmp",
+    "lost+found",
+];
 
 /// A data directory that this process has to itself.
 #[derive(Debug)]
@@ -37,6 +57,8 @@ pub(crate) struct Directory {
     pub(crate) path: PathBuf,
     /// Whether nothing was ever acknowledged in it.
     pub(crate) fresh: bool,
+    /// As it was when the directory was opened; none if it was fresh.
+    pub(crate) format: Option<u32>,
     /// Unlocked when dropped.
     _lock: File,
 }
@@ -50,18 +72,19 @@ impl Directory {
         make(path).map_err(|e| named(path, e))?;
         let path = path.canonicalize().map_err(|e| named(path, e))?;
         // Before anything is left in a directory that is somebody else's.
-        has_format(&path)?;
+        read_format(&path)?;
         let lock = lock(&path)?;
-        let fresh = !has_format(&path)?;
+        let format = read_format(&path)?;
+        let fresh = format.is_none();
         restrict_access(&path, fresh)?;
-        Ok(Directory { path, fresh, _lock: lock })
+        Ok(Directory { path, fresh, format, _lock: lock })
     }
 
     /// Marks the directory as ours for ever: from now on what is missing in it is a damage.
-    pub(crate) fn set_format(&self) -> Result<()> {
+    pub(crate) fn set_format(&self, version: u32) -> Result<()> {
         let new = self.path.join("FORMAT.new");
         let mut file = File::create(&new)?;
-        writeln!(file, "{FORMAT_NAME} {FORMAT_VERSION}")?;
+        writeln!(file, "{FORMAT_NAME} {version}")?;
         file.sync_all()?;
         fs::rename(&new, self.path.join("FORMAT"))?;
         File::open(&self.path)?.sync_all()?;
@@ -149,7 +172,7 @@ fn lock(dir: &Path) -> Result<File> {
     Ok(file)
 }
 
-fn has_format(dir: &Path) -> Result<bool> {
+fn read_format(dir: &Path) -> Result<Option<u32>> {
     let refuse = |message: String| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
     let text = match fs::read_to_string(dir.join("FORMAT")) {
         Ok(text) => text,
@@ -161,13 +184,13 @@ fn has_format(dir: &Path) -> Result<bool> {
                     return Err(refuse(message).hint("Name an empty or a new directory."));
                 }
             }
-            return Ok(false);
+            return Ok(None);
         }
         Err(e) => return Err(named(dir, e)),
     };
     let version = text.trim().strip_prefix(FORMAT_NAME).and_then(|v| v.trim().parse::<u32>().ok());
     match version {
-        Some(v) if v <= FORMAT_VERSION => Ok(true),
+        Some(v) if v <= FORMAT_VERSION => Ok(Some(v)),
         Some(v) => Err(refuse(format!(
             "data directory \"{}\" has format {v}, which is newer than this server's format {FORMAT_VERSION}",
             dir.display()

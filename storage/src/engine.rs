@@ -1,13 +1,18 @@
 //! A node's storage: opens the directory, hands out snapshots, runs flushes.
 
 mod arrived;
+mod cluster;
 mod history;
 
+use crate::checkpoint::Checkpoints;
+use crate::cluster::{Identity, offline};
+use crate::writer::replicated::Pipeline;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use arrow::array::ArrayRef;
 use object_store::ObjectStore;
@@ -21,9 +26,11 @@ use crate::budget::{Budget, Holder, Sizes};
 use crate::catalog::tenant::DEFAULT_TENANT;
 use crate::catalog::{ColumnDef, MetaCatalog, RoleDef, TableDef, TenantDef};
 use crate::clock::Clock;
+use crate::cluster::parts::ledger::Ledger;
+use crate::cluster::parts::{ClusterParts, open_store};
 use crate::column_cache::{self, ColumnCache};
 use crate::command::{Applied, Command, Op, Outcome};
-use crate::directory::{Directory, no_room_to_spill, spare_bytes, sweep};
+use crate::directory::{Directory, FORMAT_ALONE, no_room_to_spill, spare_bytes, sweep};
 use crate::error::{Error, Result, SqlState};
 use crate::flush::Flusher;
 use crate::hash::state_hash;
@@ -36,7 +43,7 @@ use crate::mirror::Mirror;
 use crate::objects::cache::CacheCounts;
 use crate::objects::traffic::TrafficCounts;
 use crate::objects::{S3Options, S3Url, place};
-use crate::parts::{delete_all, deleter};
+use crate::parts::{Deleter, delete_all, deleter};
 use crate::published::{Published, no_tenant};
 use crate::snapshot::TableSnapshot;
 use crate::store::Store;
@@ -66,6 +73,8 @@ pub struct Options {
     pub column_cache_bytes: Option<u64>,
     /// Bytes of rows in memory that maintenance reads or writes in a second (128 MiB); 0 for as many as it can.
     pub maintenance_rate: u64,
+    /// In a cluster, how long the file of a part stays after nothing lists or reads it (15 minutes).
+    pub part_grace_period: Duration,
     /// Tests only: skips the sync of the log, to prove that the test of the sync can fail.
     pub unsafe_no_sync: bool,
 }
@@ -82,6 +91,7 @@ impl Options {
             part_cache_bytes: 4 << 30,
             column_cache_bytes: None,
             maintenance_rate: 64 << 20,
+            part_grace_period: Duration::from_secs(15 * 60),
             unsafe_no_sync: false,
         }
     }
@@ -92,9 +102,10 @@ pub struct Engine {
     clock: Arc<dyn Clock>,
     memory: Arc<Budget>,
     temporary: PathBuf,
-    published: Arc<Published>,
-    log: LocalLog,
+    pub(crate) published: Arc<Published>,
+    pub(crate) log: LocalLog,
     parts: PartStore,
+    cluster_parts: Option<Arc<ClusterParts>>,
     finder: Finder,
     columns: Arc<ColumnCache>,
     flusher: Flusher,
@@ -146,14 +157,27 @@ impl Engine {
         let (memory, sizes) = (Budget::new(options.memory_limit), Sizes::new(options.memory_limit));
         memory.take(Holder::Store, sizes.store());
         let hot_bytes_max = options.hot_bytes_max.min(sizes.hot_rows);
-        let opened = tokio::task::spawn_blocking(move || open_blocking(&path, sync, deletes, mirror, sizes)).await;
-        let (directory, store, mirror) = opened.map_err(|e| Error::internal("opening failed").source(e))??;
+        let ledger = Ledger::new(options.parts.is_none());
+        let deleters = (deletes, Deleter::Ledger(ledger.clone()));
+        let opened = tokio::task::spawn_blocking(move || open_blocking(&path, sync, deleters, mirror, sizes)).await;
+        let (directory, store, mirror, identity) =
+            opened.map_err(|e| Error::internal("opening failed").source(e))??;
 
-        let parts = part_store(&options, &directory, &store).await?.with_memory(memory.clone());
+        let parts = match &identity {
+            Some(identity) => {
+                let has_parts = listed_parts(&store).next().is_some();
+                open_store(&options, &directory.path, &identity.cluster, &ledger, has_parts).await?
+            }
+            None => part_store(&options, &directory, &store).await?,
+        };
+        let parts = parts.with_memory(memory.clone());
         let temporary = directory.temporary()?;
-        let published = Arc::new(Published::new(&store.groups, memory.clone()));
+        let published = Arc::new(Published::new(&store.groups, memory.clone(), identity));
         let (sender, requests) = unbounded_channel();
-        let log = LocalLog::new(sender, published.clone(), hot_bytes_max.saturating_mul(2));
+        let log = LocalLog::new(sender, published.clone(), hot_bytes_max);
+        let share =
+            || ClusterParts::new(ledger, parts.clone(), log.clone(), published.clone(), options.part_grace_period);
+        let cluster_parts = published.identity.is_some().then(share);
         let writer = Writer {
             store,
             mirror,
@@ -162,6 +186,8 @@ impl Engine {
             flush_bytes: options.flush_bytes,
             hot_bytes_max,
             broken: false,
+            pipeline: Pipeline::default(),
+            checkpoints: Checkpoints::default(),
             directory,
         };
         let writer = std::thread::Builder::new().name("log-writer".to_string()).spawn(move || writer.run())?;
@@ -188,6 +214,7 @@ impl Engine {
             published,
             log,
             parts,
+            cluster_parts,
             finder,
             columns,
             flusher,
@@ -195,7 +222,9 @@ impl Engine {
             ager,
             background,
         });
-        engine.boot().await?;
+        if !engine.is_clustered() {
+            engine.boot().await?;
+        }
         engine.start_tasks(deleted, wished);
         engine.start_ageing(asked);
         Ok(engine)
@@ -235,8 +264,20 @@ impl Engine {
     /// # Errors
     /// As for [`Log::propose`].
     pub async fn propose_meta(&self, ops: Vec<Op>) -> Result<Outcome> {
-        let base = self.log.read_barrier(META_GROUP).await?;
-        self.log.propose(META_GROUP, Command::new(None, self.clock.now_us(), base, ops)).await
+        self.log.propose(META_GROUP, self.meta_command(ops)).await
+    }
+
+    /// As [`propose_meta`](Engine::propose_meta), but `Stale` unless the catalog still has this [`MetaCatalog::version`].
+    ///
+    /// # Errors
+    /// As for [`Log::propose`].
+    pub async fn propose_meta_at(&self, version: u64, ops: Vec<Op>) -> Result<Outcome> {
+        self.log.propose(META_GROUP, Command { catalog_version: Some(version), ..self.meta_command(ops) }).await
+    }
+
+    fn meta_command(&self, ops: Vec<Op>) -> Command {
+        let base = *self.log.applied(META_GROUP).borrow();
+        Command::new(None, self.clock.now_us(), base, ops)
     }
 
     /// Proposes to the group of the command's tenant, or to the meta group if it has none.
@@ -275,9 +316,10 @@ impl Engine {
         self.parts.objects.clone()
     }
 
-    /// A writer of parts for a load too large for the hot tier.
+    /// A writer of parts for a load too large for the hot tier. In a cluster only the current tenure can publish them.
     pub fn bulk_writer(&self, tenant: TenantId, table: Arc<TableDef>) -> BulkWriter {
-        BulkWriter::new(self.parts.clone(), tenant, table, self.clock.now_us())
+        let tenure = self.group(tenant).ok().and_then(|group| self.homes().tenure(group));
+        BulkWriter::new(self.parts.for_tenure(tenure.as_ref()), tenant, table, self.clock.now_us())
     }
 
     /// Deletes parts of a bulk load that was finished and then not published, sooner or later.
@@ -511,6 +553,7 @@ impl Engine {
         let mut background = self.background.lock();
         background.tasks.push(tokio::spawn(self.flusher.clone().run()));
         background.tasks.push(tokio::spawn(delete_all(self.parts.clone(), deleted)));
+        background.tasks.extend(self.cluster_parts.clone().map(|parts| tokio::spawn(parts.run())));
         background.tasks.push(tokio::spawn(self.columns.clone().run(wished)));
     }
 
@@ -533,35 +576,44 @@ impl Drop for Engine {
     }
 }
 
-type Opened = (Directory, Store, Option<Mirror>);
+type Opened = (Directory, Store, Option<Mirror>, Option<Identity>);
 
 fn open_blocking(
     path: &Path,
     sync: bool,
-    deletes: crate::parts::Deleter,
+    (alone, clustered): (Deleter, Deleter),
     mirror: Option<(PathBuf, u64)>,
     sizes: Sizes,
 ) -> Result<Opened> {
     let directory = Directory::open(path)?;
-    let store = Store::open(&directory.path, directory.fresh, sync, Some(deletes), sizes)?;
+    let identity = offline::read_identity(&directory)?;
+    let deleter = if identity.is_some() { clustered } else { alone };
+    let mut store = Store::open(&directory.path, directory.fresh, sync, Some(deleter), sizes)?;
+    if let Some(identity) = &identity {
+        offline::convert(&directory, &mut store, identity)?;
+    }
     let mirror = mirror.map(|(dir, seed)| Mirror::open(&dir, seed)).transpose()?;
     if let Some(mirror) = &mirror {
         mirror.check(&store)?;
     }
-    Ok((directory, store, mirror))
+    Ok((directory, store, mirror, identity))
+}
+
+fn listed_parts(store: &Store) -> impl Iterator<Item = &PartMeta> {
+    let tables = store.groups.iter().flat_map(|g| g.tenants.values()).flat_map(|t| t.tables.values());
+    tables.flat_map(|t| t.parts.iter().map(|p| &*p.meta))
 }
 
 /// Where the parts of the directory lie, checked and swept. A first start counts from now on.
 async fn part_store(options: &Options, directory: &Directory, store: &Store) -> Result<PartStore> {
-    let tables = store.groups.iter().flat_map(|g| g.tenants.values()).flat_map(|t| t.tables.values());
-    let listed = tables.flat_map(|t| t.parts.iter().map(|p| p.meta.path.clone())).collect::<HashSet<_>>();
+    let listed = listed_parts(store).map(|part| part.path.clone()).collect::<HashSet<_>>();
     let bucket = match &options.parts {
         Some((url, s3)) => Some(place::locate(&directory.path, url, s3).await?),
         None => None,
     };
     place::settle(&directory.path, bucket.as_ref(), !listed.is_empty()).await?;
     if directory.fresh {
-        directory.set_format()?;
+        directory.set_format(FORMAT_ALONE)?;
     }
     let swept = match &bucket {
         Some(bucket) => place::sweep(bucket, &listed).await?,

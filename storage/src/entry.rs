@@ -1,5 +1,7 @@
 //! An entry of a group's log: several commands that were proposed while the last sync ran, their rows joined.
 
+use crate::cluster::Members;
+use crate::kv::raft::TERM;
 use std::collections::HashMap;
 
 use arrow::array::RecordBatch;
@@ -17,6 +19,9 @@ use crate::snapshot::TenantSnapshot;
 pub(crate) struct Entry {
     pub(crate) group: GroupId,
     pub(crate) index: Index,
+    pub(crate) term: u64,
+    /// Set if the entry changes the group's members; it has no commands then.
+    pub(crate) members: Option<Members>,
     pub(crate) commands: Vec<LogCommand>,
     pub(crate) batches: Vec<RowsBatch>,
 }
@@ -76,7 +81,7 @@ pub(crate) struct Draft {
 impl Draft {
     /// With the tenant's state, if it is at hand, rows in the columns that it shows need no look at each.
     pub(crate) fn new(command: Command, seen: Option<&TenantSnapshot>) -> Result<Draft> {
-        let Command { id, tenant, at, base, catalog_version, ops } = command;
+        let Command { id, tenant, at, base, catalog_version, ops, tenure: _ } = command;
         let mut rows = Vec::new();
         let ops = ops.into_iter().map(|op| log_op(op, &mut rows, seen)).collect::<Result<Vec<_>>>()?;
         let bytes = rows.iter().map(RecordBatch::get_array_memory_size).sum();
@@ -156,7 +161,7 @@ impl EntryBuilder {
 
     pub(crate) fn finish(self, group: GroupId, index: Index) -> Result<Entry> {
         let batches = self.batches.into_iter().map(joined).collect::<Result<Vec<_>>>()?;
-        Ok(Entry { group, index, commands: self.commands, batches })
+        Ok(Entry { group, index, term: TERM, members: None, commands: self.commands, batches })
     }
 }
 

@@ -1,5 +1,6 @@
 //! A hash of state, to tell whether two stores that applied the same log hold the same.
 
+use crate::format::cluster::ClusterMessage;
 use arrow::array::{AsArray, RecordBatch};
 use arrow::datatypes::UInt64Type;
 use arrow::row::{RowConverter, SortField};
@@ -14,7 +15,7 @@ use crate::format::object::ObjectMessage;
 use crate::format::part::PartMessage;
 use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
-use crate::format::state::{GroupMessage, HeaderMessage, TableMessage as TableStateMessage};
+use crate::format::state::{HeaderMessage, TableMessage as TableStateMessage};
 use crate::format::user_type::TypeMessage;
 use crate::ids::Index;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
@@ -24,20 +25,30 @@ use crate::table::ROW_COLUMN;
 pub(crate) fn state_hash(groups: &[GroupState]) -> Result<u64> {
     let mut hasher = Hasher::default();
     for group in groups {
-        let keys_forgotten = group.keys.forgotten().0;
-        hasher.message(&GroupMessage { applied: group.applied.0, last_at: group.last_at, keys_forgotten });
-        hasher.message(&HeaderMessage::of_meta(&group.meta));
-        for (index, number) in group.seen.entries().chain(group.keys.entries()) {
-            hasher.bytes(&index.0.to_le_bytes());
-            hasher.bytes(&number.to_le_bytes());
-        }
-        group.meta.tenants.values().for_each(|t| hasher.message(&TenantMessage::from(t.as_ref())));
-        group.meta.roles.values().for_each(|r| hasher.message(&RoleMessage::from(r.as_ref())));
-        let mut tenants = group.tenants.values().collect::<Vec<_>>();
-        tenants.sort_by_key(|t| t.tenant);
-        tenants.into_iter().try_for_each(|t| tenant(&mut hasher, t))?;
+        hasher.bytes(&start_hash(group)()?.to_le_bytes());
     }
     Ok(hasher.finish())
+}
+
+/// Captures a group as it is now. The returned closure reads the rows, and may run on another thread.
+pub(crate) fn start_hash(group: &GroupState) -> impl FnOnce() -> Result<u64> + Send + use<> {
+    let mut hasher = Hasher::default();
+    hasher.message(&group.position());
+    hasher.bytes(&group.members.encode());
+    hasher.message(&HeaderMessage::of_meta(&group.meta));
+    hasher.message(&ClusterMessage::from(&group.meta.cluster));
+    for (index, number) in group.seen.entries().chain(group.keys.entries()) {
+        hasher.bytes(&index.0.to_le_bytes());
+        hasher.bytes(&number.to_le_bytes());
+    }
+    group.meta.tenants.values().for_each(|t| hasher.message(&TenantMessage::from(t.as_ref())));
+    group.meta.roles.values().for_each(|r| hasher.message(&RoleMessage::from(r.as_ref())));
+    let mut tenants = group.tenants.values().cloned().collect::<Vec<_>>();
+    move || {
+        tenants.sort_by_key(|t| t.tenant);
+        tenants.iter().try_for_each(|t| tenant(&mut hasher, t))?;
+        Ok(hasher.finish())
+    }
 }
 
 fn tenant(hasher: &mut Hasher, tenant: &TenantSnapshot) -> Result<()> {

@@ -21,6 +21,7 @@ pub mod ageing;
 pub mod budget;
 pub mod catalog;
 pub mod clock;
+pub mod cluster;
 pub mod column_cache;
 pub mod command;
 pub mod engine;
@@ -37,6 +38,7 @@ pub mod snapshot;
 pub mod table;
 
 mod apply;
+mod checkpoint;
 mod directory;
 mod entry;
 mod flush;

@@ -1,4 +1,6 @@
-//! [`Log`] on one node: nobody to ask, one sync a batch. It queues for the [`writer`](crate::writer).
+//! The [`Log`] of this node. It queues commands for the [`writer`](crate::writer); in a cluster see [`replicated`].
+
+mod replicated;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -6,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::sync::mpsc::UnboundedSender;
-use tokio::sync::{RwLock, Semaphore, oneshot, watch};
+use tokio::sync::{RwLock, RwLockReadGuard, Semaphore, oneshot, watch};
 
 use crate::command::{Command, Op, Outcome};
 use crate::entry::Draft;
@@ -21,22 +23,24 @@ const QUEUE_COMMANDS: usize = 8192;
 /// How long rows wait for room in the hot tier.
 const ROOM_WAIT: Duration = Duration::from_secs(60);
 
-/// The log of a node that is alone.
+/// The log as this node sees it.
 #[derive(Clone)]
 pub(crate) struct LocalLog {
     requests: UnboundedSender<Request>,
     places: Arc<Semaphore>,
     published: Arc<Published>,
-    /// Hot bytes from which rows wait.
-    hot_bytes_stop: u64,
+    /// This node's limit for hot bytes.
+    hot_bytes_max: u64,
     /// Open for commands that delete rows, but for a moment when a flush or a compaction cannot keep up with them.
     gate: Arc<RwLock<()>>,
 }
 
+type Admitted<'a> = (Proposal, oneshot::Receiver<Result<Outcome>>, Option<RwLockReadGuard<'a, ()>>);
+
 impl LocalLog {
-    pub(crate) fn new(requests: UnboundedSender<Request>, published: Arc<Published>, hot_bytes_stop: u64) -> LocalLog {
+    pub(crate) fn new(requests: UnboundedSender<Request>, published: Arc<Published>, hot_bytes_max: u64) -> LocalLog {
         let places = Arc::new(Semaphore::new(QUEUE_COMMANDS));
-        LocalLog { requests, places, published, hot_bytes_stop, gate: Arc::default() }
+        LocalLog { requests, places, published, hot_bytes_max, gate: Arc::default() }
     }
 
     /// Whoever holds it for writing keeps commands that delete rows out.
@@ -63,6 +67,27 @@ impl LocalLog {
         receiver.await.map_err(|_| closed())
     }
 
+    /// Queues a request for the writer.
+    pub(crate) fn send(&self, request: Request) -> Result<()> {
+        self.requests.send(request).map_err(|_| closed())
+    }
+
+    /// Waits until the command may be queued. The guard holds the gate open until the command has its result.
+    async fn admit(&self, group: GroupId, command: Command) -> Result<Admitted<'_>> {
+        let deletes = command.ops.iter().any(|op| matches!(op, Op::Delete { .. }));
+        let tenant = command.tenant.and_then(|id| self.published.tenant(id));
+        let draft = Draft::new(command, tenant.as_deref())?;
+        drop(tenant);
+        if draft.appends() {
+            self.room().await?;
+        }
+        // Not before there is room: the flush that makes it may have to close the gate.
+        let open = if deletes { Some(self.gate.read().await) } else { None };
+        let permit = self.places.clone().acquire_owned().await.map_err(|_| closed())?;
+        let (reply, answer) = oneshot::channel();
+        Ok((Proposal { group, draft, reply, permit }, answer, open))
+    }
+
     /// Tells the writer to end after what is queued.
     pub(crate) fn stop(&self) {
         // If it has ended already there is nothing to tell.
@@ -79,13 +104,18 @@ impl LocalLog {
         }
         self.published.counters.waits.fetch_add(1, Ordering::Relaxed);
         let wait = async {
+            // The bytes of a group whose home moves away no longer count here.
+            let mut homes = self.published.homes.subscribe();
             loop {
                 let notified = self.published.room.notified();
                 self.published.flush_wanted.notify_one();
                 if self.has_room() {
                     return;
                 }
-                notified.await;
+                tokio::select! {
+                    () = notified => {}
+                    _ = homes.changed() => {}
+                }
             }
         };
         tokio::time::timeout(ROOM_WAIT, wait).await.map_err(|_| {
@@ -95,7 +125,7 @@ impl LocalLog {
     }
 
     fn has_room(&self) -> bool {
-        self.published.counters.hot_bytes() <= self.hot_bytes_stop
+        self.published.has_room(self.hot_bytes_max)
     }
 }
 
@@ -107,25 +137,19 @@ impl Log for LocalLog {
 
     async fn propose(&self, group: GroupId, command: Command) -> Result<Outcome> {
         self.published.applied(group)?;
-        let deletes = command.ops.iter().any(|op| matches!(op, Op::Delete { .. }));
-        let tenant = command.tenant.and_then(|id| self.published.tenant(id));
-        let draft = Draft::new(command, tenant.as_deref())?;
-        drop(tenant);
-        if draft.appends() {
-            self.room().await?;
+        if self.published.identity.is_some() {
+            // Boxed, so that a node without peers does not pay for the larger future.
+            return Box::pin(self.propose_replicated(group, command)).await;
         }
-        // Not before there is room: the flush that makes it may have to close the gate.
-        let _open = if deletes { Some(self.gate.read().await) } else { None };
-        let permit = self.places.clone().acquire_owned().await.map_err(|_| closed())?;
-        let (reply, answer) = oneshot::channel();
-        let proposal = Proposal { group, draft, reply, permit };
-        self.requests.send(Request::Propose(proposal)).map_err(|_| closed())?;
+        let (proposal, answer, _open) = self.admit(group, command).await?;
+        self.send(Request::Propose(proposal))?;
         answer.await.map_err(|_| closed())?
     }
 
     async fn read_barrier(&self, group: GroupId) -> Result<Index> {
-        // What was acknowledged is shown already, and nobody else commits.
-        Ok(*self.published.applied(group)?.borrow())
+        let applied = self.published.applied(group)?;
+        self.barrier(&[group]).await?;
+        Ok(*applied.borrow())
     }
 
     fn applied(&self, group: GroupId) -> watch::Receiver<Index> {

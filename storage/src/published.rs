@@ -1,8 +1,10 @@
 //! What the writer shows to everybody else: the newest snapshots, positions and counters.
 
+use crate::cluster::parts::PartSharing;
+use crate::cluster::{Agreement, Homes, Identity};
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::RwLock;
 use tokio::sync::{Notify, watch};
@@ -33,32 +35,37 @@ pub(crate) struct Published {
     pub(crate) journal: Journal,
     /// Wakes writes that wait for room in the hot tier.
     pub(crate) room: Notify,
+    pub(crate) homes: Arc<Homes>,
+    /// None on a node without peers.
+    pub(crate) identity: Option<Identity>,
+    /// Set when replication starts.
+    pub(crate) agreement: OnceLock<Arc<dyn Agreement>>,
+    pub(crate) sharing: PartSharing,
 }
 
 impl Published {
     /// What a store that was just opened holds.
-    pub(crate) fn new(groups: &[GroupState], memory: Arc<Budget>) -> Published {
+    pub(crate) fn new(groups: &[GroupState], memory: Arc<Budget>, identity: Option<Identity>) -> Published {
         let tenants =
             groups.iter().flat_map(|g| g.tenants.iter().map(|(id, t)| (*id, t.clone()))).collect::<HashMap<_, _>>();
-        let counters = Counters::default();
-        for table in tenants.values().flat_map(|t| t.tables.values()) {
-            counters.hot_bytes.fetch_add(table.hot_bytes().cast_signed(), Ordering::Relaxed);
-            counters.hot_rows.fetch_add(table.hot_rows().cast_signed(), Ordering::Relaxed);
-            memory.take(Holder::HotRows, table.hot_bytes());
-        }
-        memory.take(Holder::Keys, groups.iter().map(|g| g.keys.bytes()).sum());
-        Published {
+        let published = Published {
             meta: RwLock::new(groups[META_GROUP.0 as usize].meta.clone()),
             tenants: RwLock::new(tenants),
             applied: groups.iter().map(|g| watch::Sender::new(g.applied)).collect(),
-            counters,
+            counters: Counters::default(),
             memory,
             read_only: AtomicBool::new(false),
             flush_wanted: Notify::new(),
             ageing_wanted: Notify::new(),
             journal: Journal::default(),
             room: Notify::new(),
-        }
+            homes: Arc::new(Homes::new(identity.is_some())),
+            identity,
+            agreement: OnceLock::new(),
+            sharing: PartSharing::default(),
+        };
+        groups.iter().for_each(|group| published.count_group(group, 1));
+        published
     }
 
     pub(crate) fn meta(&self) -> Arc<MetaCatalog> {
@@ -99,20 +106,47 @@ impl Published {
             old.extend(applied.purged.iter().filter_map(|id| tenants.remove(id)));
             drop(tenants);
         }
-        self.counters.hot_bytes.fetch_add(applied.hot_bytes, Ordering::Relaxed);
-        for (holder, grown) in [(Holder::HotRows, applied.hot_bytes), (Holder::Keys, applied.key_bytes)] {
+        self.count(state.group, applied.hot_bytes, applied.hot_rows, applied.key_bytes);
+        self.counters.commands.fetch_add(applied.results.len() as u64, Ordering::Relaxed);
+        self.applied[state.group.0 as usize].send_replace(state.applied);
+    }
+
+    /// Shows a group that a snapshot has replaced.
+    pub(crate) fn replace_group(&self, old: &GroupState, new: &GroupState) {
+        if new.group == META_GROUP {
+            *self.meta.write() = new.meta.clone();
+        }
+        let mut tenants = self.tenants.write();
+        tenants.retain(|_, tenant| tenant.group != new.group);
+        tenants.extend(new.tenants.iter().map(|(id, tenant)| (*id, tenant.clone())));
+        drop(tenants);
+        self.count_group(old, -1);
+        self.count_group(new, 1);
+        self.applied[new.group.0 as usize].send_replace(new.applied);
+    }
+
+    /// Adds a whole group to the counts of memory, or with `sign` -1 subtracts it.
+    fn count_group(&self, group: &GroupState, sign: i64) {
+        let tables = || group.tenants.values().flat_map(|tenant| tenant.tables.values());
+        let (bytes, rows) = (tables().map(|t| t.hot_bytes()).sum(), tables().map(|t| t.hot_rows()).sum());
+        let signed = |count: u64| sign * count.cast_signed();
+        self.count(group.group, signed(bytes), signed(rows), signed(group.keys.bytes()));
+    }
+
+    fn count(&self, group: GroupId, hot_bytes: i64, hot_rows: i64, key_bytes: i64) {
+        self.counters.group_hot_bytes[group.0 as usize].fetch_add(hot_bytes, Ordering::Relaxed);
+        self.counters.hot_bytes.fetch_add(hot_bytes, Ordering::Relaxed);
+        self.counters.hot_rows.fetch_add(hot_rows, Ordering::Relaxed);
+        for (holder, grown) in [(Holder::HotRows, hot_bytes), (Holder::Keys, key_bytes)] {
             if grown < 0 {
                 self.memory.give(holder, grown.unsigned_abs());
             } else {
                 self.memory.take(holder, grown.unsigned_abs());
             }
         }
-        self.counters.hot_rows.fetch_add(applied.hot_rows, Ordering::Relaxed);
-        self.counters.commands.fetch_add(applied.results.len() as u64, Ordering::Relaxed);
-        if applied.hot_bytes < 0 {
+        if hot_bytes < 0 {
             self.room.notify_waiters();
         }
-        self.applied[state.group.0 as usize].send_replace(state.applied);
     }
 
     pub(crate) fn tenant_metrics(&self) -> Vec<TenantMetrics> {

@@ -1,8 +1,12 @@
 //! A data directory on disk and the state in memory that goes with it: opening, replay, and the two steps of a write,
 //! [`Store::append`] to the log and [`Store::apply`].
 
+mod install;
+
+use crate::cluster::{GroupWrite, LEVEL, Members, StoredGroup};
+use crate::format::cluster::ClusterMessage;
 use std::collections::{BTreeMap, HashMap};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -29,7 +33,7 @@ use crate::ids::{DATA_GROUPS, GroupId, Index, META_GROUP, SequenceId, TableId, T
 use crate::jobs::{Job, Run};
 use crate::kv::hot::HotStore;
 use crate::kv::key::{self, Kind};
-use crate::kv::raft::{RaftStore, Record};
+use crate::kv::raft::{RaftStore, Record, TERM};
 use crate::kv::{Effect, Family, damaged};
 use crate::parts::{Deleter, Part};
 use crate::records::{self, RecordChange, Records};
@@ -46,6 +50,8 @@ pub(crate) struct Store {
     pub(crate) groups: Vec<GroupState>,
     /// Effects of applied entries that the hot store has not taken yet, because its disk was full: the log has them.
     unwritten: Vec<Vec<Effect>>,
+    /// Where received snapshots wait to be installed.
+    pub(crate) spool: PathBuf,
 }
 
 impl Store {
@@ -56,8 +62,11 @@ impl Store {
     pub(crate) fn open(dir: &Path, create: bool, sync: bool, deleter: Option<Deleter>, sizes: Sizes) -> Result<Store> {
         let hot = HotStore::open(&dir.join("hot"), create, &sizes)?;
         let raft = RaftStore::open(&dir.join("raft"), create, sync, sizes)?;
-        let groups = Loader::new(deleter).load(&hot)?;
-        let mut store = Store { raft, hot: Arc::new(hot), groups, unwritten: Vec::new() };
+        let spool = dir.join("snapshots");
+        let mut store = Store { raft, hot: Arc::new(hot), groups: Vec::new(), unwritten: Vec::new(), spool };
+        store.resume_installs()?;
+        store.groups = Loader::new(deleter).load(&store.hot, None)?;
+        store.group(META_GROUP).meta.cluster.check_level(LEVEL)?;
         (0..=DATA_GROUPS).try_for_each(|g| store.replay(GroupId(g)))?;
         Ok(store)
     }
@@ -80,6 +89,21 @@ impl Store {
         self.raft.append(&records)?;
         failpoint::pass_with(entries, "synced");
         Ok(records.iter().map(|r| r.value.len() as u64).sum())
+    }
+
+    /// Writes what raft has ordered, one sync for all. Returns how many bytes the entries have.
+    ///
+    /// # Errors
+    /// As for [`append`](Store::append).
+    pub(crate) fn persist(&mut self, writes: &[GroupWrite]) -> Result<u64> {
+        self.catch_up()?;
+        self.raft.persist(writes)
+    }
+
+    /// Everything that raft needs to resume a group.
+    pub(crate) fn stored_group(&self, group: GroupId) -> Result<StoredGroup> {
+        let state = self.group(group);
+        self.raft.load(group, state.applied, state.members.clone())
     }
 
     /// Applies an entry that is in the log.
@@ -108,14 +132,15 @@ impl Store {
             );
             return Err(damaged(&what));
         }
-        if applied < extent.last {
-            tracing::info!(%group, from = applied.0, to = extent.last.0, "replaying the log");
+        if applied < extent.commit {
+            tracing::info!(%group, from = applied.0, to = extent.commit.0, "replaying the log");
         }
         let state = &mut self.groups[group.0 as usize];
         let hot = &self.hot;
-        self.raft.replay(group, applied, |index, bytes| {
+        self.raft.scan(group, applied, extent.commit, |index, bytes| {
             let entry = decode_entry(group, index, bytes)?;
-            hot.write(&state.apply(&entry)?.effects)
+            hot.write(&state.apply(&entry)?.effects)?;
+            state.meta.cluster.check_level(LEVEL).map(|()| true)
         })
     }
 
@@ -166,13 +191,14 @@ impl Loader {
         Loader { deleter, groups, tenants: HashMap::new(), dated: Vec::new() }
     }
 
-    fn load(mut self, hot: &HotStore) -> Result<Vec<GroupState>> {
-        hot.scan(Family::Catalog, |k, v| self.definition(k, v))?;
+    /// With `only`, the other groups stay empty.
+    fn load(mut self, hot: &HotStore, only: Option<GroupId>) -> Result<Vec<GroupState>> {
+        hot.scan(Family::Catalog, only, |k, v| self.definition(k, v))?;
         self.tenants.values_mut().for_each(LoadedTenant::make_tables);
-        hot.scan(Family::State, |k, v| self.state(k, v))?;
-        hot.scan(Family::Manifest, |k, v| self.part(k, v))?;
-        hot.scan(Family::Hot, |k, v| self.rows(k, v))?;
-        hot.scan(Family::Deleted, |k, v| self.deleted(k, v))?;
+        hot.scan(Family::State, only, |k, v| self.state(k, v))?;
+        hot.scan(Family::Manifest, only, |k, v| self.part(k, v))?;
+        hot.scan(Family::Hot, only, |k, v| self.rows(k, v))?;
+        hot.scan(Family::Deleted, only, |k, v| self.deleted(k, v))?;
         hot.write(&self.dated)?;
         for ((group, tenant), loaded) in self.tenants {
             let state = &mut self.groups[group.0 as usize];
@@ -207,8 +233,10 @@ impl Loader {
             key::STATE_GROUP => {
                 let message: GroupMessage = decode(v, "the state of a group")?;
                 (state.applied, state.last_at) = (Index(message.applied), message.last_at);
+                state.applied_term = message.term.unwrap_or(TERM);
                 state.keys.load_forgotten(Index(message.keys_forgotten));
             }
+            key::STATE_MEMBERS => state.members = Members::decode(v)?,
             key::STATE_SEEN => {
                 let (index, _) = key::split_u64(rest).ok_or_else(bad)?;
                 let message: SeenMessage = decode(v, "the commands of an entry")?;
@@ -369,7 +397,7 @@ impl LoadedTenant {
                 let def = AccessDef::try_from(decode::<AccessMessage>(v, "an access list")?)?;
                 Arc::make_mut(&mut catalog.access).insert(def.object, Arc::new(def));
             }
-            Kind::Tenant => return Err(damaged("the catalog of a tenant")),
+            Kind::Tenant | Kind::Cluster => return Err(damaged("the catalog of a tenant")),
         }
         Ok(())
     }
@@ -419,8 +447,9 @@ fn load_meta(meta: &mut MetaCatalog, kind: Kind, v: &[u8]) -> Result<()> {
     match kind {
         Kind::Header => {
             let header: HeaderMessage = decode(v, "the meta catalog")?;
-            (meta.next_oid, meta.boots) = (header.next_oid, header.boots);
+            (meta.version, meta.next_oid, meta.boots) = (header.version, header.next_oid, header.boots);
         }
+        Kind::Cluster => meta.cluster = decode::<ClusterMessage>(v, "the list of nodes")?.try_into()?,
         Kind::Role => {
             let role = crate::catalog::RoleDef::from(decode::<RoleMessage>(v, "a role")?);
             meta.roles.insert(role.name.clone(), Arc::new(role));

@@ -1,7 +1,13 @@
 //! The one thread that changes a data directory. It takes whatever was proposed while the last sync ran, makes one entry for
 //! each group of it, writes all of them with one sync, applies them, shows the new snapshots and answers: group commit
 //! without a timer. RocksDB is touched here and in blocking tasks only, never on a thread of the async runtime.
+//!
+//! In a cluster raft stands between making an entry and writing it: see [`replicated`].
 
+pub(crate) mod replicated;
+
+use crate::checkpoint::Checkpoints;
+use crate::cluster::{Task, Tenure};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,6 +16,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
+use self::replicated::Pipeline;
 use crate::command::Outcome;
 use crate::directory::{Directory, disk_full, spare_bytes};
 use crate::entry::{Draft, Entry, EntryBuilder};
@@ -39,6 +46,10 @@ const PLENTY_BYTES: u64 = 512 << 20;
 /// What is asked of the writer.
 pub(crate) enum Request {
     Propose(Proposal),
+    /// In a cluster: a command for a group that this node leads.
+    Lead(Tenure, Proposal),
+    /// In a cluster: work for raft.
+    Task(Task),
     /// Runs between two writes.
     Call(Box<dyn FnOnce(&mut Writer) + Send>),
     Stop,
@@ -64,6 +75,8 @@ pub(crate) struct Writer {
     pub(crate) hot_bytes_max: u64,
     /// Set once an entry could not be applied: nothing is written after it.
     pub(crate) broken: bool,
+    pub(crate) pipeline: Pipeline,
+    pub(crate) checkpoints: Checkpoints,
     pub(crate) directory: Directory,
 }
 
@@ -85,7 +98,13 @@ impl Writer {
     /// Serves requests until it is told to stop or nobody is left to ask.
     #[expect(clippy::disallowed_methods, reason = "the writer's own thread, which has nothing else to do any more")]
     pub(crate) fn run(mut self) {
-        self.serve();
+        let guard = Guard(self.published.clone());
+        if self.published.identity.is_some() {
+            self.serve_replicated()
+        } else {
+            self.serve()
+        }
+        drop(guard);
         // Tasks that were aborted may still read on blocking threads: who opens the directory next wants its stores closed.
         let end = Instant::now() + CLOSING_MAX;
         while Arc::strong_count(&self.store.hot) > 1 && Instant::now() < end {
@@ -95,12 +114,12 @@ impl Writer {
 
     #[expect(clippy::disallowed_methods, reason = "the writer's own thread")]
     fn serve(&mut self) {
-        let _guard = Guard(self.published.clone());
         let (mut next, mut siblings, mut took) = (self.requests.blocking_recv(), 0, Duration::ZERO);
         while let Some(request) = next.take() {
             match request {
                 Request::Stop => return,
                 Request::Call(call) => call(self),
+                Request::Lead(..) | Request::Task(_) => unreachable!("only a cluster sends these"),
                 Request::Propose(first) => {
                     let queued = self.requests.len() + 1;
                     if siblings + queued >= SIBLINGS && queued < ENOUGH && first.draft.row_count < ENOUGH {
@@ -166,7 +185,10 @@ impl Writer {
             return;
         }
         for (entry, waiting) in entries.iter().zip(waiters) {
-            self.apply(entry, waiting);
+            match self.apply(entry) {
+                Ok(results) => waiting.into_iter().zip(results).for_each(|(waiter, result)| answer(waiter, result)),
+                Err(e) => refuse(waiting, &e),
+            }
         }
     }
 
@@ -175,34 +197,35 @@ impl Writer {
             return Err(Error::new(SqlState::DATA_CORRUPTED, "an entry of the log could not be applied earlier"));
         }
         let bytes = self.store.append(entries)?;
-        let counters = &self.published.counters;
-        counters.log_entries.fetch_add(entries.len() as u64, Ordering::Relaxed);
-        counters.log_syncs.fetch_add(1, Ordering::Relaxed);
-        counters.log_bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.count_write(entries.len(), bytes);
         Ok(())
     }
 
-    fn apply(&mut self, entry: &Entry, waiters: Vec<Waiter>) {
-        let applied = match self.store.apply(entry) {
-            Ok(applied) => applied,
-            Err(e) => {
-                tracing::error!(group = %entry.group, index = %entry.index, error = %e, "an entry could not be applied");
-                self.broken = true;
-                self.published.read_only.store(true, Ordering::Relaxed);
-                return refuse(waiters, &e);
-            }
-        };
+    fn count_write(&self, entries: usize, bytes: u64) {
+        let counters = &self.published.counters;
+        counters.log_entries.fetch_add(entries as u64, Ordering::Relaxed);
+        counters.log_syncs.fetch_add(1, Ordering::Relaxed);
+        counters.log_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Applies an entry that is in the log, shows the new state, and returns the result of each command.
+    fn apply(&mut self, entry: &Entry) -> Result<Vec<Result<Outcome>>> {
+        let applied = self.store.apply(entry).inspect_err(|e| self.break_at(entry.group, entry.index, e))?;
         if let Some(mirror) = &mut self.mirror {
             mirror.follow(entry);
         }
         self.published.publish(self.store.group(entry.group), &applied);
-        if applied.largest >= self.flush_bytes || self.published.counters.hot_bytes() > self.hot_bytes_max {
+        if applied.largest >= self.flush_bytes || self.published.needs_flush(self.hot_bytes_max) {
             self.published.flush_wanted.notify_one();
         }
-        for (waiter, result) in waiters.into_iter().zip(applied.results) {
-            // Whatever applies this entry finds the same mistake.
-            answer(waiter, result.map_err(Error::refusal));
-        }
+        // Whatever applies this entry finds the same mistake.
+        Ok(applied.results.into_iter().map(|result| result.map_err(Error::refusal)).collect())
+    }
+
+    fn break_at(&mut self, group: GroupId, index: Index, e: &Error) {
+        tracing::error!(%group, %index, error = %e, "an entry could not be applied");
+        self.broken = true;
+        self.published.read_only.store(true, Ordering::Relaxed);
     }
 
     /// Returns if the log can be written and the disk has room for parts, as far as one can tell.
@@ -214,7 +237,7 @@ impl Writer {
         if self.disk_is_full() { Err(disk_full()) } else { Ok(()) }
     }
 
-    fn disk_is_full(&self) -> bool {
+    pub(crate) fn disk_is_full(&self) -> bool {
         match spare_bytes(&self.directory.path) {
             Some(spare) if spare > PLENTY_BYTES => false,
             Some(spare) => spare < self.store.raft.pending_bytes() + self.store.hot.pending_bytes(),

@@ -13,6 +13,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("numeric", "numeric", &[]),
     ("types", "types", &["numeric"]),
     ("storage", "storage", &["types"]),
+    ("replication", "replication", &["storage"]),
     ("functions/chart", "chart", &["types"]),
     ("functions", "functions", &["chart"]),
     ("sql/syntax", "syntax", &["types"]),
@@ -26,7 +27,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/session", "session", &["plan", "system"]),
     ("sql/watch", "watch", &["session"]),
     ("sql", "sql", &["watch"]),
-    ("server", "server", &["sql"]),
+    ("server", "server", &["replication", "sql"]),
     ("tests", "tests", &["server"]),
 ];
 
@@ -34,6 +35,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
 const FOREIGN: &[(&str, &str)] = &[
     ("functions", "datafusion"), // it is ready long after datafusion-expr, and functions need no more
     ("numeric", "arrow"),        // it is arithmetic, and ready before all else
+    ("replication", "datafusion"),
     ("storage", "datafusion"),
     ("storage", "datafusion-common"),
     ("storage", "datafusion-expr"),
@@ -45,8 +47,13 @@ const FOREIGN: &[(&str, &str)] = &[
 ];
 
 /// Crates of others that only one of ours may name.
-const CONFINED: &[(&str, &str)] =
-    &[("axum", "server"), ("pgwire", "server"), ("krilla", "functions/chart"), ("resvg", "functions/chart")];
+const CONFINED: &[(&str, &str)] = &[
+    ("axum", "server"),
+    ("pgwire", "server"),
+    ("raft", "replication"),
+    ("krilla", "functions/chart"),
+    ("resvg", "functions/chart"),
+];
 
 /// Above these a crate rebuilds slowly, and a folder cannot be skimmed.
 const CRATE_LINES_MAX: usize = 35_000;

@@ -1,5 +1,6 @@
 //! Operations of the meta group: tenants and operator roles.
 
+use crate::format::cluster::ClusterMessage;
 use std::sync::Arc;
 
 use prost::Message;
@@ -43,7 +44,15 @@ impl MetaStage {
     }
 
     fn operation(&mut self, op: &Op) -> Result<(), Reject> {
+        if !self.meta.cluster.nodes.is_empty() && !matches!(op, Op::Cluster(_)) {
+            self.meta.version += 1;
+        }
         match op {
+            Op::Cluster(change) => {
+                super::cluster::apply_change(&mut self.meta.cluster, change)?;
+                self.put(Kind::Cluster, 0, ClusterMessage::from(&self.meta.cluster).encode_to_vec());
+                Ok(())
+            }
             Op::Boot => {
                 self.meta.boots += 1;
                 Ok(())

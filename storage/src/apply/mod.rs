@@ -7,6 +7,7 @@
 //! 3. What changed leaves as [`Effect`]s for one write to the hot store, and as new snapshots.
 
 mod access;
+mod cluster;
 mod deleted;
 mod indexes;
 mod jobs;
@@ -18,6 +19,7 @@ mod stage;
 mod tables;
 mod user_types;
 
+use crate::cluster::Members;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -47,6 +49,10 @@ use meta::MetaStage;
 pub(crate) struct GroupState {
     pub(crate) group: GroupId,
     pub(crate) applied: Index,
+    /// The term of the entry `applied`; 0 before the first.
+    pub(crate) applied_term: u64,
+    /// Empty on a node without peers.
+    pub(crate) members: Members,
     /// The time of the last command.
     pub(crate) last_at: i64,
     /// Of the meta group only.
@@ -85,6 +91,8 @@ impl GroupState {
         GroupState {
             group,
             applied: Index(0),
+            applied_term: 0,
+            members: Members::default(),
             last_at: i64::MIN,
             meta: Arc::default(),
             tenants: HashMap::new(),
@@ -104,7 +112,16 @@ impl GroupState {
         for command in &entry.commands {
             run.command(command)?;
         }
-        let finished = run.finish()?;
+        let mut finished = run.finish()?;
+        self.applied_term = entry.term;
+        if let Some(members) = &entry.members {
+            self.members = members.clone();
+            finished.applied.effects.push(Effect::Put(
+                Family::State,
+                key::members(self.group),
+                members.encode().into(),
+            ));
+        }
         Ok(self.commit(entry.index, finished))
     }
 
@@ -136,9 +153,18 @@ impl GroupState {
         let before = self.keys.bytes();
         applied.effects.extend(self.keys.push(self.group, index, last_at, keys));
         applied.key_bytes = self.keys.bytes().cast_signed() - before.cast_signed();
-        let state = GroupMessage { applied: index.0, last_at, keys_forgotten: self.keys.forgotten().0 };
-        applied.effects.push(Effect::Put(Family::State, key::group_state(self.group), state.encode_to_vec()));
+        applied.effects.push(Effect::Put(Family::State, key::group_state(self.group), self.position().encode_to_vec()));
         applied
+    }
+
+    /// Where the group stands, in the stored form.
+    pub(crate) fn position(&self) -> GroupMessage {
+        GroupMessage {
+            applied: self.applied.0,
+            last_at: self.last_at,
+            keys_forgotten: self.keys.forgotten().0,
+            term: Some(self.applied_term).filter(|term| *term > 1),
+        }
     }
 }
 
@@ -255,15 +281,19 @@ impl<'a> EntryRun<'a> {
 
     fn run(&mut self, command: &LogCommand) -> Result<Vec<u32>, Reject> {
         match command.tenant {
-            None if self.state.group == META_GROUP => self.run_meta(&command.ops),
+            None if self.state.group == META_GROUP => self.run_meta(command),
             Some(tenant) if self.state.group != META_GROUP => self.run_tenant(tenant, command),
             _ => Err(Error::internal("a command was proposed to a group that it is not for").into()),
         }
     }
 
-    fn run_meta(&mut self, ops: &[LogOp]) -> Result<Vec<u32>, Reject> {
-        let mut stage = MetaStage::new(self.meta.as_ref().unwrap_or(&self.state.meta).clone());
-        stage.apply(ops)?;
+    fn run_meta(&mut self, command: &LogCommand) -> Result<Vec<u32>, Reject> {
+        let base = self.meta.as_ref().unwrap_or(&self.state.meta);
+        if command.catalog_version.is_some_and(|version| version != base.version) {
+            return Err(Reject::Outcome(Outcome::Stale));
+        }
+        let mut stage = MetaStage::new(base.clone());
+        stage.apply(&command.ops)?;
         let (meta, oids, effects) = stage.finish();
         self.applied.effects.extend(effects);
         self.meta = Some(meta);

@@ -280,7 +280,7 @@ impl<'a> Stage<'a> {
             Op::Replace { table, remove, add, deleted } => self.replace(*table, remove, add, deleted),
             Op::Append { .. } => Err(Error::internal("rows of a command are not in its entry").into()),
             Op::PurgeTenant => Err(Error::internal("a tenant is purged by a command of its own").into()),
-            Op::Boot | Op::CreateTenant(_) | Op::PutTenant(_) | Op::DropTenant(_) => {
+            Op::Boot | Op::Cluster(_) | Op::CreateTenant(_) | Op::PutTenant(_) | Op::DropTenant(_) => {
                 Err(Error::internal("an operation of the meta group was proposed to a tenant").into())
             }
         }

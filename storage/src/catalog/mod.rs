@@ -4,6 +4,7 @@
 //! views, sequences, types, roles, and what was granted of them. Both change only in `apply`; a reader holds an `Arc` of the one it started with.
 
 pub mod access;
+pub mod cluster;
 pub mod index;
 pub mod object;
 pub mod role;
@@ -43,8 +44,11 @@ pub struct MetaCatalog {
     pub roles: BTreeMap<String, Arc<RoleDef>>,
     /// The next OID to give to a tenant or an operator role.
     pub next_oid: u32,
-    /// How often this data directory was opened; the lease epoch on one node.
+    /// How often this data directory was opened. It stands still in a cluster, where terms take its place.
     pub boots: u64,
+    /// Raised by each change of tenants or operator roles. It stays 0 on a node without peers.
+    pub version: u64,
+    pub cluster: cluster::ClusterDef,
 }
 
 impl MetaCatalog {

@@ -1,6 +1,8 @@
 //! The persisted form of the log: an entry is a list of commands, and beside them the rows that they append, joined to one
 //! Arrow batch for each table (and table version) however many commands there are.
 
+use super::cluster::ChangeMessage;
+use crate::cluster::{LogEntry, Members};
 use bytes::Bytes;
 use prost::Message;
 use roaring::{RoaringBitmap, RoaringTreemap};
@@ -19,13 +21,14 @@ use crate::entry::{AppendRef, Entry, LogCommand, LogOp, RowsBatch};
 use crate::error::Result;
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::kv::damaged;
-use crate::kv::raft::TERM;
 use crate::table::delete::{decode_positions, decode_rows, encode_positions, encode_rows};
 use crate::table::sets;
 use crate::table::{Deletes, PartDeletes, PartMeta};
 
 /// Raft's `EntryNormal`.
 const NORMAL: u32 = 0;
+/// Raft's `EntryConfChangeV2`.
+pub(crate) const MEMBERS: u32 = 2;
 
 /// A value of the log.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -36,6 +39,15 @@ struct EntryMessage {
     kind: u32,
     #[prost(bytes = "bytes", tag = "3")]
     data: Bytes,
+    #[prost(bytes = "bytes", tag = "4")]
+    context: Bytes,
+}
+
+/// The start of an [`EntryMessage`]; decoding it copies nothing.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct TermMessage {
+    #[prost(uint64, tag = "1")]
+    term: u64,
 }
 
 /// What a normal entry holds.
@@ -74,7 +86,7 @@ struct CommandMessage {
 struct OpMessage {
     #[prost(
         oneof = "OpKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80"
     )]
     kind: Option<OpKind>,
 }
@@ -166,6 +178,8 @@ enum OpKind {
     EndRun(RunEndMessage),
     #[prost(message, tag = "75")]
     PutRecord(RecordMessage),
+    #[prost(message, tag = "80")]
+    Cluster(ChangeMessage),
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]
@@ -326,26 +340,57 @@ fn part_deletes(messages: Vec<PartDeletesMessage>) -> Result<Vec<PartDeletes>> {
     Ok(deleted)
 }
 
-/// The bytes of an entry as the log stores them.
-pub(crate) fn encode_entry(entry: &Entry) -> Result<Vec<u8>> {
+/// The commands and rows of an entry, as raft replicates them.
+pub(crate) fn encode_data(entry: &Entry) -> Result<Bytes> {
     let data = DataMessage {
         commands: entry.commands.iter().map(command_message).collect::<Result<_>>()?,
         batches: entry.batches.iter().map(|b| BatchMessage { ipc: b.ipc.clone() }).collect(),
     };
-    let data = Bytes::from(data.encode_to_vec());
-    Ok(EntryMessage { term: TERM, kind: NORMAL, data }.encode_to_vec())
+    Ok(data.encode_to_vec().into())
+}
+
+/// The bytes of an entry with commands, as the log stores them.
+pub(crate) fn encode_entry(entry: &Entry) -> Result<Vec<u8>> {
+    Ok(EntryMessage { term: entry.term, kind: NORMAL, data: encode_data(entry)?, context: Bytes::new() }
+        .encode_to_vec())
+}
+
+/// The stored bytes of an entry that raft has ordered.
+pub(crate) fn encode_log_entry(entry: &LogEntry) -> Vec<u8> {
+    let LogEntry { index: _, term, kind, data, context } = entry.clone();
+    EntryMessage { term, kind, data, context }.encode_to_vec()
+}
+
+/// Reads a stored entry without decoding its commands.
+pub(crate) fn decode_log_entry(index: Index, bytes: &[u8]) -> Result<LogEntry> {
+    let EntryMessage { term, kind, data, context } = decode(bytes, "an entry of the log")?;
+    Ok(LogEntry { index, term, kind, data, context })
+}
+
+/// The term of a stored entry.
+pub(crate) fn decode_term(bytes: &[u8]) -> Result<u64> {
+    Ok(decode::<TermMessage>(bytes, "an entry of the log")?.term)
 }
 
 /// What [`encode_entry`] made of an entry.
 pub(crate) fn decode_entry(group: GroupId, index: Index, bytes: &[u8]) -> Result<Entry> {
-    let entry: EntryMessage = decode(bytes, "an entry of the log")?;
-    if entry.kind != NORMAL {
-        return Err(damaged(&format!("an entry of the log has the unknown kind {}: it", entry.kind)));
-    }
-    let data = DataMessage::decode(entry.data).map_err(|e| damaged("an entry of the log").source(e))?;
+    decode_data(group, &decode_log_entry(index, bytes)?)
+}
+
+/// Decodes the commands of an entry, or its members.
+pub(crate) fn decode_data(group: GroupId, entry: &LogEntry) -> Result<Entry> {
+    let (data, members) = match entry.kind {
+        NORMAL => {
+            (DataMessage::decode(entry.data.clone()).map_err(|e| damaged("an entry of the log").source(e))?, None)
+        }
+        MEMBERS => (DataMessage::default(), Some(Members::decode(&entry.context)?)),
+        kind => return Err(damaged(&format!("an entry of the log has the unknown kind {kind}: it"))),
+    };
     Ok(Entry {
         group,
-        index,
+        index: entry.index,
+        term: entry.term,
+        members,
         commands: data.commands.into_iter().map(command).collect::<Result<_>>()?,
         batches: data.batches.into_iter().map(|b| RowsBatch { ipc: b.ipc, rows: None }).collect(),
     })
@@ -399,6 +444,7 @@ fn op_kind(op: &LogOp) -> Result<OpKind> {
     };
     Ok(match op {
         Op::Boot => OpKind::Boot(Empty {}),
+        Op::Cluster(change) => OpKind::Cluster(change.into()),
         Op::CreateTenant(t) => OpKind::CreateTenant(t.into()),
         Op::PutTenant(t) => OpKind::PutTenant(t.into()),
         Op::DropTenant(id) => OpKind::DropTenant(id.0),
@@ -485,6 +531,7 @@ fn log_op(kind: OpKind) -> Result<LogOp> {
             }));
         }
         OpKind::Boot(Empty {}) => Op::Boot,
+        OpKind::Cluster(change) => Op::Cluster(change.try_into()?),
         OpKind::CreateTenant(t) => Op::CreateTenant(t.into()),
         OpKind::PutTenant(t) => Op::PutTenant(t.into()),
         OpKind::DropTenant(id) => Op::DropTenant(TenantId(id)),

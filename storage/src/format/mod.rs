@@ -5,6 +5,7 @@
 
 pub(crate) mod access;
 pub(crate) mod catalog;
+pub(crate) mod cluster;
 pub(crate) mod entry;
 mod index;
 pub(crate) mod job;

@@ -43,6 +43,9 @@ pub(crate) struct GroupMessage {
     /// Keys written up to this entry may be forgotten.
     #[prost(uint64, tag = "3")]
     pub(crate) keys_forgotten: u64,
+    /// The term of the last applied entry; absent while that is 1.
+    #[prost(uint64, optional, tag = "4")]
+    pub(crate) term: Option<u64>,
 }
 
 /// Where a table stands.
@@ -98,7 +101,7 @@ pub(crate) struct HeaderMessage {
 
 impl HeaderMessage {
     pub(crate) fn of_meta(meta: &MetaCatalog) -> HeaderMessage {
-        HeaderMessage { version: 0, next_oid: meta.next_oid, boots: meta.boots }
+        HeaderMessage { version: meta.version, next_oid: meta.next_oid, boots: meta.boots }
     }
 }
 

@@ -173,6 +173,7 @@ fn entry() -> crate::entry::Entry {
         at: 1_000_000,
         base: Index(41),
         catalog_version: Some(6),
+        tenure: None,
         ops,
     };
     let mut builder = EntryBuilder::default();

@@ -1,6 +1,7 @@
 //! The hot store: catalog, recent rows, manifests and state, written once an entry and never synced by itself.
 
 mod history;
+pub(crate) mod snapshot;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -75,11 +76,14 @@ impl HotStore {
         Family::ALL.iter().map(|f| memtable_bytes(&self.db, self.family(*f))).sum()
     }
 
-    /// Calls `f` with each key and value of the family, in order, until it fails.
-    pub(crate) fn scan(&self, family: Family, mut f: impl FnMut(&[u8], &[u8]) -> Result<()>) -> Result<()> {
-        let mut options = ReadOptions::default();
-        options.fill_cache(false);
-        for item in self.db.iterator_cf_opt(self.family(family), options, IteratorMode::Start) {
+    /// Calls `f` with each key and value of the family, or of one group in it, in order, until it fails.
+    pub(crate) fn scan(
+        &self,
+        family: Family,
+        group: Option<GroupId>,
+        mut f: impl FnMut(&[u8], &[u8]) -> Result<()>,
+    ) -> Result<()> {
+        for item in self.db.iterator_cf_opt(self.family(family), scan_options(group), IteratorMode::Start) {
             let (key, value) = item?;
             f(&key, &value)?;
         }
@@ -135,4 +139,13 @@ impl HotStore {
     fn family(&self, family: Family) -> &ColumnFamily {
         self.db.cf_handle(family.name()).expect("all families were opened")
     }
+}
+
+fn scan_options(group: Option<GroupId>) -> ReadOptions {
+    let mut options = ReadOptions::default();
+    options.fill_cache(false);
+    if let Some((from, to)) = group.map(key::group_range) {
+        options.set_iterate_range(from..to);
+    }
+    options
 }

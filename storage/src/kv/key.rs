@@ -19,10 +19,12 @@ pub(crate) enum Kind {
     Object,
     /// What was granted; the key ends in the OID of the object.
     Access,
+    /// The nodes of the cluster.
+    Cluster,
 }
 
 impl Kind {
-    const ALL: [(Kind, u8); 10] = [
+    const ALL: [(Kind, u8); 11] = [
         (Kind::Header, b'h'),
         (Kind::Role, b'r'),
         (Kind::Schema, b's'),
@@ -33,6 +35,7 @@ impl Kind {
         (Kind::Sequence, b'q'),
         (Kind::Object, b'j'),
         (Kind::Access, b'a'),
+        (Kind::Cluster, b'c'),
     ];
 
     fn byte(self) -> u8 {
@@ -132,6 +135,8 @@ pub(crate) fn deleted_part(g: GroupId, t: TenantId, id: TableId, path: &str) -> 
 
 /// What a key of the state family stands for, after group and tenant.
 pub(crate) const STATE_GROUP: u8 = b'a';
+/// The nodes that replicate the group.
+pub(crate) const STATE_MEMBERS: u8 = b'c';
 /// The ids of the commands of one entry, for telling a command that comes twice.
 pub(crate) const STATE_SEEN: u8 = b'd';
 /// Hashes of the keys that an entry wrote.
@@ -154,6 +159,17 @@ pub(crate) const STATE_RECORD: u8 = b'v';
 /// Where a group stands.
 pub(crate) fn group_state(g: GroupId) -> Vec<u8> {
     state(g, TenantId(0), STATE_GROUP)
+}
+
+/// The nodes that replicate a group.
+pub(crate) fn members(g: GroupId) -> Vec<u8> {
+    state(g, TenantId(0), STATE_MEMBERS)
+}
+
+/// The first key of a group in each family, and the first key after it.
+pub(crate) fn group_range(g: GroupId) -> (Vec<u8>, Vec<u8>) {
+    let prefix = g.0.to_be_bytes();
+    (prefix.to_vec(), end_of(&prefix))
 }
 
 /// The commands of one entry.

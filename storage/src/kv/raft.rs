@@ -3,21 +3,23 @@
 //!
 //! A failed write leaves RocksDB in a state that nothing can be said about, so the instance is closed and opened again
 //! before the next write, and cut back to the last entry that was acknowledged. Should the process end before that, the
-//! failed entries may be found whole at the next start: whoever got such an error does not know the outcome.
+//! failed entries may be found whole at the next start: whoever got such an error does not know the outcome. In a cluster
+//! ([`replicated`]) nothing is cut back: raft starts again from whatever is on disk.
+
+mod replicated;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use prost::Message;
-use rocksdb::{
-    Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRecoveryMode, Direction, IteratorMode, WriteBatch, WriteOptions,
-};
+use rocksdb::{Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRecoveryMode, WriteBatch, WriteOptions};
 
 use super::torn_write::truncate_torn_write;
 use super::{damaged, family_options, key, memtable_bytes, open_error, options};
 use crate::budget::Sizes;
 use crate::error::{Error, Result, SqlState};
+use crate::format::entry::decode_term;
 use crate::format::state::{ConfState, HardState};
 use crate::ids::{DATA_GROUPS, GroupId, Index};
 
@@ -41,6 +43,8 @@ pub(crate) struct Record {
 pub(crate) struct Extent {
     /// Entries up to this one are gone.
     pub(crate) truncated: Index,
+    /// Entries up to this one are known to be committed. In a cluster later ones may be as well.
+    pub(crate) commit: Index,
     pub(crate) last: Index,
 }
 
@@ -57,6 +61,8 @@ pub(crate) struct RaftStore {
     sizes: Sizes,
     /// Set for ever by an error that does not pass by itself.
     failed: bool,
+    /// Whether raft decides what is written.
+    pub(crate) replicated: bool,
 }
 
 impl RaftStore {
@@ -75,6 +81,7 @@ impl RaftStore {
             sync,
             sizes,
             failed: false,
+            replicated: false,
         })
     }
 
@@ -117,38 +124,35 @@ impl RaftStore {
             return Err(self.fail(e));
         }
         for r in records {
-            self.extents[r.group.0 as usize].last = r.index;
+            let extent = &mut self.extents[r.group.0 as usize];
+            (extent.commit, extent.last) = (r.index, r.index);
         }
         Ok(())
     }
 
-    /// Calls `f` with each entry of the group after `after`.
+    /// Calls `f` with each entry of the group in `(after, through]`, until it returns false.
     ///
     /// # Errors
     /// XX001 if an entry is missing.
-    pub(crate) fn replay(
+    pub(crate) fn scan(
         &self,
         group: GroupId,
         after: Index,
-        mut f: impl FnMut(Index, &[u8]) -> Result<()>,
+        through: Index,
+        mut f: impl FnMut(Index, &[u8]) -> Result<bool>,
     ) -> Result<()> {
-        let Some(db) = &self.db else { return Err(Error::internal("the log is closed")) };
-        let (from, end) = (key::log(group, Index(after.0 + 1)), key::log(group, Index(u64::MAX)));
-        let mut expected = after.0 + 1;
-        for item in db.iterator_cf(family(db, LOG), IteratorMode::From(&from, Direction::Forward)) {
-            let (k, value) = item?;
-            if *k >= end[..] {
+        let db = self.db()?;
+        let mut entries = db.raw_iterator_cf(family(db, LOG));
+        entries.seek(key::log(group, Index(after.0 + 1)));
+        for index in (after.0 + 1..=through.0).map(Index) {
+            entries.status()?;
+            let Some((_, value)) = entries.item().filter(|(found, _)| **found == key::log(group, index)) else {
+                return Err(missing_entry(group, index));
+            };
+            if !f(index, value)? {
                 break;
             }
-            let index = key::split_u32(&k).and_then(|(_, rest)| key::split_u64(rest)).map(|(i, _)| i);
-            if index != Some(expected) {
-                return Err(damaged(&format!("the log of group {group}: entry {expected} is missing, it")));
-            }
-            f(Index(expected), &value)?;
-            expected += 1;
-        }
-        if expected <= self.extent(group).last.0 {
-            return Err(damaged(&format!("the log of group {group}: entry {expected} is missing, it")));
+            entries.next();
         }
         Ok(())
     }
@@ -160,7 +164,9 @@ impl RaftStore {
         for (group, index) in through.iter().filter(|(g, i)| self.extents[g.0 as usize].truncated < *i) {
             let (from, to) = (key::log(*group, Index(0)), key::log(*group, Index(index.0 + 1)));
             batch.delete_range_cf(family(db, LOG), from, to);
-            batch.put_cf(family(db, STATE), state_key(*group, b't'), index.0.to_be_bytes());
+            let entry = db.get_pinned_cf(family(db, LOG), key::log(*group, *index))?;
+            let term = decode_term(&entry.ok_or_else(|| missing_entry(*group, *index))?)?;
+            put_truncated(&mut batch, db, *group, *index, term);
         }
         if batch.is_empty() {
             return Ok(());
@@ -203,6 +209,11 @@ impl RaftStore {
             std::thread::park_timeout(Duration::from_millis(10));
         }
         let db = open_db(&self.dir, false, &self.sizes)?;
+        if self.replicated {
+            self.extents = (0..=DATA_GROUPS).map(|g| extent(&db, GroupId(g))).collect::<Result<_>>()?;
+            self.db = Some(Arc::new(db));
+            return Ok(());
+        }
         let mut batch = WriteBatch::default();
         for (g, extent) in (0..).zip(&self.extents) {
             let from = key::log(GroupId(g), Index(extent.last.0 + 1));
@@ -215,6 +226,10 @@ impl RaftStore {
         tracing::info!("the log was opened again after a failed write");
         self.db = Some(Arc::new(db));
         Ok(())
+    }
+
+    fn db(&self) -> Result<&DB> {
+        self.db.as_deref().ok_or_else(|| Error::internal("the log is closed"))
     }
 
     fn fail(&mut self, e: rocksdb::Error) -> Error {
@@ -266,21 +281,43 @@ fn may_be_torn(e: &rocksdb::Error) -> bool {
     !["MANIFEST", ".sst", "CURRENT"].iter().any(|file| e.as_ref().contains(file))
 }
 
-/// Reads where a group's log begins and ends, and checks that its end is there.
+/// Reads where a group's log begins and ends, and checks that what is committed is there.
 fn extent(db: &DB, group: GroupId) -> Result<Extent> {
-    let number = |name: u8| -> Result<Index> {
-        let Some(value) = db.get_cf(family(db, STATE), state_key(group, name))? else { return Ok(Index(0)) };
-        Ok(Index(key::split_u64(&value).ok_or_else(|| damaged("the state of the log"))?.0))
-    };
-    let truncated = number(b't')?;
-    let last = match db.get_cf(family(db, STATE), state_key(group, b'h'))? {
-        Some(value) => HardState::decode(value.as_slice()).map_err(|e| damaged("the hard state").source(e))?.commit,
-        None => 0,
-    };
-    if last > truncated.0 && db.get_cf(family(db, LOG), key::log(group, Index(last)))?.is_none() {
-        return Err(damaged(&format!("the log of group {group}: entry {last} is missing, it")));
+    let (truncated, _) = read_truncated(db, group)?;
+    let commit = Index(read_hard_state(db, group)?.commit).max(truncated);
+    let mut entries = db.raw_iterator_cf(family(db, LOG));
+    entries.seek_for_prev(key::log(group, Index(u64::MAX)));
+    entries.status()?;
+    let found = entries.key().and_then(key::split_u32).filter(|(of, _)| *of == group.0);
+    let last = found.and_then(|(_, rest)| key::split_u64(rest)).map_or(truncated, |(index, _)| Index(index));
+    if commit > last {
+        return Err(missing_entry(group, commit));
     }
-    Ok(Extent { truncated, last: Index(last) })
+    Ok(Extent { truncated, commit, last })
+}
+
+fn missing_entry(group: GroupId, index: Index) -> Error {
+    damaged(&format!("the log of group {group}: entry {index} is missing, it"))
+}
+
+fn read_hard_state(db: &DB, group: GroupId) -> Result<HardState> {
+    let value = db.get_cf(family(db, STATE), state_key(group, b'h'))?.unwrap_or_default();
+    HardState::decode(value.as_slice()).map_err(|e| damaged("the hard state").source(e))
+}
+
+/// The index and term of the last entry that was cut.
+fn read_truncated(db: &DB, group: GroupId) -> Result<(Index, u64)> {
+    let Some(value) = db.get_cf(family(db, STATE), state_key(group, b't'))? else { return Ok((Index(0), 0)) };
+    let (index, rest) = key::split_u64(&value).ok_or_else(|| damaged("the state of the log"))?;
+    Ok((Index(index), key::split_u64(rest).map_or(TERM, |(term, _)| term)))
+}
+
+fn put_truncated(batch: &mut WriteBatch, db: &DB, group: GroupId, index: Index, term: u64) {
+    let mut value = index.0.to_be_bytes().to_vec();
+    if term != TERM {
+        value.extend(term.to_be_bytes());
+    }
+    batch.put_cf(family(db, STATE), state_key(group, b't'), value);
 }
 
 fn put_hard_state(batch: &mut WriteBatch, db: &DB, group: GroupId, commit: Index) {

@@ -1,0 +1,326 @@
+//! The writer in a cluster. It still gathers commands into entries, but hands them to raft, and writes and applies what raft
+//! sends back as [`Task`]s.
+
+use std::collections::VecDeque;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use tokio::sync::oneshot;
+
+use super::{BATCH_BYTES, BATCH_COMMANDS, BATCH_ROWS, Proposal, Request, Waiter, Writer, answer, refuse};
+use crate::cluster::{
+    Agreement, CHECK_CONTEXT, Event, GroupWrite, HardState, LogEntry, SnapshotMeta, Task, Tenure, all_groups,
+    home_moved, outcome_unknown,
+};
+use crate::command::Outcome;
+use crate::directory::disk_full;
+use crate::entry::{Entry, EntryBuilder};
+use crate::error::{Error, Result, SqlState};
+use crate::failpoint;
+use crate::format::entry::{MEMBERS, decode_data, encode_data};
+use crate::hash::start_hash;
+use crate::ids::{GroupId, Index};
+
+/// Requests that are taken before the log is synced, so that a steady stream cannot delay it.
+const REQUESTS_MAX: usize = 2048;
+
+/// Commands on their way through raft.
+pub(crate) struct Pipeline {
+    groups: Vec<Queue>,
+    /// Commands that were forwarded to a leader, by id.
+    forwarded: Vec<(u128, oneshot::Sender<Result<Outcome>>)>,
+    last_ticket: u64,
+    /// Writes that wait for the next sync, and the sequence number of the last one.
+    unsynced: Option<(u64, Vec<GroupWrite>)>,
+    /// After a failure raft's view may differ from the disk, so tasks are ignored until it loads again.
+    paused: bool,
+}
+
+#[derive(Default)]
+struct Queue {
+    waiting: VecDeque<(Tenure, Proposal)>,
+    /// At most two. Commands that arrive meanwhile share the next entry.
+    flights: Vec<Flight>,
+}
+
+impl Queue {
+    fn may_launch(&self, agreement: Option<&Arc<dyn Agreement>>) -> bool {
+        let is_full = || self.waiting.iter().map(|(_, proposal)| proposal.draft.bytes).sum::<usize>() >= BATCH_BYTES;
+        match &self.flights[..] {
+            [] => true,
+            [first] => {
+                let allows = |to: &Arc<dyn Agreement>| to.allows_second_entry(first.waiters.len(), self.waiting.len());
+                self.waiting.len() >= BATCH_COMMANDS || agreement.is_none_or(allows) || is_full()
+            }
+            _ => false,
+        }
+    }
+}
+
+/// An entry that was proposed.
+struct Flight {
+    ticket: u64,
+    tenure: Tenure,
+    /// Saves the leader from decoding `data`.
+    entry: Entry,
+    data: Bytes,
+    waiters: Vec<Waiter>,
+}
+
+impl Default for Pipeline {
+    fn default() -> Pipeline {
+        let groups = all_groups().map(|_| Queue::default()).collect();
+        Pipeline { groups, forwarded: Vec::new(), last_ticket: 0, unsynced: None, paused: false }
+    }
+}
+
+impl Pipeline {
+    /// Sends the command's result to `reply` when this node applies it.
+    pub(crate) fn await_forwarded(&mut self, id: u128, reply: oneshot::Sender<Result<Outcome>>) {
+        self.forwarded.retain(|(_, reply)| !reply.is_closed());
+        self.forwarded.push((id, reply));
+    }
+
+    /// Fails the commands of tenures that have closed.
+    pub(crate) fn expire(&mut self, group: GroupId) {
+        let queue = self.queue(group);
+        for flight in queue.flights.extract_if(.., |flight| flight.tenure.closed.is_cancelled()) {
+            refuse(flight.waiters, &outcome_unknown());
+        }
+        while let Some((_, proposal)) = queue.waiting.pop_front_if(|(tenure, _)| tenure.closed.is_cancelled()) {
+            answer((proposal.reply, proposal.permit), Err(home_moved()));
+        }
+    }
+
+    /// Whether no command of the group is on its way.
+    pub(crate) fn is_idle(&mut self, group: GroupId) -> bool {
+        let queue = self.queue(group);
+        queue.waiting.is_empty() && queue.flights.is_empty()
+    }
+
+    fn queue(&mut self, group: GroupId) -> &mut Queue {
+        &mut self.groups[group.0 as usize]
+    }
+
+    fn take_flight(&mut self, group: GroupId, wanted: impl Fn(&Flight) -> bool) -> Option<Flight> {
+        let flights = &mut self.queue(group).flights;
+        flights.iter().position(wanted).map(|at| flights.remove(at))
+    }
+}
+
+impl Writer {
+    pub(super) fn serve_replicated(&mut self) {
+        while let Some(first) = self.requests.blocking_recv() {
+            let (mut next, mut taken) = (Some(first), 0);
+            while let Some(request) = next {
+                match request {
+                    Request::Stop => return self.fail_flights(),
+                    Request::Call(call) => call(self),
+                    Request::Task(task) => self.run_task(task),
+                    Request::Lead(tenure, proposal) => {
+                        self.pipeline.queue(proposal.group).waiting.push_back((tenure, proposal));
+                    }
+                    Request::Propose(_) => unreachable!("in a cluster commands come with their tenure"),
+                }
+                taken += 1;
+                next = if taken < REQUESTS_MAX { self.requests.try_recv().ok() } else { None };
+            }
+            // Before the sync, so that followers work on the new entries meanwhile.
+            all_groups().for_each(|group| self.launch(group));
+            self.sync();
+        }
+    }
+
+    fn fail_flights(&mut self) {
+        for flight in self.pipeline.groups.iter_mut().flat_map(|queue| queue.flights.drain(..)) {
+            refuse(flight.waiters, &outcome_unknown());
+        }
+    }
+
+    /// Proposes the group's waiting commands, as far as it has room for entries.
+    fn launch(&mut self, group: GroupId) {
+        while !self.pipeline.queue(group).waiting.is_empty() {
+            self.pipeline.expire(group);
+            if !self.pipeline.queue(group).may_launch(self.published.agreement.get()) {
+                return;
+            }
+            let Some((tenure, builder, waiters)) = self.gather_entry(group) else { continue };
+            let encoded = builder.finish(group, Index(0)).and_then(|entry| Ok((encode_data(&entry)?, entry)));
+            match (encoded, self.published.agreement.get()) {
+                (Ok((data, entry)), Some(agreement)) => {
+                    failpoint::pass_with([&entry], "gathered");
+                    self.pipeline.last_ticket += 1;
+                    let ticket = self.pipeline.last_ticket;
+                    agreement.propose(group, Some(tenure.term), ticket, data.clone());
+                    self.pipeline.queue(group).flights.push(Flight { ticket, tenure, entry, data, waiters });
+                }
+                (Ok(_), None) => refuse(waiters, &home_moved()),
+                (Err(e), _) => refuse(waiters, &e),
+            }
+        }
+    }
+
+    /// Takes waiting commands up to the caps; none if all of them were refused.
+    fn gather_entry(&mut self, group: GroupId) -> Option<(Tenure, EntryBuilder, Vec<Waiter>)> {
+        let full = self.disk_is_full();
+        let waiting = &mut self.pipeline.queue(group).waiting;
+        let (mut builder, mut waiters, mut open) = (EntryBuilder::default(), Vec::new(), None::<Tenure>);
+        let (mut bytes, mut rows) = (0, 0);
+        while bytes < BATCH_BYTES && rows < BATCH_ROWS && waiters.len() < BATCH_COMMANDS {
+            let same_term = |(tenure, _): &mut (Tenure, _)| open.as_ref().is_none_or(|open| open.term == tenure.term);
+            let Some((tenure, Proposal { draft, reply, permit, .. })) = waiting.pop_front_if(same_term) else { break };
+            if let Err(e) = tenure.check() {
+                answer((reply, permit), Err(e));
+            } else if full && draft.grows() {
+                answer((reply, permit), Err(disk_full()));
+            } else {
+                (bytes, rows) = (bytes + draft.bytes, rows + draft.row_count);
+                builder.push(draft);
+                waiters.push((reply, permit));
+                open.get_or_insert(tenure);
+            }
+        }
+        open.map(|tenure| (tenure, builder, waiters))
+    }
+
+    fn run_task(&mut self, task: Task) {
+        // Other tasks need only entries that are synced already, so they overtake unsynced writes. A change of members
+        // must not: a restart would undo it unless its commit index is durable.
+        let changes_members = matches!(&task, Task::Apply { entries, .. } if entries.iter().any(|e| e.kind == MEMBERS));
+        if changes_members || matches!(task, Task::Install { .. } | Task::Load) {
+            self.sync();
+        }
+        let done = match task {
+            Task::Refuse { group, ticket } => {
+                if let Some(flight) = self.pipeline.take_flight(group, |flight| flight.ticket == ticket) {
+                    refuse(flight.waiters, &home_moved());
+                }
+                Ok(())
+            }
+            Task::Load => self.load(),
+            Task::Install { file, .. } if self.pipeline.paused => {
+                // The next start deletes the file if this fails.
+                drop(std::fs::remove_file(file));
+                Ok(())
+            }
+            _ if self.pipeline.paused => Ok(()),
+            Task::Persist { sequence, mut writes } => {
+                let unsynced = self.pipeline.unsynced.get_or_insert_default();
+                unsynced.0 = sequence;
+                unsynced.1.append(&mut writes);
+                Ok(())
+            }
+            Task::Apply { group, entries } => self.apply_committed(group, &entries),
+            Task::Install { meta, hard, file } => self.install(&meta, hard, &file),
+            Task::Fetch { group, from, max_bytes } => {
+                let entries = self.store.raft.fetch(group, from, max_bytes);
+                entries.map(|entries| self.report(Event::Fetched { group, from, entries }))
+            }
+        };
+        done.unwrap_or_else(|e| self.pause(e));
+    }
+
+    fn sync(&mut self) {
+        let Some((sequence, writes)) = self.pipeline.unsynced.take() else { return };
+        match self.store.persist(&writes) {
+            Ok(bytes) => {
+                failpoint::pass("log::synced");
+                self.count_write(writes.iter().map(|write| write.entries.len()).sum(), bytes);
+                self.report(Event::Persisted { sequence });
+                if self.checkpoints.is_overdue(&self.published) {
+                    self.published.flush_wanted.notify_one();
+                }
+            }
+            Err(e) => self.pause(e),
+        }
+    }
+
+    /// Stops taking tasks from raft, whose view may no longer match the disk.
+    pub(crate) fn pause(&mut self, error: Error) {
+        (self.pipeline.paused, self.pipeline.unsynced) = (true, None);
+        self.published.read_only.store(self.broken || self.store.raft.has_failed(), Ordering::Relaxed);
+        self.report(Event::Failed(error));
+    }
+
+    fn load(&mut self) -> Result<()> {
+        if self.broken {
+            return Err(Error::new(SqlState::DATA_CORRUPTED, "an entry of the log could not be applied earlier"));
+        }
+        self.store.raft.ready()?;
+        all_groups().try_for_each(|group| self.finish_install(group))?;
+        let groups = all_groups().map(|group| self.store.stored_group(group)).collect::<Result<_>>()?;
+        self.pipeline.paused = false;
+        self.report(Event::Loaded(groups));
+        Ok(())
+    }
+
+    fn install(&mut self, meta: &SnapshotMeta, hard: HardState, file: &Path) -> Result<()> {
+        self.store.begin_install(meta, hard, file)?;
+        self.finish_install(meta.group)?;
+        self.report(Event::Applied { group: meta.group, index: meta.index });
+        Ok(())
+    }
+
+    fn finish_install(&mut self, group: GroupId) -> Result<()> {
+        if let Some(old) = self.store.finish_install(group)? {
+            self.published.replace_group(&old, self.store.group(group));
+        }
+        Ok(())
+    }
+
+    fn apply_committed(&mut self, group: GroupId, entries: &[LogEntry]) -> Result<()> {
+        for logged in entries {
+            let own = |flight: &Flight| flight.tenure.term == logged.term && flight.data == logged.data;
+            match self.pipeline.take_flight(group, own) {
+                Some(Flight { entry, waiters, .. }) => {
+                    match self.apply(&Entry { index: logged.index, term: logged.term, ..entry }) {
+                        Ok(results) => waiters.into_iter().zip(results).for_each(|(to, result)| answer(to, result)),
+                        Err(e) => {
+                            refuse(waiters, &outcome_unknown());
+                            return Err(e);
+                        }
+                    }
+                }
+                None => self.apply_received(group, logged)?,
+            }
+            if logged.context == CHECK_CONTEXT {
+                self.hash_in_background(group);
+            }
+        }
+        self.report(Event::Applied { group, index: self.store.group(group).applied });
+        Ok(())
+    }
+
+    /// Applies an entry that this writer did not make, or has given up on.
+    fn apply_received(&mut self, group: GroupId, logged: &LogEntry) -> Result<()> {
+        let entry = decode_data(group, logged).inspect_err(|e| self.break_at(group, logged.index, e))?;
+        let results = self.apply(&entry)?;
+        for (command, result) in entry.commands.iter().zip(results) {
+            if let Some(at) = self.pipeline.forwarded.iter().position(|(id, _)| *id == command.id) {
+                // The proposer may have timed out.
+                drop(self.pipeline.forwarded.swap_remove(at).1.send(result));
+            }
+        }
+        Ok(())
+    }
+
+    fn hash_in_background(&self, group: GroupId) {
+        let Some(agreement) = self.published.agreement.get().cloned() else { return };
+        let (index, finish) = (self.store.group(group).applied, start_hash(self.store.group(group)));
+        let hash = move || match finish() {
+            Ok(hash) => agreement.report(Event::Hashed { group, index, hash }),
+            Err(error) => tracing::warn!(%group, %error, "could not hash the group"),
+        };
+        if let Err(error) = std::thread::Builder::new().name("group-hash".to_string()).spawn(hash) {
+            tracing::warn!(%group, %error, "could not hash the group");
+        }
+    }
+
+    pub(crate) fn report(&self, event: Event) {
+        if let Some(agreement) = self.published.agreement.get() {
+            agreement.report(event);
+        }
+    }
+}
