@@ -1,6 +1,6 @@
 """What scenario tests share: a server process of their own, connections to it, and waiting.
 
-`tests/src/it/scenarios.rs` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
+`tests/src/it/scenarios/mod.rs` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
 That is the test binary, or the `sightline` of `./dev build`.
 """
 
@@ -23,6 +23,8 @@ SOAK = os.environ.get("SIGHTLINE_TEST_SIZE") == "soak"
 
 class Server:
     """A server on free ports. Keyword arguments are settings, as in Server(memory_limit="256MiB")."""
+
+    host = "127.0.0.1"
 
     def __init__(self, environment=None, **settings):
         self.folder = tempfile.TemporaryDirectory(prefix="sightline-scenario-")
@@ -67,15 +69,15 @@ class Server:
         self.folder.cleanup()
         assert "panic" not in log, log
 
-    def connect(self, database="sightline", user="sightline", password=None):
-        return Connection(host="127.0.0.1", port=self.port, dbname=database, user=user, password=password)
+    def connect(self, database="sightline", user="sightline", password=None, **options):
+        return Connection(host=self.host, port=self.port, dbname=database, user=user, password=password, **options)
 
     def http(self, path, method="GET", body=None, login=None, headers=None):
         """Returns the status and the body. `login` is `user:password`."""
         headers = dict(headers or {})
         if login:
             headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
-        request = urllib.request.Request(f"http://127.0.0.1:{self.http_port}{path}", body, headers, method=method)
+        request = urllib.request.Request(f"http://{self.host}:{self.http_port}{path}", body, headers, method=method)
         try:
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
                 return response.status, response.read()

@@ -18,7 +18,10 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     for folder in folders {
         let name = folder.file_name().unwrap_or_default().display().to_string();
         let stored = folder.clone();
-        trials.push(trial(format!("released::{name}::stored_directory_opens"), move || open_stored(stored)));
+        // A cluster node needs a peer port; `tests/scenarios/test_cluster_formats.py` opens those directories.
+        if !folder.join("node.tar.gz").exists() {
+            trials.push(trial(format!("released::{name}::stored_directory_opens"), move || open_stored(stored)));
+        }
         trials.push(trial(format!("released::{name}::statements_still_run"), move || replay_statements(folder)));
     }
 }

@@ -3,6 +3,8 @@
 //! * `slt::local`: a session of `sql` over a fresh store, no wire between. What it finds the mirror finds, too, so that it
 //!   runs with `SIGHTLINE_TEST_SIZE=soak` only, or when it is named.
 //! * `slt::wire`: a server process, simple and extended protocol in turn.
+//! * `slt::relay`: as wire, on three nodes, through one that does not lead the script's tenant. A tenth of the scripts runs
+//!   by default.
 //! * `slt::mirror`: as local, with every command applied to a second store in another directory, which is reopened at
 //!   random; afterwards both must be equal. Tables are flushed early, so parts and hot rows mix.
 //!
@@ -27,6 +29,7 @@ use sightline_storage::error::{Error, SqlState};
 use sqllogictest::{AsyncDB, DBOutput, DefaultColumnType, MakeConnection, Runner, strict_column_validator};
 
 use crate::format;
+use crate::harness::cluster;
 use crate::pg_client::{self, Client};
 use crate::server::{self, DATABASE, USER};
 use crate::support::{Outcome, repository, runs_long, seed, soak, trial};
@@ -40,14 +43,18 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     let mut scripts = Vec::new();
     find(&folder, &mut scripts);
     let named = std::env::args().any(|a| a.contains("slt::local"));
+    let all_relayed = soak() || std::env::args().any(|a| a.contains("slt::relay"));
     for script in scripts {
         let name = script.strip_prefix(&folder).unwrap_or(&script).display().to_string();
-        let paths = [script.clone(), script.clone(), script];
-        let [local, wire, mirror] = paths;
+        let paths = [script.clone(), script.clone(), script.clone(), script];
+        let [local, wire, relay, mirror] = paths;
         if soak() || named {
             trials.push(trial(format!("slt::local::{name}"), move || run_local(local)));
         }
         trials.push(trial(format!("slt::wire::{name}"), move || run_wire(wire)));
+        if (all_relayed || hash_of(&name).is_multiple_of(10)) && !name.ends_with("without_peers.slt") {
+            trials.push(trial(format!("slt::relay::{name}"), move || run_relay(relay)));
+        }
         let mirrored = format!("slt::mirror::{name}");
         if !ABOUT_READS.iter().any(|folder| name.starts_with(folder)) || runs_long(&mirrored) {
             trials.push(trial(mirrored, move || run_mirror(mirror)));
@@ -117,12 +124,22 @@ async fn run_jobs(database: Arc<Database>) {
 
 async fn run_wire(script: PathBuf) -> Outcome {
     let server = server::shared()?;
-    let mut hasher = DefaultHasher::new();
-    script.hash(&mut hasher);
-    let tenant = format!("slt_{:016x}", hasher.finish());
+    let tenant = format!("slt_{:016x}", hash_of(&script));
     drop(server.tenant(&tenant).await?);
     let port = server.port;
     run_script(&script, || Wire::connect(port, tenant.clone())).await
+}
+
+async fn run_relay(script: PathBuf) -> Outcome {
+    let tenant = format!("slt_{:016x}", hash_of(&script));
+    let port = cluster::shared().await?.create_remote_tenant(&tenant).await?;
+    run_script(&script, || Wire::connect(port, tenant.clone())).await
+}
+
+fn hash_of(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 async fn run_script<M>(script: &Path, connect: M) -> Outcome
@@ -259,9 +276,7 @@ fn broken(e: std::io::Error) -> Fault {
 /// Half of the queries take the extended protocol: which ones depends on their text, so that a failure repeats.
 fn takes_extended(sql: &str) -> bool {
     let word = sql.split_whitespace().next().unwrap_or_default().to_ascii_uppercase();
-    let mut hasher = DefaultHasher::new();
-    sql.hash(&mut hasher);
-    ["SELECT", "VALUES", "WITH", "INSERT"].contains(&word.as_str()) && hasher.finish().is_multiple_of(2)
+    ["SELECT", "VALUES", "WITH", "INSERT"].contains(&word.as_str()) && hash_of(sql).is_multiple_of(2)
 }
 
 #[async_trait]

@@ -6,17 +6,17 @@ use std::sync::Mutex;
 use libtest_mimic::Trial;
 
 use crate::clients::python;
-use crate::support::{Outcome, ensure, repository, trial};
+use crate::support::{Outcome, ensure, repository, soak, trial};
 
 const MODULES: &str = "psycopg, duckdb, pyarrow, openpyxl";
 const PACKAGES: [&str; 4] = ["psycopg[binary]>=3.2,<4", "duckdb", "pyarrow", "openpyxl"];
 
-/// One trial for each `test_*.py`.
+/// One trial for each `test_*.py`; for a `test_*_soak.py` only in a soak.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     let files = std::fs::read_dir(folder()).expect("the repository has tests/scenarios").filter_map(Result::ok);
     let names = files
         .filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("test_")?.strip_suffix(".py")?.to_string()));
-    for name in names.collect::<std::collections::BTreeSet<_>>() {
+    for name in names.filter(|name| soak() || !name.ends_with("_soak")).collect::<std::collections::BTreeSet<_>>() {
         trials.push(trial(format!("scenarios::{name}"), move || run_file(name)));
     }
 }

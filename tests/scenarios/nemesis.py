@@ -1,0 +1,193 @@
+"""Injects faults into a cluster while a Workload runs. As a script, it runs all of them for SECONDS:
+
+    unshare --net python nemesis.py SECONDS [bucket]
+
+SIGHTLINE_TEST_SEED repeats the order of the faults, but not their timing. SIGHTLINE_TEST_FAULTS selects some by name.
+"""
+
+import os
+import random
+import sys
+import time
+from contextlib import closing
+
+from bucket import Bucket
+from cluster import Cluster
+from namespaces import CLIENTS, Namespaces
+from workload import Workload
+
+FAULTS = [
+    "kill_leader",
+    "kill_majority",
+    "kill_all",
+    "stop_leader",
+    "pause_leader",
+    "pause_briefly",
+    "cut_from_peers",
+    "cut_from_all",
+    "cut_one_link",
+    "drop_inbound",
+    "drop_outbound",
+    "block_inbound_connections",
+    "block_outbound_connections",
+    "drain",
+    "rebalance",
+    "add_and_remove",
+    "wipe",
+]
+# Flushes, transfers, compactions and deletions of parts should meet the faults too.
+SETTINGS = {"flush_bytes": "64KiB", "part_grace_period": "5s"}
+
+
+def choose_seed():
+    return int(os.environ.get("SIGHTLINE_TEST_SEED") or random.randrange(1 << 32))
+
+
+class Nemesis:
+    """Each fault is a method that injects it, holds it for up to `hold` seconds, and ends it."""
+
+    def __init__(self, cluster, workload, seed, hold):
+        self.cluster, self.workload, self.network = cluster, workload, cluster.network
+        self.random, self.hold = random.Random(seed), hold
+
+    def inject(self, fault):
+        groups = [0, *(self.cluster.group_of(tenant.name) for tenant in self.workload.tenants)]
+        leader = self.cluster.leader(self.random.choice(groups))
+        others = self.cluster.others(leader)
+        self.random.shuffle(others)
+        started = time.monotonic()
+        print(f"{time.strftime('%H:%M:%S', time.gmtime())} {fault} {leader}", end="", flush=True)
+        getattr(self, fault)(leader, others)
+        self.cluster.wait_settled()
+        self.workload.wait_progress()
+        print(f": {time.monotonic() - started:.1f} s", flush=True)
+        self._linger()
+
+    def _linger(self):
+        time.sleep(self.random.uniform(0, self.hold))
+
+    def _expect_service(self, nodes):
+        """These nodes are a connected majority, so they must commit while the fault lasts."""
+        self.workload.wait_progress(nodes)
+        self._linger()
+
+    def _crash(self, nodes):
+        for node in nodes:
+            node.kill()
+        self._linger()
+        for node in nodes:
+            node.start()
+
+    def _heal_later(self):
+        time.sleep(self.hold)
+        self._linger()
+        self.network.heal()
+
+    def kill_leader(self, leader, others):
+        leader.kill()
+        self._expect_service(others)
+        leader.start()
+
+    def kill_majority(self, leader, others):
+        self._crash(self.random.sample([leader, *others], 2))
+
+    def kill_all(self, leader, others):
+        self._crash([leader, *others])
+
+    def stop_leader(self, leader, others):
+        leader.terminate()
+        self._expect_service(others)
+        leader.start()
+
+    def pause_leader(self, leader, others):
+        leader.pause()
+        self._expect_service(others)
+        leader.resume()
+
+    def pause_briefly(self, leader, _):
+        """For about an election timeout, so that the leader returns during the election."""
+        leader.pause()
+        time.sleep(self.random.uniform(0.8, 2.5))
+        leader.resume()
+
+    def cut_from_peers(self, leader, others):
+        for other in others:
+            self.network.cut(leader.host, other.host)
+        self._expect_service(others)
+        self.network.heal()
+
+    def cut_from_all(self, leader, others):
+        self.network.drop(CLIENTS, leader.host)
+        self.cut_from_peers(leader, others)
+
+    def cut_one_link(self, leader, others):
+        self.network.cut(leader.host, others[0].host)
+        self._heal_later()
+
+    def drop_inbound(self, leader, others):
+        for other in others:
+            self.network.drop(other.host, leader.host)
+        self._expect_service(others)
+        self.network.heal()
+
+    def drop_outbound(self, leader, others):
+        for other in others:
+            self.network.drop(leader.host, other.host)
+        self._expect_service(others)
+        self.network.heal()
+
+    def block_inbound_connections(self, leader, others):
+        for other in others:
+            self.network.drop(other.host, leader.host, only_connections=True)
+        self._expect_service(others)
+        self.network.heal()
+
+    def block_outbound_connections(self, leader, others):
+        for other in others:
+            self.network.drop(leader.host, other.host, only_connections=True)
+        self._expect_service(others)
+        self.network.heal()
+
+    def drain(self, leader, _):
+        self.cluster.run(f"ALTER CLUSTER DRAIN NODE {leader.id}")
+        self.cluster.wait_groups(lambda _, group: group.leader not in (None, leader.id), f"the drain of {leader}")
+        self._expect_service([leader])
+        self.cluster.run(f"ALTER CLUSTER RESUME NODE {leader.id}")
+
+    def rebalance(self, *_):
+        self.cluster.balance()
+
+    def add_and_remove(self, leader, _):
+        self.cluster.add()
+        self._linger()
+        self.cluster.remove(leader)
+
+    def wipe(self, leader, others):
+        node_id = leader.id
+        self.cluster.nodes.remove(leader)
+        leader.wipe()
+        self._expect_service(others)
+        self.cluster.add()
+        self.cluster.remove(leader, node_id)
+
+
+def main(seconds, with_bucket):
+    seed, faults = choose_seed(), os.environ.get("SIGHTLINE_TEST_FAULTS", "").split() or FAULTS
+    print(f"SIGHTLINE_TEST_SEED={seed}", flush=True)
+    network = Namespaces()
+    settings = SETTINGS | (Bucket(CLIENTS).settings if with_bucket else {})
+    with closing(network), Cluster(network=network, optimised=True, trust_remote="true", **settings) as cluster:
+        with Workload(cluster, seed) as workload:
+            nemesis, order, deadline = Nemesis(cluster, workload, seed, hold=5), [], time.monotonic() + seconds
+            shuffler = random.Random(seed)
+            while time.monotonic() < deadline:
+                order = order or shuffler.sample(faults, len(faults))
+                nemesis.inject(order.pop())
+        for node in cluster.nodes:
+            cluster.move_all_groups(node)
+            workload.check()
+        print(workload.summarize())
+
+
+if __name__ == "__main__":
+    main(float(sys.argv[1]), sys.argv[2:] == ["bucket"])

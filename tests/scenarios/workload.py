@@ -1,0 +1,186 @@
+"""Concurrent clients that work on several tenants through any node, and record a history for each tenant."""
+
+import itertools
+import random
+import threading
+import time
+from array import array
+from collections import Counter
+
+from cluster import FAILOVER_STATES, ServerError, wait_until
+from history import ACKNOWLEDGED, REFUSED, UNKNOWN, Append, Draw, FinalState, History, Read, find_anomalies
+
+SCHEMA = """
+    CREATE TABLE ledger (key bigint NOT NULL, value bigint NOT NULL, padding text);
+    CREATE TABLE counter (id integer PRIMARY KEY, n bigint);
+    INSERT INTO counter VALUES (1, 0);
+    CREATE SEQUENCE numbers;
+    CREATE TABLE occurrences (at timestamptz);
+    CREATE SCHEDULE beat EVERY '1 second' WITH (catch_up = 'all', catch_up_window = '1 hour')
+        DO INSERT INTO occurrences VALUES (scheduled_at())
+"""
+# Small sets keep each read, and the check of it, short.
+VALUES_PER_KEY = 24
+# Any other error is a promise that nothing was written.
+UNKNOWN_STATES = {"08006", "08007"}
+
+
+class Tenant:
+    def __init__(self, name):
+        self.name, self.history = name, History()
+        self.values = itertools.count()
+        # Reads go where a stale one would show: to the set of the latest acknowledged append.
+        self.latest_key = 0
+
+
+class Client:
+    """One session at a time, on a random node out of `nodes()`. After any error it connects again."""
+
+    def __init__(self, workload, tenant, nodes, seed, timeout):
+        self.workload, self.tenant, self.nodes, self.timeout = workload, tenant, nodes, timeout
+        self.random, self.wire, self.node = random.Random(seed), None, None
+
+    def connect(self):
+        if not self.wire:
+            self.node = self.random.choice(self.nodes())
+            try:
+                self.wire = self.node.wire(self.tenant.name, self.timeout)
+            except (ServerError, OSError) as error:
+                self.workload.count_error(error, "login")
+        return self.wire is not None
+
+    def disconnect(self):
+        if self.wire:
+            self.wire.close()
+            self.wire = None
+
+    def execute(self, *statements):
+        """Runs statements of which only the last commits. Returns its rows, start, end, outcome and a description."""
+        start, sent = time.monotonic(), 0
+        try:
+            for sql in statements:
+                sent += 1
+                rows = self.wire.rows(sql)
+            return rows, start, time.monotonic(), ACKNOWLEDGED, repr(self.node)
+        except (ServerError, OSError) as error:
+            end = time.monotonic()
+            self.disconnect()
+            self.workload.count_error(error, sql)
+            unknown = sent == len(statements) and (isinstance(error, OSError) or error.sqlstate in UNKNOWN_STATES)
+            return None, start, end, UNKNOWN if unknown else REFUSED, f"{self.node}: {error}"
+
+    def append(self, count=1, ending=None):
+        values = tuple(next(self.tenant.values) for _ in range(count))
+        key = values[0] // VALUES_PER_KEY
+        inserts = [f"INSERT INTO ledger VALUES ({key}, {value}, '{'x' * 200}')" for value in values]
+        _, start, end, outcome, via = self.execute(*(["BEGIN", *inserts, ending] if ending else inserts))
+        outcome = REFUSED if ending == "ROLLBACK" else outcome
+        self.tenant.history.appends.append(Append(key, values, start, end, outcome, via))
+        if outcome == ACKNOWLEDGED:
+            self.tenant.latest_key = key
+        return outcome == ACKNOWLEDGED
+
+    def read(self):
+        key = self.tenant.latest_key
+        rows, start, end, outcome, via = self.execute(f"SELECT value FROM ledger WHERE key = {key}")
+        if outcome == ACKNOWLEDGED:
+            self.tenant.history.reads.append(Read(key, array("q", (int(row[0]) for row in rows)), start, end, via))
+
+    def draw(self, sql, draws):
+        rows, *rest = self.execute(sql)
+        draws.append(Draw(None if rows is None else int(rows[0][0]), *rest))
+
+    def work(self):
+        history = self.tenant.history
+        operations = [
+            (30, self.append),
+            (8, lambda: self.append(3, "COMMIT")),
+            (2, lambda: self.append(2, "ROLLBACK")),
+            (30, self.read),
+            (15, lambda: self.draw("SELECT nextval('numbers')", history.sequence)),
+            (10, lambda: self.draw("UPDATE counter SET n = n + 1 WHERE id = 1 RETURNING n", history.counter)),
+            (3, self.disconnect),
+        ]
+        weights, actions = zip(*operations, strict=True)
+        while not self.workload.stopping.wait(self.random.uniform(0, 0.06)):
+            if self.connect():
+                self.random.choices(actions, weights)[0]()
+
+    def watch(self):
+        """Reads on a mostly idle session, so that some reads reach a deposed leader after its successor commits."""
+        while not self.workload.stopping.wait(0.1):
+            if self.connect() and not self.workload.stopping.wait(self.random.uniform(0, 6)):
+                self.read()
+
+
+class Workload:
+    """Runs from `__enter__` to `__exit__`; then call `check`."""
+
+    def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4):
+        self.cluster, self.random = cluster, random.Random(seed)
+        self.tenants = [Tenant(cluster.create_tenant(f"history_{number}")) for number in range(tenants)]
+        self.stopping, self.errors, self.unexpected, self.threads = threading.Event(), Counter(), [], []
+        for tenant in self.tenants:
+            self._create_schema(tenant.name)
+            for role, timeout in [(Client.work, 15)] * writers + [(Client.watch, 30)] * watchers:
+                client = Client(self, tenant, lambda: list(cluster.nodes), self.random.random(), timeout)
+                self.threads.append(threading.Thread(target=self._run_client, args=(role, client), daemon=True))
+
+    def _create_schema(self, name):
+        exists = "SELECT to_regclass('ledger')"
+        wait_until(lambda: self.cluster.run(exists, name) or [self.cluster.run_once(SCHEMA, name)], "the schema")
+
+    def _run_client(self, role, client):
+        try:
+            role(client)
+        except Exception as error:
+            self.unexpected.append(f"a client failed: {error!r}")
+        finally:
+            client.disconnect()
+
+    def count_error(self, error, sql):
+        self.errors[getattr(error, "sqlstate", type(error).__name__)] += 1
+        if isinstance(error, ServerError) and error.sqlstate not in FAILOVER_STATES:
+            self.unexpected.append(f"{sql[:60]}: {error}")
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        self.stopping.set()
+        for thread in [] if kind else self.threads:
+            thread.join()
+
+    def wait_progress(self, nodes=None):
+        """Waits until every tenant acknowledges a new append through one of these nodes."""
+        for tenant in self.tenants:
+            client = Client(self, tenant, lambda: nodes or self.cluster.live(), self.random.random(), 15)
+            wait_until(lambda client=client: client.connect() and client.append(), f"a commit in {tenant.name}")
+            client.disconnect()
+
+    def _read_final_state(self, name):
+        rows = self.cluster.run("SELECT key, value FROM ledger", name).splitlines()
+        return FinalState(
+            rows=[tuple(map(int, row.split("|"))) for row in rows],
+            counter=int(self.cluster.run("SELECT n FROM counter", name)),
+            occurrences=self.cluster.run("SELECT at FROM occurrences", name).splitlines(),
+        )
+
+    def check(self):
+        """Compares the histories with what the tenants' present homes hold."""
+        problems = list(self.unexpected)
+        for tenant in self.tenants:
+            history, final = tenant.history, self._read_final_state(tenant.name)
+            problems += [f"{tenant.name}: {kind}: {evidence}" for kind, evidence in find_anomalies(history, final)]
+            if not (final.rows and final.occurrences and history.reads):
+                problems.append(f"{tenant.name} has no rows, no runs or no reads, so the check shows nothing")
+        assert not problems, "\n".join([f"{len(problems)} problems; {self.summarize()}", *problems[:20]])
+
+    def summarize(self):
+        histories = [tenant.history for tenant in self.tenants]
+        appends = Counter(append.outcome for history in histories for append in history.appends)
+        reads = sum(len(history.reads) for history in histories)
+        draws = sum(len(history.sequence) + len(history.counter) for history in histories)
+        return f"appends {dict(appends)}, {reads} reads, {draws} draws, errors {dict(self.errors)}"
