@@ -9,7 +9,7 @@ venv=$cache/bench-venv
 packages=(duckdb datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 
 case ${1:-} in
-tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch) ;;
+tpch | web | events | ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
 # The last kaleido that brings its own browser.
 chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
 '')
@@ -26,11 +26,12 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'ageing  one-row INSERTs beside OPTIMIZE TABLE, scans after deletes and after it'
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
     echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
+    echo 'cluster three nodes: commits beside PostgreSQL 15 with a synchronous standby, failover, a join; or name the parts'
     echo 'chart   lines as PNG and SVG, and a dashboard, beside matplotlib, vl-convert and plotly'
     exit
     ;;
 *)
-    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog, watch, chart" >&2
+    echo "bench: there is no benchmark \"$1\": tpch, web, events, ingest, dml, disk, fresh, connect, point, dashboard, ageing, catalog, watch, cluster, chart" >&2
     exit 2
     ;;
 esac
@@ -47,4 +48,4 @@ fi
 # The peers are in process: encryption would be measured on one side only.
 export PGSSLMODE=disable
 export SIGHTLINE_BINARY=${SIGHTLINE_BINARY:-$cache/target/release/sightline} SIGHTLINE_CACHE=$cache
-PATH=$venv/bin:$PATH exec "$venv/bin/python" "$1.py"
+PATH=$venv/bin:$PATH exec "$venv/bin/python" "$1.py" "${@:2}"
