@@ -1,6 +1,8 @@
 //! `/metrics`: what the node counts, in Prometheus' text format, by tenant. Storage and sessions count for themselves;
 //! the statements of the listeners are counted here.
 
+pub(crate) mod cluster;
+
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 use std::sync::Arc;
@@ -86,9 +88,9 @@ pub async fn sample_every(
 pub async fn sample(database: &Arc<Database>, statements: &Statements) {
     /// The hot tier may be full while the bucket is away: a start does not wait for that.
     const PATIENCE: Duration = Duration::from_secs(1);
-    let Some(tenant) = database.engine.meta().tenants.get(DEFAULT_TENANT).map(|tenant| tenant.id) else { return };
+    let Some(tenant) = database.engine.meta().tenants.get(DEFAULT_TENANT).cloned() else { return };
     let samples = page(Page::default(), Phase::Serving, statements, Some(database)).samples;
-    match tokio::time::timeout(PATIENCE, database.note_samples(tenant, samples)).await {
+    match tokio::time::timeout(PATIENCE, cluster::store_samples(database, &tenant, samples)).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => warn!(%error, "metrics were not sampled"),
         Err(_) => warn!("metrics were not sampled in time"),
@@ -96,10 +98,14 @@ pub async fn sample(database: &Arc<Database>, statements: &Statements) {
 }
 
 fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<&Arc<Database>>) -> Page {
+    let clustered = database.filter(|database| database.engine.is_clustered());
+    let cluster = clustered.map(|database| (database.engine.node(), database.cluster_status()));
+    page.node = cluster.as_ref().map(|(node, _)| node.to_string());
+    let is_ready = phase == Phase::Serving && cluster.as_ref().is_none_or(|(_, status)| status.unready.is_none());
     page.family("sightline_build_info", "gauge", "Always 1; the version is a label.");
     page.sample("sightline_build_info", &[("version", env!("CARGO_PKG_VERSION"))], 1);
     page.family("sightline_ready", "gauge", "1 while clients are served.");
-    page.sample("sightline_ready", &[], u8::from(phase == Phase::Serving));
+    page.sample("sightline_ready", &[], u8::from(is_ready));
     process(&mut page);
     if let Some(database) = database {
         let meta = database.engine.meta();
@@ -109,6 +115,9 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
         storage(&mut page, database, &names);
         memory(&mut page, database);
         load(&mut page, database);
+    }
+    if let Some((node, status)) = &cluster {
+        cluster::write_metrics(&mut page, status, *node);
     }
     page
 }
@@ -124,9 +133,7 @@ fn load(page: &mut Page, database: &Database) {
         page.single("sightline_disk_used_bytes", "gauge", "How much of it cannot be written any more.", used);
     }
     let (mut runs, mut notifications) = (0, 0);
-    for snapshot in
-        database.engine.meta().tenants.values().filter_map(|tenant| database.engine.snapshot(tenant.id).ok())
-    {
+    for (_, snapshot) in crate::jobs::list_tenants_at_home(database) {
         runs += snapshot.jobs.values().flat_map(|job| job.live()).filter(|run| run.status == RunStatus::Queued).count();
         let channels = snapshot.records.objects(RecordKind::Notification);
         notifications += channels.flat_map(|channel| snapshot.records.of(RecordKind::Notification, channel)).count();
@@ -346,6 +353,8 @@ struct Page {
     text: String,
     samples: Vec<Sample>,
     totals_only: bool,
+    /// In a cluster, the label `node` of every sample.
+    node: Option<String>,
 }
 
 impl Page {
@@ -370,6 +379,8 @@ impl Page {
     }
 
     fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+        let node = self.node.as_deref().map(|node| ("node", node));
+        let labels = labels.iter().copied().chain(node).collect::<Vec<_>>();
         self.samples.push(Sample {
             name: name.to_string(),
             labels: labels.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),

@@ -61,7 +61,7 @@ pub mod codec {
 
 pub mod database {
     pub use crate::node::Database;
-    pub use sightline_context::database::{Activity, Credential, DatabaseOptions, SessionInfo};
+    pub use sightline_context::database::{Activity, Credential, DatabaseOptions, SessionInfo, calls, home};
 }
 
 pub mod error {

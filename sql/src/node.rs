@@ -8,6 +8,8 @@ use sightline_context::identity::Startup;
 use sightline_plan::PlannerRuntime;
 use sightline_session::chart::{Request, token};
 use sightline_session::session::{Session, temporary};
+use sightline_storage::catalog::tenant::DEFAULT_TENANT;
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::engine::{Engine, TenantSnapshot};
 use sightline_types::error::Result;
@@ -37,10 +39,30 @@ impl Database {
     /// Opens a session: finds the tenant and role, checks LOGIN and CONNECT, counts the connection.
     ///
     /// # Errors
-    /// With PostgreSQL's texts, which clients match: 3D000, 28000, 42501 for CONNECT, 53300.
-    #[expect(clippy::unused_async, reason = "on a cluster the catalog will wait for its leader")]
+    /// With PostgreSQL's texts, which clients match: 3D000, 28000, 42501 for CONNECT, 53300. 57P03 unless this node is the
+    /// tenant's home and reaches a majority.
     pub async fn connect(self: &Arc<Self>, startup: Startup) -> Result<Session> {
+        self.pass_login_barrier(if startup.database.is_empty() { &startup.user } else { &startup.database }).await?;
         Session::connect(&self.state, startup)
+    }
+
+    /// Does for a group what a start does for a node without peers, before its first session.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub async fn open_tenure(&self, tenure: &Tenure) -> Result<()> {
+        let meta = self.engine.meta();
+        let tenants = meta.tenants.values().filter(|t| t.group == tenure.group).map(|t| t.id).collect::<Vec<_>>();
+        self.state.reset_tenants(&tenants);
+        sightline_watch::reset_tenants(&self.state, &tenants);
+        for tenant in tenants {
+            temporary::drop_all_schemas(&self.state, tenure, tenant).await?;
+        }
+        // Creating the table later would fail a client's transaction that defines something at that moment.
+        match meta.tenants.get(DEFAULT_TENANT).filter(|tenant| tenant.group == tenure.group) {
+            Some(tenant) => samples::create_metrics_table(&self.state, tenure, tenant.id).await,
+            None => Ok(()),
+        }
     }
 
     /// Drops the temporary relations that sessions left behind before the last stop.
@@ -85,7 +107,15 @@ impl Database {
     /// # Errors
     /// Those of the log.
     pub async fn try_ops(&self, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
-        outbox::try_ops(&self.state, snapshot, ops).await
+        outbox::try_ops(&self.state, None, snapshot, ops).await
+    }
+
+    /// As [`try_ops`](Database::try_ops), for a snapshot that was read in this tenure.
+    ///
+    /// # Errors
+    /// Those of the log; 57P01 or 08007 if the tenure closes.
+    pub async fn try_ops_within(&self, tenure: &Tenure, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
+        outbox::try_ops(&self.state, Some(tenure), snapshot, ops).await
     }
 
     /// Appends rows to a tenant's `sys.metrics`.

@@ -90,6 +90,15 @@ impl Agenda {
         })
     }
 
+    pub(super) fn has_times(&self, id: ObjectId) -> bool {
+        self.times.contains_key(&id)
+    }
+
+    /// Overrides the moments of an object until its definition changes.
+    pub(super) fn set_times(&mut self, id: ObjectId, times: Times) {
+        self.times.insert(id, times);
+    }
+
     fn see_definitions(&mut self, catalog: &Arc<TenantCatalog>) {
         if Arc::ptr_eq(&self.catalog, catalog) {
             return;

@@ -8,6 +8,7 @@
 //! 5. What it has left in the [`outbox`] is delivered from there.
 //!
 //! Nothing that matters is remembered here: runs that were going on when a server died belong to an older epoch, and are taken up again.
+//! In a cluster each node schedules the tenants whose home it is, and every tenure has an epoch of its own.
 //!
 //! [`Clock`]: sightline_storage::clock::Clock
 
@@ -15,6 +16,7 @@ mod agenda;
 mod decide;
 pub mod outbox;
 mod rate_limit;
+mod reboot;
 mod run;
 
 use sightline_sql::work::tenant_name;
@@ -24,8 +26,9 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sightline_sql::database::Database;
-use sightline_sql::trigger::Times;
-use sightline_storage::catalog::{ObjectDef, Paused};
+use sightline_sql::trigger::{Times, is_at_start};
+use sightline_storage::catalog::{ObjectDef, Paused, TenantDef};
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::TenantSnapshot;
 use sightline_storage::error::Result;
@@ -53,12 +56,15 @@ const RUNS_OF_TENANT_MAX: usize = 8;
 /// # Errors
 /// None: what goes wrong is in the runs, and in the log.
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
-    sightline_sql::trigger::set_start_time(database.engine.clock().now_us());
+    if !database.engine.is_clustered() {
+        sightline_sql::trigger::set_start_time(database.engine.clock().now_us());
+    }
+    let mut homes = database.engine.homes().subscribe();
     let mut scheduler = Scheduler::new(Arc::clone(&database), outbound);
     loop {
         let next = scheduler.tick().await;
         let now_us = database.engine.clock().now_us();
-        let longest = if scheduler.tenants.values().any(Agenda::waits_for_changes) {
+        let longest = if scheduler.tenants.values().any(|(_, agenda)| agenda.waits_for_changes()) {
             LOOKS_FOR_CHANGES_EVERY
         } else {
             LOOKS_EVERY
@@ -67,6 +73,7 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
         tokio::select! {
             () = stop.cancelled() => break,
             () = database.jobs_changed.notified() => {}
+            Ok(()) = homes.changed() => {}
             () = tokio::time::sleep(wait) => {}
         }
     }
@@ -79,14 +86,31 @@ pub(crate) fn microseconds(us: i64) -> Duration {
     Duration::from_micros(u64::try_from(us).unwrap_or_default())
 }
 
+/// Runs a task until its tenure closes. The next home resumes it from the stored state, as after a crash.
+async fn run_within(tenure: &Tenure, task: impl Future<Output = ()>) {
+    tokio::select! {
+        biased;
+        () = tenure.closed.cancelled() => {}
+        () = task => {}
+    }
+}
+
+/// The tenants whose tenure is open on this node, each with a snapshot read in that tenure.
+pub(crate) fn list_tenants_at_home(database: &Database) -> Vec<(Tenure, Arc<TenantSnapshot>)> {
+    database.engine.meta().tenants.values().filter_map(|tenant| read_at_home(database, tenant)).collect()
+}
+
+fn read_at_home(database: &Database, tenant: &TenantDef) -> Option<(Tenure, Arc<TenantSnapshot>)> {
+    let tenure = database.engine.homes().open_tenure(tenant.group)?;
+    Some((tenure, database.engine.snapshot(tenant.id).ok()?))
+}
+
 /// Decides what runs, and runs it.
 pub struct Scheduler {
     database: Arc<Database>,
     outbound: Outbound,
-    /// The lease of this node's runs.
-    epoch: u64,
-    /// Of the tenants that have objects.
-    tenants: BTreeMap<TenantId, Agenda>,
+    /// The tenants that have objects, each with the tenure in which its agenda was built.
+    tenants: BTreeMap<TenantId, (Tenure, Agenda)>,
     /// Runs that go on here, by tenant, object and number.
     running: BTreeMap<(TenantId, u32, u32), JoinHandle<()>>,
     /// Each tick another tenant is the first, so that all get of the room.
@@ -96,8 +120,7 @@ pub struct Scheduler {
 impl Scheduler {
     /// A scheduler that has not looked at anything yet.
     pub fn new(database: Arc<Database>, outbound: Outbound) -> Scheduler {
-        let epoch = database.engine.meta().boots;
-        Scheduler { database, outbound, epoch, tenants: BTreeMap::new(), running: BTreeMap::new(), ticks: 0 }
+        Scheduler { database, outbound, tenants: BTreeMap::new(), running: BTreeMap::new(), ticks: 0 }
     }
 
     /// Begins what is due, and answers when something is due next.
@@ -108,14 +131,14 @@ impl Scheduler {
         let count = meta.tenants.len();
         self.ticks = (self.ticks + 1) % count.max(1);
         for tenant in meta.tenants.values().cycle().skip(self.ticks).take(count) {
-            let Some(snapshot) = engine.snapshot(tenant.id).ok().filter(|s| !s.catalog.objects.is_empty()) else {
-                continue;
-            };
-            let mut agenda = before.remove(&tenant.id).unwrap_or_default();
-            self.look(&snapshot, &mut agenda).await;
-            self.tenants.insert(tenant.id, agenda);
+            let at_home = read_at_home(&self.database, tenant);
+            let Some((tenure, snapshot)) = at_home.filter(|(_, s)| !s.catalog.objects.is_empty()) else { continue };
+            let known = before.remove(&tenant.id).filter(|(tenure, _)| !tenure.closed.is_cancelled());
+            let mut agenda = known.map(|(_, agenda)| agenda).unwrap_or_default();
+            self.look(&tenure, &snapshot, &mut agenda).await;
+            self.tenants.insert(tenant.id, (tenure, agenda));
         }
-        self.tenants.values().filter_map(Agenda::next).min()
+        self.tenants.values().filter_map(|(_, agenda)| agenda.next()).min()
     }
 
     /// Runs whatever is due at this moment, and what hangs on it, until there is nothing more to do. For tests, which move the clock by
@@ -159,19 +182,28 @@ impl Scheduler {
                 Some(_) => {}
             }
             // It may have ended without a word.
-            self.tenants.entry(*tenant).or_default().note(ObjectId(*object));
+            if let Some((_, agenda)) = self.tenants.get_mut(tenant) {
+                agenda.note(ObjectId(*object));
+            }
             false
         });
     }
 
-    async fn look(&mut self, snapshot: &TenantSnapshot, agenda: &mut Agenda) {
+    async fn look(&mut self, tenure: &Tenure, snapshot: &TenantSnapshot, agenda: &mut Agenda) {
         let (now_us, mut room) = (self.database.engine.clock().now_us(), self.room(snapshot.tenant));
         let mut decisions = Vec::new();
         for def in agenda.take_due(snapshot, now_us, room) {
             let job = snapshot.jobs.get(&def.id.0).cloned().unwrap_or_default();
+            if self.database.engine.is_clustered() && is_at_start(&def.trigger) && !agenda.has_times(def.id) {
+                let Some(times) = reboot::find_times(&self.database, job.decided.max(def.since), now_us).await else {
+                    agenda.note(def.id);
+                    continue;
+                };
+                agenda.set_times(def.id, times);
+            }
             let goes_on = |number| self.running.contains_key(&(snapshot.tenant, def.id.0, number));
             let (times, fingerprint, jobs, epoch) =
-                (agenda.times(&def), snapshot.fingerprint(&def), &snapshot.jobs, self.epoch);
+                (agenda.times(&def), snapshot.fingerprint(&def), &snapshot.jobs, self.database.engine.epoch(tenure));
             let Decided { decision, next, pause, waits_since } = decide(&Seen {
                 def: &def,
                 times,
@@ -184,7 +216,7 @@ impl Scheduler {
                 room,
             });
             agenda.plan(&def, next, waits_since);
-            if pause && !self.pause(snapshot, &def, job.failures, now_us).await {
+            if pause && !self.pause(tenure, snapshot, &def, job.failures, now_us).await {
                 agenda.note(def.id);
             }
             if let Some(decision) = decision {
@@ -193,12 +225,13 @@ impl Scheduler {
             }
         }
         // Each holds or fails by itself, and all share a sync.
-        let proposals =
-            decisions.iter().map(|(_, decision)| self.propose(snapshot, Op::DecideRuns(decision.clone()), false));
+        let proposals = decisions
+            .iter()
+            .map(|(_, decision)| self.propose(tenure, snapshot, Op::DecideRuns(decision.clone()), false));
         let held = join_all(proposals).await;
         for ((def, decision), held) in decisions.into_iter().zip(held) {
             match held {
-                true => self.carry_out(snapshot, &def, agenda.times(&def), decision),
+                true => self.carry_out(tenure, snapshot, &def, agenda.times(&def), decision),
                 false => agenda.note(def.id),
             }
         }
@@ -211,12 +244,19 @@ impl Scheduler {
     }
 
     /// Begins and stops what a decision says that is recorded.
-    fn carry_out(&mut self, snapshot: &TenantSnapshot, def: &Arc<ObjectDef>, times: &Times, decision: Decision) {
+    fn carry_out(
+        &mut self,
+        tenure: &Tenure,
+        snapshot: &TenantSnapshot,
+        def: &Arc<ObjectDef>,
+        times: &Times,
+        decision: Decision,
+    ) {
         failpoint::pass("jobs::recorded");
         for run in decision.runs {
             let key = (snapshot.tenant, def.id.0, run.number);
             if run.status == RunStatus::Running {
-                let task = self.begin(snapshot, def, times, run);
+                let task = self.begin(tenure, snapshot, def, times, run);
                 self.running.insert(key, task);
             } else if let Some(task) = self.running.remove(&key) {
                 task.abort();
@@ -224,10 +264,18 @@ impl Scheduler {
         }
     }
 
-    fn begin(&self, snapshot: &TenantSnapshot, def: &Arc<ObjectDef>, times: &Times, run: Run) -> JoinHandle<()> {
+    fn begin(
+        &self,
+        tenure: &Tenure,
+        snapshot: &TenantSnapshot,
+        def: &Arc<ObjectDef>,
+        times: &Times,
+        run: Run,
+    ) -> JoinHandle<()> {
         let tenant = snapshot.tenant;
         debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, attempt = run.attempt, "run begins");
         let attempt = run::Attempt {
+            tenure: tenure.clone(),
             tenant,
             def: Arc::clone(def),
             last_success_at: snapshot
@@ -239,11 +287,23 @@ impl Scheduler {
             until: times.after(run.scheduled_at).filter(|_| run.cause == Cause::Due && !run.beside),
             run,
         };
-        tokio::spawn(run::run(Arc::clone(&self.database), self.outbound.clone(), attempt))
+        let (tenure, busy) = (tenure.clone(), self.database.track_work(tenure.group));
+        let work = run::run(Arc::clone(&self.database), self.outbound.clone(), attempt);
+        tokio::spawn(async move {
+            run_within(&tenure, work).await;
+            drop(busy);
+        })
     }
 
     /// Pauses an object that fails again and again, for everybody to see.
-    async fn pause(&self, snapshot: &TenantSnapshot, def: &ObjectDef, failures: u32, now_us: i64) -> bool {
+    async fn pause(
+        &self,
+        tenure: &Tenure,
+        snapshot: &TenantSnapshot,
+        def: &ObjectDef,
+        failures: u32,
+        now_us: i64,
+    ) -> bool {
         let reason = format!("{failures} runs have failed one after another");
         warn!(
             kind = def.kind.noun(),
@@ -253,13 +313,14 @@ impl Scheduler {
             "paused"
         );
         let paused = Some(Paused { at: now_us, reason: Some(reason) });
-        self.propose(snapshot, Op::PutObject(ObjectDef { paused, ..def.clone() }), true).await
+        self.propose(tenure, snapshot, Op::PutObject(ObjectDef { paused, ..def.clone() }), true).await
     }
 
     /// Whether the operation was done. If not, somebody else was faster, and the next look sees what he did.
-    async fn propose(&self, snapshot: &TenantSnapshot, op: Op, definitions: bool) -> bool {
+    async fn propose(&self, tenure: &Tenure, snapshot: &TenantSnapshot, op: Op, definitions: bool) -> bool {
         let engine = &self.database.engine;
-        let mut command = Command::new(Some(snapshot.tenant), engine.clock().now_us(), snapshot.index, vec![op]);
+        let mut command =
+            Command::new(Some(snapshot.tenant), engine.clock().now_us(), snapshot.index, vec![op]).within(Some(tenure));
         command.catalog_version = definitions.then_some(snapshot.catalog.version);
         match engine.propose(command).await {
             Ok(Outcome::Applied(_)) => {
@@ -268,6 +329,7 @@ impl Scheduler {
                 true
             }
             Ok(Outcome::Conflict | Outcome::Moved | Outcome::Stale) => false,
+            Err(_) if tenure.closed.is_cancelled() => false,
             Err(error) => {
                 warn!(%error, tenant = tenant_name(&self.database, snapshot.tenant), "a run could not be recorded, and does not begin");
                 false

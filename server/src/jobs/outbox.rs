@@ -7,6 +7,7 @@ use std::time::Duration;
 use sightline_sql::database::Database;
 use sightline_sql::watch::outbox::{Delivery, Failure, Next, load_recent_sends};
 use sightline_sql::work::tenant_name;
+use sightline_storage::cluster::Tenure;
 use sightline_storage::error::{Result, SqlState};
 use sightline_storage::failpoint;
 use sightline_storage::ids::{ObjectId, TenantId};
@@ -18,40 +19,43 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::rate_limit::RateLimiter;
-use super::{LOOKS_EVERY, microseconds};
+use super::{LOOKS_EVERY, list_tenants_at_home, microseconds, run_within};
 use crate::outbound::{Outbound, digest_address};
 
 /// After a failure that may pass, a channel rests so long at least before it tries anything, and at most whatever it is told.
 const REST: Duration = Duration::from_millis(500);
 const REST_MAX: Duration = Duration::from_secs(300);
 
-/// Delivers until it is told to stop. An attempt that goes on then is made again at the next start.
+/// Delivers until it is told to stop. An attempt that goes on then is made again at the next start, or by the next home.
 ///
 /// # Errors
 /// None: what goes wrong is in `sys.notifications`, and in the log.
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut channels) = (JoinSet::new(), HashMap::<_, (AbortHandle, Arc<Notify>)>::new());
-    let snapshots = database
-        .engine
-        .meta()
-        .tenants
-        .values()
-        .filter_map(|tenant| database.engine.snapshot(tenant.id).ok())
-        .collect::<Vec<_>>();
-    let stored = snapshots.into_iter().flat_map(|snapshot| load_recent_sends(&snapshot).collect::<Vec<_>>());
-    let limiter = Arc::new(RateLimiter::restore(stored, database.engine.clock().now_us()));
+    let limiter = Arc::new(RateLimiter::default());
+    let mut homes = database.engine.homes().subscribe();
+    // The term in which each tenant's stored rate limits were loaded.
+    let mut loaded = HashMap::new();
     loop {
         channels.retain(|_, (task, _)| !task.is_finished());
-        for snapshot in
-            database.engine.meta().tenants.values().filter_map(|tenant| database.engine.snapshot(tenant.id).ok())
-        {
+        let loaded_before = std::mem::take(&mut loaded);
+        for (tenure, snapshot) in list_tenants_at_home(&database) {
+            if loaded_before.get(&snapshot.tenant) != Some(&tenure.term) {
+                limiter.restore(load_recent_sends(&snapshot), database.engine.clock().now_us());
+            }
+            loaded.insert(snapshot.tenant, tenure.term);
             for channel in snapshot.records.objects(RecordKind::Notification).map(|id| (snapshot.tenant, id)) {
                 let (_, more) = channels.entry(channel).or_insert_with(|| {
-                    let more = Arc::new(Notify::new());
-                    (
-                        tasks.spawn(drain(database.clone(), outbound.clone(), limiter.clone(), channel, more.clone())),
-                        more,
-                    )
+                    let (more, tenure) = (Arc::new(Notify::new()), tenure.clone());
+                    let task = drain(
+                        database.clone(),
+                        outbound.clone(),
+                        limiter.clone(),
+                        tenure.clone(),
+                        channel,
+                        more.clone(),
+                    );
+                    (tasks.spawn(async move { run_within(&tenure, task).await }), more)
                 });
                 more.notify_one();
             }
@@ -59,6 +63,7 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
         tokio::select! {
             () = stop.cancelled() => break,
             () = database.outbox_changed.notified() => {}
+            Ok(()) = homes.changed() => {}
             Some(ended) = tasks.join_next() => if let Err(error) = ended {
                 warn!(%error, "a delivery was stopped");
                 sleep(REST).await;
@@ -74,10 +79,12 @@ async fn drain(
     database: Arc<Database>,
     outbound: Outbound,
     limiter: Arc<RateLimiter>,
+    tenure: Tenure,
     (tenant, channel): (TenantId, ObjectId),
     more: Arc<Notify>,
 ) {
-    if let Err(error) = deliver_all(&database, &outbound, &limiter, (tenant, channel), &more).await
+    if let Err(error) = deliver_all(&database, &outbound, &limiter, &tenure, (tenant, channel), &more).await
+        && !tenure.closed.is_cancelled()
         // The channel was dropped.
         && error.code() != SqlState::UNDEFINED_OBJECT
     {
@@ -91,14 +98,17 @@ async fn deliver_all(
     database: &Arc<Database>,
     outbound: &Outbound,
     limiter: &RateLimiter,
+    tenure: &Tenure,
     (tenant, channel): (TenantId, ObjectId),
     more: &Notify,
 ) -> Result<()> {
     let now_us = || database.engine.clock().now_us();
     loop {
+        let busy = database.track_work(tenure.group);
         let delivery = match database.next_delivery(tenant, channel).await? {
             Next::Idle => return Ok(()),
             Next::Wait(at) => {
+                drop(busy);
                 tokio::select! {
                     () = more.notified() => {}
                     () = sleep(microseconds(at - now_us())) => {}
@@ -109,9 +119,10 @@ async fn deliver_all(
         };
         failpoint::pass("outbox::recorded");
         let address = digest_address(&delivery.channel).unwrap_or_else(|| format!("{tenant} {channel}"));
-        let result = Box::pin(send_within_limits(outbound, limiter, &address, &delivery, now_us)).await;
+        let result = Box::pin(send_within_limits(database, outbound, limiter, &address, &delivery)).await?;
         failpoint::pass("outbox::sent");
         database.delivered(&delivery, &result).await?;
+        drop(busy);
         // Waiting here leaves the next notification in the queue, where it can still be silenced or superseded.
         let mut rest = limiter.wait(&address, &delivery.channel.object.rate_limits(), now_us());
         if let Some(failure) = result.err().filter(|failure| !failure.permanent) {
@@ -123,23 +134,28 @@ async fn deliver_all(
     }
 }
 
+/// Returns the outcome of the attempt, or an error if this node may no longer make it.
 async fn send_within_limits(
+    database: &Database,
     outbound: &Outbound,
     limiter: &RateLimiter,
     address: &str,
     delivery: &Delivery,
-    now_us: impl Fn() -> i64,
-) -> Result<Option<u16>, Failure> {
+) -> Result<Result<Option<u16>, Failure>> {
+    let now_us = || database.engine.clock().now_us();
     let limits = delivery.channel.object.rate_limits();
-    if limits.is_empty() {
-        return outbound.send(delivery, now_us()).await;
-    }
     let mut started_us = now_us();
-    while let Err(wait) = limiter.acquire(address, &limits, started_us) {
+    while !limits.is_empty()
+        && let Err(wait) = limiter.acquire(address, &limits, started_us)
+    {
         sleep(wait).await;
         started_us = now_us();
     }
+    // Drawing a chart and waiting for the limit can outlast the tenure.
+    database.engine.tenure_barrier(&delivery.tenure).await?;
     let result = outbound.send(delivery, started_us).await;
-    *delivery.recent.lock() = limiter.finish(address, &limits, started_us, now_us());
-    result
+    if !limits.is_empty() {
+        *delivery.recent.lock() = limiter.finish(address, &limits, started_us, now_us());
+    }
+    Ok(result)
 }

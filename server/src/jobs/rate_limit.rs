@@ -22,12 +22,16 @@ pub(super) struct RateLimiter(Mutex<HashMap<String, Vec<i64>>>);
 
 impl RateLimiter {
     /// Continues from what channels stored. Of several lists for one address, the latest includes the others.
-    pub(super) fn restore(stored: impl Iterator<Item = RecentSends>, now_us: i64) -> RateLimiter {
-        let mut stored = stored.filter(|recent| !recent.times.is_empty()).collect::<Vec<_>>();
-        stored.sort_by_key(|recent| recent.times.last().copied());
-        // The clock may have been set back.
-        let clamp = |times: Vec<i64>| times.into_iter().map(|at| at.min(now_us)).collect();
-        RateLimiter(Mutex::new(stored.into_iter().map(|recent| (recent.address, clamp(recent.times))).collect()))
+    pub(super) fn restore(&self, stored: impl Iterator<Item = RecentSends>, now_us: i64) {
+        let mut all = self.0.lock();
+        for recent in stored.filter(|recent| !recent.times.is_empty()) {
+            // The clock may have been set back.
+            let times = recent.times.into_iter().map(|at| at.min(now_us)).collect::<Vec<_>>();
+            let known = all.entry(recent.address).or_default();
+            if known.last() < times.last() {
+                *known = times;
+            }
+        }
     }
 
     /// How long to wait before the next attempt; zero if it may start.

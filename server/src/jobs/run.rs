@@ -8,6 +8,7 @@ use sightline_sql::watch::Object;
 use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::work::{Lease, Work, Worked, record_end, tenant_name};
 use sightline_storage::catalog::{JobOptions, ObjectDef, ObjectKind};
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::TenantId;
@@ -21,6 +22,7 @@ const PERMANENT: [&str; 6] = ["0A", "22", "23", "25", "28", "42"];
 
 /// What an attempt knows.
 pub(super) struct Attempt {
+    pub(super) tenure: Tenure,
     pub(super) tenant: TenantId,
     pub(super) def: Arc<ObjectDef>,
     pub(super) run: Run,
@@ -31,7 +33,7 @@ pub(super) struct Attempt {
 
 /// Does it.
 pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: Attempt) {
-    let Attempt { tenant, def, run, last_success_at, until: _ } = &attempt;
+    let Attempt { tenure, tenant, def, run, last_success_at, until: _ } = &attempt;
     let lease = Lease { object: def.id.0, number: run.number, attempt: run.attempt, epoch: run.epoch };
     let work = Work {
         tenant: *tenant,
@@ -42,7 +44,7 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
     };
     // To a probe and to an alert it is a finding that their time is up.
     let worked = match def.kind {
-        ObjectKind::Probe => Box::pin(probe(&database, &outbound, &work)).await,
+        ObjectKind::Probe => Box::pin(probe(&database, &outbound, tenure, &work)).await,
         ObjectKind::Alert => database.work(&work).await,
         _ => in_time(database.work(&work), def.options.timeout_us).await,
     };
@@ -55,6 +57,11 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
         Ok(Worked::Done { rows }) => RunEnd { rows: Some(rows), ..lease.ends(RunStatus::Succeeded, now_us) },
         Ok(Worked::Skipped) => {
             RunEnd { reason: Some("condition".to_string()), ..lease.ends(RunStatus::Skipped, now_us) }
+        }
+        // Nothing is recorded. A run whose commit went through has ended with it; any other is resumed as after a crash.
+        Err(error) if database.is_interruption(tenure, &error) => {
+            debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, %error, "run interrupted");
+            return;
         }
         Err(error) => {
             let tenant = tenant_name(&database, *tenant);
@@ -70,7 +77,8 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
 }
 
 /// Asks the target of a probe, and notes the answer together with the end of the run.
-async fn probe(database: &Database, outbound: &Outbound, work: &Work) -> Result<Worked> {
+async fn probe(database: &Database, outbound: &Outbound, tenure: &Tenure, work: &Work) -> Result<Worked> {
+    database.engine.tenure_barrier(tenure).await?;
     let target = Endpoint::open(
         &database.options.secret_key,
         &*database.engine.snapshot(work.tenant)?,
@@ -81,7 +89,8 @@ async fn probe(database: &Database, outbound: &Outbound, work: &Work) -> Result<
     let (snapshot, now_us) = (database.engine.snapshot(work.tenant)?, database.engine.clock().now_us());
     let end = Op::EndRun(work.lease.ends(RunStatus::Succeeded, now_us));
     // If it is refused, the run was cancelled meanwhile.
-    database.try_ops(&snapshot, probed.noted(&snapshot, &work.def, now_us)?.into_iter().chain([end]).collect()).await?;
+    let ops = probed.noted(&snapshot, &work.def, now_us)?.into_iter().chain([end]).collect();
+    database.try_ops_within(tenure, &snapshot, ops).await?;
     database.jobs_changed.notify_one();
     Ok(Worked::Ended)
 }

@@ -86,6 +86,8 @@ pub enum Action<'a> {
     GiveTo(RoleId, &'a str),
     /// What else the role may do: ALTER DEFAULT PRIVILEGES, DROP OWNED, REASSIGN OWNED; and what it is refused with.
     ActFor(RoleId, &'a str),
+    /// ALTER CLUSTER.
+    ChangeCluster,
     CreateTenant,
     /// ALTER, DROP, COMMENT ON.
     ChangeTenant(&'a TenantDef),
@@ -206,6 +208,7 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
             check(speaks_for(identity, role), || privilege(&format!("must be member of role \"{name}\"")))
         }
         Action::ActFor(role, refusal) => check(own(role), || privilege(refusal)),
+        Action::ChangeCluster => check(identity.superuser, || privilege("must be superuser to alter the cluster")),
         Action::CreateTenant => {
             check(identity.superuser || identity.create_db, || privilege("permission denied to create database"))
         }

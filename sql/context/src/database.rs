@@ -1,5 +1,8 @@
 //! What all sessions of a node share: storage, memory, plans, the register of sessions.
 
+pub mod calls;
+pub mod home;
+
 use std::any::{Any, TypeId};
 use std::collections::{BTreeMap, HashMap};
 use std::path::PathBuf;
@@ -10,6 +13,7 @@ use parking_lot::Mutex;
 use sightline_scan::table::{Table, TableOptions};
 use sightline_storage::catalog::access::Acl;
 use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog, TenantDef};
+use sightline_storage::cluster::{Tenure, all_groups};
 use sightline_storage::engine::Engine;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_types::error::{Error, Result, SqlState};
@@ -20,6 +24,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::home::BackgroundWork;
 use crate::advisory::Locks;
 use crate::answer::Notice;
 use crate::authorize::members::roles_of;
@@ -78,6 +83,7 @@ pub struct Database {
     pub sequences: Sequences,
     sessions: Mutex<HashMap<i32, Arc<Registered>>>,
     next_pid: AtomicI32,
+    background: Arc<BackgroundWork>,
     /// Who changes which table in turn.
     pub turns: Arc<ConflictQueue>,
     /// Who commits to which table in turn, while a load is held against the rows that came to it last.
@@ -125,7 +131,7 @@ pub struct Registered {
     pub pid: i32,
     pub secret: [u8; 32],
     pub info: SessionInfo,
-    /// Stops the statement that runs now.
+    /// The running statement. Its `cancel` is a child of `end`.
     pub running: Mutex<Running>,
     /// What `set_config` asked for.
     pub settings: Mutex<Vec<Requested>>,
@@ -136,8 +142,10 @@ pub struct Registered {
     /// What functions have to say beside their answers.
     pub notices: Mutex<Vec<Notice>>,
     pub voice: NotifyState,
-    /// Somebody ends the session.
+    /// Cancelled when the session is terminated or its tenure closes.
     pub end: CancellationToken,
+    /// The tenure in which it was admitted. It reads and commits in no other.
+    pub tenure: Tenure,
 }
 
 /// A change of a setting that `set_config` asked for.
@@ -178,6 +186,22 @@ pub struct Running {
     /// When the transaction block began; 0 without one.
     pub block_us: i64,
     pub application_name: Arc<str>,
+    /// The session waits for its client, outside any transaction.
+    pub is_idle: bool,
+    pub pending_commit: PendingCommit,
+    /// One bit for each group whose barrier the statement has passed in order to read other tenants.
+    pub current_groups: u64,
+}
+
+/// A commit that is made in the middle of a statement, where an interrupt could hide its outcome.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum PendingCommit {
+    #[default]
+    None,
+    /// A function runs a statement in a session of its own.
+    Nested,
+    /// The statement has proposed a command itself.
+    Own,
 }
 
 /// What `pg_stat_activity` shows of a session.
@@ -243,6 +267,7 @@ impl Database {
             sequences: Sequences::default(),
             sessions,
             next_pid: AtomicI32::new(1),
+            background: Arc::default(),
             turns: Arc::default(),
             loads: Arc::default(),
             advisory: Locks::default(),
@@ -285,19 +310,22 @@ impl Database {
     ///
     /// # Errors
     /// With PostgreSQL's texts, which clients match: 3D000 `database "x" does not exist`, 28000
-    /// `role "x" does not exist`, 42501 for CONNECT, 53300 `sorry, too many clients already`.
+    /// `role "x" does not exist`, 42501 for CONNECT, 53300 `sorry, too many clients already`. 57P03 unless
+    /// this node is the tenant's home.
     pub fn admit_client(&self, startup: Startup) -> Result<Admission> {
         let meta = self.engine.meta();
         let name = if startup.database.is_empty() { &startup.user } else { &startup.database };
         let tenant = find_tenant(&meta, name);
+        // Before the snapshot, which must be read within the tenure.
+        let tenure = tenant.map(|t| self.find_open_tenure(t.group)).transpose()?;
         // The role is looked up first, as in PostgreSQL; without a tenant only operators are known.
         let snapshot = tenant.map(|t| self.engine.snapshot(t.id)).transpose()?;
         let role = find_role(&meta, snapshot.as_ref().map(|s| &*s.catalog), &startup.user)?;
         let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"));
-        let (tenant, snapshot) = tenant.zip(snapshot).ok_or_else(missing)?;
+        let ((tenant, snapshot), tenure) = tenant.zip(snapshot).zip(tenure).ok_or_else(missing)?;
         let identity = identify(&meta, tenant, &snapshot.catalog, &role);
         may_connect(tenant, &role, &identity)?;
-        let registered = self.register(&identity, tenant, &role, &startup)?;
+        let registered = self.register(&identity, tenant, &role, &startup, tenure)?;
         let mut defaults = startup.defaults;
         defaults.extend(tenant.settings.iter().chain(&role.settings).cloned());
         Ok(Admission { identity, registered, defaults, settings: startup.parameters })
@@ -327,6 +355,7 @@ impl Database {
         tenant: &TenantDef,
         role: &RoleDef,
         startup: &Startup,
+        tenure: Tenure,
     ) -> Result<Arc<Registered>> {
         let mut sessions = self.sessions.lock();
         let free = self.options.max_connections.saturating_sub(sessions.len());
@@ -347,18 +376,19 @@ impl Database {
         if !role.superuser && usize::try_from(role.connection_limit).is_ok_and(|limit| of_role >= limit) {
             return too_many(format!("too many connections for role \"{}\"", role.name));
         }
-        Ok(self.enter(&mut sessions, identity, startup.peer))
+        Ok(self.enter(&mut sessions, identity, startup.peer, tenure))
     }
 
     /// Admits the node's own work in the name of a role, which need not have LOGIN. No connection limit applies.
     ///
     /// # Errors
-    /// 42704 if there is no such role, 3D000 if the tenant is gone.
+    /// 42704 if there is no such role, 3D000 if the tenant is gone, 57P03 unless this node is its home.
     pub fn admit_internal(&self, tenant: TenantId, role: RoleId, settings: Vec<(String, String)>) -> Result<Admission> {
+        let tenure = self.find_tenure(tenant)?;
         let (meta, snapshot) = (self.engine.meta(), self.engine.snapshot(tenant)?);
         let identity = identity_of(&meta, &snapshot, role)?;
         let defaults = meta.tenant(tenant).map(|t| t.settings.clone()).unwrap_or_default();
-        let registered = self.enter(&mut self.sessions.lock(), &identity, None);
+        let registered = self.enter(&mut self.sessions.lock(), &identity, None, tenure);
         Ok(Admission { identity, registered, defaults, settings })
     }
 
@@ -368,9 +398,10 @@ impl Database {
         sessions: &mut HashMap<i32, Arc<Registered>>,
         identity: &Identity,
         peer: Option<std::net::SocketAddr>,
+        tenure: Tenure,
     ) -> Arc<Registered> {
         let pid = loop {
-            let pid = self.next_pid.fetch_add(1, Ordering::Relaxed) & i32::MAX;
+            let pid = self.make_pid(self.next_pid.fetch_add(1, Ordering::Relaxed));
             if pid != 0 && !sessions.contains_key(&pid) {
                 break pid;
             }
@@ -384,18 +415,20 @@ impl Database {
             peer,
             connected_us: self.engine.clock().now_us(),
         };
+        let end = tenure.closed.child_token();
         let registered = Arc::new(Registered {
             alert_rows: Mutex::default(),
             pid,
             secret: secret(),
             info,
-            running: Mutex::default(),
+            running: Mutex::new(Running { cancel: end.child_token(), ..Running::default() }),
             settings: Mutex::default(),
             shown: Mutex::default(),
             progress: Mutex::default(),
             notices: Mutex::default(),
             voice: NotifyState::default(),
-            end: CancellationToken::new(),
+            end,
+            tenure,
         });
         sessions.insert(pid, registered.clone());
         registered
@@ -436,7 +469,6 @@ impl Database {
         let found = sessions.get(&pid);
         if let Some(session) = found {
             session.end.cancel();
-            session.running.lock().cancel.cancel();
         }
         found.is_some()
     }
@@ -485,7 +517,9 @@ impl Database {
     /// To be called when no session is left: gives back the numbers of sequences that were reserved and not drawn, so that the
     /// next start goes on without a gap.
     pub fn settle_sequences(&self) {
-        self.sequences.settle_all(&self.engine);
+        all_groups()
+            .filter_map(|group| self.engine.homes().tenure(group))
+            .for_each(|tenure| self.sequences.settle_group(&self.engine, &tenure));
     }
 
     /// Bytes of the temporary files of all statements.

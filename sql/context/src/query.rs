@@ -2,17 +2,19 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
-use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, ViewDef};
+use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, TenantDef, ViewDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_syntax::words::{self, given_name};
 use sightline_types::error::Result;
 use sightline_types::ids::RoleId;
 
+use crate::advisory::{LockScope, Request};
 use crate::catalog::by_oid::ByOid;
-use crate::database::{Database, identity_of};
+use crate::database::{Database, PendingCommit, identity_of};
 use crate::identity::Identity;
 use crate::memory::StatementMemory;
 use crate::resolve::TEMPORARY;
@@ -65,6 +67,36 @@ impl QueryContext {
     pub fn notify(&self, channel: &str, payload: &str) -> Result<()> {
         self.limits.notify(channel, payload)?;
         self.database.notifier.check_full(self.identity.tenant)
+    }
+
+    /// Waits for asynchronous work in a synchronous function, until the statement is interrupted.
+    ///
+    /// # Errors
+    /// Those of the work; 57014, 57P01.
+    pub fn wait_for<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        #[expect(clippy::disallowed_methods, reason = "the thread's other tasks are moved away first")]
+        let wait = || futures::executor::block_on(Box::pin(self.limits.race(work)));
+        run_blocking(true, wait)?
+    }
+
+    /// The current state of any tenant, whose home may be another node.
+    ///
+    /// # Errors
+    /// 3D000 if it is gone; 57P03 if its group has no majority.
+    pub fn read_tenant(&self, tenant: &TenantDef) -> Result<Arc<TenantSnapshot>> {
+        let (engine, running, bit) = (&self.database.engine, &self.limits.0.running, 1 << tenant.group.0);
+        if engine.is_clustered() && running.lock().current_groups & bit == 0 {
+            self.wait_for(engine.barrier(&[tenant.group]))?;
+            running.lock().current_groups |= bit;
+        }
+        engine.snapshot(tenant.id)
+    }
+
+    /// In a cluster, records a commit in progress until the end of the statement or the next call.
+    pub fn set_pending_commit(&self, pending: PendingCommit) {
+        if self.database.engine.is_clustered() {
+            self.limits.0.running.lock().pending_commit = pending;
+        }
     }
 
     /// Whether there is a table with a primary key.
@@ -194,6 +226,38 @@ impl QueryContext {
         let name = given_name(ctx.given.len() - 1);
         (Arc::new(ctx), name)
     }
+}
+
+/// Takes a lock for a session, waiting if necessary.
+///
+/// # Errors
+/// 40P01, 55P03 after `timeout`, 53200; those of the barrier.
+pub async fn acquire_lock(
+    database: &Database,
+    session: &SessionHandle,
+    request: Request,
+    timeout: Option<Duration>,
+) -> Result<()> {
+    /// Releases a session-level lock whose statement fails. Other locks end with the transaction.
+    struct Unconfirmed<'a>(&'a Database, Option<Request>);
+
+    impl Drop for Unconfirmed<'_> {
+        fn drop(&mut self) {
+            if let Some(request) = self.1.filter(|request| request.lasts == LockScope::Session) {
+                self.0.advisory.unlock(&request);
+            }
+        }
+    }
+
+    if database.advisory.try_lock(request)? {
+        return Ok(());
+    }
+    database.advisory.lock(request, timeout, database.engine.clock().now_us()).await?;
+    // The previous holder may have left because another node leads the group now.
+    let mut unconfirmed = Unconfirmed(database, Some(request));
+    database.engine.tenure_barrier(session.tenure()).await?;
+    unconfirmed.1 = None;
+    Ok(())
 }
 
 impl std::fmt::Debug for QueryContext {

@@ -19,6 +19,7 @@ use arrow::array::{ArrayRef, Int64Array};
 use arrow::compute::{CastOptions, cast_with_options};
 use parking_lot::Mutex;
 use sightline_storage::catalog::{ColumnDef, SequenceDef, SequenceState};
+use sightline_storage::cluster::{Tenure, no_majority};
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_types::error::{Error, Result, SqlState};
@@ -228,7 +229,7 @@ pub fn hold(ctx: &QueryContext, id: SequenceId) -> Result<Vec<Op>> {
             is_called: place.is_called,
         }]);
     }
-    let state = ctx.database.sequences.settle(&ctx.database.engine, ctx.identity.tenant, id)?;
+    let state = ctx.database.sequences.settle(&ctx.database.engine, ctx.limits.tenure(), ctx.identity.tenant, id)?;
     let (last, is_called) = (state.last, state.is_called);
     Ok(vec![Op::AdvanceSequence { sequence: id, seen: state.version, last, is_called }])
 }
@@ -256,7 +257,7 @@ impl Sequences {
         let mut drawn = 0;
         while drawn < needed {
             range.refresh(engine, tenant, def.id)?;
-            if range.left == 0 && !range.reserve(engine, tenant, def, wanted - drawn)? {
+            if range.left == 0 && !range.reserve(engine, ctx.limits.tenure(), tenant, def, wanted - drawn)? {
                 ctx.limits.check()?;
                 continue;
             }
@@ -276,7 +277,7 @@ impl Sequences {
         let mut range = range.lock();
         range.version = 0;
         range.left = 0;
-        if propose(engine, tenant, Op::SetSequence { sequence: id, last, is_called })? {
+        if propose(engine, ctx.limits.tenure(), tenant, Op::SetSequence { sequence: id, last, is_called })? {
             return Ok(());
         }
         Err(Error::new(SqlState::UNDEFINED_TABLE, format!("could not open relation with OID {id}")))
@@ -291,7 +292,7 @@ impl Sequences {
     }
 
     /// Gives back what is reserved and not drawn, and answers the state that is durable then.
-    fn settle(&self, engine: &Engine, tenant: TenantId, id: SequenceId) -> Result<SequenceState> {
+    fn settle(&self, engine: &Engine, tenure: &Tenure, tenant: TenantId, id: SequenceId) -> Result<SequenceState> {
         let range = self.range(engine, tenant, id);
         let mut range = range.lock();
         loop {
@@ -301,19 +302,27 @@ impl Sequences {
             }
             let Place { last, is_called, .. } = range.place;
             let seen = range.version;
-            if propose(engine, tenant, Op::AdvanceSequence { sequence: id, seen, last, is_called })? {
-                (range.version, range.left) = (seen + 1, 0);
+            // Even if the outcome is unknown, the numbers may be free again.
+            range.left = 0;
+            if advance(engine, tenure, tenant, Op::AdvanceSequence { sequence: id, seen, last, is_called })? {
+                range.version = seen + 1;
             }
         }
     }
 
-    /// Gives back all that is reserved, so that the next start goes on without a gap.
-    pub(crate) fn settle_all(&self, engine: &Engine) {
+    /// Returns the unused numbers of a group's sequences, so that the next start or the next home continues without a gap.
+    pub(crate) fn settle_group(&self, engine: &Engine, tenure: &Tenure) {
         let known = self.ranges.lock().keys().copied().collect::<Vec<_>>();
         for (tenant, id) in known {
-            // One that is gone has nothing to give back.
-            drop(self.settle(engine, tenant, id));
+            if engine.group(tenant).is_ok_and(|group| group == tenure.group) {
+                // A failure only leaves a gap.
+                drop(self.settle(engine, tenure, tenant, id));
+            }
         }
+    }
+
+    pub(crate) fn forget_tenants(&self, tenants: &[TenantId]) {
+        self.ranges.lock().retain(|(tenant, _), _| !tenants.contains(tenant));
     }
 }
 
@@ -330,15 +339,21 @@ impl Range {
     }
 
     /// Reserves more; false if somebody else was faster.
-    fn reserve(&mut self, engine: &Engine, tenant: TenantId, def: &SequenceDef, wanted: u64) -> Result<bool> {
+    fn reserve(
+        &mut self,
+        engine: &Engine,
+        tenure: &Tenure,
+        tenant: TenantId,
+        def: &SequenceDef,
+        wanted: u64,
+    ) -> Result<bool> {
         let first = self.place.next(def)?;
         let soon = self.asked > 0 && self.asked_at.elapsed() < SOON;
         let ahead = if soon { (self.asked * 2).min(RESERVED_MAX) } else { RESERVED };
         let count = wanted.saturating_add(ahead).min(Run::to_limit(def, first).count);
         let last = Run { first, increment: def.increment, count }.last();
         let seen = self.version;
-        let advance = Op::AdvanceSequence { sequence: def.id, seen, last, is_called: true };
-        if !propose(engine, tenant, advance)? {
+        if !advance(engine, tenure, tenant, Op::AdvanceSequence { sequence: def.id, seen, last, is_called: true })? {
             return Ok(false);
         }
         (self.version, self.left) = (seen + 1, count);
@@ -352,11 +367,20 @@ fn state(engine: &Engine, tenant: TenantId, id: SequenceId) -> Result<SequenceSt
     engine.snapshot(tenant)?.sequences.get(&id).copied().ok_or_else(gone)
 }
 
+/// Moves the end of the reserved range. An unknown outcome can only leave a gap, so the client must not get 08007 for it: its
+/// statement has certainly not committed.
+fn advance(engine: &Engine, tenure: &Tenure, tenant: TenantId, op: Op) -> Result<bool> {
+    propose(engine, tenure, tenant, op).map_err(|e| match e.code() {
+        SqlState::TRANSACTION_RESOLUTION_UNKNOWN => tenure.check().err().unwrap_or_else(no_majority),
+        _ => e,
+    })
+}
+
 /// Proposes one operation and waits for it, on this thread: the log is written by a thread of its own. False if a race was
 /// lost.
-fn propose(engine: &Engine, tenant: TenantId, op: Op) -> Result<bool> {
+fn propose(engine: &Engine, tenure: &Tenure, tenant: TenantId, op: Op) -> Result<bool> {
     let snapshot = engine.snapshot(tenant)?;
-    let command = Command::new(Some(tenant), engine.clock().now_us(), snapshot.index, vec![op]);
+    let command = Command::new(Some(tenant), engine.clock().now_us(), snapshot.index, vec![op]).within(Some(tenure));
     #[expect(
         clippy::disallowed_methods,
         reason = "the thread was given leave to wait, and numbers are asked for in kernels"

@@ -6,12 +6,13 @@ use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use sightline_storage::cluster::{Tenure, home_moved, outcome_unknown};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use tokio::time::Instant;
 
 use crate::answer::Notice;
-use crate::database::Registered;
+use crate::database::{PendingCommit, Registered};
 use crate::progress::{Progress, Shown as ShownProgress};
 use crate::transient_relation::TransientRelation;
 
@@ -41,6 +42,11 @@ impl SessionHandle {
     /// The session's prepared statements, by name.
     pub fn prepared(&self) -> BTreeMap<String, PreparedStatementInfo> {
         self.0.shown.lock().prepared.clone()
+    }
+
+    /// The tenure in which the session runs.
+    pub fn tenure(&self) -> &Tenure {
+        &self.0.tenure
     }
 
     /// Where the client is.
@@ -97,7 +103,7 @@ impl SessionHandle {
             // The work last: when it gives way it has used up the task's budget, and nothing after it would be polled.
             biased;
             () = cancel.cancelled() => Err(self.stopped()),
-            () = late => Err(timed_out()),
+            () = late => Err(self.timed_out()),
             done = work => Ok(done),
         }
     }
@@ -108,25 +114,47 @@ impl SessionHandle {
     /// 57014; 57P01 if the session is to end.
     pub fn check(&self) -> Result<()> {
         let running = self.0.running.lock();
-        if running.cancel.is_cancelled() || self.0.end.is_cancelled() {
+        let (is_cancelled, deadline) = (running.cancel.is_cancelled(), running.deadline);
+        drop(running);
+        if is_cancelled || self.0.end.is_cancelled() {
             return Err(self.stopped());
         }
-        if running.deadline.is_some_and(|deadline| deadline <= Instant::now()) {
-            return Err(timed_out());
+        if deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+            return Err(self.timed_out());
         }
         Ok(())
     }
 
-    fn stopped(&self) -> Error {
-        if self.0.end.is_cancelled() {
-            return Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command");
+    /// 57P01: why the session ends.
+    pub fn end_error(&self) -> Error {
+        if self.0.tenure.closed.is_cancelled() {
+            return home_moved();
         }
-        Error::new(SqlState::QUERY_CANCELED, "canceling statement due to user request")
+        Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
     }
-}
 
-fn timed_out() -> Error {
-    Error::new(SqlState::QUERY_CANCELED, "canceling statement due to statement timeout")
+    fn stopped(&self) -> Error {
+        self.report_pending_commit(match self.0.end.is_cancelled() {
+            true => self.end_error(),
+            false => Error::new(SqlState::QUERY_CANCELED, "canceling statement due to user request"),
+        })
+    }
+
+    fn timed_out(&self) -> Error {
+        self.report_pending_commit(Error::new(SqlState::QUERY_CANCELED, "canceling statement due to statement timeout"))
+    }
+
+    /// Replaces an interrupt with 08007 if the statement may have committed.
+    fn report_pending_commit(&self, interrupt: Error) -> Error {
+        let pending = self.0.running.lock().pending_commit;
+        match pending {
+            PendingCommit::Own | PendingCommit::Nested if self.0.tenure.closed.is_cancelled() => outcome_unknown(),
+            PendingCommit::Own => {
+                outcome_unknown().detail(format!("The wait for the commit was interrupted: {}.", interrupt.message()))
+            }
+            PendingCommit::Nested | PendingCommit::None => interrupt,
+        }
+    }
 }
 
 /// What `pg_cursors` shows of a portal.

@@ -13,6 +13,7 @@
 //! 6. In a block, they wait for COMMIT; there a lost race is 40001.
 //! 7. The answer goes to the wire layer: rows still to be computed as they are read, or a command tag.
 
+mod barrier;
 mod block;
 mod commit;
 mod connect;
@@ -38,7 +39,7 @@ use parking_lot::Mutex;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::Allowed;
 use sightline_context::conflict_queue::Turn;
-use sightline_context::database::{Database, Registered, Requested, Running};
+use sightline_context::database::{Database, PendingCommit, Registered, Requested, Running};
 use sightline_context::identity::Identity;
 use sightline_context::memory;
 use sightline_context::query::QueryContext;
@@ -48,6 +49,7 @@ use sightline_context::settings::{self, Acting, Actor, Settings};
 use sightline_context::statement_stats::Measured;
 use sightline_plan::{Planned, PlannerRuntime};
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::{Body, Statement, cut_name, utility};
 use sightline_system::Lookup;
@@ -110,6 +112,7 @@ pub struct Session {
     registered: Arc<Registered>,
     pub settings: Arc<Settings>,
     transaction: Option<Transaction>,
+    input: barrier::Input,
     /// Statements run now belong together until `end_implicit`.
     implicit: bool,
     /// The running statement is made of others.
@@ -194,6 +197,7 @@ impl Session {
             registered,
             settings: none.clone(),
             transaction: None,
+            input: barrier::Input::default(),
             implicit: false,
             nested: false,
             loads_members: false,
@@ -247,6 +251,16 @@ impl Session {
         &self.registered.end
     }
 
+    /// 57P01: what to report when [`end_token`](Session::end_token) is cancelled.
+    pub fn end_error(&self) -> Error {
+        self.limits().end_error()
+    }
+
+    /// The tenure in which the session runs.
+    pub fn tenure(&self) -> &Tenure {
+        &self.registered.tenure
+    }
+
     /// Who speaks.
     pub fn identity(&self) -> &Identity {
         &self.identity
@@ -264,6 +278,7 @@ impl Session {
         self.first_plan = None;
         self.end_locks();
         self.send_late();
+        self.registered.running.lock().is_idle = self.transaction.is_none();
     }
 
     /// Releases what a transaction has locked that is no more. A statement by itself takes its locks while its rows are read, when its
@@ -298,7 +313,7 @@ impl Session {
         let measured = Measured::new(statement);
         let mut running = self.registered.running.lock();
         *running = Running {
-            cancel: CancellationToken::new(),
+            cancel: self.registered.end.child_token(),
             deadline: self.deadline(),
             query: beginning(&statement.text).to_string(),
             query_id: measured.id(),
@@ -306,6 +321,9 @@ impl Session {
             started_us: now_us,
             active: true,
             changed_us: now_us,
+            is_idle: false,
+            pending_commit: PendingCommit::None,
+            current_groups: 0,
             ..std::mem::take(&mut *running)
         };
     }
@@ -327,7 +345,8 @@ impl Session {
     /// The wire layer calls it when a portal goes on: a new cancel and a new time hold from now on.
     pub fn resume_statement(&self) {
         let mut running = self.registered.running.lock();
-        (running.cancel, running.deadline) = (CancellationToken::new(), self.deadline());
+        (running.cancel, running.deadline) = (self.registered.end.child_token(), self.deadline());
+        (running.pending_commit, running.current_groups) = (PendingCommit::None, 0);
     }
 
     fn deadline(&self) -> Option<Instant> {
@@ -448,6 +467,10 @@ impl Session {
         if let Body::Transaction(control) = body {
             return Box::pin(self.control(control)).await;
         }
+        let needs_barrier = self.needs_barrier(body);
+        if needs_barrier {
+            Box::pin(self.pass_barrier()).await?;
+        }
         if self.implicit {
             self.repeatable = match std::mem::replace(&mut self.repeatable, Repeatable::Many) {
                 Repeatable::Nothing if self.transaction.is_none() && !answers_rows(body) => {
@@ -458,7 +481,11 @@ impl Session {
         }
         if self.transaction.is_some() || self.implicit {
             Box::pin(self.settle()).await?;
-            return self.limited(prepared, parameters).await;
+            let answer = self.limited(prepared, parameters).await;
+            if let Some(transaction) = self.transaction.as_mut().filter(|_| needs_barrier) {
+                transaction.confirm_snapshot();
+            }
+            return answer;
         }
         let notices = self.notices.len();
         let before = std::mem::take(&mut self.losses);

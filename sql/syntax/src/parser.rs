@@ -11,6 +11,7 @@
 pub mod chain;
 pub mod change;
 pub mod clause;
+pub mod cluster;
 pub mod conflict;
 pub mod copy;
 pub mod cursor;
@@ -63,6 +64,7 @@ pub use self::clause::frames::EXCLUDE;
 pub use self::clause::joins::ALIAS as JOIN_ALIAS;
 pub use self::clause::search::{Clauses, clauses};
 use self::clause::{as_of, calls, subscripts};
+use self::cluster::ClusterStatement;
 use self::copy::Copy;
 use self::cursor::{Declare, Fetch};
 use self::definition::{AlterTable, CommentOn, CreateTable, CreateView, Drop, Rename, SchemaStatement, Truncate};
@@ -155,6 +157,7 @@ pub enum Body {
     /// A step of restoring a dump.
     Restore(RestoreStatement),
     Tenant(TenantStatement),
+    Cluster(ClusterStatement),
     Role(Box<RoleStatement>),
     /// GRANT, REVOKE and what else there is about privileges.
     Access(Box<AccessStatement>),
@@ -264,6 +267,7 @@ impl Body {
             Body::Object(statement) => statement.command(),
             Body::Restore(statement) => statement.command(),
             Body::Tenant(statement) => statement.command(),
+            Body::Cluster(_) => "ALTER CLUSTER",
             Body::Role(statement) => statement.command(),
             Body::Access(statement) => statement.command(),
             Body::Set(_) => "SET",
@@ -500,6 +504,7 @@ fn body(p: &mut Parser, text: &str, offset: usize) -> Result<Body, ParserError> 
         ("CREATE" | "ALTER" | "DROP", "TENANT" | "DATABASE") => tenant::tenant(p),
         ("CREATE" | "ALTER" | "DROP", "ROLE" | "USER" | "GROUP") => tenant::role(p),
         ("GRANT" | "REVOKE", _) => grant::grant(p),
+        ("ALTER", "CLUSTER") => cluster::parse_statement(p),
         ("ALTER", "DEFAULT") => grant::defaults(p),
         ("DROP", "OWNED") => grant::drop_owned(p),
         ("REASSIGN", _) => grant::reassign_owned(p),

@@ -1,6 +1,7 @@
 //! `run_schedule('nightly')` and its kin: what the statements about objects do, for clients that refuse statements they do not know,
 //! and `wait_run`, which waits for the end of a run. Each call is a transaction of its own, as `setval` is.
 
+use sightline_context::database::PendingCommit;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -145,7 +146,12 @@ impl Control {
         ];
         let mut session = Session::open_internal(&self.ctx.database, identity.tenant, identity.role, same)?;
         let mut number = None;
-        for answer in Box::pin(session.run_simple(statement)).await? {
+        self.ctx.set_pending_commit(PendingCommit::Nested);
+        let answers = Box::pin(session.run_simple(statement)).await;
+        if answers.as_ref().is_err_and(|e| e.code() != SqlState::TRANSACTION_RESOLUTION_UNKNOWN) {
+            self.ctx.set_pending_commit(PendingCommit::None);
+        }
+        for answer in answers? {
             if let Answer::Done { tag } = &answer {
                 number = tag.rsplit(' ').next().and_then(|count| count.parse().ok());
             } else if let Answer::Rows { rows, .. } = answer {

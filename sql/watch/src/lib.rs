@@ -23,10 +23,12 @@ pub mod template;
 pub mod trigger;
 pub mod work;
 
+use sightline_context::database::Database;
 use sightline_context::registry::{FunctionFamily, NodeState, Registry, SqlMacros, TemplateCheck};
 use sightline_session::hooks::{
     AfterCatalogChange, BeforeDrop, ObjectStatements, RelationChangeCheck, StaticSegmentCommit,
 };
+use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
 /// Registers alerts, schedules, segments and the other objects: their statements, relations, functions and state.
@@ -55,4 +57,9 @@ pub fn register(registry: &mut Registry) {
     registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand });
     registry.add(NodeState::new(|_| Ok(refresh::progress::Refreshes::default())));
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
+}
+
+/// Forgets the in-memory state of these tenants, which is outdated once another node has been their home.
+pub fn reset_tenants(database: &Database, tenants: &[TenantId]) {
+    database.extension::<alert::figure::Traces>().lock().retain(|(tenant, ..), _| !tenants.contains(tenant));
 }

@@ -21,6 +21,7 @@ use sightline_context::database::Database;
 use sightline_context::digest::identity;
 use sightline_context::object::Object;
 use sightline_session::session::Session;
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{self, Command, Op};
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -132,7 +133,7 @@ pub enum Next {
     Send(Box<Delivery>),
     /// Nothing before this time, in microseconds since 1970, unless more is queued.
     Wait(i64),
-    /// Its queue is empty.
+    /// Its queue is empty, or belongs to another node.
     Idle,
 }
 
@@ -148,6 +149,8 @@ pub struct Delivery {
     /// Set by the sender, and stored with the outcome.
     pub recent: Mutex<RecentSends>,
     pub wording: Wording,
+    /// The tenure that recorded the attempt.
+    pub tenure: Tenure,
     tenant: TenantId,
     key: RecordKey,
     figure: Option<Figure>,
@@ -387,7 +390,9 @@ impl<'a> Outbox<'a> {
 /// # Errors
 /// 3D000, 42704 if tenant or channel are gone; those of the disk.
 pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
+    let group = database.engine.group(tenant)?;
     loop {
+        let Some(tenure) = database.engine.homes().open_tenure(group) else { return Ok(Next::Idle) };
         let (snapshot, now_us) = (database.engine.snapshot(tenant)?, database.engine.clock().now_us());
         let mut outbox = Outbox::of(&snapshot, channel.0)?;
         let first = match outbox.first_due(now_us)? {
@@ -398,10 +403,12 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
             outbox.channel = retired.restore()?;
         }
         let delivery = match outbox.condensed(first)? {
-            Some(notification) => attempt_of(database, &mut outbox, notification)?,
+            Some(notification) => attempt_of(database, &tenure, &mut outbox, notification)?,
             None => None,
         };
-        if let (true, Some(mut delivery)) = (try_ops(database, &snapshot, outbox.finish()?).await?, delivery) {
+        if let (true, Some(mut delivery)) =
+            (try_ops(database, Some(&tenure), &snapshot, outbox.finish()?).await?, delivery)
+        {
             Box::pin(illustrate(database, &mut delivery)).await;
             return Ok(Next::Send(Box::new(delivery)));
         }
@@ -428,7 +435,7 @@ pub async fn record_delivery(
         }
         let recent = delivery.recent.lock().clone();
         outbox.attempted(notification, result, Some(recent), database)?;
-        if try_ops(database, &snapshot, outbox.finish()?).await? {
+        if try_ops(database, Some(&delivery.tenure), &snapshot, outbox.finish()?).await? {
             return Ok(());
         }
     }
@@ -451,6 +458,7 @@ async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
 
 fn attempt_of(
     database: &Arc<Database>,
+    tenure: &Tenure,
     outbox: &mut Outbox<'_>,
     mut notification: Notification,
 ) -> Result<Option<Delivery>> {
@@ -480,6 +488,7 @@ fn attempt_of(
                 recent: Mutex::default(),
                 wording,
                 figure: notification.figure,
+                tenure: tenure.clone(),
                 tenant,
             }));
         }
@@ -515,11 +524,17 @@ fn suppressor(
         .flatten())
 }
 
-/// Proposes operations that were worked out for a snapshot; false if somebody else was faster.
+/// Proposes operations that were computed from a snapshot read in `tenure`. Returns false if another writer was faster.
 ///
 /// # Errors
 /// Those of the log.
-pub async fn try_ops(database: &Database, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
-    let command = Command::new(Some(snapshot.tenant), database.engine.clock().now_us(), snapshot.index, ops);
+pub async fn try_ops(
+    database: &Database,
+    tenure: Option<&Tenure>,
+    snapshot: &TenantSnapshot,
+    ops: Vec<Op>,
+) -> Result<bool> {
+    let command =
+        Command::new(Some(snapshot.tenant), database.engine.clock().now_us(), snapshot.index, ops).within(tenure);
     Ok(matches!(database.engine.propose(command).await?, command::Outcome::Applied(_)))
 }

@@ -6,6 +6,7 @@ use sightline_context::catalog::history;
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::Database;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
@@ -51,21 +52,31 @@ impl Probed {
     }
 }
 
-/// Adds rows to the `sys.metrics` of a tenant, whose table is made if it is missing.
+/// Creates the table behind a tenant's `sys.metrics` if it is missing.
 ///
 /// # Errors
 /// Those of the log.
-pub async fn record_samples(database: &Database, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
-    let (snapshot, at) = (database.engine.snapshot(tenant)?, database.engine.clock().now_us());
-    if let Some(create) = history::METRICS.create(&snapshot, at) {
-        try_ops(database, &snapshot, vec![create]).await?;
+pub async fn create_metrics_table(database: &Database, tenure: &Tenure, tenant: TenantId) -> Result<()> {
+    let snapshot = database.engine.snapshot(tenant)?;
+    if let Some(create) = history::METRICS.create(&snapshot, database.engine.clock().now_us()) {
+        try_ops(database, Some(tenure), &snapshot, vec![create]).await?;
     }
+    Ok(())
+}
+
+/// Adds rows to the `sys.metrics` of a tenant, whose table is made if it is missing.
+///
+/// # Errors
+/// 57P03 unless this node is the tenant's home; those of the log.
+pub async fn record_samples(database: &Database, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
+    let (tenure, at) = (database.find_tenure(tenant)?, database.engine.clock().now_us());
+    create_metrics_table(database, &tenure, tenant).await?;
     database.engine.room().await?;
     let snapshot = database.engine.snapshot(tenant)?;
     let rows =
         samples.into_iter().map(|s| vec![at.into(), s.name.into(), Value::json(&s.labels), Value::Float(s.value)]);
     match history::METRICS.append(&snapshot, rows.collect())? {
-        Some(append) => try_ops(database, &snapshot, vec![append]).await.map(drop),
+        Some(append) => try_ops(database, Some(&tenure), &snapshot, vec![append]).await.map(drop),
         None => Ok(()),
     }
 }

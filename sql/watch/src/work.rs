@@ -21,6 +21,7 @@ use sightline_context::settings::Settings;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::cluster::{Tenure, home_moved};
 use sightline_storage::command::Op;
 use sightline_storage::failpoint;
 use sightline_storage::jobs::{RunEnd, RunStatus, run_id};
@@ -105,6 +106,12 @@ impl Work {
         settings
     }
 
+    /// The tenure that started the attempt.
+    fn find_tenure(&self, database: &Database) -> Result<Tenure> {
+        let tenure = database.find_tenure(self.tenant)?;
+        if database.engine.epoch(&tenure) == self.lease.epoch { Ok(tenure) } else { Err(home_moved()) }
+    }
+
     /// Whether the attempt still goes on, as far as everybody else knows.
     fn goes_on(&self, database: &Database) -> bool {
         let Ok(snapshot) = database.engine.snapshot(self.tenant) else { return false };
@@ -133,6 +140,9 @@ pub async fn run_work(database: &Arc<Database>, work: &Work) -> Result<Worked> {
 
 async fn attempt(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     let mut session = Session::open_internal(database, work.tenant, work.def.owner, work.settings())?;
+    // Terms only grow, so the session is in the same tenure.
+    work.find_tenure(database)?;
+    session.pass_barrier().await?;
     let clauses =
         if work.def.kind == ObjectKind::Schedule { Object::load(&work.def)?.clauses } else { Default::default() };
     if let Some(condition) = &clauses.condition
@@ -175,6 +185,7 @@ pub fn tenant_name(database: &Database, tenant: TenantId) -> String {
 /// # Errors
 /// Those of the log.
 pub async fn record_end(database: &Arc<Database>, work: &Work, end: RunEnd) -> Result<()> {
+    let tenure = work.find_tenure(database)?;
     let reports =
         work.def.kind == ObjectKind::Schedule && (end.status.is_failure() || end.status == RunStatus::Succeeded);
     for tries in 1..=TRIES_MAX {
@@ -188,7 +199,7 @@ pub async fn record_end(database: &Arc<Database>, work: &Work, end: RunEnd) -> R
         });
         let notifies = !ops.is_empty();
         ops.push(Op::EndRun(end.clone()));
-        if try_ops(database, &*database.engine.snapshot(work.tenant)?, ops).await? || !notifies {
+        if try_ops(database, Some(&tenure), &*database.engine.snapshot(work.tenant)?, ops).await? || !notifies {
             break;
         }
     }
@@ -264,6 +275,8 @@ async fn evaluate(
     });
     let late = |_| Err(Error::new(SqlState::QUERY_CANCELED, "canceling the evaluation due to its timeout"));
     let error = match tried.await.unwrap_or_else(late) {
+        // The next attempt evaluates the alert; a failover must not count as an error of its query.
+        Err(error) if session.database.is_interruption(session.tenure(), &error) => return Err(error),
         Err(error) if error.code() != SqlState::SERIALIZATION_FAILURE => error,
         other => return other,
     };

@@ -300,7 +300,7 @@ fn find_foreign_role_name(ctx: &QueryContext, oid: u32) -> Option<String> {
     tenants(ctx).filter(|tenant| tenant.id != ctx.identity.tenant).find_map(|tenant| {
         let granted = tenant.acl.iter().flat_map(|acl| &acl.0).flat_map(|item| [item.grantee, item.grantor]);
         let id = granted.chain([tenant.owner]).find(|role| map_tenant_role(ctx, tenant, *role).0 == oid)?;
-        let snapshot = ctx.database.engine.snapshot(tenant.id).ok()?;
+        let snapshot = ctx.read_tenant(tenant).ok()?;
         snapshot.catalog.roles.values().find(|role| role.id == id).map(|role| role.name.clone())
     })
 }

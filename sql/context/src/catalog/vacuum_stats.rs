@@ -26,6 +26,10 @@ impl VacuumStats {
         self.0.lock().get(&(tenant, table)).copied().unwrap_or_default()
     }
 
+    pub(crate) fn forget_tenants(&self, tenants: &[TenantId]) {
+        self.0.lock().retain(|(tenant, _), _| !tenants.contains(tenant));
+    }
+
     /// Notes which of the two was done to these tables; `whole`: to the catalog as well.
     pub fn note(&self, ctx: &QueryContext, tables: &[TableId], whole: bool, done: [bool; 2]) {
         let (mut all, own) = (self.0.lock(), ctx.identity.tenant);

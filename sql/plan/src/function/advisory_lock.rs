@@ -15,7 +15,7 @@ use datafusion::logical_expr::{
 use sightline_context::advisory::{Key, LockScope, Request, mode};
 use sightline_context::answer::Notice;
 use sightline_context::catalog::rows::void_field;
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, acquire_lock};
 use sightline_functions::error::to_datafusion;
 use sightline_types::error::SqlState;
 use sightline_types::sql_type::SqlType;
@@ -184,8 +184,7 @@ impl AsyncScalarUDFImpl for AdvisoryLock {
         let requests = self.requests(&args)?;
         let (database, timeout) = (&self.ctx.database, self.ctx.settings.lock_timeout());
         for request in requests.iter().flatten() {
-            let now_us = database.engine.clock().now_us();
-            let locked = database.advisory.lock(*request, timeout, now_us).await;
+            let locked = acquire_lock(database, &self.ctx.limits, *request, timeout).await;
             locked.and_then(|()| self.still_there()).map_err(to_datafusion)?;
         }
         let locked = requests.iter().map(|r| r.map(|_| ""));

@@ -52,7 +52,8 @@ impl Session {
         let (kept, before) = (transaction.settings_kept.clone(), transaction.settings_before.clone());
         let (database, said) = (self.database.clone(), self.take_said());
         let order = database.notifier.order(self.identity.tenant, &said).await;
-        let committed = match transaction.commit(&database, self.identity.tenant, asking.as_ref()).await {
+        let committed = match transaction.commit(&database, self.tenure(), self.identity.tenant, asking.as_ref()).await
+        {
             Err(e) if around && e.code() == SqlState::new("23505") => Ok(Committed::Lost),
             committed => committed,
         };

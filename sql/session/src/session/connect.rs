@@ -23,14 +23,17 @@ impl Session {
     /// Opens a session for the node's own work, in the name of a role.
     ///
     /// # Errors
-    /// 42704 if there is no such role, 3D000 if the tenant is gone, and those of the settings.
+    /// 42704 if there is no such role, 3D000 if the tenant is gone, 57P03 unless this node is its home, and those of the settings.
     pub fn open_internal(
         database: &Arc<Database>,
         tenant: TenantId,
         role: RoleId,
         settings: Vec<(String, String)>,
     ) -> Result<Session> {
-        Session::open_admitted(database, database.admit_internal(tenant, role, settings)?)
+        let mut session = Session::open_admitted(database, database.admit_internal(tenant, role, settings)?)?;
+        // All of its work is known now, so one barrier covers it.
+        session.note_input(0);
+        Ok(session)
     }
 
     fn open_admitted(database: &Arc<Database>, admission: Admission) -> Result<Session> {

@@ -1,6 +1,7 @@
 //! Tables that a transaction changes: others who want to lock one wait for its end.
 
 use sightline_context::advisory::{Key, LockScope, Request};
+use sightline_context::query::acquire_lock;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 
@@ -20,7 +21,6 @@ impl Session {
         if locks.holds(&request) || (!self.in_explicit_block() && !locks.is_taken(&request)) {
             return Ok(());
         }
-        let now_us = database.engine.clock().now_us();
-        locks.lock(request, self.settings.lock_timeout(), now_us).await
+        Box::pin(acquire_lock(&database, &self.limits(), request, self.settings.lock_timeout())).await
     }
 }

@@ -219,6 +219,7 @@ impl Session {
             State::Done => return Err(cannot_run(name)),
             State::New => {}
         }
+        self.pass_barrier().await?;
         let Some(mut portal) = self.portals.remove(name) else { return Err(missing()) };
         portal.state = State::Done;
         let parameters = std::mem::take(&mut portal.parameters);

@@ -104,6 +104,13 @@ impl Session {
     async fn look_at(&mut self, statement: &Arc<Statement>, declared: &[Option<SqlType>]) -> Result<Prepared> {
         self.refuse_in_failed_block(&statement.body)?;
         self.collect_arrived().await?;
+        if self.needs_barrier(&statement.body) {
+            if !self.is_active() {
+                // A Parse message starts no statement, and must not inherit the previous one's cancel or deadline.
+                self.resume_statement();
+            }
+            Box::pin(self.pass_barrier()).await.inspect_err(|_| self.fail_transaction())?;
+        }
         let idle = self.transaction.is_none();
         if !idle {
             self.settle().await?;

@@ -2,7 +2,7 @@
 //! belongs to one session, `pg_temp_<process id>`, and that goes when the session ends.
 //!
 //! They are durable like any other relation, so that nothing but the log changes state; what a crash leaves behind is
-//! dropped at the next start ([`drop_leftovers`]), or when a later session takes the same number.
+//! dropped at the next start ([`drop_leftovers`]) or by the next home, or when a later session takes the same number.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::database::Database;
 use sightline_context::resolve::{TEMPORARY, is_temporary};
 use sightline_storage::catalog::{SchemaDef, TenantCatalog};
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_syntax::parser::definition::OnCommit;
@@ -19,6 +20,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::ids::{SchemaId, TenantId};
 
 use super::Session;
+use super::transaction::serialization_failure;
 
 /// How often the dropping of a session's relations is tried against others who change the same catalog.
 const TRIES_MAX: usize = 100;
@@ -110,48 +112,64 @@ impl Session {
 
     /// Drops what the session has made, in the background.
     pub(super) fn leave_temporary(&self) {
-        if !self.temporary.used {
+        // After a failover the next home drops them.
+        if !self.temporary.used || self.tenure().closed.is_cancelled() {
             return;
         }
-        let (engine, tenant) = (self.database.engine.clone(), self.identity.tenant);
+        let (engine, tenure, tenant) = (self.database.engine.clone(), self.tenure().clone(), self.identity.tenant);
         let name = format!("{TEMPORARY}_{}", self.registered.pid);
         // Without a runtime the node is on its way down: the next start drops it.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            drop(runtime.spawn(async move { drop_schemas(&engine, tenant, |schema| schema == name).await }));
+            drop(runtime.spawn(async move {
+                let dropped = drop_schemas(&engine, &tenure, tenant, |schema| schema == name).await;
+                if !tenure.closed.is_cancelled() {
+                    log_failure(dropped, tenant);
+                }
+            }));
         }
     }
 }
 
 /// Drops the temporary relations that a crash has left behind. To be called before the first session.
 pub async fn drop_leftovers(database: &Database) {
-    let tenants = database.engine.meta().tenants.values().map(|t| t.id).collect::<Vec<_>>();
-    for tenant in tenants {
-        drop_schemas(&database.engine, tenant, is_temporary).await;
+    for tenant in database.engine.meta().tenants.values() {
+        if let Some(tenure) = database.engine.homes().tenure(tenant.group) {
+            log_failure(drop_all_schemas(database, &tenure, tenant.id).await, tenant.id);
+        }
     }
 }
 
-/// Drops these schemas with all they hold. What fails is told in the log and left to the next start.
-async fn drop_schemas(engine: &Arc<Engine>, tenant: TenantId, chosen: impl Fn(&str) -> bool) {
+/// Drops every temporary schema of a tenant that has no sessions.
+///
+/// # Errors
+/// Those of the log; 40001 if the catalog keeps changing.
+pub async fn drop_all_schemas(database: &Database, tenure: &Tenure, tenant: TenantId) -> Result<()> {
+    drop_schemas(&database.engine, tenure, tenant, is_temporary).await
+}
+
+fn log_failure(dropped: Result<()>, tenant: TenantId) {
+    if let Err(error) = dropped {
+        tracing::warn!(%error, %tenant, "temporary tables of an ended session stay until the next start");
+    }
+}
+
+/// Drops the chosen schemas with their contents.
+async fn drop_schemas(engine: &Engine, tenure: &Tenure, tenant: TenantId, chosen: impl Fn(&str) -> bool) -> Result<()> {
     for _ in 0..TRIES_MAX {
-        let Ok(snapshot) = engine.snapshot(tenant) else { return };
+        let Ok(snapshot) = engine.snapshot(tenant) else { return Ok(()) };
         let catalog = &snapshot.catalog;
         let schemas = catalog.schemas.values().filter(|s| chosen(&s.name));
         let ops = schemas.flat_map(|s| drops(catalog, s)).collect::<Vec<_>>();
         if ops.is_empty() {
-            return;
+            return Ok(());
         }
-        let mut command = Command::new(Some(tenant), engine.clock().now_us(), snapshot.index, ops);
+        let mut command = Command::new(Some(tenant), engine.clock().now_us(), snapshot.index, ops).within(Some(tenure));
         command.catalog_version = Some(catalog.version);
-        match engine.propose(command).await {
-            Ok(Outcome::Applied(_)) => return,
-            Ok(Outcome::Conflict | Outcome::Moved | Outcome::Stale) => {}
-            Err(e) => {
-                tracing::warn!(error = %e, %tenant, "temporary tables of an ended session stay until the next start");
-                return;
-            }
+        if let Outcome::Applied(_) = engine.propose(command).await? {
+            return Ok(());
         }
     }
-    tracing::warn!(%tenant, "temporary tables of an ended session stay until the next start: the catalog is busy");
+    Err(serialization_failure())
 }
 
 /// What drops a schema with all it holds.

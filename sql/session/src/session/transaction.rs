@@ -16,6 +16,7 @@ use sightline_context::notify::Mark;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
 use sightline_storage::catalog::TableKind;
+use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_storage::records::RecordKind;
@@ -49,6 +50,8 @@ pub struct Transaction {
     pub goes_around: bool,
     /// It has locked rows to change them: what it sees stays as it was then.
     pub holds_rows: bool,
+    /// A read barrier has confirmed that `base` was current when it was taken.
+    pub(super) is_confirmed: bool,
     /// The dump catalog, once it has been built.
     pub(super) dump: Option<super::context::CachedDump>,
     pub ops: Vec<Op>,
@@ -102,6 +105,7 @@ impl Transaction {
             used: false,
             goes_around: false,
             holds_rows: false,
+            is_confirmed: false,
             dump: None,
             ops: Vec::new(),
             found_in: BTreeMap::new(),
@@ -188,7 +192,7 @@ impl Transaction {
 
     /// Looks at another state, in which the rows that it deletes have been found, and over which all that it did has to be laid.
     fn see(&mut self, base: Arc<TenantSnapshot>) {
-        self.overlay = None;
+        (self.overlay, self.is_confirmed) = (None, false);
         if self.ops.len() > STEPS_MAX {
             let walls = self.savepoints.iter().map(|s| s.ops).collect::<Vec<_>>();
             let (ops, walls) = join(std::mem::take(&mut self.ops), &walls);
@@ -326,8 +330,13 @@ impl Transaction {
     /// Lets go what it sees, if it has done nothing: a statement that waits for long must not keep old parts.
     pub(crate) fn unpin(&mut self) {
         if self.ops.is_empty() {
-            (self.base, self.overlay) = (None, None);
+            (self.base, self.overlay, self.is_confirmed) = (None, None, false);
         }
+    }
+
+    /// Records that the statement which just ran has passed a read barrier.
+    pub(super) fn confirm_snapshot(&mut self) {
+        self.is_confirmed = self.base.is_some();
     }
 
     /// True if COMMIT has something to do.
@@ -413,11 +422,12 @@ impl Transaction {
     /// held against the rows that came meanwhile, and proposed again.
     ///
     /// # Errors
-    /// 23505 if one of those rows has a key of the load; what an operation does wrong, and errors of the disk. Losing a race is
-    /// no error.
+    /// 23505 if one of those rows has a key of the load; what an operation does wrong, and errors of the disk; 57P01 or 08007
+    /// if the tenure closes. Losing a race is no error.
     pub(crate) async fn commit(
         mut self,
         database: &Database,
+        tenure: &Tenure,
         tenant: TenantId,
         asking: Option<&Arc<QueryContext>>,
     ) -> Result<Committed> {
@@ -440,7 +450,7 @@ impl Transaction {
                 true => std::mem::take(&mut self.ops),
                 false => self.ops.clone(),
             };
-            let mut command = Command::new(Some(tenant), engine.clock().now_us(), base.index, ops);
+            let mut command = Command::new(Some(tenant), engine.clock().now_us(), base.index, ops).within(Some(tenure));
             if self.ddl {
                 command.catalog_version = Some(base.catalog.version);
             }

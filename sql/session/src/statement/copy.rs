@@ -508,7 +508,7 @@ async fn commit(ctx: &Arc<QueryContext>, _allowed: Allowed, written: Written, re
         return Err(e);
     }
     let asking = Some(ctx).filter(|_| transaction.is_counted());
-    match transaction.commit(&ctx.database, ctx.identity.tenant, asking).await? {
+    match transaction.commit(&ctx.database, ctx.limits.tenure(), ctx.identity.tenant, asking).await? {
         Committed::Yes => Ok(()),
         Committed::Lost => Err(serialization_failure()),
     }

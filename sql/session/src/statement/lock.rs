@@ -21,7 +21,7 @@ use futures::TryStreamExt;
 use sightline_context::advisory::{Key, LockScope, Request};
 use sightline_context::answer::RowStream;
 use sightline_context::authorize::{Action, authorize};
-use sightline_context::query::{QueryContext, Relation};
+use sightline_context::query::{QueryContext, Relation, acquire_lock};
 use sightline_context::resolve::resolve_relation;
 use sightline_plan::relation::cursor_positions;
 use sightline_plan::run as run_plan;
@@ -188,8 +188,7 @@ async fn take(ctx: &QueryContext, locked: &Locked, request: Request) -> Result<O
 }
 
 async fn wait(ctx: &QueryContext, request: Request) -> Result<()> {
-    let now_us = ctx.database.engine.clock().now_us();
-    ctx.database.advisory.lock(request, ctx.settings.lock_timeout(), now_us).await
+    acquire_lock(&ctx.database, &ctx.limits, request, ctx.settings.lock_timeout()).await
 }
 
 /// Before an UPDATE or DELETE: waits for those of its rows that others have locked.

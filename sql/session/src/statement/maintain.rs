@@ -1,6 +1,7 @@
 //! Statements about how tables lie: OPTIMIZE TABLE, VACUUM, ANALYZE, DROP PARTITION. The storage does the work, and does most
 //! of it by itself in time; who sends one of them waits until it is done.
 
+use sightline_context::database::PendingCommit;
 use std::collections::HashSet;
 use std::sync::Arc;
 
@@ -69,6 +70,7 @@ pub(super) async fn run(session: &mut Session, text: &str, maintain: &Maintain) 
                 found => found?,
             };
             authorize(&ctx.identity, Action::ChangeTable(&table))?;
+            ctx.set_pending_commit(PendingCommit::Own);
             if !ctx.database.engine.drop_partition(ctx.identity.tenant, table.id, partition).await? {
                 let text = format!("partition \"{partition}\" of relation \"{}\" does not exist", table.name);
                 if !*if_exists {

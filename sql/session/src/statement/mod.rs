@@ -3,6 +3,7 @@
 
 pub(crate) mod chain;
 pub mod change;
+mod cluster;
 mod comment;
 pub mod copy;
 pub(crate) mod cursor;
@@ -103,6 +104,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Object(statement) => (ObjectStatements::find(statement.kind)?.run)(session, statement).await,
         Body::Restore(statement) => Box::pin(restore::run(session, statement)).await,
         Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
+        Body::Cluster(statement) => Box::pin(cluster::run(session, *statement)).await,
         Body::Role(role) => Box::pin(role::run(session, role)).await,
         Body::Access(statement) => Box::pin(grant::run(session, statement)).await,
         Body::Set(set) => {

@@ -30,7 +30,7 @@ pub(super) fn nothing(ctx: &QueryContext, role: &RoleDef) -> Result<()> {
     lines.extend(of_catalog(ctx, role.id));
     lines.sort_by_key(|(oid, _)| *oid);
     let mut lines = lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>();
-    lines.extend(elsewhere(ctx, role.id));
+    lines.extend(elsewhere(ctx, role.id)?);
     if lines.is_empty() {
         return Ok(());
     }
@@ -76,10 +76,14 @@ fn of_catalog(ctx: &QueryContext, role: RoleId) -> Vec<(u32, String)> {
 }
 
 /// How many objects of other tenants have to do with an operator's role.
-fn elsewhere(ctx: &QueryContext, role: RoleId) -> Vec<String> {
+fn elsewhere(ctx: &QueryContext, role: RoleId) -> Result<Vec<String>> {
     let others = ctx.meta.tenants.values().filter(|t| role.is_operator() && t.id != ctx.identity.tenant);
     let counted = others.filter_map(|tenant| {
-        let snapshot = ctx.database.engine.snapshot(tenant.id).ok()?;
+        let snapshot = match ctx.read_tenant(tenant) {
+            Ok(snapshot) => snapshot,
+            Err(e) if e.code() == SqlState::INVALID_CATALOG_NAME => return None,
+            Err(e) => return Some(Err(e)),
+        };
         let owned = owned(&snapshot.catalog, role);
         let named = snapshot.catalog.access.values().filter(|def| {
             let said = def.default_for.is_some_and(|d| d.owner == role);
@@ -87,8 +91,8 @@ fn elsewhere(ctx: &QueryContext, role: RoleId) -> Vec<String> {
         });
         match owned.len() + named.count() {
             0 => None,
-            1 => Some(format!("1 object in database {}", tenant.name)),
-            n => Some(format!("{n} objects in database {}", tenant.name)),
+            1 => Some(Ok(format!("1 object in database {}", tenant.name))),
+            n => Some(Ok(format!("{n} objects in database {}", tenant.name))),
         }
     });
     counted.collect()
@@ -179,7 +183,7 @@ pub(super) async fn drop(session: &mut Session, roles: &[String], cascade: bool)
         changes_node(session, "DROP OWNED BY a role with privileges on the database")?;
         let acl = tenant.acl.as_ref().map(|acl| not_of(acl, role));
         let op = Op::PutTenant(TenantDef { acl, ..TenantDef::clone(tenant) });
-        change_meta(&ctx.database.engine, allowed, vec![op]).await?;
+        change_meta(&ctx, allowed, vec![op]).await?;
     }
     Ok(())
 }
@@ -254,5 +258,5 @@ pub(super) async fn reassign(session: &mut Session, roles: &[String], to: &str) 
     changes_node(session, "REASSIGN OWNED BY the owner of the database")?;
     let acl = tenant.acl.as_ref().map(|acl| acl.with_owner(tenant.owner, owner));
     let op = Op::PutTenant(TenantDef { owner, acl, ..TenantDef::clone(tenant) });
-    change_meta(&ctx.database.engine, allowed, vec![op]).await.map(std::mem::drop)
+    change_meta(&ctx, allowed, vec![op]).await.map(std::mem::drop)
 }

@@ -98,7 +98,7 @@ async fn promote_role(session: &mut Session, ctx: &QueryContext, allowed: Allowe
     let old = role.id;
     // If the commit loses a race and the statement runs again, the server-wide role exists already.
     if !ctx.meta.roles.contains_key(&role.name) {
-        change_meta(&ctx.database.engine, allowed, vec![Op::CreateRole(RoleDef { id: RoleId(0), ..role })]).await?;
+        change_meta(ctx, allowed, vec![Op::CreateRole(RoleDef { id: RoleId(0), ..role })]).await?;
     }
     session.apply(allowed, vec![Op::DropRole(old)])
 }
@@ -183,7 +183,7 @@ async fn create(
     let name = role.name.clone();
     if role.superuser || role.create_db {
         changes_node(session, "CREATE ROLE of an operator")?;
-        change_meta(&ctx.database.engine, allowed, vec![Op::CreateRole(role)]).await?;
+        change_meta(ctx, allowed, vec![Op::CreateRole(role)]).await?;
     } else {
         session.apply(allowed, vec![Op::CreateRole(role)])?;
     }
@@ -206,7 +206,7 @@ async fn create(
 async fn put(session: &mut Session, ctx: &Arc<QueryContext>, allowed: Allowed, role: RoleDef) -> Result<()> {
     if is_operator(ctx, &role) {
         changes_node(session, "ALTER ROLE of an operator")?;
-        change_meta(&ctx.database.engine, allowed, vec![Op::PutRole(role)]).await?;
+        change_meta(ctx, allowed, vec![Op::PutRole(role)]).await?;
         return Ok(());
     }
     session.apply(allowed, vec![Op::PutRole(role)])
@@ -226,7 +226,7 @@ async fn drop(session: &mut Session, ctx: &Arc<QueryContext>, names: &[String], 
         if !own.is_empty() {
             return Err(Error::unsupported("roles of operators and of this tenant cannot be dropped by one statement"));
         }
-        change_meta(&ctx.database.engine, allowed, operators).await?;
+        change_meta(ctx, allowed, operators).await?;
         return Ok(());
     }
     session.apply(allowed, own)

@@ -3,14 +3,15 @@
 
 use sightline_context::resolve::is_temporary;
 use std::sync::Arc;
+use std::time::Duration;
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
-use sightline_context::database::{ALIAS, find_tenant};
+use sightline_context::database::{ALIAS, PendingCommit, find_tenant};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::access::{Acl, EVERYBODY};
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
-use sightline_storage::catalog::{RoleDef, TenantDef};
+use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantDef};
 use sightline_storage::command::{Applied, Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_syntax::parser::grant::GrantStatement;
@@ -24,6 +25,12 @@ use super::{changes_node, done, names, set};
 use crate::answer::Answer;
 use crate::session::Session;
 use crate::session::transaction::serialization_failure;
+
+/// How often a change is proposed again because other definitions have changed.
+const TRIES_MAX: usize = 100;
+/// How long, in a cluster, a tenant's sessions get to leave: a client's disconnect may still be on its way through a relay.
+const EXIT_WAIT: Duration = Duration::from_secs(1);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> Result<Answer> {
     let ctx = session.write_context()?;
@@ -60,7 +67,7 @@ pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> R
             let old = find(&ctx, name)?;
             let allowed = authorize(&ctx.identity, Action::ChangeTenant(&old))?;
             let connection_limit = checked_limit(*limit)?;
-            put(&ctx.database.engine, allowed, TenantDef { connection_limit, ..(*old).clone() }).await?;
+            put(&ctx, allowed, TenantDef { connection_limit, ..(*old).clone() }).await?;
             Ok(done(format!("ALTER {noun}")))
         }
         TenantStatement::Set { noun, name, change } => {
@@ -68,7 +75,7 @@ pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> R
             let old = find(&ctx, name)?;
             let allowed = authorize(&ctx.identity, Action::ChangeTenant(&old))?;
             let settings = set::changed_defaults(&ctx.settings, &old.settings, change)?;
-            put(&ctx.database.engine, allowed, TenantDef { settings, ..(*old).clone() }).await?;
+            put(&ctx, allowed, TenantDef { settings, ..(*old).clone() }).await?;
             Ok(done(format!("ALTER {noun}")))
         }
         TenantStatement::Owner { noun, name, to } => {
@@ -78,7 +85,7 @@ pub(super) async fn run(session: &mut Session, statement: &TenantStatement) -> R
             let owner = role_of(&ctx, &old, to)?;
             authorize(&ctx.identity, Action::GiveTo(owner, to))?;
             let acl = old.acl.as_ref().map(|acl| acl.with_owner(old.owner, owner));
-            put(&ctx.database.engine, allowed, TenantDef { owner, acl, ..(*old).clone() }).await?;
+            put(&ctx, allowed, TenantDef { owner, acl, ..(*old).clone() }).await?;
             Ok(done(format!("ALTER {noun}")))
         }
     }
@@ -93,7 +100,7 @@ fn check_template(ctx: &QueryContext, name: &str) -> Result<()> {
         return Ok(());
     }
     let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("template database \"{name}\" does not exist"));
-    let snapshot = ctx.database.engine.snapshot(find_tenant(&ctx.meta, name).ok_or_else(missing)?.id)?;
+    let snapshot = ctx.read_tenant(find_tenant(&ctx.meta, name).ok_or_else(missing)?)?;
     let catalog = &snapshot.catalog;
     let relations = catalog.tables.keys().chain(catalog.views.keys()).chain(catalog.sequences.keys());
     let mut schemas_in_use = relations.chain(catalog.types.keys()).filter_map(|(schema, _)| catalog.schema(*schema));
@@ -148,21 +155,55 @@ fn role_of(ctx: &QueryContext, tenant: &TenantDef, name: &str) -> Result<RoleId>
     if matches!(name, "current_user" | "session_user" | "current_role") {
         return Ok(ctx.identity.role);
     }
-    let own = ctx.database.engine.snapshot(tenant.id)?.catalog.roles.get(name).map(|r| r.id);
+    let own = ctx.read_tenant(tenant)?.catalog.roles.get(name).map(|r| r.id);
     own.or_else(|| ctx.meta.roles.get(name).map(|r| r.id))
         .ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist")))
 }
 
 /// Proposes to the meta group.
-pub(super) async fn change_meta(engine: &Engine, _allowed: Allowed, ops: Vec<Op>) -> Result<Applied> {
+///
+/// # Errors
+/// 40001 if another node has meanwhile changed a definition that the operations replace.
+pub(super) async fn change_meta(ctx: &QueryContext, allowed: Allowed, ops: Vec<Op>) -> Result<Applied> {
+    ctx.set_pending_commit(PendingCommit::Own);
+    let engine = &ctx.database.engine;
+    if !engine.is_clustered() || !ops.iter().any(|op| matches!(op, Op::PutTenant(_) | Op::PutRole(_))) {
+        return propose_unguarded(engine, allowed, ops).await;
+    }
+    for _ in 0..TRIES_MAX {
+        let meta = engine.meta();
+        if ops.iter().any(|op| is_outdated(op, &ctx.meta, &meta)) {
+            break;
+        }
+        if let Outcome::Applied(applied) = engine.propose_meta_at(meta.version, ops.clone()).await? {
+            return Ok(applied);
+        }
+    }
+    Err(serialization_failure())
+}
+
+/// Whether the definition that an operation replaces differs between two catalogs.
+fn is_outdated(op: &Op, seen: &MetaCatalog, now: &MetaCatalog) -> bool {
+    match op {
+        Op::PutTenant(tenant) => seen.tenant(tenant.id) != now.tenant(tenant.id),
+        Op::PutRole(role) => {
+            let find_role = |meta: &MetaCatalog| meta.roles.values().find(|old| old.id == role.id).cloned();
+            find_role(seen) != find_role(now)
+        }
+        _ => false,
+    }
+}
+
+/// For operations whose conditions are checked when they are applied.
+async fn propose_unguarded(engine: &Engine, _allowed: Allowed, ops: Vec<Op>) -> Result<Applied> {
     match engine.propose_meta(ops).await? {
         Outcome::Applied(applied) => Ok(applied),
         Outcome::Conflict | Outcome::Moved | Outcome::Stale => Err(serialization_failure()),
     }
 }
 
-async fn put(engine: &Engine, allowed: Allowed, tenant: TenantDef) -> Result<()> {
-    change_meta(engine, allowed, vec![Op::PutTenant(tenant)]).await.map(|_| ())
+async fn put(ctx: &QueryContext, allowed: Allowed, tenant: TenantDef) -> Result<()> {
+    change_meta(ctx, allowed, vec![Op::PutTenant(tenant)]).await.map(|_| ())
 }
 
 async fn create(
@@ -213,8 +254,8 @@ async fn create(
         no_connect: Vec::new(),
     };
     let engine = ctx.database.engine.clone();
-    whole(async move {
-        let applied = change_meta(&engine, allowed, vec![Op::CreateTenant(tenant)]).await?;
+    whole(ctx, async move {
+        let applied = propose_unguarded(&engine, allowed, vec![Op::CreateTenant(tenant)]).await?;
         let id = applied.oids.first().map(|oid| TenantId(*oid));
         let id = id.ok_or_else(|| Error::internal("a new tenant got no id"))?;
         let group = engine.log().group(id)?;
@@ -224,18 +265,22 @@ async fn create(
 }
 
 /// Runs two commands to the end, even if the statement is cancelled between them.
-async fn whole(work: impl Future<Output = Result<()>> + Send + 'static) -> Result<()> {
+async fn whole(ctx: &QueryContext, work: impl Future<Output = Result<()>> + Send + 'static) -> Result<()> {
+    ctx.set_pending_commit(PendingCommit::Own);
     tokio::spawn(work).await.map_err(|e| Error::internal("a change of tenants failed").source(e))?
 }
 
 /// Proposes to the group of a tenant that may be gone from the meta catalog already.
 async fn change_group(engine: &Engine, _allowed: Allowed, group: GroupId, tenant: TenantId, op: Op) -> Result<()> {
     let log = engine.log();
-    let base = log.read_barrier(group).await?;
+    let base = *log.applied(group).borrow();
     let command = Command::new(Some(tenant), engine.clock().now_us(), base, vec![op]);
-    match log.propose(group, command).await? {
-        Outcome::Applied(_) => Ok(()),
-        Outcome::Conflict | Outcome::Moved | Outcome::Stale => Err(serialization_failure()),
+    match log.propose(group, command).await {
+        Ok(Outcome::Applied(_)) => Ok(()),
+        // The statement has committed, and the group's leader follows the meta catalog by itself.
+        _ if engine.is_clustered() => Ok(()),
+        Ok(Outcome::Conflict | Outcome::Moved | Outcome::Stale) => Err(serialization_failure()),
+        Err(e) => Err(e),
     }
 }
 
@@ -256,18 +301,25 @@ async fn drop(session: &mut Session, ctx: &QueryContext, if_exists: bool, name: 
         return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the default tenant"));
     }
     if !force {
-        not_in_use(ctx, tenant)?;
+        not_in_use(ctx, tenant).await?;
     }
     let (engine, id, group) = (ctx.database.engine.clone(), tenant.id, tenant.group);
-    whole(async move {
-        change_meta(&engine, allowed, vec![Op::DropTenant(id)]).await?;
+    whole(ctx, async move {
+        propose_unguarded(&engine, allowed, vec![Op::DropTenant(id)]).await?;
         change_group(&engine, allowed, group, id, Op::PurgeTenant).await
     })
     .await
 }
 
-fn not_in_use(ctx: &QueryContext, tenant: &TenantDef) -> Result<()> {
-    let detail = match ctx.database.sessions_in(tenant.id) {
+async fn not_in_use(ctx: &QueryContext, tenant: &TenantDef) -> Result<()> {
+    let database = &ctx.database;
+    let mut sessions = database.count_sessions_at_home(tenant.id).await?;
+    let deadline = tokio::time::Instant::now() + EXIT_WAIT;
+    while sessions > 0 && database.engine.is_clustered() && tokio::time::Instant::now() < deadline {
+        tokio::time::sleep(EXIT_POLL_INTERVAL).await;
+        sessions = database.count_sessions_at_home(tenant.id).await?;
+    }
+    let detail = match sessions {
         0 => return Ok(()),
         1 => "There is 1 other session using the database.".to_string(),
         n => format!("There are {n} other sessions using the database."),
@@ -289,8 +341,8 @@ async fn rename(ctx: &QueryContext, name: &str, to: &str) -> Result<()> {
     if tenant.name == DEFAULT_TENANT {
         return Err(Error::unsupported("the default tenant cannot be renamed"));
     }
-    not_in_use(ctx, tenant)?;
-    put(&ctx.database.engine, allowed, TenantDef { name: to, ..(**tenant).clone() }).await
+    not_in_use(ctx, tenant).await?;
+    put(ctx, allowed, TenantDef { name: to, ..(**tenant).clone() }).await
 }
 
 /// COMMENT ON DATABASE.
@@ -298,7 +350,7 @@ pub(super) async fn comment(session: &Session, ctx: &QueryContext, name: &str, t
     changes_node(session, "COMMENT ON DATABASE")?;
     let tenant = find(ctx, name)?;
     let allowed = authorize(&ctx.identity, Action::ChangeTenant(&tenant))?;
-    put(&ctx.database.engine, allowed, TenantDef { comment: text, ..(*tenant).clone() }).await
+    put(ctx, allowed, TenantDef { comment: text, ..(*tenant).clone() }).await
 }
 
 /// GRANT and REVOKE ON DATABASE. Roles are those that the tenant knows.
@@ -323,7 +375,7 @@ pub(super) async fn grant(session: &mut Session, grant: &GrantStatement, databas
         changes.push(Op::PutTenant(tenant));
     }
     if let Some(allowed) = may {
-        change_meta(&ctx.database.engine, allowed, changes).await?;
+        change_meta(&ctx, allowed, changes).await?;
     }
     Ok(())
 }

@@ -26,7 +26,8 @@ fn cancel(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         "must be a member of the role whose query is being canceled or member of pg_signal_backend",
     ];
     let found = find(ctx, &args[0], refused)?;
-    Ok(found.is_some_and(|pid| ctx.database.cancel_backend(pid)).into())
+    let Some(pid) = found else { return Ok(false.into()) };
+    signal(ctx, pid, false).map(Value::from)
 }
 
 fn terminate(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
@@ -39,7 +40,7 @@ fn terminate(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         "must be a member of the role whose process is being terminated or member of pg_signal_backend",
     ];
     let Some(pid) = find(ctx, &args[0], refused)? else { return Ok(false.into()) };
-    let told = ctx.database.terminate_backend(pid);
+    let told = signal(ctx, pid, true)?;
     if !told || timeout == 0 {
         return Ok(told.into());
     }
@@ -47,11 +48,14 @@ fn terminate(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     run_blocking(true, || ended(ctx, pid, timeout)).map(Value::from)
 }
 
+fn signal(ctx: &QueryContext, pid: i32, terminate: bool) -> Result<bool> {
+    ctx.wait_for(ctx.database.signal_session(pid, terminate))
+}
+
 /// Waits until a session has ended, for so many milliseconds.
 fn ended(ctx: &QueryContext, pid: i32, timeout: u64) -> Result<bool> {
     let begun = Instant::now();
-    while ctx.database.has_session(pid) {
-        ctx.limits.check()?;
+    while ctx.wait_for(ctx.database.find_session_owner(pid))?.is_some() {
         if begun.elapsed() >= Duration::from_millis(timeout) {
             let unit = if timeout == 1 { "millisecond" } else { "milliseconds" };
             warn(ctx, format!("backend with PID {pid} did not terminate within {timeout} {unit}"));
@@ -67,23 +71,27 @@ fn ended(ctx: &QueryContext, pid: i32, timeout: u64) -> Result<bool> {
 /// tenant that one owns, unless one is a superuser or a member of `pg_signal_backend`; a superuser's only a superuser stops.
 fn find(ctx: &QueryContext, pid: &Value, [superuser, member]: [&str; 2]) -> Result<Option<i32>> {
     let pid = pid.int().unwrap_or_default();
+    let target = match i32::try_from(pid) {
+        Ok(pid) => ctx.wait_for(ctx.database.find_session_owner(pid))?.map(|owner| (pid, owner)),
+        Err(_) => None,
+    };
     let known = |tenant| objects::tenants(ctx).any(|t| t.id == tenant);
-    let target = ctx.database.activity().into_iter().find(|a| i64::from(a.pid) == pid && known(a.info.tenant));
-    let Some(target) = target else {
+    let Some((pid, target)) = target.filter(|(_, owner)| known(owner.tenant)) else {
         warn(ctx, format!("PID {pid} is not a PostgreSQL backend process"));
         return Ok(None);
     };
     let identity = &ctx.identity;
     let refused = |text: &str| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, text));
-    if identity.superuser || target.info.is(identity.tenant, identity.role) {
-        return Ok(Some(target.pid));
+    let is_own = target.role == identity.role && (target.role.is_operator() || target.tenant == identity.tenant);
+    if identity.superuser || is_own {
+        return Ok(Some(pid));
     }
-    if target.info.superuser {
+    if target.superuser {
         return refused(superuser);
     }
-    let owned = identity.owner && target.info.tenant == identity.tenant;
+    let owned = identity.owner && target.tenant == identity.tenant;
     match owned || objects::is_member(ctx, &[SIGNAL_BACKEND]) {
-        true => Ok(Some(target.pid)),
+        true => Ok(Some(pid)),
         false => refused(member),
     }
 }

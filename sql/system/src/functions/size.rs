@@ -58,7 +58,7 @@ fn database(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     if tenant.id == ctx.identity.tenant {
         return Ok(bytes(tenant_bytes(&ctx.snapshot)));
     }
-    Ok(bytes(tenant_bytes(ctx.database.engine.snapshot(tenant.id)?.as_ref())))
+    Ok(bytes(tenant_bytes(ctx.read_tenant(tenant)?.as_ref())))
 }
 
 /// There is one place for all that the session may know of.
@@ -77,7 +77,7 @@ fn tablespace(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     }
     let mut total = 0;
     for tenant in objects::tenants(ctx) {
-        total += tenant_bytes(ctx.database.engine.snapshot(tenant.id)?.as_ref());
+        total += tenant_bytes(ctx.read_tenant(tenant)?.as_ref());
     }
     Ok(bytes(total))
 }

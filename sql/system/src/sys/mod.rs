@@ -1,6 +1,7 @@
 //! `sys`: what only Sightline has, and `cron`, which has the same as pg_cron. One file a subject; the line beside each gives its
 //! shape as `relations.tsv` does.
 
+mod cluster;
 mod maintenance;
 mod memory;
 mod object_storage;
@@ -75,6 +76,16 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         "Where the rows of each table are stored: one row for each Parquet part, and one for the hot rows.",
     ),
     SystemRelation::new(tenants::SHAPE, tenants::build, "All tenants for an operator, otherwise the current one."),
+    SystemRelation::new(
+        cluster::NODES_SHAPE,
+        cluster::build_nodes,
+        "The nodes of the cluster. `lag` is in log entries. For superusers and members of `pg_monitor`.",
+    ),
+    SystemRelation::new(
+        cluster::GROUPS_SHAPE,
+        cluster::build_groups,
+        "The replication groups, with their leaders, members and tenants. For superusers and members of `pg_monitor`.",
+    ),
     SystemRelation::new(
         memory::SHAPE,
         memory::build,

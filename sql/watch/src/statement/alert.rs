@@ -34,7 +34,8 @@ use crate::refresh::incremental::reads_clock;
 use crate::trigger::{self, Times, duration};
 
 /// Packs by name.
-const PACKS: [(&str, &str); 1] = [("server", include_str!("packs/server.sql"))];
+const PACKS: [(&str, &str); 2] =
+    [("server", include_str!("packs/server.sql")), ("cluster", include_str!("packs/cluster.sql"))];
 /// A silence that has ended is still shown so long, microseconds.
 const SILENCE_KEPT_US: i64 = 7 * US_PER_DAY;
 

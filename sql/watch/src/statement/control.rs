@@ -69,7 +69,7 @@ pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, 
 }
 
 pub(super) fn decision(ctx: &QueryContext, id: ObjectId, job: &Job, failures: u32, runs: Vec<Run>) -> Op {
-    let (seen, epoch, decided) = (job.version, ctx.meta.boots, job.decided);
+    let (seen, epoch, decided) = (job.version, ctx.database.engine.epoch(ctx.limits.tenure()), job.decided);
     Op::DecideRuns(Decision { object: id.0, seen, epoch, decided, watched: job.watched, failures, runs })
 }
 

@@ -30,7 +30,8 @@ pub fn set_start_time(us: i64) {
     START_US.get_or_init(|| us);
 }
 
-fn is_at_start(trigger: &Trigger) -> bool {
+/// Whether the trigger is `@reboot`.
+pub fn is_at_start(trigger: &Trigger) -> bool {
     matches!(trigger, Trigger::Cron { expression, .. } if ["@reboot", "@restart"].iter().any(|word| word.eq_ignore_ascii_case(expression.trim())))
 }
 

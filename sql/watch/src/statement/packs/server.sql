@@ -1,26 +1,33 @@
 -- What `CALL sys.install_pack('server')` creates. sys.metrics has its rows in the default database, for superusers.
+-- In a cluster, the first three alerts report the fullest node.
 CREATE ALERT IF NOT EXISTS server_disk EVERY '1 minute' COMMENT 'The disk of the data directory is filling up.'
   WHEN used > 0.95 THEN CRITICAL WHEN used > 0.85 THEN WARNING FOR '5 minutes' KEEP FIRING FOR '5 minutes'
-AS SELECT round((coalesce(sum(value) FILTER (WHERE name = 'sightline_disk_used_bytes'), 0)
-                 / sum(value) FILTER (WHERE name = 'sightline_disk_bytes'))::numeric, 3) AS used
-   FROM sys.metrics WHERE at > now() - interval '2 minutes' HAVING count(*) > 0;
+AS SELECT max(used) AS used
+   FROM (SELECT round((coalesce(sum(value) FILTER (WHERE name = 'sightline_disk_used_bytes'), 0)
+                       / sum(value) FILTER (WHERE name = 'sightline_disk_bytes'))::numeric, 3) AS used
+         FROM sys.metrics WHERE at > now() - interval '2 minutes' GROUP BY labels ->> 'node') nodes
+   HAVING count(*) > 0;
 
 CREATE ALERT IF NOT EXISTS server_memory EVERY '1 minute' COMMENT 'The process holds more than memory_limit.'
   WHEN used > 1.2 THEN CRITICAL WHEN used > 1.05 THEN WARNING FOR '5 minutes' KEEP FIRING FOR '5 minutes'
-AS SELECT round((coalesce(sum(value) FILTER (WHERE name = 'process_resident_memory_bytes'), 0)
-                 / sum(value) FILTER (WHERE name = 'sightline_memory_limit_bytes'))::numeric, 3) AS used
-   FROM sys.metrics WHERE at > now() - interval '2 minutes' HAVING count(*) > 0;
+AS SELECT max(used) AS used
+   FROM (SELECT round((coalesce(sum(value) FILTER (WHERE name = 'process_resident_memory_bytes'), 0)
+                       / sum(value) FILTER (WHERE name = 'sightline_memory_limit_bytes'))::numeric, 3) AS used
+         FROM sys.metrics WHERE at > now() - interval '2 minutes' GROUP BY labels ->> 'node') nodes
+   HAVING count(*) > 0;
 
 CREATE ALERT IF NOT EXISTS server_connections EVERY '1 minute' COMMENT 'Connections near max_connections.'
   WHEN used > 0.95 THEN CRITICAL WHEN used > 0.8 THEN WARNING FOR '5 minutes' KEEP FIRING FOR '5 minutes'
-AS SELECT round((coalesce(sum(value) FILTER (WHERE name = 'sightline_connections'), 0)
-                 / sum(value) FILTER (WHERE name = 'sightline_connections_max'))::numeric, 3) AS used
-   FROM sys.metrics WHERE at > now() - interval '2 minutes' HAVING count(*) > 0;
+AS SELECT max(used) AS used
+   FROM (SELECT round((coalesce(sum(value) FILTER (WHERE name = 'sightline_connections'), 0)
+                       / sum(value) FILTER (WHERE name = 'sightline_connections_max'))::numeric, 3) AS used
+         FROM sys.metrics WHERE at > now() - interval '2 minutes' GROUP BY labels ->> 'node') nodes
+   HAVING count(*) > 0;
 
 CREATE ALERT IF NOT EXISTS server_storage_errors EVERY '1 minute' SEVERITY CRITICAL KEYED BY (name)
   COMMENT 'Flushes or maintenance fail.'
 AS SELECT name, sum(grown) AS errors
-   FROM (SELECT name, value - lag(value) OVER (PARTITION BY name ORDER BY at) AS grown FROM sys.metrics
+   FROM (SELECT name, value - lag(value) OVER (PARTITION BY name, labels ->> 'node' ORDER BY at) AS grown FROM sys.metrics
          WHERE name IN ('sightline_flush_errors_total', 'sightline_maintenance_errors_total') AND at > now() - interval '10 minutes') m
    WHERE grown > 0 GROUP BY name;
 

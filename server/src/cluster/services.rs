@@ -1,0 +1,43 @@
+//! What the SQL layer does on behalf of other nodes.
+
+use std::sync::{Arc, Weak};
+
+use futures::FutureExt;
+use sightline_replication::peer::Peers;
+use sightline_sql::database::{Database, calls};
+use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::ids::META_GROUP;
+use tokio::runtime::Handle;
+
+use crate::metrics::cluster::{SAMPLES_SERVICE, receive_samples};
+
+/// Registers the services. They hold the database weakly, because its engine in turn holds the peers.
+pub(crate) fn register(peers: &Peers, database: &Arc<Database>) {
+    let weak = Arc::downgrade(database);
+    peers.serve_calls(calls::SERVICE, Handle::current(), move |_, request| {
+        let database = upgrade(&weak);
+        async move { database?.serve_call(&request) }.boxed()
+    });
+    let weak = Arc::downgrade(database);
+    peers.serve_calls(SAMPLES_SERVICE, Handle::current(), move |_, request| {
+        let database = upgrade(&weak);
+        async move { receive_samples(&*database?, &request).await }.boxed()
+    });
+    watch_dropped_tenants(database);
+}
+
+/// Ends the sessions of a tenant when any node drops it.
+fn watch_dropped_tenants(database: &Arc<Database>) {
+    let (mut applied, weak) = (database.engine.log().applied(META_GROUP), Arc::downgrade(database));
+    drop(tokio::spawn(async move {
+        while applied.changed().await.is_ok()
+            && let Some(database) = weak.upgrade()
+        {
+            database.end_orphaned_sessions();
+        }
+    }));
+}
+
+fn upgrade(database: &Weak<Database>) -> Result<Arc<Database>> {
+    database.upgrade().ok_or_else(|| Error::new(SqlState::CANNOT_CONNECT_NOW, "the database system is shutting down"))
+}

@@ -1,0 +1,188 @@
+//! This node as the home of tenants: admission to a tenure, read barriers, and the start and end of a tenure.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use sightline_storage::cluster::{
+    ClusterStatus, GroupStatus, LEVEL, Members, NodeDef, NodeId, NodeStatus, Phase, ReplicaStatus, Tenure, all_groups,
+};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::{DATA_GROUPS, GroupId, META_GROUP, TenantId};
+use tokio::time::{Instant, sleep};
+
+use super::{Database, Registered, find_tenant};
+
+/// In a cluster, the bits of a process id below the node's slot.
+const COUNTER_BITS: u32 = 23;
+/// How long transactions, runs and deliveries may continue when their group is handed over.
+const DRAIN_GRACE: Duration = Duration::from_secs(10);
+/// How long terminated sessions then get to finish a commit and leave.
+const EXIT_GRACE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The number of runs and deliveries in progress, by group.
+#[derive(Debug, Default)]
+pub(super) struct BackgroundWork([AtomicUsize; DATA_GROUPS as usize + 1]);
+
+/// Marks a group as busy until it is dropped.
+#[derive(Debug)]
+pub struct WorkGuard {
+    work: Arc<BackgroundWork>,
+    group: GroupId,
+}
+
+impl Drop for WorkGuard {
+    fn drop(&mut self) {
+        self.work.0[self.group.0 as usize].fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl Database {
+    /// The group of the database with this name, as this node knows it.
+    pub fn home_group(&self, database_name: &str) -> Option<GroupId> {
+        find_tenant(&self.engine.meta(), database_name).map(|tenant| tenant.group)
+    }
+
+    /// The tenure in which new work of a group starts.
+    ///
+    /// # Errors
+    /// 57P03 unless it is open on this node.
+    pub fn find_open_tenure(&self, group: GroupId) -> Result<Tenure> {
+        self.engine.homes().open_tenure(group).ok_or_else(not_home)
+    }
+
+    /// The tenure in which work of a tenant continues, also during a handover.
+    ///
+    /// # Errors
+    /// 57P03 if this node has none, 3D000 if the tenant is gone.
+    pub fn find_tenure(&self, tenant: TenantId) -> Result<Tenure> {
+        let home = self.engine.homes().get(self.engine.group(tenant)?);
+        home.tenure.filter(|(_, phase)| *phase != Phase::Opening).map(|(tenure, _)| tenure).ok_or_else(not_home)
+    }
+
+    /// Brings the database's definition and its roles up to date before a login reads them. An unknown name is no error here.
+    ///
+    /// # Errors
+    /// 57P03 without a majority, or unless this node is the database's home.
+    pub async fn pass_login_barrier(&self, database_name: &str) -> Result<()> {
+        if !self.engine.is_clustered() {
+            return Ok(());
+        }
+        let known = self.home_group(database_name);
+        self.engine.barrier(&known.into_iter().chain([META_GROUP]).collect::<Vec<_>>()).await?;
+        let Some(tenant) = find_tenant(&self.engine.meta(), database_name).cloned() else { return Ok(()) };
+        if known != Some(tenant.group) {
+            self.engine.barrier(&[tenant.group]).await?;
+        }
+        self.find_open_tenure(tenant.group)?;
+        let starting = |_| Error::new(SqlState::CANNOT_CONNECT_NOW, "the database is being created or dropped");
+        self.engine.snapshot(tenant.id).map(drop).map_err(starting)
+    }
+
+    /// Whether an error comes from a failover or handover rather than from the work that it stopped.
+    pub fn is_interruption(&self, tenure: &Tenure, error: &Error) -> bool {
+        let code = error.code();
+        let is_draining = || self.engine.homes().open_tenure(tenure.group).is_none();
+        self.engine.is_clustered()
+            && (tenure.closed.is_cancelled()
+                || code == SqlState::CANNOT_CONNECT_NOW
+                || code == SqlState::TRANSACTION_RESOLUTION_UNKNOWN
+                || (code == SqlState::ADMIN_SHUTDOWN && is_draining()))
+    }
+
+    /// Turns a counter into a process id, which in a cluster also identifies this node.
+    pub(super) fn make_pid(&self, counter: i32) -> i32 {
+        if !self.engine.is_clustered() {
+            return counter & i32::MAX;
+        }
+        let slot = self.engine.meta().cluster.nodes.get(&self.engine.node()).map_or(0, |node| node.slot);
+        (i32::from(slot) << COUNTER_BITS) | (counter & ((1 << COUNTER_BITS) - 1))
+    }
+
+    /// The node that issued a process id, unless it is this one.
+    pub fn node_of_pid(&self, pid: i32) -> Option<NodeId> {
+        let meta = self.engine.meta();
+        let node = meta.cluster.present().find(|node| i32::from(node.slot) == pid >> COUNTER_BITS)?;
+        Some(node.id).filter(|id| *id != self.engine.node())
+    }
+
+    /// Registers a run or delivery, so that a handover waits for it.
+    pub fn track_work(&self, group: GroupId) -> WorkGuard {
+        self.background.0[group.0 as usize].fetch_add(1, Ordering::Relaxed);
+        WorkGuard { work: self.background.clone(), group }
+    }
+
+    /// Whether the group has no session, run or delivery on this node.
+    pub fn is_group_idle(&self, group: GroupId) -> bool {
+        self.background.0[group.0 as usize].load(Ordering::Relaxed) == 0
+            && self.sessions.lock().values().all(|session| session.tenure.group != group)
+    }
+
+    /// Forgets what a restart would forget of these tenants.
+    pub fn reset_tenants(&self, tenants: &[TenantId]) {
+        self.sequences.forget_tenants(tenants);
+        self.tended.forget_tenants(tenants);
+    }
+
+    /// Prepares a handover: ends each session of the group once it is idle or its time is up, then returns the unused numbers
+    /// of sequences.
+    pub async fn drain_group(self: &Arc<Self>, tenure: &Tenure) {
+        let deadline = Instant::now() + DRAIN_GRACE;
+        while !self.is_group_idle(tenure.group) && !tenure.closed.is_cancelled() {
+            let now = Instant::now();
+            self.end_sessions(|s| s.tenure.group == tenure.group && (now >= deadline || s.running.lock().is_idle));
+            if now >= deadline + EXIT_GRACE {
+                break;
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+        let (database, tenure) = (self.clone(), tenure.clone());
+        let settled = tokio::task::spawn_blocking(move || database.sequences.settle_group(&database.engine, &tenure));
+        if let Err(error) = settled.await {
+            tracing::warn!(%error, "sequences were not settled before a handover");
+        }
+    }
+
+    /// Ends the sessions of tenants that have been dropped.
+    pub fn end_orphaned_sessions(&self) {
+        // The catalog is read under the lock of the sessions, so it is at least as new as their tenants.
+        self.end_sessions(|session| self.engine.meta().tenant(session.info.tenant).is_none());
+    }
+
+    fn end_sessions(&self, chosen: impl Fn(&Registered) -> bool) {
+        self.sessions.lock().values().filter(|session| chosen(session)).for_each(|session| session.end.cancel());
+    }
+
+    /// The nodes and groups. A node without peers reports itself as the only member of every group.
+    pub fn cluster_status(&self) -> ClusterStatus {
+        if self.engine.is_clustered() {
+            return self.engine.agreement().map(|agreement| agreement.status()).unwrap_or_default();
+        }
+        let node = self.engine.node();
+        let def = NodeDef { id: node, level: LEVEL, version: self.options.version.clone(), ..NodeDef::default() };
+        let describe_group = |group| {
+            let commit = *self.engine.log().applied(group).borrow();
+            let replicas = vec![ReplicaStatus { node, applied: commit, lag: 0 }];
+            GroupStatus { group, leader: Some(node), term: 1, members: Members::alone(node), commit, replicas }
+        };
+        let (silence, clock_offset_us) = (Some(Duration::ZERO), Some(0));
+        ClusterStatus {
+            nodes: vec![NodeStatus { def, reachable: true, silence, clock_offset_us, ..NodeStatus::default() }],
+            groups: all_groups().map(describe_group).collect(),
+            ..ClusterStatus::default()
+        }
+    }
+}
+
+/// The most entries by which a node is behind in any group.
+pub fn find_largest_lag(status: &ClusterStatus, node: NodeId) -> u64 {
+    let replicas = status.groups.iter().flat_map(|group| &group.replicas);
+    replicas.filter(|replica| replica.node == node).map(|replica| replica.lag).max().unwrap_or_default()
+}
+
+fn not_home() -> Error {
+    Error::new(SqlState::CANNOT_CONNECT_NOW, "this node does not lead the database at the moment")
+        .hint("Connect again, to any node.")
+        .refusal()
+}
