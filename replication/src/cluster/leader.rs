@@ -1,0 +1,216 @@
+//! What a leader does during one tenure: opens it, adjusts the group's members, and hands the group over.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use sightline_storage::cluster::{CHECK_CONTEXT, NodeDef, NodeId, Phase, Tenure};
+use sightline_storage::error::Result;
+use sightline_storage::ids::{GroupId, Index, META_GROUP};
+use tokio::time::{Instant, timeout};
+use tracing::{info, warn};
+
+use super::{Node, TenureHooks, reports};
+use crate::placement::{Candidate, Step, choose_successor, plan_step};
+
+/// Ticks between looks at the group.
+const LOOK_TICKS: u32 = 2;
+/// A node gets groups for balance once it has been reachable this long, so that one that crashes repeatedly gets none.
+const STEADY_TICKS: u32 = 10;
+/// How long a transfer may take before the leader steps down instead.
+const TRANSFER_TICKS: u32 = 20;
+/// Ticks between comparisons of the replicas' states, if the group has changed.
+const CHECK_TICKS: u32 = 6000;
+/// How long a handover waits for sessions, and then for commands on their way.
+const DRAIN_MAX: Duration = Duration::from_secs(13);
+const SETTLE_MAX: Duration = Duration::from_secs(2);
+
+/// Leads the group until the tenure closes.
+pub(super) async fn run(node: Arc<Node>, tenure: Tenure) {
+    let Some(hooks) = node.hooks.get() else { return };
+    let leader = Leader { node: &node, tenure: &tenure, hooks: (tenure.group != META_GROUP).then_some(&**hooks) };
+    let lead = async {
+        // Members are managed while it opens, too: a node that cannot open must still hand over.
+        let successor = tokio::select! {
+            successor = leader.manage() => successor,
+            () = leader.serve() => None,
+        };
+        leader.drain().await;
+        successor
+    };
+    let Some(successor) = tenure.closed.run_until_cancelled(lead).await else { return };
+    let (group, term) = (tenure.group, tenure.term);
+    node.link.homes.close_tenure(&tenure);
+    // The choice may be seconds old by now.
+    if let Some(to) = find_successor(&node, group).filter(|_| !is_usable(&node, successor)).or(successor) {
+        info!(%group, %to, "handing the group over");
+        node.link.state.lock().handing_over.insert(group);
+        node.link.with_core(move |core| core.transfer(group, to)).await;
+        node.sleep_ticks(TRANSFER_TICKS).await;
+        node.link.state.lock().handing_over.remove(&group);
+    }
+    // A term has one tenure, so after a failed transfer the group needs a new term.
+    node.link.with_core(move |core| (core.view(group).term == term).then(|| core.step_down(group))).await;
+}
+
+/// The node that should take over a group that this node leads.
+pub(super) fn find_successor(node: &Node, group: GroupId) -> Option<NodeId> {
+    let candidates = list_candidates(node);
+    choose_successor(group, node.id, node.link.state.lock().view(group)?, &candidates)
+}
+
+fn is_usable(node: &Node, successor: Option<NodeId>) -> bool {
+    list_candidates(node).iter().any(|other| Some(other.node) == successor && other.reachable && other.can_lead)
+}
+
+fn list_candidates(node: &Node) -> Vec<Candidate> {
+    let (meta, missing_parts, now_us) = (node.engine.meta(), node.parts.missing(), node.engine.clock().now_us());
+    let state = node.link.state.lock();
+    let candidate = |def: &NodeDef| {
+        let (reachable, can_lead, has_parts) = match state.peers.get(&def.id) {
+            _ if def.id == node.id => (true, state.find_obstacle(now_us).is_none(), missing_parts == 0),
+            Some(peer) => {
+                // A node that lacks a group cannot know which parts it misses.
+                let has_groups = !peer.report.groups.is_empty() && peer.report.groups.iter().all(|g| g.applied > 0);
+                (peer.reachable_since.is_some(), peer.report.can_lead, has_groups && peer.report.missing_parts == 0)
+            }
+            None => (false, false, false),
+        };
+        Candidate { node: def.id, state: def.state, reachable, can_lead, has_parts }
+    };
+    meta.cluster.nodes.values().map(candidate).collect()
+}
+
+struct Leader<'a> {
+    node: &'a Node,
+    tenure: &'a Tenure,
+    /// None for the meta group, which has no tenants.
+    hooks: Option<&'a dyn TenureHooks>,
+}
+
+impl Leader<'_> {
+    /// Opens the tenure, then follows the meta group's list of tenants. It never returns.
+    async fn serve(&self) {
+        let mut applied = self.node.engine.log().applied(META_GROUP);
+        self.retry("could not open the tenure", || self.open()).await;
+        if self.phase() == Some(Phase::Opening) {
+            self.node.link.homes.set_phase(self.tenure, Phase::Open);
+        }
+        while self.hooks.is_some() && applied.changed().await.is_ok() {
+            self.retry("could not create or purge tenants", || self.node.engine.reconcile_tenants(self.tenure)).await;
+            // Thousands of tenants may be created in a row.
+            self.node.sleep_ticks(LOOK_TICKS).await;
+        }
+        std::future::pending().await
+    }
+
+    async fn open(&self) -> Result<()> {
+        let Some(hooks) = self.hooks else { return Ok(()) };
+        self.node.engine.reconcile_tenants(self.tenure).await?;
+        hooks.open(self.tenure).await
+    }
+
+    async fn retry<F: Future<Output = Result<()>>>(&self, failure: &str, attempt: impl Fn() -> F) {
+        let mut failures = 0_u32;
+        while let Err(error) = attempt().await {
+            failures += 1;
+            if failures.is_power_of_two() {
+                warn!(group = %self.tenure.group, %error, failures, "{failure}; retrying");
+            }
+            self.node.sleep_ticks(LOOK_TICKS).await;
+        }
+    }
+
+    /// Follows the placement until the group must move. Returns the successor, or none to step down.
+    async fn manage(&self) -> Option<NodeId> {
+        let (node, group, term) = (self.node, self.tenure.group, self.tenure.term);
+        let mut rebalances = node.engine.meta().cluster.rebalances;
+        let mut checked = (Instant::now(), Index(0));
+        loop {
+            node.sleep_ticks(LOOK_TICKS).await;
+            let (requested, candidates) = (node.engine.meta().cluster.rebalances, list_candidates(node));
+            let Some(view) = node.link.state.lock().view(group).cloned() else { continue };
+            // Before the first node has registered, an empty list would mean that nobody belongs to the group.
+            if !candidates.iter().any(|candidate| candidate.node == node.id) {
+                continue;
+            }
+            match plan_step(group, node.id, &view, &candidates) {
+                // A leader with an old list of nodes would undo what its predecessor did.
+                Some(Step::Members { voters, learners }) if self.is_current(&candidates).await => {
+                    info!(%group, ?voters, ?learners, "changing the members");
+                    node.link.with_core(move |core| core.change_members(group, &voters, &learners)).await;
+                }
+                Some(Step::HandOver { to, urgent }) => {
+                    if self.begin_handover(to, urgent, requested > rebalances).await {
+                        return Some(to);
+                    }
+                }
+                Some(Step::Members { .. }) => {}
+                None if node.link.state.lock().diverged.contains(&group) => return None,
+                None => rebalances = requested,
+            }
+            if checked.0.elapsed() > node.link.tick * CHECK_TICKS && view.applied > checked.1 {
+                checked = (Instant::now(), Index(view.last.0 + 1));
+                let context = Bytes::from_static(CHECK_CONTEXT);
+                node.link.with_core(move |core| core.propose(group, Some(term), Bytes::new(), context)).await;
+            }
+        }
+    }
+
+    /// Whether the candidates are the nodes that the meta group lists now.
+    async fn is_current(&self, candidates: &[Candidate]) -> bool {
+        let engine = &self.node.engine;
+        let planned = candidates.iter().map(|candidate| (candidate.node, candidate.state));
+        engine.barrier(&[META_GROUP]).await.is_ok()
+            && engine.meta().cluster.nodes.values().map(|def| (def.id, def.state)).eq(planned)
+    }
+
+    /// Decides whether to hand over now. Sessions are ended only if the move is urgent or was requested.
+    async fn begin_handover(&self, to: NodeId, urgent: bool, requested: bool) -> bool {
+        let (node, forced) = (self.node, urgent || requested);
+        let is_idle = || self.hooks.is_none_or(|hooks| hooks.is_idle(self.tenure.group));
+        let since = node.link.state.lock().peers.get(&to).and_then(|peer| peer.reachable_since);
+        let steady = since.is_some_and(|since| since.elapsed() > node.link.tick * STEADY_TICKS);
+        let unnoticed = steady && self.phase() == Some(Phase::Open) && is_idle();
+        if !forced && !unnoticed {
+            return false;
+        }
+        // The successor may have begun to stop since its last report.
+        reports::poll(node, to).await;
+        if !is_usable(node, Some(to)) {
+            return false;
+        }
+        if !forced {
+            // A login that has just seen the open phase needs a moment to register its session.
+            node.link.homes.set_phase(self.tenure, Phase::Closing);
+            node.sleep_ticks(1).await;
+            if !is_idle() {
+                node.link.homes.set_phase(self.tenure, Phase::Open);
+                return false;
+            }
+        }
+        true
+    }
+
+    async fn drain(&self) {
+        let (node, group) = (self.node, self.tenure.group);
+        node.link.homes.set_phase(self.tenure, Phase::Closing);
+        if let Some(hooks) = self.hooks
+            && timeout(DRAIN_MAX, hooks.drain(self.tenure)).await.is_err()
+        {
+            warn!(%group, "sessions did not end in time for the handover");
+        }
+        let settle = async {
+            while node.replica.is_idle(group).await.is_ok_and(|idle| !idle) {
+                tokio::time::sleep(node.link.tick / 10).await;
+            }
+        };
+        if timeout(SETTLE_MAX, settle).await.is_err() {
+            warn!(%group, "commits did not finish in time for the handover");
+        }
+    }
+
+    fn phase(&self) -> Option<Phase> {
+        self.node.link.homes.get(self.tenure.group).tenure.map(|(_, phase)| phase)
+    }
+}

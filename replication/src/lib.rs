@@ -1,0 +1,15 @@
+//! Replicates the log of each group between the nodes of a cluster, with raft.
+//!
+//! [`core`] decides and does no I/O; [`peer`] connects nodes; [`parts`] copies Parquet files; [`Cluster`] joins them with
+//! the storage engine. See `docs/internals/replication.md`.
+
+pub mod core;
+pub mod parts;
+pub mod peer;
+pub mod placement;
+
+mod cluster;
+#[cfg(test)]
+mod sim;
+
+pub use cluster::{Cluster, JoinOptions, Options, TenureHooks, join};
