@@ -5,6 +5,10 @@
 //!    truncated, altered or dropped meanwhile; else the parts are deleted again. It says where in the parts the rows are
 //!    that were deleted while they were hot; if more of them were deleted meanwhile, it says it again.
 //! 3. From time to time the hot store itself is flushed, and the log is cut to what is durable there.
+//!
+//! In a cluster only a tenant's home flushes it, within one tenure; every node cuts its own log.
+
+mod limit;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -14,10 +18,11 @@ use std::time::Duration;
 use roaring::{RoaringBitmap, RoaringTreemap};
 
 use crate::ageing::journal::Run;
+use crate::checkpoint::cut_log;
 use crate::clock::Clock;
+use crate::cluster::{Tenure, home_moved};
 use crate::command::{Command, Op, Outcome};
 use crate::error::{Error, Result, SqlState};
-use crate::failpoint;
 use crate::ids::{Index, TableId, TenantId};
 use crate::local::LocalLog;
 use crate::log::Log;
@@ -74,12 +79,14 @@ impl Flusher {
         let mut ages = Ages::new();
         let mut cut = (0, self.clock.now_us());
         let mut thinned = self.clock.now_us();
+        let mut homes = self.published.homes.subscribe();
         loop {
             // Woken, or time to look at ages: both lead to the same round.
             let wanted = async {
                 tokio::select! {
                     () = self.published.flush_wanted.notified() => {}
                     () = self.published.memory.pressure.notified() => {}
+                    _ = homes.changed() => {}
                 }
             };
             drop(tokio::time::timeout(TICK, wanted).await);
@@ -113,7 +120,7 @@ impl Flusher {
                 self.note(&mut failed, (tenant, table), &e);
             }
         }
-        while self.published.counters.hot_bytes() > self.hot_bytes_max {
+        while self.published.needs_flush(self.hot_bytes_max) {
             let Some((_, tenant, table)) = self.largest(&failed) else { break };
             if let Err(e) = self.flush_once(tenant, table).await {
                 self.note(&mut failed, (tenant, table), &e);
@@ -131,6 +138,9 @@ impl Flusher {
 
     fn note(&self, failed: &mut HashSet<(TenantId, TableId)>, (tenant, table): (TenantId, TableId), e: &Error) {
         failed.insert((tenant, table));
+        if has_lost_tenure(e) {
+            return;
+        }
         self.published.counters.flush_errors.fetch_add(1, Ordering::Relaxed);
         tracing::warn!(%tenant, %table, error = %e, "flush failed; it will be tried again");
     }
@@ -141,6 +151,8 @@ impl Flusher {
         let mut due = Vec::new();
         let mut seen = Ages::new();
         for tenant in self.published.tenants() {
+            // Followers track ages too, so that a move of the home does not restart them.
+            let is_home = self.is_home(&tenant);
             for (id, table) in tenant.tables.iter().filter(|(_, t)| t.hot_rows_stored() > 0) {
                 let key = (tenant.tenant, *id);
                 let first = ages.get(&key).filter(|(flushed, _)| *flushed == table.flushed);
@@ -149,7 +161,7 @@ impl Flusher {
                 let bytes = table.hot_bytes();
                 // Rows can only be dropped as parts.
                 let expires = table.def.retention_us.is_some_and(|kept| now - since >= kept.min(RETENTION_US));
-                if bytes >= self.flush_bytes || expires || (bytes >= AGE_BYTES && now - since >= AGE_US) {
+                if is_home && (bytes >= self.flush_bytes || expires || (bytes >= AGE_BYTES && now - since >= AGE_US)) {
                     due.push(key);
                 }
             }
@@ -158,9 +170,22 @@ impl Flusher {
         due
     }
 
+    fn is_home(&self, tenant: &TenantSnapshot) -> bool {
+        self.published.homes.open_tenure(tenant.group).is_some()
+    }
+
+    /// The open tenure of the tenant's group. Maintenance takes it before its snapshot, which then shows all earlier terms.
+    ///
+    /// # Errors
+    /// 3D000 if the tenant is gone; 57P01 if this node is not its home.
+    pub(crate) fn tenure(&self, tenant: TenantId) -> Result<Tenure> {
+        self.published.homes.open_tenure(self.published.group(tenant)?).ok_or_else(home_moved)
+    }
+
     /// The table with the most hot bytes, but for those that failed.
     fn largest(&self, failed: &HashSet<(TenantId, TableId)>) -> Option<(u64, TenantId, TableId)> {
-        let tenants = self.published.tenants();
+        let mut tenants = self.published.tenants();
+        tenants.retain(|tenant| self.is_home(tenant));
         let tables = tenants.iter().flat_map(|t| t.tables.iter().map(|(id, table)| (table.hot_bytes(), t.tenant, *id)));
         let tables = tables.filter(|(bytes, tenant, table)| *bytes > 0 && !failed.contains(&(*tenant, *table)));
         tables.max()
@@ -187,13 +212,15 @@ impl Flusher {
     /// Flushes the table; false if it was changed meanwhile.
     async fn flush_once(&self, tenant: TenantId, table: TableId) -> Result<bool> {
         let _turn = self.turn.lock().await;
+        let tenure = self.tenure(tenant);
         let Some(snapshot) = self.published.tenant(tenant) else { return Ok(true) };
+        let tenure = tenure?;
         let Some(current) = snapshot.tables.get(&table).filter(|t| t.hot_rows_stored() > 0) else { return Ok(true) };
         self.log.call_async(Writer::ready).await??;
         let mut run = Run::new("flush", tenant, table, self.clock.now_us());
         run.bytes_in = current.hot_bytes();
         let number = self.published.journal.begin(run);
-        let done = self.move_rows(&snapshot, current).await;
+        let done = self.move_rows(&tenure, &snapshot, current).await;
         self.published.journal.end(number, |run| {
             run.ended_at = Some(self.clock.now_us());
             match &done {
@@ -209,11 +236,17 @@ impl Flusher {
     }
 
     /// Writes the rows as parts and publishes them; none if the table was changed meanwhile.
-    async fn move_rows(&self, snapshot: &TenantSnapshot, current: &TableSnapshot) -> Result<Option<Vec<PartMeta>>> {
+    async fn move_rows(
+        &self,
+        tenure: &Tenure,
+        snapshot: &TenantSnapshot,
+        current: &TableSnapshot,
+    ) -> Result<Option<Vec<PartMeta>>> {
         let (tenant, table, rows) = (snapshot.tenant, current.def.id, current.hot_rows_stored());
-        let written = self.write(snapshot, current).await?;
+        let store = self.store.for_tenure(Some(tenure));
+        let written = self.write(&store, snapshot, current).await?;
         let parts = written.iter().map(|p| p.meta.clone()).collect::<Vec<_>>();
-        match self.publish(snapshot, current, &written).await {
+        match self.publish(tenure, snapshot, current, &written).await {
             Ok(Outcome::Applied(_)) => {
                 self.published.counters.flushes.fetch_add(1, Ordering::Relaxed);
                 tracing::debug!(%tenant, %table, rows, parts = parts.len(), "flushed");
@@ -224,7 +257,7 @@ impl Flusher {
                 Ok(None)
             }
             Err(e) => {
-                // Else the command may be in the log all the same: the parts stay, and the sweep of the next start knows.
+                // Else the command may be in the log all the same: the parts stay, and a later sweep decides.
                 if e.is_refusal() {
                     self.store.discard(parts).await;
                 }
@@ -236,6 +269,7 @@ impl Flusher {
     /// Proposes the parts, again as long as only deletes came in between.
     async fn publish(
         &self,
+        tenure: &Tenure,
         snapshot: &TenantSnapshot,
         table: &TableSnapshot,
         written: &[WrittenPart],
@@ -251,7 +285,7 @@ impl Flusher {
             let deleted = self.deleted(&now, current, to, written).await?;
             let publish = Op::Publish { table: id, from, to, add: add.clone(), deleted };
             let command = Command::new(Some(snapshot.tenant), self.clock.now_us(), now.index, vec![publish]);
-            match self.log.propose(snapshot.group, command).await? {
+            match self.log.propose(snapshot.group, command.within(Some(tenure))).await? {
                 Outcome::Moved if attempt <= OPEN_TRIES => {}
                 outcome => return Ok(outcome),
             }
@@ -278,23 +312,20 @@ impl Flusher {
         Ok(placed(&gone, &stored, written))
     }
 
-    async fn write(&self, snapshot: &TenantSnapshot, table: &TableSnapshot) -> Result<Vec<WrittenPart>> {
+    async fn write(
+        &self,
+        store: &PartStore,
+        snapshot: &TenantSnapshot,
+        table: &TableSnapshot,
+    ) -> Result<Vec<WrittenPart>> {
         let (first, last) = (Index(table.flushed.0 + 1), snapshot.index);
         let rows = table.rows.through(last);
-        write_parts(&self.store, snapshot.tenant, &table.def, rows, first, last, self.clock.now_us()).await
+        write_parts(store, snapshot.tenant, &table.def, rows, first, last, self.clock.now_us()).await
     }
 
     /// Makes the hot store durable as it is now, and forgets the log up to there.
     pub(crate) async fn cut_log(&self) -> Result<()> {
-        let now = self.log.call_async(|w| w.store.written().map(|at| (at, w.store.hot.clone()))).await?;
-        let Some((applied, hot)) = now else { return Ok(()) };
-        let flushed = tokio::task::spawn_blocking(move || hot.flush()).await;
-        flushed.map_err(|e| Error::internal("flush of the hot store failed").source(e))??;
-        failpoint::pass("hot::flushed");
-        let cut = move |w: &mut Writer| w.store.raft.truncate(&applied).map(|()| w.store.raft.shrink());
-        let shrink = self.log.call_async(cut).await??;
-        let shrunk = tokio::task::spawn_blocking(shrink).await;
-        shrunk.map_err(|e| Error::internal("compaction of the log failed").source(e))
+        cut_log(&self.log).await
     }
 
     /// Forgets when tables changed, as far as nobody can ask for it any more or a second is exact enough.
@@ -311,6 +342,11 @@ impl Flusher {
         let thinned = tokio::task::spawn_blocking(thin).await;
         thinned.map_err(|e| Error::internal("thinning the history out failed").source(e))?
     }
+}
+
+/// Whether maintenance ended because the tenant's home moved. That is no failure: the new home takes over.
+pub(crate) fn has_lost_tenure(e: &Error) -> bool {
+    [SqlState::ADMIN_SHUTDOWN, SqlState::TRANSACTION_RESOLUTION_UNKNOWN].contains(&e.code())
 }
 
 /// Finds deleted rows in parts. `stored` are the rows that each entry deleted, and maybe some that are in parts for long.

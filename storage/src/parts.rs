@@ -1,4 +1,5 @@
-//! Parts as snapshots hold them. A part that left the manifest is deleted when the last snapshot that shows it is gone.
+//! Parts as snapshots hold them. A part that left the manifest is deleted when the last snapshot that shows it is gone;
+//! in a cluster the ledger decides when.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use roaring::RoaringBitmap;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use crate::cluster::parts::ledger::Ledger;
 use crate::column_cache::PartColumns;
 use crate::ids::{ColumnId, Index};
 use crate::keys::Kept;
@@ -33,8 +35,14 @@ struct PartFile {
     kept: Arc<Kept>,
 }
 
-/// Where the paths of parts go that nobody needs any more.
-pub(crate) type Deleter = UnboundedSender<PartMeta>;
+/// What deletes the files of parts that nobody needs any more.
+#[derive(Clone, Debug)]
+pub(crate) enum Deleter {
+    /// Without peers: a task deletes them at once.
+    Queue(UnboundedSender<PartMeta>),
+    /// In a cluster: it tracks every holder, because a snapshot install drops parts without removing them.
+    Ledger(Arc<Ledger>),
+}
 
 impl Part {
     /// A part whose file somebody else looks after.
@@ -45,6 +53,9 @@ impl Part {
     /// A part of the manifest; [`remove`](Part::remove) deletes its file in time.
     pub(crate) fn listed(meta: PartMeta, deleter: Option<Deleter>) -> Part {
         let meta = Arc::new(meta);
+        if let Some(Deleter::Ledger(ledger)) = &deleter {
+            ledger.pin(&meta);
+        }
         let file = PartFile { meta: meta.clone(), removed: AtomicBool::new(false), deleter, kept: Arc::default() };
         let file = Arc::new(file);
         Part { meta, deletion: None, columns: Arc::default(), last_deleted: Index(0), file }
@@ -100,24 +111,29 @@ impl Part {
     pub(crate) fn remove(&self) {
         self.columns.remove();
         self.file.removed.store(true, Ordering::Release);
+        if let Some(Deleter::Ledger(ledger)) = &self.file.deleter {
+            ledger.unlist(&self.meta.path);
+        }
     }
 }
 
 impl Drop for PartFile {
     fn drop(&mut self) {
-        if !self.removed.load(Ordering::Acquire) {
-            return;
-        }
-        if let Some(deleter) = &self.deleter {
-            // At shutdown nobody listens any more; the sweep of orphans at the next start deletes the file then.
-            drop(deleter.send(PartMeta::clone(&self.meta)));
+        match &self.deleter {
+            Some(Deleter::Ledger(ledger)) => ledger.unpin(&self.meta.path),
+            Some(Deleter::Queue(queue)) if self.removed.load(Ordering::Acquire) => {
+                // At shutdown nobody listens any more; the sweep of orphans at the next start deletes the file then.
+                drop(queue.send(PartMeta::clone(&self.meta)));
+            }
+            Some(Deleter::Queue(_)) | None => {}
         }
     }
 }
 
 /// The queue of files to delete.
 pub(crate) fn deleter() -> (Deleter, UnboundedReceiver<PartMeta>) {
-    unbounded_channel()
+    let (sender, receiver) = unbounded_channel();
+    (Deleter::Queue(sender), receiver)
 }
 
 /// Deletes files until all senders are gone.

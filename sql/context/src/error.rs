@@ -9,6 +9,7 @@ use arrow::datatypes::DataType;
 use datafusion::common::{Column, SchemaError};
 use datafusion::error::DataFusionError;
 use regex::Regex;
+use sightline_storage::cluster::parts::parse_fetch_error;
 use sightline_syntax::column_names::column_shown;
 use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_types::error::{Error, SqlState};
@@ -89,7 +90,8 @@ fn parquet(e: &parquet::errors::ParquetError) -> Error {
     let text = e.to_string();
     match Fault::of_text(&text) {
         Some(fault) => fault.error(),
-        None => Error::new(SqlState::DATA_CORRUPTED, format!("a part can't be read: {text}")),
+        None => parse_fetch_error(&text)
+            .unwrap_or_else(|| Error::new(SqlState::DATA_CORRUPTED, format!("a part can't be read: {text}"))),
     }
 }
 

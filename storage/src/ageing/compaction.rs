@@ -16,6 +16,7 @@ use tokio::runtime::Handle;
 use super::choice::Group;
 use super::{Ager, canceled};
 use crate::catalog::{ColumnDef, TableDef};
+use crate::cluster::Tenure;
 use crate::command::{Command, Op, Outcome};
 use crate::directory::disk_full;
 use crate::error::{Error, Result};
@@ -31,7 +32,7 @@ use crate::table::merge::Merge;
 use crate::table::part::PartJob;
 use crate::table::partition::Partitioner;
 use crate::table::read::row_numbers;
-use crate::table::{PartDeletes, PartMeta, WrittenPart};
+use crate::table::{PartDeletes, PartMeta, PartStore, WrittenPart};
 
 /// Parts are packed more tightly once their youngest row is so old, in microseconds.
 const DENSE_AGE_US: i64 = 86_400_000_000;
@@ -42,6 +43,9 @@ type Sets = Vec<(Index, RoaringBitmap)>;
 /// One group of parts on its way.
 pub(super) struct Compaction<'a> {
     pub(super) ager: &'a Ager,
+    pub(super) tenure: &'a Tenure,
+    /// Names the new parts for the tenure.
+    pub(super) store: PartStore,
     pub(super) tenant: Arc<TenantSnapshot>,
     pub(super) table: Arc<TableSnapshot>,
     pub(super) group: Group,
@@ -80,7 +84,7 @@ impl Compaction<'_> {
                 Ok((lost, Vec::new()))
             }
             Err(e) => {
-                // Else the command may be in the log all the same: the parts stay, and the sweep of the next start knows.
+                // Else the command may be in the log all the same: the parts stay, and a later sweep decides.
                 if e.is_refusal() {
                     self.ager.store.discard(parts).await;
                 }
@@ -154,7 +158,7 @@ impl Compaction<'_> {
         let metas = || self.group.parts.iter().map(|p| &p.meta);
         let created_at = metas().map(|m| m.created_at).max().unwrap_or_default();
         PartJob {
-            store: self.ager.store.clone(),
+            store: self.store.clone(),
             tenant: self.tenant.tenant,
             def: self.table.def.clone(),
             first: metas().map(|m| m.first).min().unwrap_or_default(),
@@ -216,7 +220,7 @@ impl Compaction<'_> {
             let add = written.iter().map(|p| p.meta.clone()).collect();
             let replace = Op::Replace { table, remove, add, deleted };
             let command = Command::new(Some(tenant), self.ager.clock.now_us(), now.index, vec![replace]);
-            match self.ager.log.propose(self.tenant.group, command).await? {
+            match self.ager.log.propose(self.tenant.group, command.within(Some(self.tenure))).await? {
                 Outcome::Moved if attempt <= OPEN_TRIES => {}
                 outcome => return Ok(outcome),
             }

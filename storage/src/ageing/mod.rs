@@ -4,7 +4,7 @@
 //! ([`pace`]). What is worth doing is decided by the manifest alone ([`choice`], [`retention`]); OPTIMIZE TABLE and VACUUM ask
 //! for it, and are served first. Each piece ends in one command that holds or fails as a whole ([`compaction`]), so that a
 //! crash leaves files that nothing lists, and no reader or writer is disturbed: snapshots keep their parts, and who deletes a
-//! row that moved finds it again by its `_row`.
+//! row that moved finds it again by its `_row`. In a cluster only a tenant's home does it, each piece within one tenure.
 
 pub(crate) mod choice;
 mod compaction;
@@ -28,9 +28,10 @@ use self::journal::Run;
 use self::retention::expired;
 use crate::budget::{Hold, Holder, Sizes};
 use crate::clock::Clock;
+use crate::cluster::{Tenure, all_groups};
 use crate::command::{Command, Op, Outcome};
 use crate::error::{Error, Result, SqlState};
-use crate::flush::Flusher;
+use crate::flush::{Flusher, has_lost_tenure};
 use crate::ids::{Index, TableId, TenantId};
 use crate::kv::hot::HotStore;
 use crate::local::LocalLog;
@@ -96,7 +97,7 @@ enum Piece {
 type Resting = HashMap<(TenantId, TableId), i64>;
 
 /// Where a piece of work was found.
-type Found = (Arc<TenantSnapshot>, Arc<TableSnapshot>, Piece);
+type Found = (Tenure, Arc<TenantSnapshot>, Arc<TableSnapshot>, Piece);
 
 impl Ager {
     /// With the flush's view of things, and a pace in bytes a second; 0 for none.
@@ -115,6 +116,7 @@ impl Ager {
     /// Serves requests, and does what is due, until the task is aborted.
     pub(crate) async fn run(self, mut requests: UnboundedReceiver<Request>) {
         let (mut resting, mut last) = (Resting::new(), (TenantId(0), TableId(0)));
+        let mut homes = self.published.homes.subscribe();
         loop {
             if let Ok(request) = requests.try_recv() {
                 self.serve(request).await;
@@ -123,10 +125,11 @@ impl Ager {
             let now = self.clock.now_us();
             resting.retain(|_, until| *until > now);
             match self.due(&resting, last).await {
-                Ok(Some((tenant, table, piece))) => {
+                Ok(Some((tenure, tenant, table, piece))) => {
                     last = (tenant.tenant, table.def.id);
-                    match self.work(&tenant, &table, piece, None).await {
+                    match self.work(&tenure, &tenant, &table, piece, None).await {
                         Ok(true) => {}
+                        Err(_) if tenure.closed.is_cancelled() => {}
                         Ok(false) | Err(_) => drop(resting.insert(last, now + REST_US)),
                     }
                     continue;
@@ -140,6 +143,7 @@ impl Ager {
                     None => return,
                 },
                 () = self.published.ageing_wanted.notified() => {}
+                _ = homes.changed() => {}
                 () = tokio::time::sleep(TICK) => {}
             }
         }
@@ -147,14 +151,17 @@ impl Ager {
 
     /// The first thing to do, beginning with the table after the last one.
     async fn due(&self, resting: &Resting, last: (TenantId, TableId)) -> Result<Option<Found>> {
+        let tenures = all_groups().map(|group| self.published.homes.open_tenure(group)).collect::<Vec<_>>();
         let tenants = self.published.tenants();
         let mut tables = Vec::new();
         for tenant in &tenants {
+            let Some(tenure) = &tenures[tenant.group.0 as usize] else { continue };
             let cold = tenant
                 .tables
                 .iter()
                 .filter(|(id, t)| !t.parts.is_empty() && !resting.contains_key(&(tenant.tenant, **id)));
-            tables.extend(cold.map(|(id, table)| ((tenant.tenant, *id), tenant.clone(), table.clone())));
+            tables
+                .extend(cold.map(|(id, table)| ((tenant.tenant, *id), tenure.clone(), tenant.clone(), table.clone())));
         }
         if tables.is_empty() {
             return Ok(None);
@@ -163,9 +170,9 @@ impl Ager {
         let (hot, now) = (self.hot().await?, self.clock.now_us());
         let part_bytes = self.part_bytes;
         let look = move || {
-            for (_, tenant, table) in tables {
+            for (_, tenure, tenant, table) in tables {
                 if let Some(piece) = pieces(&hot, &tenant, &table, part_bytes, now, None)?.into_iter().next() {
-                    return Ok(Some((tenant, table, piece)));
+                    return Ok(Some((tenure, tenant, table, piece)));
                 }
             }
             Ok(None)
@@ -187,6 +194,7 @@ impl Ager {
 
     /// Does all that can be done to the parts that the table has now.
     async fn put_in_order(&self, tenant: TenantId, table: TableId, thorough: bool, reply: &mut Reply) -> Result<()> {
+        let tenure = self.flusher.tenure(tenant)?;
         if thorough {
             self.flusher.flush(tenant, table).await?;
         }
@@ -215,7 +223,7 @@ impl Ager {
                 return Ok(());
             }
             for piece in found {
-                self.work(&snapshot, &seen, piece, Some(&mut *reply)).await?;
+                self.work(&tenure, &snapshot, &seen, piece, Some(&mut *reply)).await?;
                 if reply.is_closed() {
                     return Err(canceled());
                 }
@@ -227,6 +235,7 @@ impl Ager {
     /// Drops all parts of a partition; false if there are none. Rows that come meanwhile may stay. It needs no turn: what is
     /// made of the parts meanwhile comes too late.
     pub(crate) async fn drop_partition(&self, tenant: TenantId, table: TableId, name: &str) -> Result<bool> {
+        let tenure = self.flusher.tenure(tenant)?;
         self.flusher.flush(tenant, table).await?;
         for _ in 0..ROUNDS_MAX {
             let snapshot = self.published.tenant(tenant).ok_or_else(|| no_tenant(tenant))?;
@@ -235,7 +244,7 @@ impl Ager {
             if parts.is_empty() {
                 return Ok(false);
             }
-            if self.work(&snapshot, current, Piece::Drop(parts), None).await? {
+            if self.work(&tenure, &snapshot, current, Piece::Drop(parts), None).await? {
                 return Ok(true);
             }
         }
@@ -245,6 +254,7 @@ impl Ager {
     /// Does one piece of work and tells the journal. False if others changed the parts meanwhile.
     async fn work(
         &self,
+        tenure: &Tenure,
         tenant: &Arc<TenantSnapshot>,
         table: &Arc<TableSnapshot>,
         piece: Piece,
@@ -260,14 +270,14 @@ impl Ager {
         (run.parts_in, run.bytes_in) = (parts.len() as u64, parts.iter().map(|p| p.meta.size).sum());
         let number = self.published.journal.begin(run);
         let done = match piece {
-            Piece::Compact(group, forgotten) => self.compact(tenant, table, group, forgotten, reply).await,
+            Piece::Compact(group, forgotten) => self.compact(tenure, tenant, table, group, forgotten, reply).await,
             // Only as long as the table is defined as it was when it was decided.
             Piece::Expire(parts) => {
                 let version = Some(tenant.catalog.version);
-                self.remove(tenant, table.def.id, &parts, version).await.map(|outcome| (outcome, Vec::new()))
+                self.remove(tenure, tenant, table.def.id, &parts, version).await.map(|outcome| (outcome, Vec::new()))
             }
             Piece::Drop(parts) => {
-                self.remove(tenant, table.def.id, &parts, None).await.map(|outcome| (outcome, Vec::new()))
+                self.remove(tenure, tenant, table.def.id, &parts, None).await.map(|outcome| (outcome, Vec::new()))
             }
         };
         let counters = &self.published.counters;
@@ -286,7 +296,7 @@ impl Ager {
             }
             Ok((Outcome::Stale | Outcome::Moved | Outcome::Conflict, _)) => self.published.journal.forget(number),
             Err(e) => {
-                if e.code() != SqlState::QUERY_CANCELED {
+                if e.code() != SqlState::QUERY_CANCELED && !has_lost_tenure(e) {
                     counters.compaction_errors.fetch_add(1, Ordering::Relaxed);
                     let (tenant, table) = (tenant.tenant, table.def.id);
                     tracing::warn!(%tenant, %table, kind, error = %e, "maintenance failed; it will be tried again");
@@ -301,6 +311,7 @@ impl Ager {
 
     async fn compact(
         &self,
+        tenure: &Tenure,
         tenant: &Arc<TenantSnapshot>,
         table: &Arc<TableSnapshot>,
         group: Group,
@@ -308,37 +319,42 @@ impl Ager {
         reply: Option<&mut Reply>,
     ) -> Result<(Outcome, Vec<PartMeta>)> {
         if group.why == Why::Forgotten {
-            return Ok((self.remove(tenant, table.def.id, &group.parts, None).await?, Vec::new()));
+            return Ok((self.remove(tenure, tenant, table.def.id, &group.parts, None).await?, Vec::new()));
         }
         let cancel = Cancel::default();
         let compaction = Compaction {
             ager: self,
+            tenure,
+            store: self.store.for_tenure(Some(tenure)),
             tenant: tenant.clone(),
             table: table.clone(),
             group,
             forgotten,
             cancel: cancel.clone(),
         };
-        let Some(reply) = reply else {
-            // Nobody waits for it, so it does not wait either.
-            let Some(mut held) = self.share() else { return Ok((Outcome::Stale, Vec::new())) };
-            held.resize(held.bytes() + compaction.bytes());
-            return compaction.run().await;
-        };
+        let is_awaited = reply.is_some();
         let work = async {
-            let mut held = self.room(&cancel).await?;
+            // If nobody waits for it, it does not wait either.
+            let held = if is_awaited { Some(self.room(&cancel).await?) } else { self.share() };
+            let Some(mut held) = held else { return Ok((Outcome::Stale, Vec::new())) };
             held.resize(held.bytes() + compaction.bytes());
             compaction.run().await
         };
+        let abandoned = async {
+            match reply {
+                Some(reply) => reply.closed().await,
+                None => std::future::pending().await,
+            }
+        };
         let mut work = std::pin::pin!(work);
         tokio::select! {
-            done = &mut work => done,
-            () = reply.closed() => {
-                // Not dropped: it has to clean up.
-                cancel.store(true, Ordering::Relaxed);
-                work.await
-            }
+            done = &mut work => return done,
+            () = abandoned => {}
+            () = tenure.closed.cancelled() => {}
         }
+        // Not dropped: it has to clean up.
+        cancel.store(true, Ordering::Relaxed);
+        work.await.map_err(|e| tenure.check().err().unwrap_or(e))
     }
 
     /// Its share of the memory, if there is room.
@@ -362,6 +378,7 @@ impl Ager {
     /// Proposes that parts go, with all that is in them.
     async fn remove(
         &self,
+        tenure: &Tenure,
         tenant: &TenantSnapshot,
         table: TableId,
         parts: &[Arc<Part>],
@@ -371,7 +388,7 @@ impl Ager {
         let replace = Op::Replace { table, remove, add: Vec::new(), deleted: Vec::new() };
         let mut command = Command::new(Some(tenant.tenant), self.clock.now_us(), tenant.index, vec![replace]);
         command.catalog_version = catalog_version;
-        self.log.propose(tenant.group, command).await
+        self.log.propose(tenant.group, command.within(Some(tenure))).await
     }
 }
 

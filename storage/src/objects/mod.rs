@@ -26,6 +26,7 @@ use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
+pub(crate) use self::stale::abort_uploads;
 use self::traffic::{Counting, Traffic};
 pub use sightline_types::foreign::s3_failure as fault;
 

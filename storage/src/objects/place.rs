@@ -1,6 +1,6 @@
 //! Where the parts of a data directory lie, said on both sides: a file `PARTS` in the directory names the bucket, an object
 //! `SIGHTLINE` in the bucket names the directory. So a start with other settings is refused instead of missing its parts,
-//! and no two directories can take each other's parts for orphans.
+//! and no two directories can take each other's parts for orphans. All directories of a cluster share the name of its first.
 
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -23,7 +23,7 @@ const FILE: &str = "PARTS";
 /// What both begin with.
 const TITLE: &str = "sightline parts of data directory";
 /// The folder of all parts.
-const FOLDER: &str = "cold";
+pub(crate) const FOLDER: &str = "cold";
 /// Where parts lie that are in no bucket.
 const LOCAL: &str = "the data directory";
 
@@ -60,17 +60,29 @@ impl Remembered {
     }
 }
 
+/// The id in the directory's file `PARTS`; none if there is no such file.
+///
+/// # Errors
+/// XX001 if the file is damaged; 58030 from the disk.
+pub(crate) fn directory_id(directory: &Path) -> Result<Option<String>> {
+    Ok(Remembered::read(directory)?.map(|known| known.id))
+}
+
 /// Connects to the directory's parts. They stay at their legacy location if the directory's marker is there.
 ///
 /// # Errors
 /// As for [`connect`].
 pub(crate) async fn locate(directory: &Path, url: &S3Url, options: &S3Options) -> Result<Bucket> {
-    let legacy = Location::legacy(url, options);
     let known = Remembered::read(directory)?.filter(|known| known.place == url.to_string());
-    if let Some(known) = known.filter(|_| legacy != Location::new(url, options)) {
+    locate_marker(known.as_ref().map(|known| known.id.as_str()), url, options).await
+}
+
+async fn locate_marker(id: Option<&str>, url: &S3Url, options: &S3Options) -> Result<Bucket> {
+    let legacy = Location::legacy(url, options);
+    if let Some(id) = id.filter(|_| legacy != Location::new(url, options)) {
         let bucket = connect_at(url, options, legacy)?;
         let marker = async { bucket.objects.get(&ObjectPath::from(MARKER)).await?.bytes().await };
-        if marker.await.is_ok_and(|text| text == format!("{TITLE} {}\n", known.id).as_bytes()) {
+        if marker.await.is_ok_and(|text| text == format!("{TITLE} {id}\n").as_bytes()) {
             return Ok(bucket);
         }
     }
@@ -88,10 +100,7 @@ pub(crate) async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts:
     let known = Remembered::read(directory)?;
     let was = known.as_ref().map_or(LOCAL, |k| k.place.as_str());
     if was != place && has_parts {
-        let message = format!("the parts of \"{}\" lie in {was}, not in {place}", directory.display());
-        let url = if was == LOCAL { "" } else { was };
-        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-            .hint(format!("Set parts_url to \"{url}\", or name another data directory.")));
+        return Err(misplaced(directory, was, &place));
     }
     let moved = was != place;
     let now = Remembered { id: known.map_or_else(|| uuid::Uuid::new_v4().to_string(), |k| k.id), place };
@@ -104,8 +113,45 @@ pub(crate) async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts:
     Ok(())
 }
 
-/// Sees to it that the bucket holds this directory's marker.
-async fn claim(bucket: &Bucket, id: &str, has_parts: bool) -> Result<()> {
+/// As [`locate`] and [`settle`] for a node of a cluster. Its parts never move, since other nodes may list some, and it only
+/// reads the marker: the first node wrote it.
+///
+/// # Errors
+/// 55000 if the parts are elsewhere, or if the bucket is not the cluster's; those of the bucket.
+pub(crate) async fn settle_member(
+    directory: &Path,
+    parts: Option<&(S3Url, S3Options)>,
+    cluster: &str,
+    has_parts: bool,
+) -> Result<Option<Bucket>> {
+    let place = parts.map_or(LOCAL.to_string(), |(url, _)| url.to_string());
+    // Another id is left from a failed first start, before the directory joined.
+    let known = Remembered::read(directory)?.filter(|known| known.id == cluster);
+    let was = known.as_ref().map_or(LOCAL, |known| known.place.as_str());
+    if was != place && (known.is_some() || has_parts) {
+        return Err(misplaced(directory, was, &place));
+    }
+    let mut bucket = None;
+    if let Some((url, options)) = parts {
+        let found = locate_marker(Some(cluster), url, options).await?;
+        claim(&found, cluster, true).await?;
+        bucket = Some(found);
+    }
+    if known.is_none() {
+        Remembered { id: cluster.to_string(), place }.write(directory)?;
+    }
+    Ok(bucket)
+}
+
+fn misplaced(directory: &Path, was: &str, place: &str) -> Error {
+    let message = format!("the parts of \"{}\" lie in {was}, not in {place}", directory.display());
+    let url = if was == LOCAL { "" } else { was };
+    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+        .hint(format!("Set parts_url to \"{url}\", or name another data directory."))
+}
+
+/// Sees to it that the bucket holds this directory's marker. With `must_exist` it writes nothing.
+async fn claim(bucket: &Bucket, id: &str, must_exist: bool) -> Result<()> {
     let url = &bucket.url;
     let marker = ObjectPath::from(MARKER);
     let ours = format!("{TITLE} {id}\n");
@@ -122,7 +168,7 @@ async fn claim(bucket: &Bucket, id: &str, has_parts: bool) -> Result<()> {
             Err(e) => return Err(unusable(bucket, &e)),
         }
         let refuse = |message: String| Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        if has_parts {
+        if must_exist {
             return refuse(format!(
                 "{url} does not hold the parts of this data directory: there is no object {MARKER}"
             ));
@@ -172,7 +218,7 @@ fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
 /// # Errors
 /// Those of the bucket.
 pub(crate) async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
-    match abort_uploads(bucket, FOLDER).await {
+    match abort_uploads(bucket, FOLDER, &|_| true).await {
         Ok(0) => {}
         Ok(uploads) => tracing::info!(uploads, "gave up uploads that a crash cut off"),
         Err(e) => tracing::warn!(error = %e, "uploads that a crash cut off may be left in the bucket"),

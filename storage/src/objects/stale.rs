@@ -13,21 +13,26 @@ use super::Bucket;
 use super::request::RESERVED;
 use crate::error::{Error, Result, SqlState};
 
-/// Answers read, each of up to 1000 uploads: more is left to the next start.
+/// Answers read, each of up to 1000 uploads: more is left to the next sweep.
 const ROUNDS_MAX: usize = 20;
 
-/// Ends all uploads of objects below `folder/`, which nobody may be writing to. Returns how many there were.
+/// Aborts the uploads below `folder/` whose paths are stale: nobody may be writing to those. Returns how many there were.
 ///
 /// # Errors
 /// Those of the store, e.g. if the key may not list uploads.
-pub(super) async fn abort_uploads(bucket: &Bucket, folder: &str) -> Result<usize> {
+pub(crate) async fn abort_uploads(
+    bucket: &Bucket,
+    folder: &str,
+    is_stale: &(dyn Fn(&str) -> bool + Sync),
+) -> Result<usize> {
     let client = bucket.create_client()?;
     let prefix = bucket.location.key(&format!("{folder}/"));
     let mut aborted = 0;
     for _ in 0..ROUNDS_MAX {
         let found = list(bucket, &client, &prefix).await?;
         // One that answers with others than those asked for must not lose them.
-        let found = found.into_iter().filter(|(key, _)| key.starts_with(&prefix)).collect::<Vec<_>>();
+        let is_ours = |key: &str| key.strip_prefix(&prefix).is_some_and(|rest| is_stale(&format!("{folder}/{rest}")));
+        let found = found.into_iter().filter(|(key, _)| is_ours(key)).collect::<Vec<_>>();
         if found.is_empty() {
             break;
         }

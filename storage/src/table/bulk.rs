@@ -122,6 +122,7 @@ impl BulkWriter {
         }
         self.wait().await?;
         self.wait_for_syncs(0).await?;
+        self.job.store.hand_over(&self.parts);
         Ok(std::mem::take(&mut self.parts))
     }
 

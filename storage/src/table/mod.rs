@@ -42,6 +42,7 @@ use crate::ids::{ColumnId, Index};
 #[derive(Clone, Debug, PartialEq)]
 pub struct PartMeta {
     /// Below the root of the object store: `cold/{tenant}/{table}/{partition}/{first:016x}-{last:016x}-{uuid}.parquet`.
+    /// In a cluster `-t{term}` follows the uuid.
     pub path: String,
     /// Bytes of the file.
     pub size: u64,

@@ -206,7 +206,7 @@ impl PartJob {
     fn path(&self, partition: &str) -> String {
         let (tenant, table, directory) = (self.tenant, self.def.id, directory(partition));
         let (first, last, id) = (self.first.0, self.last.0, uuid::Uuid::new_v4().simple());
-        format!("cold/{tenant}/{table}/{directory}/{first:016x}-{last:016x}-{id}.parquet")
+        self.store.name_part(&format!("cold/{tenant}/{table}/{directory}/{first:016x}-{last:016x}-{id}"))
     }
 }
 

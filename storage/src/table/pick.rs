@@ -7,13 +7,12 @@ use futures::{Stream, TryStreamExt};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, RowSelection, RowSelector};
 use parquet::arrow::async_reader::ParquetRecordBatchStreamBuilder;
-use parquet::errors::ParquetError;
 use parquet::file::metadata::PageIndexPolicy;
 
 use super::PartMeta;
-use super::read::Reader;
+use super::read::{Reader, wrong};
 use super::store::PartStore;
-use crate::error::{Error, Result};
+use crate::error::Result;
 
 /// What has to be known of a part to read it.
 ///
@@ -55,8 +54,4 @@ pub(crate) fn rows(
         .build()
         .map_err(|e| wrong(&path, e))?;
     Ok(stream.map_err(move |e| wrong(&path, e)))
-}
-
-fn wrong(path: &str, e: ParquetError) -> Error {
-    Error::from(e).detail(format!("It came while part {path} was read."))
 }

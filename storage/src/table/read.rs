@@ -19,6 +19,7 @@ use roaring::{RoaringBitmap, RoaringTreemap};
 
 use super::store::{PartStore, object_path};
 use super::{Deletes, PartMeta, ROW_COLUMN, TableSnapshot};
+use crate::cluster::parts::parse_fetch_error;
 use crate::error::{Error, Result};
 use crate::kv::damaged;
 
@@ -164,8 +165,9 @@ pub(crate) async fn reader(
     builder.with_batch_size(rows).build().map_err(|e| wrong(path, e))
 }
 
-fn wrong(path: &str, e: ParquetError) -> Error {
-    Error::from(e).detail(format!("It came while part {path} was read."))
+pub(super) fn wrong(path: &str, e: ParquetError) -> Error {
+    let error = parse_fetch_error(&e.to_string()).unwrap_or_else(|| Error::from(e));
+    error.detail(format!("It came while part {path} was read."))
 }
 
 /// One part in the store.

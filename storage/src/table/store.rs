@@ -13,6 +13,8 @@ use object_store::path::Path as ObjectPath;
 
 use super::PartMeta;
 use crate::budget::Budget;
+use crate::cluster::Tenure;
+use crate::cluster::parts::ledger::{Drafts, Ledger, Stage};
 use crate::directory::{disk_full, spare_bytes};
 use crate::error::{Error, Result, SqlState};
 use crate::objects::cache::{Cache, Cached};
@@ -31,12 +33,16 @@ pub struct PartStore {
     pub bucket: Option<Arc<Bucket>>,
     /// Copies of what was read of the bucket.
     pub cache: Option<Arc<Cache>>,
+    /// Set in a cluster.
+    ledger: Option<Arc<Ledger>>,
+    /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
+    drafts: Option<Arc<Drafts>>,
 }
 
 impl PartStore {
     /// A store that is durable by itself.
     pub fn new(objects: Arc<dyn ObjectStore>) -> PartStore {
-        PartStore { objects, local_root: None, bucket: None, cache: None, memory: None }
+        PartStore { objects, local_root: None, bucket: None, cache: None, memory: None, ledger: None, drafts: None }
     }
 
     /// A store in a bucket, with up to so many bytes of copies of what was read in the data directory.
@@ -74,6 +80,29 @@ impl PartStore {
     #[must_use]
     pub fn with_memory(self, memory: Arc<Budget>) -> PartStore {
         PartStore { memory: Some(memory), ..self }
+    }
+
+    pub(crate) fn with_ledger(self, ledger: Arc<Ledger>) -> PartStore {
+        PartStore { ledger: Some(ledger), ..self }
+    }
+
+    /// The store for one flush, compaction or load. In a cluster its parts carry the tenure's term, and are safe from the sweep
+    /// while a clone of it lives or once they are proposed or [handed over](PartStore::hand_over).
+    pub(crate) fn for_tenure(&self, tenure: Option<&Tenure>) -> PartStore {
+        let drafts = self.ledger.clone().map(|ledger| Arc::new(Drafts::new(ledger, tenure)));
+        PartStore { drafts, ..self.clone() }
+    }
+
+    /// Completes the path of a new part.
+    pub(super) fn name_part(&self, stem: &str) -> String {
+        self.drafts.as_ref().map_or_else(|| format!("{stem}.parquet"), |drafts| drafts.add(stem))
+    }
+
+    /// Protects the parts from the sweep until their new owner proposes or discards them.
+    pub(super) fn hand_over(&self, parts: &[PartMeta]) {
+        if let Some(ledger) = &self.ledger {
+            ledger.advance(parts.iter().map(|part| part.path.as_str()), Stage::Finished);
+        }
     }
 
     /// What writing parts takes its memory from.
@@ -137,7 +166,7 @@ impl PartStore {
             match self.remove(parts).await {
                 Ok(()) => return tracing::debug!(parts = parts.len(), "parts deleted"),
                 Err(e) => {
-                    tracing::warn!(parts = parts.len(), error = %e, "could not delete parts; the next start will")
+                    tracing::warn!(parts = parts.len(), error = %e, "could not delete parts; a later sweep will")
                 }
             }
             if self.bucket.is_none() {
@@ -153,7 +182,13 @@ impl PartStore {
     /// 58030 from the store; parts after the failing one may be left.
     pub async fn remove(&self, parts: &[PartMeta]) -> Result<()> {
         let paths = parts.iter().map(|part| part.path.clone()).collect::<Vec<_>>();
-        delete_objects(&*self.objects, self.bucket.as_deref(), &paths).await
+        let paths = match &self.ledger {
+            Some(ledger) => ledger.discard(paths),
+            None => paths,
+        };
+        delete_objects(&*self.objects, self.bucket.as_deref(), &paths).await?;
+        self.ledger.iter().for_each(|ledger| ledger.forget(&paths));
+        Ok(())
     }
 }
 

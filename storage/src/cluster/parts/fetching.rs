@@ -1,0 +1,97 @@
+//! A local object store that fetches a missing part from a peer when it is read.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::stream::BoxStream;
+use object_store::path::Path;
+use object_store::{
+    CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta, ObjectStore,
+    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
+};
+
+use super::ledger::Ledger;
+use crate::error::SqlState;
+
+const STORE: &str = "cluster";
+
+/// Recognizes a failed fetch in an error that a Parquet reader has turned into text. It is no sign of damage.
+pub fn parse_fetch_error(text: &str) -> Option<crate::error::Error> {
+    let (_, message) = text.split_once(&format!("Generic {STORE} error: "))?;
+    let hint = "Start a node that has the part, or try again later.";
+    Some(crate::error::Error::new(SqlState::IO_ERROR, message).hint(hint))
+}
+
+#[derive(Debug)]
+pub(super) struct Fetching {
+    pub(super) inner: Arc<dyn ObjectStore>,
+    pub(super) ledger: Arc<Ledger>,
+}
+
+impl Fetching {
+    /// Fetches the part if its absence caused the error; otherwise returns the error.
+    async fn recover(&self, location: &Path, error: Error) -> Result<()> {
+        let (Error::NotFound { .. }, Some(part), Some(peers)) =
+            (&error, self.ledger.find_pinned(location.as_ref()), self.ledger.peers())
+        else {
+            return Err(error);
+        };
+        peers.fetch(&part).await.map_err(|e| Error::Generic { store: STORE, source: e.message().into() })
+    }
+}
+
+impl fmt::Display for Fetching {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Fetching({})", self.inner)
+    }
+}
+
+#[async_trait]
+impl ObjectStore for Fetching {
+    async fn get_opts(&self, location: &Path, options: GetOptions) -> Result<GetResult> {
+        match self.inner.get_opts(location, options.clone()).await {
+            Ok(found) => return Ok(found),
+            Err(e) => self.recover(location, e).await?,
+        }
+        self.inner.get_opts(location, options).await
+    }
+
+    async fn get_ranges(&self, location: &Path, ranges: &[Range<u64>]) -> Result<Vec<Bytes>> {
+        match self.inner.get_ranges(location, ranges).await {
+            Ok(found) => return Ok(found),
+            Err(e) => self.recover(location, e).await?,
+        }
+        self.inner.get_ranges(location, ranges).await
+    }
+
+    fn delete_stream(&self, locations: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
+        self.inner.delete_stream(locations)
+    }
+
+    async fn put_opts(&self, location: &Path, payload: PutPayload, options: PutOptions) -> Result<PutResult> {
+        self.inner.put_opts(location, payload, options).await
+    }
+
+    async fn put_multipart_opts(
+        &self,
+        location: &Path,
+        options: PutMultipartOptions,
+    ) -> Result<Box<dyn MultipartUpload>> {
+        self.inner.put_multipart_opts(location, options).await
+    }
+
+    fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
+        self.inner.list(prefix)
+    }
+
+    async fn list_with_delimiter(&self, prefix: Option<&Path>) -> Result<ListResult> {
+        self.inner.list_with_delimiter(prefix).await
+    }
+
+    async fn copy_opts(&self, from: &Path, to: &Path, options: CopyOptions) -> Result<()> {
+        self.inner.copy_opts(from, to, options).await
+    }
+}

@@ -1,0 +1,193 @@
+//! This node's copies of parts, in a cluster on local disks: reading them for peers and storing what peers send.
+
+use std::collections::HashSet;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::fs::File;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufWriter};
+
+use super::ledger::Ledger;
+use super::name::{Origin, PartId, parse_path};
+use crate::error::{Error, Result, SqlState};
+use crate::failpoint;
+use crate::objects::place::FOLDER;
+use crate::table::PartStore;
+
+/// Separates a part's path from the suffix of an unfinished file. The local object store uses it too.
+const UNFINISHED: char = '#';
+const READ_BYTES: usize = 64 << 10;
+const WRITE_BYTES: usize = 512 << 10;
+/// How long a sender may be silent in the middle of a file.
+const STALL: Duration = Duration::from_secs(10);
+
+/// The part files on this node's disk. Every method rejects a path that is not a part's with 22023.
+#[derive(Clone, Debug)]
+pub struct LocalCopies {
+    ledger: Arc<Ledger>,
+    store: PartStore,
+    root: PathBuf,
+}
+
+impl LocalCopies {
+    pub(super) fn new(ledger: &Arc<Ledger>, store: &PartStore) -> Option<LocalCopies> {
+        Some(LocalCopies { ledger: ledger.clone(), store: store.clone(), root: store.local_root.clone()? })
+    }
+
+    /// How many listed parts are not known to be here. A part counts from before its entry or snapshot is visible.
+    pub fn count_missing(&self) -> u64 {
+        self.ledger.count_unchecked()
+    }
+
+    /// The parts that [`count_missing`](LocalCopies::count_missing) counts.
+    pub fn list_missing(&self) -> Vec<PartId> {
+        self.ledger.list_unchecked()
+    }
+
+    /// Whether the part is still listed and not known to be here.
+    pub fn is_missing(&self, part: &PartId) -> bool {
+        self.ledger.is_unchecked(&part.path)
+    }
+
+    /// Returns when more parts may be missing than at the last return. For one caller.
+    pub async fn wait_for_missing(&self) {
+        self.ledger.unchecked_added.notified().await;
+    }
+
+    /// Whether the part is here with the right size.
+    ///
+    /// # Errors
+    /// 58030 from the disk.
+    pub async fn check(&self, part: &PartId) -> Result<bool> {
+        let found = ignore_absence(tokio::fs::metadata(self.locate(&part.path)?).await)?;
+        let is_present = found.is_some_and(|file| file.is_file() && file.len() == part.size);
+        if is_present {
+            self.ledger.mark_present(&part.path);
+        }
+        Ok(is_present)
+    }
+
+    /// Opens a part and returns its size; none if it is not here.
+    ///
+    /// # Errors
+    /// 58030 from the disk.
+    pub async fn open(&self, path: &str) -> Result<Option<(File, u64)>> {
+        let Some(file) = ignore_absence(File::open(self.locate(path)?).await)? else { return Ok(None) };
+        let size = file.metadata().await?.len();
+        Ok(Some((file, size)))
+    }
+
+    /// Checks that the disk has room for the part.
+    ///
+    /// # Errors
+    /// 53100 if it has not.
+    pub fn check_room(&self, part: &PartId) -> Result<()> {
+        self.store.check_room(part.size)
+    }
+
+    /// Reads exactly the part's bytes and stores them durably. The file appears only once it is complete and verified.
+    ///
+    /// # Errors
+    /// XX001 for a wrong checksum; 58030 if the source ends or stalls; 58030 or 53100 from the disk.
+    pub async fn receive(&self, part: &PartId, source: &mut (impl AsyncRead + Unpin)) -> Result<()> {
+        let target = self.locate(&part.path)?;
+        self.check_room(part)?;
+        tokio::fs::create_dir_all(target.parent().unwrap_or(&self.root)).await?;
+        // Beside the target, because `cold/` may be on a file system of its own.
+        let path = self.root.join(format!("{}{UNFINISHED}{}", part.path, uuid::Uuid::new_v4().simple()));
+        let mut unfinished = Unfinished(Some(path.clone()));
+        let mut file = BufWriter::with_capacity(WRITE_BYTES, File::create(&path).await?);
+        let (mut source, mut buffer, mut crc) = (source.take(part.size), vec![0; READ_BYTES], crc32fast::Hasher::new());
+        while source.limit() > 0 {
+            let read = tokio::time::timeout(STALL, source.read(&mut buffer)).await.unwrap_or(Ok(0))?;
+            if read == 0 {
+                return Err(Error::new(SqlState::IO_ERROR, format!("the transfer of part {} broke off", part.path)));
+            }
+            crc.update(&buffer[..read]);
+            file.write_all(&buffer[..read]).await?;
+        }
+        if crc.finalize() != part.crc32 {
+            let message = format!("the copy of part {} has a wrong checksum", part.path);
+            return Err(Error::new(SqlState::DATA_CORRUPTED, message));
+        }
+        file.flush().await?;
+        failpoint::pass("fetch::written");
+        file.get_ref().sync_all().await?;
+        tokio::fs::rename(&path, &target).await?;
+        unfinished.0 = None;
+        failpoint::pass("fetch::renamed");
+        self.sync(std::slice::from_ref(part)).await?;
+        failpoint::pass("fetch::synced");
+        self.ledger.mark_present(&part.path);
+        Ok(())
+    }
+
+    /// Syncs the files and their directories.
+    ///
+    /// # Errors
+    /// 58030 or 53100 from the disk.
+    pub async fn sync(&self, parts: &[PartId]) -> Result<()> {
+        let paths = parts.iter().map(|part| parse_path(&part.path).map(|_| part.path.clone()));
+        let paths = paths.collect::<Result<Vec<_>>>()?;
+        self.store.sync(paths).await
+    }
+
+    fn locate(&self, path: &str) -> Result<PathBuf> {
+        parse_path(path).map(|_| self.root.join(path))
+    }
+}
+
+/// Deletes a file whose transfer failed or was cancelled. What it misses, the next start deletes.
+struct Unfinished(Option<PathBuf>);
+
+impl Drop for Unfinished {
+    fn drop(&mut self) {
+        if let (Some(path), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+            drop(runtime.spawn_blocking(move || std::fs::remove_file(path)));
+        }
+    }
+}
+
+fn ignore_absence<T>(result: std::io::Result<T>) -> Result<Option<T>> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        Err(e) if e.kind() == ErrorKind::NotFound => Ok(None),
+        Err(e) => Err(e.into()),
+    }
+}
+
+/// The paths of all part files.
+pub(super) fn list_parts(root: &Path) -> Result<HashSet<String>> {
+    Ok(walk(root)?.0.into_iter().filter(|path| Origin::parse(path).is_some()).collect())
+}
+
+/// Deletes unfinished files and empty directories. Only before anything is written.
+pub(super) fn remove_leftovers(root: &Path) -> Result<()> {
+    let (files, directories) = walk(root)?;
+    for path in files {
+        if path.rsplit_once(UNFINISHED).is_some_and(|(part, _)| Origin::parse(part).is_some()) {
+            std::fs::remove_file(root.join(path))?;
+        }
+    }
+    directories.iter().skip(1).rev().for_each(|directory| drop(std::fs::remove_dir(directory)));
+    Ok(())
+}
+
+/// The files below `cold/` as paths from `root`, and the directories, each before those in it.
+fn walk(root: &Path) -> Result<(Vec<String>, Vec<PathBuf>)> {
+    let (mut files, mut directories, mut next) = (Vec::new(), vec![root.join(FOLDER)], 0);
+    while let Some(directory) = directories.get(next) {
+        next += 1;
+        for item in ignore_absence(std::fs::read_dir(directory))?.into_iter().flatten() {
+            let item = item?;
+            if ignore_absence(item.file_type())?.is_some_and(|kind| kind.is_dir()) {
+                directories.push(item.path());
+            } else if let Some(path) = item.path().strip_prefix(root).ok().and_then(Path::to_str) {
+                files.push(path.to_string());
+            }
+        }
+    }
+    Ok((files, directories))
+}

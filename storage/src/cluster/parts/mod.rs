@@ -1,0 +1,129 @@
+//! Parts in a cluster: how they become safe before a command lists them, and when their files may be deleted.
+//!
+//! The name of a part carries the term in which it was written, and only a command of that term may list it. So a part of an
+//! earlier term that the manifest lacks, once an entry of a later term is applied, will never be listed. About parts of the
+//! current term only their writer knows, which is the home.
+
+mod collect;
+mod fetching;
+mod files;
+pub(crate) mod ledger;
+mod name;
+mod prepare;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+pub use fetching::parse_fetch_error;
+pub use files::LocalCopies;
+pub use name::PartId;
+pub(crate) use prepare::PartSharing;
+
+use self::fetching::Fetching;
+use self::ledger::Ledger;
+use super::NodeId;
+use crate::engine::Options;
+use crate::error::{Error, Result};
+use crate::local::LocalLog;
+use crate::objects::place;
+use crate::published::Published;
+use crate::table::PartStore;
+
+/// The other nodes, as far as parts on local disks need them. `replication` implements it.
+#[async_trait]
+pub trait PartPeers: Send + Sync {
+    /// Returns when the node has verified and synced a copy of each part.
+    ///
+    /// # Errors
+    /// 08006 if the node does not respond; 53100 if its disk is full.
+    async fn copy(&self, node: NodeId, parts: &[PartId]) -> Result<()>;
+
+    /// Fetches a part from any node that has it.
+    ///
+    /// # Errors
+    /// 58030 if no node can provide it; 53100 if the disk is full.
+    async fn fetch(&self, part: &PartId) -> Result<()>;
+
+    /// Calls [`ClusterParts::select_obsolete`] on another node.
+    ///
+    /// # Errors
+    /// 08006 if the node does not respond.
+    async fn select_obsolete(&self, node: NodeId, paths: Vec<String>) -> Result<Vec<String>>;
+}
+
+/// The parts of a node in a cluster.
+pub struct ClusterParts {
+    ledger: Arc<Ledger>,
+    store: PartStore,
+    log: LocalLog,
+    published: Arc<Published>,
+    node: NodeId,
+    grace: Duration,
+}
+
+impl ClusterParts {
+    /// Creates it, and makes commands wait for their parts from now on.
+    pub(crate) fn new(
+        ledger: Arc<Ledger>,
+        store: PartStore,
+        log: LocalLog,
+        published: Arc<Published>,
+        grace: Duration,
+    ) -> Arc<ClusterParts> {
+        let node = published.identity.as_ref().map_or(NodeId::FIRST, |identity| identity.node);
+        let parts = Arc::new(ClusterParts { ledger, store, log, published, node, grace });
+        parts.published.sharing.attach(&parts);
+        parts
+    }
+
+    /// Sets the way to the other nodes. Only the first call counts.
+    pub fn connect(&self, peers: Weak<dyn PartPeers>) {
+        self.ledger.peers.get_or_init(|| peers);
+    }
+
+    /// The files on this node's disk; none if parts are in a bucket.
+    pub fn local_copies(&self) -> Option<LocalCopies> {
+        LocalCopies::new(&self.ledger, &self.store)
+    }
+
+    /// The other nodes that may have a part, its home first.
+    pub fn list_sources(&self, part: &PartId) -> Vec<NodeId> {
+        let home = name::Origin::parse(&part.path).and_then(|origin| self.published.homes.get(origin.group).leader);
+        let meta = self.published.meta();
+        let others = meta.cluster.present().map(|node| node.id).filter(|node| Some(*node) != home);
+        home.into_iter().chain(others).filter(|node| *node != self.node).collect()
+    }
+}
+
+/// Opens the store of a node in a cluster. It deletes no part, because this node's manifest may lag.
+///
+/// # Errors
+/// 55000 if the cluster's parts are elsewhere; those of the disk and the bucket.
+pub(crate) async fn open_store(
+    options: &Options,
+    directory: &Path,
+    cluster: &str,
+    ledger: &Arc<Ledger>,
+    has_parts: bool,
+) -> Result<PartStore> {
+    let store = match place::settle_member(directory, options.parts.as_ref(), cluster, has_parts).await? {
+        Some(bucket) => PartStore::cached(bucket, directory, options.part_cache_bytes)?,
+        None => {
+            let root = directory.to_path_buf();
+            run_blocking(move || files::remove_leftovers(&root)).await?;
+            let mut store = PartStore::local(directory)?;
+            store.objects = Arc::new(Fetching { inner: store.objects.clone(), ledger: ledger.clone() });
+            store
+        }
+    };
+    Ok(store.with_ledger(ledger.clone()))
+}
+
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
+    tokio::task::spawn_blocking(work).await.map_err(|e| Error::internal("a task on part files failed").source(e))?
+}

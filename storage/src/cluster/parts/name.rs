@@ -1,0 +1,59 @@
+//! What the path of a part says about it, and how peers identify its file.
+
+use crate::error::{Error, Result, SqlState};
+use crate::ids::{DATA_GROUPS, GroupId};
+use crate::table::PartMeta;
+use crate::table::store::object_path;
+
+/// The longest path that is accepted from a peer, in bytes.
+const PATH_BYTES_MAX: usize = 4096;
+
+/// The tenure that wrote a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Origin {
+    pub(crate) group: GroupId,
+    pub(crate) term: u64,
+}
+
+impl Origin {
+    /// Parses `cold/{tenant}/{table}/{partition}/{first}-{last}-{uuid}[-t{term}].parquet`; none for any other path.
+    pub(crate) fn parse(path: &str) -> Option<Origin> {
+        // The store escapes `.`, `..` and control characters, and drops empty segments.
+        if path.len() > PATH_BYTES_MAX || object_path(path).as_ref() != path {
+            return None;
+        }
+        let mut segments = path.strip_prefix("cold/")?.strip_suffix(".parquet")?.split('/');
+        let tenant = segments.next()?.parse::<u32>().ok()?;
+        segments.next()?.parse::<u32>().ok()?;
+        let mut fields = segments.next_back()?.split('-');
+        let is_hex = |field: &str| !field.is_empty() && field.bytes().all(|b| b.is_ascii_hexdigit());
+        if !(0..3).all(|_| fields.next().is_some_and(is_hex)) {
+            return None;
+        }
+        let term = match fields.next() {
+            Some(field) => field.strip_prefix('t')?.parse().ok()?,
+            None => 1,
+        };
+        // Computed, because the catalog has no record of a dropped tenant.
+        let group = GroupId(1 + tenant % DATA_GROUPS);
+        fields.next().is_none().then_some(Origin { group, term })
+    }
+}
+
+/// The file of a part, with what is needed to verify a copy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartId {
+    pub path: String,
+    pub size: u64,
+    pub crc32: u32,
+}
+
+impl From<&PartMeta> for PartId {
+    fn from(meta: &PartMeta) -> PartId {
+        PartId { path: meta.path.clone(), size: meta.size, crc32: meta.crc32 }
+    }
+}
+
+pub(super) fn parse_path(path: &str) -> Result<Origin> {
+    Origin::parse(path).ok_or_else(|| Error::new(SqlState::INVALID_PARAMETER_VALUE, "invalid path of a part"))
+}
