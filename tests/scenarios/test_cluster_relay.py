@@ -106,8 +106,6 @@ class Relay(ClusterTest):
         self.start_sleep(busy, 600)
         relay.terminate()
         self.assertEqual(read_last_error(idle), "FATAL 57P01")
-        with self.assertRaisesRegex(ServerError, "^57014 "):
-            busy.receive()
         self.assertEqual(read_last_error(busy), "FATAL 57P01")
 
     def test_a_handover_hides_no_commit_and_fails_no_login(self):

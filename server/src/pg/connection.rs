@@ -114,7 +114,12 @@ pub(super) async fn attend<T>(reader: &mut Reader, link: &Link, work: impl Futur
             biased;
             () = reader.left(), if !left => {
                 left = true;
-                link.cancel_statement();
+                if link.relayed {
+                    // The relay may have given up while its client still waits. Drivers retry after 57P01, not after 57014.
+                    link.database.terminate_backend(link.pid);
+                } else {
+                    link.cancel_statement();
+                }
             }
             () = link.grace_over(), if !stopped => {
                 stopped = true;

@@ -182,7 +182,7 @@ impl Tunnel {
     pub(super) async fn run(mut self: Box<Self>, mut reader: Reader, mut writer: Writer, stop: CancellationToken) {
         let Tunnel { relay, home, from_home, to_home, sent, _slot } = &mut *self;
         let sent = AtomicU64::new(*sent);
-        // No further request is passed on. The home sees the client leave, so it cancels its statement and reports the result.
+        // No further request is passed on. The home sees the client leave, so it ends the session and reports the result.
         let closing = CancellationToken::new();
         writer.ended = closing.clone();
         let watching = async {
