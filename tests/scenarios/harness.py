@@ -1,6 +1,6 @@
 """What scenario tests share: a server process of their own, connections to it, and waiting.
 
-`tests/src/it/scenarios/mod.rs` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
+`tests/src/it/scenarios` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
 That is the test binary, or the `sightline` of `./dev build`.
 """
 
