@@ -137,6 +137,7 @@ class Operations(ClusterTest):
         self.assertEqual(cluster.run(CHECKSUM), "902|452001")
 
 
+@unittest.skipUnless(SOAK, "long")
 class Crashes(ClusterTest):
     def test_a_crash_at_each_step_of_a_join(self):
         cluster = self.enterContext(Cluster(1))
