@@ -52,6 +52,9 @@ pub fn plan_step(group: GroupId, me: NodeId, view: &GroupView, nodes: &[Candidat
     {
         return Some(Step::HandOver { to, urgent: true });
     }
+    if let Some(sole) = planner.find_sole_voter().filter(|sole| sole.node != me) {
+        return planner.can_succeed(sole).then_some(Step::HandOver { to: sole.node, urgent: true });
+    }
     planner.plan_members().or_else(|| {
         let preferred = planner.find_preferred_leader().filter(|node| node.has_parts && planner.can_succeed(node))?;
         Some(Step::HandOver { to: preferred.node, urgent: false })
@@ -124,6 +127,12 @@ impl Planner<'_> {
             |node| self.responds(node) && self.is_caught_up(node) && self.find(node).is_some_and(|n| n.has_parts);
         // A follower may not have applied the latest parts yet, so only the leader's `has_parts` covers them all.
         (is_sound(self.me) && next.is_majority(is_sound)).then_some(next.voters)
+    }
+
+    /// Of two nodes, the one that should be the only voter. If each group chose its own leader, both would be indispensable.
+    fn find_sole_voter(&self) -> Option<&Candidate> {
+        let is_able = |node: &&Candidate| node.should_lead() && node.has_parts && self.responds(node.node);
+        self.list_voters().find(is_able).filter(|_| self.list_wanted().count() == 2)
     }
 
     /// Depends only on replicated state. Leaders that disagreed on who is reachable would pass a group back and forth.
@@ -325,5 +334,13 @@ mod tests {
         let mut scene = Scene::new(3, &[1], &[]);
         scene.view.changing = true;
         assert_eq!(scene.plan(1), None);
+    }
+
+    #[test]
+    fn when_three_nodes_become_two_all_groups_choose_the_same_voter() {
+        let mut scene = Scene::new(3, &[1, 2, 3], &[]).with_state(3, NodeState::Removing);
+        assert_eq!(scene.plan(2), members(&[1], &[2]));
+        scene.view.leader = Some(NodeId(2));
+        assert_eq!(scene.plan(2), hand_over(1, true));
     }
 }

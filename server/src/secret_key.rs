@@ -41,6 +41,19 @@ pub(crate) fn read_shared(config: &Config) -> Result<[u8; 32]> {
     decode(&path, std::fs::read_to_string(&path)).map_err(|e| e.hint(hint))
 }
 
+/// Checks that the data directory has no other key of its own, with which its secrets would be sealed.
+///
+/// # Errors
+/// F0000 if it has.
+pub(crate) fn check_unchanged(config: &Config, key: &[u8; 32]) -> Result<()> {
+    let own = config.data_dir.join("secret.key");
+    if !decode(&own, std::fs::read_to_string(&own)).is_ok_and(|own| own != *key) {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::new("F0000"), format!("secret_key_file differs from \"{}\"", own.display()))
+        .hint("Use that key for the cluster, or delete the file if no secret is sealed with it."))
+}
+
 fn decode(path: &Path, text: std::io::Result<String>) -> Result<[u8; 32]> {
     let refused = |why: String| {
         Error::new(SqlState::new("F0000"), format!("could not use secret_key_file \"{}\": {why}", path.display()))

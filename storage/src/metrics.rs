@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 
-use crate::ids::TenantId;
+use crate::ids::{DATA_GROUPS, GroupId, TenantId};
 
 /// What happened since the start, and what is there.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -53,6 +53,7 @@ pub(crate) struct Counters {
     pub(crate) log_bytes: AtomicU64,
     pub(crate) commands: AtomicU64,
     pub(crate) hot_bytes: AtomicI64,
+    pub(crate) group_hot_bytes: [AtomicI64; DATA_GROUPS as usize + 1],
     pub(crate) hot_rows: AtomicI64,
     pub(crate) flushes: AtomicU64,
     pub(crate) flush_errors: AtomicU64,
@@ -66,6 +67,11 @@ impl Counters {
     /// Memory that hot rows hold, in bytes.
     pub(crate) fn hot_bytes(&self) -> u64 {
         u64::try_from(self.hot_bytes.load(Ordering::Relaxed)).unwrap_or(0)
+    }
+
+    /// The same for one group.
+    pub(crate) fn group_hot_bytes(&self, group: GroupId) -> u64 {
+        u64::try_from(self.group_hot_bytes[group.0 as usize].load(Ordering::Relaxed)).unwrap_or(0)
     }
 
     /// The metrics of a node with these tenants.

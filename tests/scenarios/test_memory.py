@@ -21,16 +21,12 @@ ROWS = 3_000_000 if SOAK else 200_000
 TABLE_ROWS = ROWS if SOAK else 10_000
 # The short form has a limit so low that what an idle debug process has is added to it.
 BOUND_MIB = 1.3 * LIMIT_MIB + (0 if SOAK else 32)
-CHOSEN = {
-    name.strip() for name in os.environ.get("SIGHTLINE_TEST_STATEMENTS", "").split(",")
-} - {""}
+CHOSEN = {name.strip() for name in os.environ.get("SIGHTLINE_TEST_STATEMENTS", "").split(",")} - {""}
 
 TABLE = """CREATE TABLE t AS SELECT i AS id, (i % 1000)::int AS k, 'the name of number ' || i AS name,
     (i::bigint * 7919 % 1000003)::float8 AS v FROM generate_series(1, {n}) i"""
 # Rows of 1 kB, and many narrow rows. Each source is several times the limit.
-WIDE = (
-    "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
-)
+WIDE = "(SELECT i, repeat('xxxxxxxxxx', 100) || i AS s FROM generate_series(1, {n}) i) w"
 WIDE_TABLE = "(SELECT k, repeat('xxxxxxxxxx', 100) || id AS s FROM t) w"
 SORTED = """(SELECT half, i, repeat('xxxxxxxxxx', 100) || i AS s
     FROM (SELECT i, 2 * i / {n} AS half FROM generate_series(1, {n}) i ORDER BY 2) o) w"""
@@ -129,9 +125,7 @@ GROWING_SLOW = {
         ROWS,
     ),
     "array_agg by sorted groups": (
-        (
-            f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {SORTED} GROUP BY half, i % 200) x"
-        ),
+        (f"SELECT sum(cardinality(a)) FROM (SELECT array_agg(s) a FROM {SORTED} GROUP BY half, i % 200) x"),
         ROWS,
     ),
     "array_agg by grouping sets": (
@@ -146,7 +140,7 @@ GROWING_SLOW = {
         200,
     ),
     "percentile of text by groups": (
-        f"SELECT count(p) FROM (SELECT percentile_disc(0.5) WITHIN GROUP (ORDER BY s) p FROM {WIDE} GROUP BY i % 200) x",
+        f"SELECT count(p) FROM (SELECT percentile_disc(.5) WITHIN GROUP (ORDER BY s) p FROM {WIDE} GROUP BY i % 200) x",
         200,
     ),
     "count distinct by groups": (
@@ -195,7 +189,9 @@ BOUNDED_SLOW = {
     ),
     "mode": "SELECT mode() WITHIN GROUP (ORDER BY id) FROM t",
     "dense_rank of a value": "SELECT dense_rank(1000000000) WITHIN GROUP (ORDER BY id) FROM t",
-    "array_agg by few groups": f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 100) x",
+    "array_agg by few groups": (
+        f"SELECT max(cardinality(a)) FROM (SELECT array_agg(s) a FROM {WIDE} GROUP BY i % 100) x"
+    ),
     "array_agg in order by groups": "SELECT count(a) FROM (SELECT array_agg(name ORDER BY v) a FROM t GROUP BY k) x",
     "array_agg distinct by groups": "SELECT count(a) FROM (SELECT array_agg(DISTINCT name) a FROM t GROUP BY k) x",
     "sum distinct by groups": "SELECT sum(DISTINCT v), count(DISTINCT id) FROM t GROUP BY k % 10",
@@ -240,11 +236,7 @@ BOUNDED_SLOW = {
 def choose(quick, slow):
     """The names and statements to run."""
     statements = quick | slow if SOAK else quick
-    return [
-        (name, case)
-        for name, case in statements.items()
-        if name in CHOSEN or not CHOSEN
-    ]
+    return [(name, case) for name, case in statements.items() if name in CHOSEN or not CHOSEN]
 
 
 def status_mib(server, field):
@@ -297,9 +289,7 @@ class MemoryLimit(unittest.TestCase):
         return result
 
     def test_streaming_and_spilling_operators_succeed(self):
-        for name, (sql, expected) in choose(
-            STREAMING | GROWING, SPILLING | GROWING_SLOW
-        ):
+        for name, (sql, expected) in choose(STREAMING | GROWING, SPILLING | GROWING_SLOW):
             with self.subTest(name):
                 self.assertEqual(self.run_within_limit(name, sql), str(expected))
 
@@ -337,14 +327,10 @@ class Results(ServerTest):
             self.assertEqual(found, str(size * (20000 // size)))
 
     def test_text_stays_with_its_row_in_a_running_window(self):
-        self.db.run(
-            "CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i"
-        )
+        self.db.run("CREATE TABLE t AS SELECT i, 'a text of row ' || i AS s FROM generate_series(1, 20000) i")
         rows = "SELECT s, lead(i, 100) OVER (ORDER BY i) n FROM t"
         self.assertEqual(
-            self.db.run(
-                f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"
-            ),
+            self.db.run(f"SELECT count(*) FROM ({rows}) x WHERE s = 'a text of row ' || n - 100"),
             "19900",
         )
 
@@ -353,9 +339,7 @@ class Results(ServerTest):
             percentile_cont(0.25) WITHIN GROUP (ORDER BY i DESC),
             percentile_disc(ARRAY[0, 0.5, NULL, 1]) WITHIN GROUP (ORDER BY date '2000-01-01' + i)"""
         found = self.db.run(f"SELECT {calls} FROM generate_series(1, 20000) i")
-        self.assertEqual(
-            found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}"
-        )
+        self.assertEqual(found, "-15000.25|15000.25|{2000-01-02,2027-05-19,NULL,2054-10-04}")
 
     def test_nested_loop_join_spills_without_losing_rows(self):
         self.db.run("CREATE TABLE t AS SELECT i FROM generate_series(1, 400000) i")
@@ -396,16 +380,12 @@ class Results(ServerTest):
         calls = "count(DISTINCT s), count(DISTINCT s) FILTER (WHERE i < 10), count(DISTINCT s::bytea)"
         for mode in ("off", "regress"):
             self.db.run(f"SET force_parallel_mode = {mode}")
-            found = self.db.run(
-                f"SELECT k, {calls} FROM t GROUP BY ROLLUP (k) ORDER BY k"
-            )
+            found = self.db.run(f"SELECT k, {calls} FROM t GROUP BY ROLLUP (k) ORDER BY k")
             self.assertEqual(found, "0|0|0|0\n1|40|3|40\n2|40|2|40\n|40|5|40")
             found = self.db.run(f"SELECT k, {calls} FROM t GROUP BY k ORDER BY k")
             self.assertEqual(found, "0|0|0|0\n1|40|3|40\n2|40|2|40")
             self.assertEqual(
-                self.db.run(
-                    f"SELECT k, {calls} FROM t WHERE i < 0 GROUP BY ROLLUP (k)"
-                ),
+                self.db.run(f"SELECT k, {calls} FROM t WHERE i < 0 GROUP BY ROLLUP (k)"),
                 "|0|0|0",
             )
 
@@ -415,9 +395,7 @@ class Results(ServerTest):
             query = f"SELECT part, cardinality(array_agg(i)) FROM ({rows}) o GROUP BY part, i % 2 ORDER BY part"
             found = [(int(part), int(count)) for part, count in self.db.rows(query)]
             groups = Counter((i // size, i % 2) for i in range(20000))
-            self.assertEqual(
-                [part for part, _ in found], sorted(part for part, _ in groups)
-            )
+            self.assertEqual([part for part, _ in found], sorted(part for part, _ in groups))
             self.assertEqual(
                 sorted(found),
                 sorted((part, count) for (part, _), count in groups.items()),

@@ -194,7 +194,7 @@ impl Driver {
     }
 
     /// Drops the core and closes every tenure.
-    fn halt(&mut self, reason: String) {
+    pub(super) fn halt(&mut self, reason: String) {
         self.core = None;
         self.unsynced.clear();
         let link = &self.node.link;

@@ -11,7 +11,7 @@ use sightline_storage::cluster::{ClusterChange, Identity, Joining, NodeDef, Node
 use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::time::Instant;
-use tracing::info;
+use tracing::{info, warn};
 
 use super::Node;
 use super::clocks::SKEW_MAX_US;
@@ -62,6 +62,7 @@ async fn ask(options: &JoinOptions, token: &str, clock: &dyn Clock) -> Result<Jo
         parts_url: parts_url.clone(),
         level,
     };
+    let mut warned = false;
     for seed in seeds.iter().cycle() {
         let (token, address, version) = (token.to_string(), address.clone(), version.clone());
         let request = encode(&JoinRequest { token, address, level, version, clock_us: clock.now_us() });
@@ -75,6 +76,9 @@ async fn ask(options: &JoinOptions, token: &str, clock: &dyn Clock) -> Result<Jo
         let retry = passing.contains(&error.code()) || (error.code() == CLOCK_SKEW && skews < SKEW_TRIES);
         if !retry || Instant::now() > deadline {
             return Err(error);
+        }
+        if !std::mem::replace(&mut warned, true) {
+            warn!(seed, %error, "could not join yet; retrying for 30 s");
         }
         tokio::time::sleep(PAUSE).await;
     }

@@ -99,7 +99,9 @@ impl Link {
         }
         for (group, view) in all_groups().zip(&state.views) {
             if !view.members.all().contains(&self.me) {
-                return Some(format!("joining: group {group} has not arrived yet"));
+                return Some(format!(
+                    "joining: group {group} has not arrived yet; other nodes must reach this one's peer address"
+                ));
             }
             if !view.members.is_majority(|node| node == self.me || state.is_reachable(node)) {
                 let mut errors = state.peers.iter().filter_map(|(node, peer)| Some((node, peer.error.as_ref()?)));

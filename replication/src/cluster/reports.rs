@@ -76,6 +76,11 @@ pub(super) async fn poll(node: &Node, id: NodeId) {
     let commits = node.link.state.lock().views.iter().map(|view| view.commit).collect();
     let sent = Instant::now();
     let result = request(node, id).await;
+    // After `cluster alone` the removed nodes may be a majority of the old cluster. They must not serve beside the new one.
+    let removed = node.id.removed_error().message().to_string();
+    if result.as_ref().is_err_and(|error| error.message() == removed) {
+        node.link.with_driver(|driver| driver.halt(removed)).await;
+    }
     let mut state = node.link.state.lock();
     if let Ok(report) = &result {
         state.clocks.record(id, sent, sent.elapsed(), report.clock_us);

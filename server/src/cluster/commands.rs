@@ -16,7 +16,7 @@ pub(crate) async fn initialize(config: &Config) -> Result<String> {
     if Identity::read(&config.data_dir)?.is_some() {
         secret_key::read_shared(config)?;
     } else if config.secret_key_file.is_some() || key_file.exists() {
-        secret_key::read(config)?;
+        secret_key::check_unchanged(config, &secret_key::read(config)?)?;
     } else {
         // The key comes first, because a cluster's directory never creates one. Opening checks and locks the directory.
         let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;

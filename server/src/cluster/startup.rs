@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use sightline_replication::{Cluster, JoinOptions, Options};
 use sightline_sql::database::Database;
-use sightline_storage::cluster::Identity;
+use sightline_storage::cluster::{Identity, NodeId};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::TcpSocket;
 
@@ -30,7 +30,11 @@ impl Membership {
     /// # Errors
     /// F0000 if the settings do not fit the directory; the cluster's refusal of a join.
     pub(crate) async fn prepare(config: &Config) -> Result<Option<Membership>> {
-        check_settings(config, Identity::read(&config.data_dir)?.as_ref())?;
+        let identity = Identity::read(&config.data_dir)?;
+        check_settings(config, identity.as_ref())?;
+        if !config.join.is_empty() && identity.is_some_and(|identity| identity.node == NodeId::FIRST) {
+            tracing::warn!("join is ignored: `cluster init` has made this directory the first node of a cluster");
+        }
         let Some(peer_listen) = config.peer_listen else { return Ok(None) };
         let key = secret_key::read_shared(config)?;
         let socket = bind(peer_listen, "peer_listen")?;
@@ -72,7 +76,7 @@ fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
     let directory = config.data_dir.display();
     let Some(peer_listen) = config.peer_listen else {
         let hint = "Name the address on which this node accepts its peers, such as --peer-listen 10.0.0.1:5434.";
-        return match identity {
+        return match identity.filter(|identity| identity.has_joined()) {
             Some(_) => refuse(
                 &format!("data directory \"{directory}\" belongs to a cluster, but peer_listen is not set"),
                 hint,

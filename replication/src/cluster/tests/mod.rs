@@ -79,7 +79,14 @@ async fn a_minority_serves_nothing_until_it_is_recovered_alone() {
     assert_eq!(nodes[0].count(table).await.unwrap(), 5 + u64::from(in_log));
     nodes[0].insert(table, 1).await;
     assert_eq!(nodes[0].status().nodes.len(), 1);
-    nodes[0].kill().await;
+
+    // The other two are a majority of the old cluster.
+    nodes[1].start().await;
+    nodes[2].start().await;
+    let is_fenced = |node: &TestNode| node.status().unready.is_some_and(|why| why.ends_with("from the cluster"));
+    wait_until("the removed nodes stop", || nodes[1..].iter().all(is_fenced)).await;
+    assert_eq!(nodes[1].count(table).await.unwrap_err().code(), SqlState::CANNOT_CONNECT_NOW);
+    stop_all(&mut nodes).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
