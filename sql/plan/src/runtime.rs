@@ -1,5 +1,6 @@
 //! What all statements of a node share to plan and run: functions, optimizer rules, the runtime with its memory pool.
 
+use datafusion::common::config::ConfigNonZeroUsize;
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -178,6 +179,9 @@ impl PlannerRuntime {
         options.execution.skip_physical_aggregate_schema_check = true;
         options.execution.collect_statistics = true;
         options.execution.sort_spill_reservation_bytes = self.sort_reserve;
+        // One batch per spill file of an exchange. Two writers can have a file open each, and the reader then waits for the
+        // first to grow while its batch is in the second: a deadlock.
+        options.execution.max_spill_file_size_bytes = ConfigNonZeroUsize::try_new(1).expect("1 is not zero");
         if self.threads <= FEW_THREADS {
             options.optimizer.hash_join_single_partition_threshold = BUILD_BYTES_MAX;
             options.optimizer.hash_join_single_partition_threshold_rows = BUILD_ROWS_MAX;
