@@ -1,10 +1,10 @@
 //! What all statements of a node share to plan and run: functions, optimizer rules, the runtime with its memory pool.
 
-use datafusion::common::config::ConfigNonZeroUsize;
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use datafusion::common::config::ConfigNonZeroUsize;
 use datafusion::execution::TaskContext;
 use datafusion::execution::context::SessionContext;
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
