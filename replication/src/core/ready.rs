@@ -170,7 +170,7 @@ impl Group {
 
     fn complete_heartbeat(&self, heartbeat: &mut Message) {
         if let Some(leadership) = self.leadership.as_ref().filter(|leadership| leadership.term == heartbeat.term) {
-            // With the term, a follower can check that it has the entry that it is told to commit.
+            // With the term, a follower can check that its log has the committed entry.
             heartbeat.log_term = self.raw.raft.raft_log.term(heartbeat.commit).unwrap_or(0);
             heartbeat.context = leadership.reads.find_open_round().map(encode_number).unwrap_or_default();
         }

@@ -26,7 +26,7 @@ use crate::outbound::{Outbound, digest_address};
 const REST: Duration = Duration::from_millis(500);
 const REST_MAX: Duration = Duration::from_secs(300);
 
-/// Delivers until it is told to stop. An attempt that goes on then is made again at the next start, or by the next home.
+/// Delivers until `stop` is cancelled. An interrupted attempt is repeated at the next start, or by the next home.
 ///
 /// # Errors
 /// None: what goes wrong is in `sys.notifications`, and in the log.
