@@ -25,6 +25,9 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_quotas::register,
     sightline_audit::register,
     sightline_backup::register,
+    sightline_endpoints::register,
+    sightline_push::register,
+    sightline_config::register,
 ];
 
 fn install_features() {

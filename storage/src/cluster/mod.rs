@@ -27,10 +27,13 @@ use crate::ids::{DATA_GROUPS, GroupId};
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`] has reached it.
-pub const LEVEL: u32 = 3;
+pub const LEVEL: u32 = 4;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
+
+/// The level of endpoints, tasks, webhook sources and stored settings.
+pub const API_LEVEL: u32 = 4;
 
 /// How many nodes hold a data group in a cluster that [spreads](ClusterDef::can_spread) them.
 pub const REPLICAS: usize = 3;

@@ -3,10 +3,13 @@
 pub mod backup;
 pub mod credential;
 pub mod default_roles;
+pub mod endpoint;
 pub mod mask;
 pub mod network;
 pub mod policy;
 pub mod quota;
+pub mod source;
+pub mod system;
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -43,10 +46,13 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     backup::parse_statement,
     credential::parse_statement,
     default_roles::parse_statement,
+    endpoint::parse_statement,
     mask::parse_statement,
     network::parse_statement,
     policy::parse_statement,
     quota::parse_statement,
+    source::parse_statement,
+    system::parse_statement,
 ];
 
 /// Tries each feature's rule on the statement with this text.
