@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Packs a binary that was built on this machine as a tarball and a Debian package, and writes SHA256SUMS.
 #
-# Usage: packaging/dist.sh BINARY OUT_DIR    Prints the paths of the three files. Needs dpkg-dev, but not root.
+# Usage: packaging/dist.sh BINARY OUT_DIR    Prints the paths of the three files. Needs dpkg-dev and Python, but not root.
 set -euo pipefail
 umask 022
 
@@ -33,12 +33,8 @@ trap 'rm -rf "$work"' EXIT
 
 # copy_documents FOLDER
 copy_documents() {
-    local font_licence
-    font_licence=$(find "$root" -name target -prune -o -path '*/font/OFL.txt' -print -quit)
-    [[ -n $font_licence ]] || die "the embedded font's licence, font/OFL.txt, is missing"
     mkdir -p "$1"
-    cp -r --no-preserve=mode "$root"/{LICENSE,*.md,docs} "$packaging/licenses" "$1"
-    install -m 644 "$font_licence" "$1/licenses/NotoSansCJK-OFL.txt"
+    cp -r --no-preserve=mode "$root"/{LICENSE,*.md,docs} "$work/licenses" "$1"
 }
 
 make_tarball() {
@@ -73,6 +69,7 @@ make_deb() {
     dpkg-deb --root-owner-group -Zgzip -z6 --build "$tree" "$work/$deb_name" >/dev/null
 }
 
+"$packaging/collect_licenses.py" "$work/licenses"
 make_tarball
 make_deb
 (cd "$work" && sha256sum "$tar_name.tar.gz" "$deb_name" >SHA256SUMS)

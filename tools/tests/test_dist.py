@@ -1,7 +1,9 @@
 """packaging/dist.sh with a stand-in binary. Nothing is installed."""
 
 import io
+import os
 import platform
+import re
 import subprocess
 import tarfile
 import tomllib
@@ -15,7 +17,8 @@ STAND_IN = """\
 #include <stdio.h>
 int main(int count, char **arguments) { puts(VERSION); return cos(count) > 2; }
 """
-DOCUMENTS = {"README.md", "LICENSE", "docs/settings.md", "licenses/NotoSansCJK-OFL.txt", "licenses/PostgreSQL.txt"}
+LICENSES = {"licenses/NotoSansCJK-OFL.txt", "licenses/PostgreSQL.txt", "licenses/rust-crates.txt"}
+DOCUMENTS = {"README.md", "LICENSE", "docs/settings.md", *LICENSES}
 
 
 def read_deb_part(deb, option):
@@ -75,3 +78,33 @@ class DistTest(unittest.TestCase):
         self.assertEqual(result.returncode, 1)
         self.assertIn("other 1.0", result.stderr)
         self.assertFalse(out.exists())
+
+
+class LicensesTest(unittest.TestCase):
+    def run_collector(self, folder, **environment):
+        command = [REPOSITORY / "packaging/collect_licenses.py", folder / "licenses"]
+        return subprocess.run(command, env=os.environ | environment, capture_output=True, text=True)
+
+    def test_notices_cover_dependencies_and_bundled_libraries(self):
+        folder = make_folder(self)
+        result = self.run_collector(folder)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        index, *texts = re.split(
+            r"^======== text \d+ ========$", (folder / "licenses/rust-crates.txt").read_text(), flags=re.M
+        )
+        crates = dict(re.findall(r"^(\S+) \d\S*: .*\n((?:  .*\n)*)", index, re.M))
+        for crate, file, words in [
+            ("datafusion", "NOTICE.txt", "The Apache Software Foundation"),
+            ("arrow-array", "LICENSE.txt", "Apache License"),
+            ("librocksdb-sys", "rocksdb/LICENSE.leveldb", "The LevelDB Authors"),
+        ]:
+            number = re.search(rf"^  {file}: text (\d+)$", crates[crate], re.M)[1]
+            self.assertIn(words, texts[int(number) - 1])
+        self.assertEqual(crates.keys() & {"libtest-mimic", "sightline-storage"}, set())
+
+    def test_missing_crate_is_an_error(self):
+        folder = make_folder(self)
+        result = self.run_collector(folder, CARGO_HOME=str(folder))
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("build the server first", result.stderr)
+        self.assertFalse((folder / "licenses").exists())
