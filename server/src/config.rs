@@ -1,10 +1,16 @@
-//! Settings of a node. The annotated `server/config.toml`, built into the binary, IS the default; a file, then the
-//! environment, then flags of the command line are laid over it. A key is known because that file has it, and every
+//! Settings of a node. The annotated `server/config.toml`, built into the binary, IS the default; a file, stored values,
+//! the environment and then flags are laid over it. A key is known because that file has it, and every
 //! layer brings text, so a value is checked in one place whatever it came from.
 
+mod rules;
+pub(crate) mod running;
+mod stored;
+mod value;
+
 use std::collections::BTreeMap;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use ipnet::IpNet;
@@ -12,6 +18,10 @@ use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::objects::{S3Options, S3Url};
 use sightline_storage::secret::Secret;
 
+use self::value::{
+    MEMORY_MIN, address, auto_memory, boolean, duration, log_format, log_level, non_empty, number, parse_collector,
+    parse_lifetime, parse_origins, parse_percentage, parse_ranges, peer_address, size, tls_version,
+};
 use crate::tls::TlsVersion;
 
 /// The default settings with their explanation, as `sightline config` prints them.
@@ -22,16 +32,6 @@ pub const PREFIX: &str = "SIGHTLINE_";
 
 /// Variables of `./dev` and of the tests, by how they go on.
 const NOT_SETTINGS: [&str; 6] = ["BENCH_", "BIN", "CACHE", "DEV_", "IT_", "TEST_"];
-
-/// Memory that `memory_limit = "auto"` takes of the machine's, in percent: the rest is for what nobody counts, such as
-/// results on their way out, and for the page cache.
-const AUTO_MEMORY_PERCENT: u64 = 60;
-
-/// With less a node could not even start to work.
-const MEMORY_MIN: u64 = 64 << 20;
-
-/// Memory assumed where the machine does not tell (8 GiB).
-const UNKNOWN_MEMORY: u64 = 8 << 30;
 
 /// A node's settings, checked. `server/config.toml` explains each.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,10 +45,14 @@ pub struct Config {
     pub peer_advertise: Option<String>,
     /// Peer addresses of the cluster that a new node joins.
     pub join: Vec<String>,
+    /// Whether the nodes of `join` form a cluster by themselves.
+    pub cluster_bootstrap: bool,
     pub cluster_tick: Duration,
     pub cluster_replace_after: Duration,
     pub cluster_replicate_all: bool,
     pub trust_remote: bool,
+    /// Holds the password that the superuser gets if none has one.
+    pub initial_password_file: Option<PathBuf>,
     pub tls: bool,
     /// None: one is made in the data directory.
     pub tls_cert_file: Option<PathBuf>,
@@ -114,6 +118,7 @@ pub struct Config {
     /// None: no statement is told to the log for its time.
     pub log_min_duration_statement: Option<Duration>,
     pub authentication_timeout: Duration,
+    pub websocket_timeout: Duration,
     pub access_token_lifetime: Duration,
     /// How long after a login its tokens can be refreshed.
     pub session_lifetime: Duration,
@@ -121,8 +126,45 @@ pub struct Config {
     pub jwt_key_file: Option<PathBuf>,
     pub log_level: String,
     pub log_format: LogFormat,
+    /// None: standard error.
+    pub log_file: Option<PathBuf>,
+    /// Bytes at which the file is rotated.
+    pub log_file_size: u64,
+    /// How many rotated files are retained.
+    pub log_keep: usize,
+    /// Where spans are posted; none for no traces.
+    pub otlp_endpoint: Option<url::Url>,
+    pub otlp_authorization: Option<Secret>,
+    /// Parts per million.
+    pub trace_sampling: u32,
     pub unsafe_no_sync: bool,
+    /// Whether the values of ALTER SYSTEM are not used on this node.
+    pub ignore_stored_settings: bool,
+    pub sources: Sources,
 }
+
+/// The text that a [`Config`] was built from, for `pg_settings` and for reloads. It does not follow a field that is assigned.
+#[derive(Clone, Default)]
+pub struct Sources {
+    file: Option<PathBuf>,
+    layers: Arc<Layers>,
+}
+
+/// Omits the values, which include secrets.
+impl std::fmt::Debug for Sources {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sources").field("file", &self.file).finish_non_exhaustive()
+    }
+}
+
+/// Two configurations are equal if their values are, wherever those came from.
+impl PartialEq for Sources {
+    fn eq(&self, _other: &Sources) -> bool {
+        true
+    }
+}
+
+impl Eq for Sources {}
 
 /// How log lines look.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -160,7 +202,18 @@ impl Config {
         for (key, value) in flags {
             layers.set(key, value.clone(), Origin::Flag);
         }
-        layers.build()
+        layers.build_from(file)
+    }
+
+    /// Loads the file again, under the same environment and flags.
+    fn reload(&self) -> Result<Config> {
+        let (mut layers, file) = (Layers::defaults(), self.sources.file.as_deref());
+        if let Some(path) = file {
+            layers.add_file(path)?;
+        }
+        let fixed = self.sources.layers.0.iter().filter(|(_, (_, origin))| origin.overrides_stored());
+        layers.0.extend(fixed.map(|(key, entry)| (key.clone(), entry.clone())));
+        layers.build_from(file)
     }
 }
 
@@ -180,15 +233,23 @@ pub fn unknown_variables(names: impl IntoIterator<Item = String>) -> Vec<String>
 enum Origin {
     Default,
     File(PathBuf),
+    /// ALTER SYSTEM.
+    Stored,
     Environment,
     Flag,
 }
 
 /// The value of every key, as text, and who said it.
+#[derive(Clone, Default)]
 struct Layers(BTreeMap<String, (String, Origin)>);
 
 impl Layers {
     fn defaults() -> Layers {
+        static DEFAULTS: LazyLock<Layers> = LazyLock::new(Layers::parse_defaults);
+        DEFAULTS.clone()
+    }
+
+    fn parse_defaults() -> Layers {
         let table: toml::Table = DEFAULT.parse().expect("the embedded config.toml is TOML: a test reads it");
         let text = |value| value_text(&value).expect("the embedded config.toml holds plain values: a test reads it");
         Layers(table.into_iter().map(|(key, value)| (key, (text(value), Origin::Default))).collect())
@@ -229,6 +290,12 @@ impl Layers {
         }
     }
 
+    fn build_from(&self, file: Option<&Path>) -> Result<Config> {
+        let mut config = self.build()?;
+        config.sources.file = file.map(Path::to_owned);
+        Ok(config)
+    }
+
     fn build(&self) -> Result<Config> {
         Ok(Config {
             data_dir: self.get("data_dir", |s| non_empty(s).map(PathBuf::from))?,
@@ -239,10 +306,12 @@ impl Layers {
                 .get("peer_advertise", |s| if s.is_empty() { Some(None) } else { peer_address(s).map(Some) })?,
             join: self
                 .get("join", |s| s.split(',').map(str::trim).filter(|s| !s.is_empty()).map(peer_address).collect())?,
+            cluster_bootstrap: self.get("cluster_bootstrap", boolean)?,
             cluster_tick: self.get("cluster_tick", |s| duration(s).filter(|d| (10..=1000).contains(&d.as_millis())))?,
             cluster_replace_after: self.get("cluster_replace_after", |s| duration(s).filter(|d| d.as_secs() >= 1))?,
             cluster_replicate_all: self.get("cluster_replicate_all", boolean)?,
             trust_remote: self.get("trust_remote", boolean)?,
+            initial_password_file: self.get("initial_password_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
             tls: self.get("tls", boolean)?,
             tls_cert_file: self.get("tls_cert_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
             tls_key_file: self.get("tls_key_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
@@ -291,12 +360,23 @@ impl Layers {
                 .get("log_min_duration_statement", |s| if s == "-1" { Some(None) } else { duration(s).map(Some) })?,
             authentication_timeout: self
                 .get("authentication_timeout", |text| duration(text).filter(|d| !d.is_zero()))?,
+            websocket_timeout: self
+                .get("websocket_timeout", |text| duration(text).filter(|d| (1..=86_400).contains(&d.as_secs())))?,
             access_token_lifetime: self.get("access_token_lifetime", parse_lifetime)?,
             session_lifetime: self.get("session_lifetime", parse_lifetime)?,
             jwt_key_file: self.get("jwt_key_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
             log_level: self.get("log_level", log_level)?,
             log_format: self.get("log_format", log_format)?,
+            log_file: self.get("log_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
+            log_file_size: self.get("log_file_size", |s| size(s).filter(|n| *n >= 4096))?,
+            log_keep: self.get("log_keep", |s| number(s).filter(|n| *n <= 1000))?,
+            otlp_endpoint: self
+                .get("otlp_endpoint", |s| if s.is_empty() { Some(None) } else { parse_collector(s).map(Some) })?,
+            otlp_authorization: self.get("otlp_authorization", |s| Some(non_empty(s).map(Secret::new)))?,
+            trace_sampling: self.get("trace_sampling", parse_percentage)?,
             unsafe_no_sync: self.get("unsafe_no_sync", boolean)?,
+            ignore_stored_settings: self.get("ignore_stored_settings", boolean)?,
+            sources: Sources { file: None, layers: Arc::new(self.clone()) },
         })
     }
 
@@ -326,10 +406,15 @@ impl Layers {
 }
 
 impl Origin {
+    fn overrides_stored(&self) -> bool {
+        matches!(self, Origin::Environment | Origin::Flag)
+    }
+
     fn describe(&self, key: &str) -> String {
         match self {
             Origin::Default => "the default".to_owned(),
             Origin::File(path) => format!("in \"{}\"", path.display()),
+            Origin::Stored => "set by ALTER SYSTEM".to_owned(),
             Origin::Environment => format!("environment variable {PREFIX}{}", key.to_uppercase()),
             Origin::Flag => format!("flag --{}", key.replace('_', "-")),
         }
@@ -356,10 +441,12 @@ fn expected(key: &str) -> Option<&'static str> {
         "s3_region" => "It takes a name such as us-east-1.",
         "s3_timeout" => "It takes a time such as 30s.",
         "tls"
+        | "cluster_bootstrap"
         | "cluster_replicate_all"
         | "trust_remote"
         | "require_tls"
         | "unsafe_no_sync"
+        | "ignore_stored_settings"
         | "s3_path_style"
         | "s3_allow_http"
         | "metrics_public_tenants"
@@ -371,6 +458,7 @@ fn expected(key: &str) -> Option<&'static str> {
         "flush_bytes" | "hot_bytes_max" | "http_upload_max" => "It takes a size such as 64MiB.",
         "access_token_lifetime" | "session_lifetime" => "It takes a time of at least 1s, such as 15min or 720h.",
         "authentication_timeout" => "It takes a time such as 60s.",
+        "websocket_timeout" => "It takes a time from 1s to 24h.",
         "outbound_allow" | "trusted_proxies" | "network_policy_bypass" => {
             "It takes ranges such as 10.0.0.0/8, with commas between them."
         }
@@ -384,6 +472,10 @@ fn expected(key: &str) -> Option<&'static str> {
             "It takes error, warn, info, debug or trace, or levels by module, as in info,sightline_storage=debug."
         }
         "log_format" => "It takes human or json.",
+        "log_file_size" => "It takes a size such as 100MiB, at least 4KiB.",
+        "log_keep" => "It takes a number of files from 0 to 1000.",
+        "otlp_endpoint" => "It takes a URL without credentials or a query, such as http://collector:4318, or nothing.",
+        "trace_sampling" => "It takes a percentage from 0% to 100%, such as 0.5%.",
         _ => return None,
     })
 }
@@ -400,135 +492,6 @@ fn value_text(value: &toml::Value) -> Option<String> {
         toml::Value::Boolean(b) => Some(b.to_string()),
         toml::Value::Float(_) | toml::Value::Datetime(_) | toml::Value::Array(_) | toml::Value::Table(_) => None,
     }
-}
-
-fn non_empty(s: &str) -> Option<&str> {
-    Some(s).filter(|s| !s.is_empty())
-}
-
-/// `host:port`; a name is looked up.
-fn address(s: &str) -> Option<SocketAddr> {
-    s.to_socket_addrs().ok()?.next()
-}
-
-/// `host:port` to dial. A name is looked up at each connection, because its node may not exist yet.
-fn peer_address(s: &str) -> Option<String> {
-    let is_name = |host: &str| !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
-    let (host, port) = s.rsplit_once(':')?;
-    let usable = s.parse::<SocketAddr>().map_or_else(|_| is_name(host), |address| !address.ip().is_unspecified());
-    (usable && port.parse::<u16>().ok()? != 0).then(|| s.to_owned())
-}
-
-/// Addresses and ranges with commas between them.
-fn parse_ranges(s: &str) -> Option<Vec<IpNet>> {
-    let range = |text: &str| text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(IpNet::from));
-    s.split(',').map(str::trim).filter(|text| !text.is_empty()).map(range).collect()
-}
-
-fn parse_origins(s: &str) -> Option<Vec<url::Origin>> {
-    let is_origin = |url: &url::Url| matches!(url.scheme(), "http" | "https") && url.path() == "/";
-    let origin = |text: &str| Some(url::Url::parse(text).ok().filter(is_origin)?.origin());
-    s.split(',').map(str::trim).filter(|text| !text.is_empty()).map(origin).collect()
-}
-
-fn boolean(s: &str) -> Option<bool> {
-    match s.to_lowercase().as_str() {
-        "true" | "on" | "yes" | "1" => Some(true),
-        "false" | "off" | "no" | "0" => Some(false),
-        _ => None,
-    }
-}
-
-fn number(s: &str) -> Option<usize> {
-    s.parse().ok()
-}
-
-/// Splits `64MiB` into 64 and `MiB`.
-fn with_unit(s: &str) -> Option<(u64, &str)> {
-    let digits = s.find(|c: char| !c.is_ascii_digit()).unwrap_or(s.len());
-    Some((s[..digits].parse().ok()?, s[digits..].trim()))
-}
-
-/// A size in bytes; kB, MB and GB are powers of 1024, as PostgreSQL reads them.
-fn size(s: &str) -> Option<u64> {
-    let (n, unit) = with_unit(s)?;
-    let shift = match unit.to_lowercase().as_str() {
-        "" | "b" => 0,
-        "kb" | "kib" => 10,
-        "mb" | "mib" => 20,
-        "gb" | "gib" => 30,
-        "tb" | "tib" => 40,
-        _ => return None,
-    };
-    n.checked_mul(1 << shift).filter(|n| *n > 0)
-}
-
-/// A time; a bare number is milliseconds, as in PostgreSQL.
-fn duration(s: &str) -> Option<Duration> {
-    let (n, unit) = with_unit(s)?;
-    let unit_ms = match unit {
-        "" | "ms" => 1,
-        "s" => 1_000,
-        "min" => 60_000,
-        "h" => 3_600_000,
-        _ => return None,
-    };
-    n.checked_mul(unit_ms).map(Duration::from_millis)
-}
-
-/// Tokens count in seconds.
-fn parse_lifetime(s: &str) -> Option<Duration> {
-    duration(s).filter(|lifetime| lifetime.as_secs() > 0)
-}
-
-/// `info`, or `info,module=debug`. A lone word that is no level would be taken for a module, and turn all else off.
-fn log_level(s: &str) -> Option<String> {
-    let is_level = |s: &str| {
-        let level = s.rsplit('=').next().unwrap_or(s);
-        ["error", "warn", "info", "debug", "trace", "off"].contains(&level.to_ascii_lowercase().as_str())
-    };
-    (!s.is_empty() && s.split(',').all(|directive| is_level(directive.trim()))).then(|| s.to_owned())
-}
-
-fn tls_version(s: &str) -> Option<TlsVersion> {
-    match s {
-        "1.2" => Some(TlsVersion::V12),
-        "1.3" => Some(TlsVersion::V13),
-        _ => None,
-    }
-}
-
-fn log_format(s: &str) -> Option<LogFormat> {
-    match s {
-        "human" => Some(LogFormat::Human),
-        "json" => Some(LogFormat::Json),
-        _ => None,
-    }
-}
-
-/// The share of this machine's memory that `auto` means, in bytes.
-fn auto_memory() -> u64 {
-    let read = |path: &str| std::fs::read_to_string(path).ok();
-    let machine = read("/proc/meminfo").and_then(|text| memory_total(&text));
-    // Ours and those around it; "max" is no limit. A container sees its own as the root.
-    let own = read("/proc/self/cgroup").and_then(|text| cgroup(&text).map(str::to_owned)).unwrap_or_default();
-    let groups = Path::new(&own).ancestors().map(|p| p.to_string_lossy().trim_matches('/').to_owned());
-    let groups = groups.chain([String::new()]);
-    let limit = |group: String| read(&format!("/sys/fs/cgroup/{group}/memory.max")).and_then(|t| t.trim().parse().ok());
-    let bytes = groups.filter_map(limit).chain(machine).min().unwrap_or(UNKNOWN_MEMORY);
-    (bytes / 100 * AUTO_MEMORY_PERCENT).max(MEMORY_MIN)
-}
-
-/// The process's group in the unified hierarchy, from `/proc/self/cgroup`.
-fn cgroup(text: &str) -> Option<&str> {
-    text.lines().find_map(|line| line.strip_prefix("0::"))
-}
-
-/// `MemTotal` of `/proc/meminfo`, in bytes.
-fn memory_total(meminfo: &str) -> Option<u64> {
-    let line = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    kib.checked_mul(1024)
 }
 
 #[cfg(test)]

@@ -10,14 +10,19 @@ pub mod config;
 pub mod logging;
 
 mod allocator;
+mod api;
 pub mod authenticate;
 pub mod cluster;
 pub mod http;
+mod initial_password;
 pub mod jobs;
+pub mod live;
 pub mod metrics;
 pub mod outbound;
 pub mod pg;
+mod push;
 mod secret_key;
+pub mod telemetry;
 mod test_overrides;
 pub mod tls;
 

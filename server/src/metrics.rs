@@ -2,6 +2,8 @@
 //! the statements of the listeners are counted here.
 
 pub(crate) mod cluster;
+mod host;
+pub(crate) mod requests;
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -11,6 +13,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sightline_sql::database::Database;
+use sightline_sql::live::LiveQueries;
 use sightline_sql::watch::samples::Sample;
 use sightline_storage::budget::Holder;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
@@ -22,11 +25,15 @@ use sightline_storage::records::RecordKind;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
+use self::requests::RequestDurations;
 use crate::http::health::Phase;
 
 /// What the listeners did, by tenant. A tenant that was dropped is no longer shown.
 #[derive(Debug, Default)]
-pub struct Statements(Mutex<BTreeMap<TenantId, Arc<TenantStatements>>>);
+pub struct Statements {
+    tenants: Mutex<BTreeMap<TenantId, Arc<TenantStatements>>>,
+    pub(crate) requests: RequestDurations,
+}
 
 /// What one tenant's clients did since the start.
 #[derive(Debug, Default)]
@@ -38,7 +45,7 @@ pub struct TenantStatements {
 impl Statements {
     /// The counters of a tenant, for a connection to keep.
     pub fn of(&self, tenant: TenantId) -> Arc<TenantStatements> {
-        Arc::clone(self.0.lock().entry(tenant).or_default())
+        Arc::clone(self.tenants.lock().entry(tenant).or_default())
     }
 }
 
@@ -107,6 +114,10 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
     page.family("sightline_ready", "gauge", "1 while clients are served.");
     page.sample("sightline_ready", &[], u8::from(is_ready));
     process(&mut page);
+    host::write_metrics(&mut page);
+    statements.requests.write_metrics(&mut page);
+    let help = "Log lines that could not be written to log_file.";
+    page.single("sightline_log_file_dropped_lines_total", "counter", help, crate::logging::count_dropped_lines());
     if let Some(database) = database {
         let meta = database.engine.meta();
         let names = meta.tenants.iter().map(|(name, tenant)| (tenant.id, name.as_str())).collect();
@@ -115,9 +126,16 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
         storage(&mut page, database, &names);
         memory(&mut page, database);
         load(&mut page, database);
+        write_latencies(&mut page, database);
+        write_trace_metrics(&mut page, database);
         write_usage(&mut page, database, &names);
         write_backup_metrics(&mut page, database);
         write_audit_metrics(&mut page, database);
+        write_live_metrics(&mut page, database, &names);
+        page.family("sightline_pushed_rows_total", "counter", "Pushed rows, by protocol and outcome.");
+        for (protocol, outcome, count) in sightline_push::count_pushed_rows(database) {
+            page.sample("sightline_pushed_rows_total", &[("protocol", protocol), ("outcome", outcome)], count);
+        }
         page.family("sightline_logins_total", "counter", "Credentials of connections and requests, by outcome.");
         for (outcome, count) in sightline_auth::metrics::count_logins(database) {
             page.sample("sightline_logins_total", &[("outcome", outcome)], count);
@@ -158,6 +176,52 @@ fn load(page: &mut Page, database: &Database) {
     }
     page.single("sightline_runs_queued", "gauge", "Runs of schedules, alerts and refreshes that wait.", runs);
     page.single("sightline_notifications_queued", "gauge", "Notifications that are not delivered yet.", notifications);
+    let tasks = sightline_endpoints::task::count_running(database);
+    page.single("sightline_tasks_running", "gauge", "HTTP requests that run in the background.", tasks);
+}
+
+fn write_latencies(page: &mut Page, database: &Database) {
+    let name = "sightline_statement_duration_seconds";
+    page.family(name, "histogram", "Time from the start of a client's statement to its last row or its error.");
+    for (kind, histogram) in database.latencies.list_statements() {
+        page.histogram(name, &[("kind", kind)], &histogram.list_buckets(), histogram.sum());
+    }
+    let (name, commits) = ("sightline_commit_duration_seconds", &database.latencies.commits);
+    page.family(name, "histogram", "Time to commit a transaction that writes, including its replication.");
+    page.histogram(name, &[], &commits.list_buckets(), commits.sum());
+}
+
+fn write_trace_metrics(page: &mut Page, database: &Database) {
+    if database.tracer.is_enabled() {
+        let (exported, dropped) = database.tracer.count_spans();
+        page.single("sightline_trace_spans_exported_total", "counter", "Spans that the collector accepted.", exported);
+        let help = "Spans that did not fit into the queue, or that the collector did not accept.";
+        page.single("sightline_trace_spans_dropped_total", "counter", help, dropped);
+    }
+}
+
+fn write_live_metrics(page: &mut Page, database: &Database, names: &Names<'_>) {
+    let live = database.extension::<LiveQueries>();
+    let totals = [
+        ("sightline_websocket_connections", "gauge", "Open WebSocket connections.", &live.sockets),
+        ("sightline_live_query_runs_total", "counter", "Runs of subscriptions.", &live.runs),
+        (
+            "sightline_live_query_updates_total",
+            "counter",
+            "Runs of subscriptions whose result was sent.",
+            &live.updates,
+        ),
+    ];
+    for (name, kind, help, value) in totals {
+        page.single(name, kind, help, value.load(Ordering::Relaxed));
+    }
+    let counts = live.list().into_iter().fold(BTreeMap::<_, u64>::new(), |mut counts, query| {
+        *counts.entry(query.session.tenant).or_default() += 1;
+        counts
+    });
+    page.family("sightline_live_queries", "gauge", "Open subscriptions of WebSocket clients.");
+    let samples = names.iter().map(|(tenant, name)| (*name, counts.get(tenant).copied().unwrap_or(0)));
+    page.tenant_samples("sightline_live_queries", samples);
 }
 
 fn write_audit_metrics(page: &mut Page, database: &Database) {
@@ -239,7 +303,7 @@ fn resident_bytes(status: &str) -> Option<u64> {
 
 fn sessions(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
     page.family("sightline_connections_max", "gauge", "The most client connections, of all tenants together.");
-    page.sample("sightline_connections_max", &[], database.options.max_connections);
+    page.sample("sightline_connections_max", &[], database.configuration.limits.max_connections());
     let mut by_tenant: BTreeMap<String, (u64, u64)> = names.values().map(|name| (name.to_string(), (0, 0))).collect();
     for session in database.activity() {
         let (connected, active) = by_tenant.entry(session.info.tenant_name).or_default();
@@ -263,7 +327,7 @@ type Gauge = (&'static str, &'static str, fn(&TenantMetrics) -> u64);
 
 fn statements_run(page: &mut Page, statements: &Statements, names: &Names<'_>) {
     let counted = {
-        let mut counted = statements.0.lock();
+        let mut counted = statements.tenants.lock();
         // What a dropped tenant counted is forgotten; connections that still have it keep their own.
         counted.retain(|id, _| names.contains_key(id));
         counted.clone()
@@ -403,7 +467,7 @@ struct Page {
 }
 
 impl Page {
-    /// Opens a family of samples; `kind` is `counter` or `gauge`.
+    /// Opens a family of samples; `kind` is its Prometheus type.
     fn family(&mut self, name: &str, kind: &str, help: &str) {
         self.line(format_args!("# HELP {name} {help}"));
         self.line(format_args!("# TYPE {name} {kind}"));
@@ -423,17 +487,34 @@ impl Page {
         }
     }
 
+    /// One series of a histogram. Its buckets stay out of `sys.metrics`, whose rows they would multiply.
+    fn histogram(&mut self, name: &str, labels: &[(&str, &str)], buckets: &[(f64, u64)], sum: Duration) {
+        let bucket = format!("{name}_bucket");
+        for (bound, count) in buckets {
+            let bound = if bound.is_finite() { bound.to_string() } else { "+Inf".to_owned() };
+            self.write_sample(&bucket, &[labels, &[("le", &bound)]].concat(), count);
+        }
+        self.sample(&format!("{name}_sum"), labels, sum.as_secs_f64());
+        self.sample(&format!("{name}_count"), labels, buckets.last().map_or(0, |(_, count)| *count));
+    }
+
     fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
-        let node = self.node.as_deref().map(|node| ("node", node));
-        let labels = labels.iter().copied().chain(node).collect::<Vec<_>>();
         self.samples.push(Sample {
             name: name.to_string(),
-            labels: labels.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
+            labels: self.add_node(labels).map(|(key, value)| (key.to_string(), value.to_string())).collect(),
             value: value.to_string().parse().unwrap_or(f64::NAN),
         });
-        let labels: Vec<_> = labels.iter().map(|(key, value)| format!("{key}=\"{}\"", escape(value))).collect();
+        self.write_sample(name, labels, value);
+    }
+
+    fn write_sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display) {
+        let labels: Vec<_> = self.add_node(labels).map(|(key, value)| format!("{key}=\"{}\"", escape(value))).collect();
         let labels = if labels.is_empty() { String::new() } else { format!("{{{}}}", labels.join(",")) };
         self.line(format_args!("{name}{labels} {value}"));
+    }
+
+    fn add_node<'a>(&'a self, labels: &'a [(&'a str, &'a str)]) -> impl Iterator<Item = (&'a str, &'a str)> {
+        labels.iter().copied().chain(self.node.as_deref().map(|node| ("node", node)))
     }
 
     fn line(&mut self, line: std::fmt::Arguments<'_>) {

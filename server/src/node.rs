@@ -3,6 +3,7 @@
 //! 1. both ports are bound, so that a start that cannot succeed fails before a long replay;
 //! 2. HTTP answers: `/health` 200, `/ready` 503;
 //! 3. a new node of a cluster joins; storage opens: the lock on the directory, the log's replay, the background flush;
+//!    the stored settings are read, and storage opens again if they change its sizes;
 //! 4. the database: memory, caches, functions, sessions; in a cluster, replication;
 //! 5. what runs by itself begins, and what a crash has left of it;
 //! 6. PostgreSQL clients are let in, `/ready` turns 200, and one line on standard output says so.
@@ -15,6 +16,8 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::extract::{ConnectInfo, Request, State};
+use axum::middleware::Next;
 use sightline_replication::Cluster;
 use sightline_sql::database::{Database, DatabaseOptions, QueueOptions};
 use sightline_sql::files::S3Files;
@@ -23,6 +26,7 @@ use sightline_storage::engine::{Engine, Options};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::signal::unix::{SignalKind, signal};
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
@@ -30,6 +34,7 @@ use tracing::{info, warn};
 use crate::authenticate::{self, Door};
 use crate::cluster::relay::Relay;
 use crate::cluster::startup::Membership;
+use crate::config::running::{Consumers, RunningConfig, update_log_level};
 use crate::config::{self, Config};
 use crate::http;
 use crate::http::caller::Open;
@@ -39,11 +44,12 @@ use crate::http::listener::{HttpListener, Remote};
 use crate::http::router::{Shared, router};
 use crate::http::upload::Uploads;
 use crate::jobs;
+use crate::live;
 use crate::logging;
 use crate::metrics;
 use crate::outbound::Outbound;
-use crate::pg::listen::{PgOptions, serve_with};
-use crate::{secret_key, test_overrides, tls};
+use crate::pg::listen::{LoginOptions, PgOptions, serve_with};
+use crate::{secret_key, telemetry, test_overrides, tls};
 
 /// The version this binary says it is.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -73,18 +79,21 @@ pub struct Node {
     archiver: Service,
     revoker: Service,
     auditor: Service,
+    exporter: Service,
+    configurator: Service,
     pg: Service,
     http: Service,
 }
 
-/// Runs a node until SIGTERM or SIGINT: what `sightline serve` does.
+/// Runs a node until SIGTERM or SIGINT: what `sightline serve` does. SIGHUP reloads its configuration.
 ///
 /// # Errors
 /// Those of [`start`], and of a stop that could not close its files.
 pub async fn run(config: Config) -> Result<()> {
-    logging::start(&config.log_level, config.log_format)?;
+    let _log = logging::start_with(&config)?;
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut hangup = signal(SignalKind::hangup())?;
     let node = tokio::select! {
         node = Box::pin(start(config)) => node?,
         _ = terminate.recv() => return Ok(()),
@@ -93,6 +102,9 @@ pub async fn run(config: Config) -> Result<()> {
     let announce = async {
         let _ready = tokio::time::timeout(CLUSTER_READY_TIMEOUT, node.wait_for_cluster()).await;
         say_ready(&node)?;
+        while hangup.recv().await.is_some() {
+            Box::pin(sightline_config::reload_on_signal(&node.database)).await;
+        }
         std::future::pending::<Result<()>>().await
     };
     tokio::select! {
@@ -116,8 +128,6 @@ pub async fn start(config: Config) -> Result<Node> {
     warn_of(&config);
     let zones = sightline_types::zone::load_rules(config.timezone_dir.as_deref())?;
     info!(version = zones, "time zone rules");
-    // In a cluster, each session may have a relayed connection beside it, which takes two files.
-    let connections = allow_files(config.max_connections, if config.peer_listen.is_some() { 3 } else { 1 });
     let network = NetworkOptions::load(config.geoip_file.as_deref(), &config.network_policy_bypass)?;
     let signer = authenticate::load_signer(config.jwt_key_file.as_deref())?;
     let pg_socket = bind(config.pg_listen, "pg_listen")?;
@@ -128,13 +138,15 @@ pub async fn start(config: Config) -> Result<Node> {
     let http_address = http_listener.local_addr()?;
     // A missing certificate is created later, when this process has the data directory.
     let early_tls = if tls::has_certificate(&config) { tls::build_http_acceptor(&config)? } else { None };
-    let (http_tls, pending_tls) = tokio::sync::watch::channel(early_tls);
+    let (http_tls, pending_tls) = watch::channel(early_tls);
     let http_listener =
         HttpListener::new(http_listener, config.tls.then_some(pending_tls), config.authentication_timeout);
-    let http = Service::start(|stop| serve_http(http_listener, Edge::new(&config), Arc::clone(&shared), stop));
+    let edge = watch::Sender::new(Arc::new(Edge::new(&config)));
+    let http = Service::start(|stop| serve_http(http_listener, edge.subscribe(), Arc::clone(&shared), stop));
 
-    let opened = Box::pin(open(&config, connections)).await;
-    let Opened { engine, database, key, membership } = match opened {
+    let opened = Box::pin(open(&config)).await;
+    let own_config = config;
+    let Opened { engine, database, key, membership, config } = match opened {
         Ok(opened) => opened,
         Err(e) => {
             http.stop("http").await;
@@ -150,7 +162,7 @@ pub async fn start(config: Config) -> Result<Node> {
         http_tls.send_replace(tls::build_http_acceptor(&config)?);
         let pg_listener = listen(pg_socket, "pg_listen")?;
         let uploads = Uploads::new(&config.data_dir, config.http_upload_max)?;
-        let cluster = membership.map(|membership| membership.start(&database)).transpose()?;
+        let cluster = membership.map(|membership| membership.start(&database, &config)).transpose()?;
         Ok((tls, pg_listener, uploads, cluster))
     });
     let (tls, pg_listener, uploads, cluster) = match prepared {
@@ -166,17 +178,26 @@ pub async fn start(config: Config) -> Result<Node> {
     let lifetimes = Lifetimes { access: config.access_token_lifetime, session: config.session_lifetime };
     // One count of wrong passwords for all listeners.
     let door = Door::with_key(config.trust_remote, &key).with_tokens(signer, lifetimes);
+    let (require_tls, timeout) = (config.require_tls, config.authentication_timeout);
+    let (logins, login_options) = watch::channel(LoginOptions { tls: tls.clone(), require_tls, timeout });
+    let consumers = Consumers { shared: Arc::downgrade(&shared), edge, http_tls, logins };
+    shared.live.configure(&config);
+    let running = RunningConfig::new(own_config, config.clone(), consumers);
+    sightline_config::attach_node(&database, Arc::<RunningConfig>::clone(&running));
     let options = PgOptions {
         door,
         tls,
-        statement_timeout: config.statement_timeout,
-        log_min_duration_statement: config.log_min_duration_statement,
+        // Sessions take these two from the running configuration.
+        statement_timeout: None,
+        log_min_duration_statement: None,
         authentication_timeout: config.authentication_timeout,
         statements: Arc::clone(&shared.statements),
     };
+    let exporter = Service::start(|stop| telemetry::export::start(&config, &database, outbound.clone(), stop));
     let relay = cluster.as_ref().map(|(_, relay)| Arc::clone(relay));
     if let Some(relay) = &relay {
         http::relay::start(&shared, relay);
+        live::relay::start(&shared, relay);
     }
     shared.open.get_or_init(|| Open { door: options.door.clone(), defaults: options.defaults(), uploads });
     let statements = Arc::clone(&shared.statements);
@@ -184,20 +205,25 @@ pub async fn start(config: Config) -> Result<Node> {
         // The first makes its table, which would fail a client's transaction that defines something just then.
         metrics::sample(&database, &statements).await;
     }
-    let sampler =
-        Service::start(|stop| metrics::sample_every(config.metrics_interval, Arc::clone(&database), statements, stop));
-    let (recorded, usage_interval) = (Arc::clone(&database), config.usage_interval);
-    let recorder = Service::start(|stop| async move {
-        Box::pin(sightline_quotas::record_usage(&recorded, usage_interval, stop)).await;
+    let configured = Arc::clone(&database);
+    let configurator = Service::start(|stop| async move {
+        stop.run_until_cancelled(sightline_config::follow_changes(&configured)).await;
         Ok(())
     });
+    let sampled = Arc::clone(&database);
+    let sample =
+        move |interval, stop| metrics::sample_every(interval, Arc::clone(&sampled), Arc::clone(&statements), stop);
+    let sampler = Service::start(|stop| Arc::clone(&running).run_at_interval(|c| c.metrics_interval, stop, sample));
+    let recorded = Arc::clone(&database);
+    let record = move |interval, stop| record_usage(Arc::clone(&recorded), interval, stop);
+    let recorder = Service::start(|stop| running.run_at_interval(|c| c.usage_interval, stop, record));
     let outbox = Service::start(|stop| jobs::outbox::serve(Arc::clone(&database), outbound.clone(), stop));
     let jobs = Service::start(|stop| jobs::serve(Arc::clone(&database), outbound, stop));
     let archiver = Service::start(|stop| sightline_backup::run_archives(Arc::clone(&database), stop));
     let auditor = Service::start(|stop| sightline_audit::run_writer(Arc::clone(&database), stop));
     let revoker = Service::start(|stop| authenticate::revocation::watch(Arc::clone(&database), stop));
     let served = Arc::clone(&database);
-    let pg = Service::start(|stop| serve_with(pg_listener, served, stop, options, relay, config.require_tls));
+    let pg = Service::start(|stop| serve_with(pg_listener, served, stop, options, relay, login_options));
     shared.readiness.set(Phase::Serving);
     info!(%pg_address, %http_address, data_dir = %config.data_dir.display(), version = VERSION, "ready");
     Ok(Node {
@@ -214,6 +240,8 @@ pub async fn start(config: Config) -> Result<Node> {
         archiver,
         revoker,
         auditor,
+        exporter,
+        configurator,
         pg,
         http,
     })
@@ -240,6 +268,8 @@ impl Node {
             archiver,
             revoker,
             auditor,
+            exporter,
+            configurator,
             pg,
             http,
         } = self;
@@ -247,14 +277,16 @@ impl Node {
         if let Some((cluster, _)) = &cluster {
             Box::pin(cluster.hand_over_all()).await;
         }
-        pg.stop("pg").await;
+        tokio::join!(pg.stop("pg"), live::stop(&shared), crate::api::stop(&database));
         jobs.stop("jobs").await;
         outbox.stop("outbox").await;
         sampler.stop("sampler").await;
         recorder.stop("recorder").await;
         archiver.stop("archiver").await;
         revoker.stop("revoker").await;
+        configurator.stop("configurator").await;
         auditor.stop("auditor").await;
+        exporter.stop("exporter").await;
         match cluster {
             Some((cluster, relay)) => {
                 relay.stop();
@@ -312,7 +344,9 @@ const FILES_BESIDE: u64 = 600;
 
 /// Raises the limit of open files as far as the system allows, and answers how many connections fit below it: without a
 /// file descriptor left the log could not be written either.
-fn allow_files(connections: usize, files_each: u64) -> usize {
+pub(crate) fn allow_connections(config: &Config) -> usize {
+    // In a cluster, each session may have a relayed connection beside it, which takes two files.
+    let (connections, files_each) = (config.max_connections, if config.peer_listen.is_some() { 3 } else { 1 });
     let raised = rlimit::increase_nofile_limit(u64::MAX).or_else(|_| rlimit::Resource::NOFILE.get_soft());
     let Ok(files) = raised else { return connections };
     let room = usize::try_from(files.saturating_sub(FILES_BESIDE) / files_each).unwrap_or(usize::MAX).max(1);
@@ -373,9 +407,11 @@ struct Opened {
     database: Arc<Database>,
     key: [u8; 32],
     membership: Option<Membership>,
+    /// With the stored settings.
+    config: Config,
 }
 
-async fn open(config: &Config, max_connections: usize) -> Result<Opened> {
+async fn open(config: &Config) -> Result<Opened> {
     if let Some(folder) = &config.chart_font_dir {
         let unread = |e| {
             Error::new(SqlState::new("F0000"), format!("could not read chart_font_dir \"{}\": {e}", folder.display()))
@@ -383,9 +419,20 @@ async fn open(config: &Config, max_connections: usize) -> Result<Opened> {
         sightline_sql::chart::add_fonts(folder).map_err(unread)?;
     }
     check_file_root(config)?;
+    // Raises the limit of open files before storage needs them.
+    let own_connections = allow_connections(config);
     let membership = Membership::prepare(config).await?;
     let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
     let key = membership.as_ref().map_or_else(|| secret_key::read(config), |membership| Ok(membership.key))?;
+    let own = config;
+    let config = &own.add_stored(&sightline_config::read_values(&engine.meta(), &SecretKey::new(&key)));
+    update_log_level(own, config);
+    let engine = Box::pin(resize_engine(engine, own, config)).await?;
+    let max_connections =
+        if config.max_connections == own.max_connections { own_connections } else { allow_connections(config) };
+    if membership.is_none() {
+        Box::pin(crate::initial_password::apply(config, &engine)).await?;
+    }
     crate::allocator::start_purging(Arc::downgrade(&engine), config.memory_limit)?;
     let options = DatabaseOptions {
         threads: config.threads,
@@ -401,11 +448,43 @@ async fn open(config: &Config, max_connections: usize) -> Result<Opened> {
     if membership.is_none() {
         database.drop_leftovers().await;
     }
-    Ok(Opened { engine, database, key, membership })
+    Ok(Opened { engine, database, key, membership, config: config.clone() })
 }
 
-async fn serve_http(listener: HttpListener, edge: Edge, shared: Arc<Shared>, stop: CancellationToken) -> Result<()> {
-    let endpoints = router(shared).layer(axum::middleware::from_fn_with_state(Arc::new(edge), http::edge::guard));
+/// Opens storage again if stored settings change its sizes: it had to be open for them to be read.
+async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config) -> Result<Arc<Engine>> {
+    let list_sizes = |c: &Config| {
+        (c.memory_limit, c.flush_bytes, c.hot_bytes_max, c.column_cache_size, c.part_cache_size, c.part_grace_period)
+    };
+    if list_sizes(own) == list_sizes(config) {
+        return Ok(engine);
+    }
+    info!("opening storage again, with the stored settings");
+    engine.close().await?;
+    drop(engine);
+    let opened = Engine::open(engine_options(config), test_overrides::clock()).await;
+    opened
+        .map_err(|e| e.hint("To start without the values of ALTER SYSTEM, set SIGHTLINE_IGNORE_STORED_SETTINGS=true."))
+}
+
+async fn record_usage(database: Arc<Database>, interval: Option<Duration>, stop: CancellationToken) -> Result<()> {
+    Box::pin(sightline_quotas::record_usage(&database, interval, stop)).await;
+    Ok(())
+}
+
+async fn serve_http(
+    listener: HttpListener,
+    edge: watch::Receiver<Arc<Edge>>,
+    shared: Arc<Shared>,
+    stop: CancellationToken,
+) -> Result<()> {
+    let guard = move |remote: ConnectInfo<Remote>, request: Request, next: Next| {
+        let edge = Arc::clone(&edge.borrow());
+        http::edge::guard(State(edge), remote, request, next)
+    };
+    let observer = axum::middleware::from_fn_with_state(Arc::clone(&shared), telemetry::request::observe);
+    let endpoints = router(shared).layer(axum::middleware::from_fn(guard));
+    let endpoints = endpoints.layer(observer);
     axum::serve(listener, endpoints.into_make_service_with_connect_info::<Remote>())
         .with_graceful_shutdown(stop.cancelled_owned())
         .await?;

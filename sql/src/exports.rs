@@ -1,7 +1,7 @@
 //! The public paths of this crate. They are stable, whichever crate below holds the item.
 
 pub use sightline_context::meter;
-pub use sightline_context::{authorize, login, notify, settings};
+pub use sightline_context::{authorize, latency, login, notify, settings};
 pub use sightline_functions::input;
 pub use sightline_syntax::parser;
 pub use sightline_types::{encoding, password};
@@ -29,6 +29,7 @@ pub mod chart {
     pub use sightline_chart::font::add_folder as add_fonts;
     pub use sightline_chart::spec::words::Format;
     pub use sightline_chart::write::html::policy;
+    pub use sightline_context::chart_call::drawn as wrap_query;
     pub use sightline_session::chart::{Picture, Request};
     pub use sightline_watch::attachment::Attachment;
 
@@ -86,10 +87,16 @@ pub mod exec {
 
 pub mod files {
     pub use sightline_context::s3_files::S3Files;
+    pub use sightline_files::{ExportFormat, export};
 }
 
 pub mod fragments {
     pub use sightline_fragments::{Channel, FRAME_BYTES_MAX, FragmentCounts, Fragments, Transport};
+}
+
+pub mod live {
+    pub use sightline_context::live::{Inputs, LiveQueries, LiveQueryEntry};
+    pub use sightline_session::session::live::{LiveRun, RetainedMemory};
 }
 
 pub mod plan {
@@ -203,4 +210,11 @@ pub mod watch {
 
 pub mod work {
     pub use sightline_watch::work::{Lease, Work, Worked, record_end, tenant_name};
+}
+
+pub mod trace {
+    pub use sightline_context::trace::{
+        Attribute, Origin, SAMPLE_ALL, Span, SpanRecord, TraceContext, TraceId, Tracer,
+    };
+    pub use sightline_syntax::fingerprint::TraceComment;
 }

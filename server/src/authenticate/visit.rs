@@ -68,6 +68,23 @@ impl Challenge {
         let knows = knows.await.map_err(|e| Error::internal(format!("a check of a password ended early: {e}")))?;
         Ok(knows && !self.hopeless)
     }
+
+    /// As [`check_password`](Challenge::check_password), and fast for a password that was right a moment ago.
+    pub(crate) async fn check_repeated_password(&self, door: &Door, password: String) -> Result<bool> {
+        // Where the right password does not suffice, the time of the refusal must not reveal that it was right.
+        let Some(verifier) = self.verifier.as_ref().filter(|_| self.accepts_password()) else {
+            return self.check_password(password).await;
+        };
+        let digest = door.accepted.hash(verifier, &password);
+        if door.accepted.contains(&digest) {
+            return Ok(true);
+        }
+        let is_right = self.check_password(password).await?;
+        if is_right {
+            door.accepted.insert(digest);
+        }
+        Ok(is_right)
+    }
 }
 
 /// 28000 for every token that is not accepted, whatever its kind and the reason.
@@ -232,7 +249,7 @@ impl Visit<'_> {
     }
 
     pub(crate) fn issuer(&self) -> SessionIssuer<'_> {
-        SessionIssuer { database: self.database, signer: &self.door.signer, lifetimes: self.door.lifetimes }
+        SessionIssuer { database: self.database, signer: &self.door.signer, lifetimes: *self.door.lifetimes.lock() }
     }
 
     /// Opens a login session for a user whom an identity provider has authenticated.
@@ -329,12 +346,19 @@ impl Visit<'_> {
 
     /// As [`open_session`](Visit::open_session), for a client that will send statements of its own.
     pub(crate) async fn open_sql_session(&self, startup: Startup, verified: Verified) -> Result<Session> {
+        self.check_sql(&verified)?;
+        self.open_session(startup, verified).await
+    }
+
+    /// # Errors
+    /// 42501 unless the credential may send statements of its own.
+    pub(crate) fn check_sql(&self, verified: &Verified) -> Result<()> {
         if verified.login.scope == Scope::Endpoints {
             let refusal = Scope::Endpoints.refuse("running SQL");
             self.report(&verified.user, &verified.login, Some(&refusal));
             return Err(refusal);
         }
-        self.open_session(startup, verified).await
+        Ok(())
     }
 
     /// Opens the session of a verified client, whatever user `startup` names.

@@ -1,21 +1,26 @@
-//! All endpoints on one page.
+//! The router, which is made from the list of routes, and the state that they share.
 
+use sightline_storage::error::SqlState;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{ConnectInfo, Request, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
+use sightline_sql::authorize::members::roles_of;
 use sightline_sql::database::Database;
-use sightline_storage::ids::META_GROUP;
+use sightline_storage::catalog::{RoleDef, TenantCatalog};
+use sightline_storage::ids::{META_GROUP, READ_ALL_STATS};
 
 use super::caller::{Caller, Open};
 use super::health::{self, Phase, Readiness};
-use super::{chart, cookie, oidc, relay, upload};
+use crate::api;
+use crate::api::envelope::Failure;
+use crate::api::route::Route;
 use crate::cluster::relay::Relay;
+use crate::live::Live;
 use crate::metrics::{self, Statements};
 
 /// How long a login to `/metrics` waits for the cluster. Without a majority the page still shows the node's totals.
@@ -33,10 +38,11 @@ pub struct Shared {
     pub relay: OnceLock<Arc<Relay>>,
     /// The setting `metrics_public_tenants`.
     pub public_tenant_metrics: bool,
+    pub live: Live,
 }
 
 impl Shared {
-    fn ready(&self) -> (StatusCode, String) {
+    pub(super) fn ready(&self) -> (StatusCode, String) {
         let engine = self.database.get().map(|database| &database.engine);
         let writable = engine.is_none_or(|engine| engine.is_writable());
         let away = engine.and_then(|engine| engine.traffic()?.away);
@@ -50,26 +56,18 @@ impl Shared {
 
 /// The endpoints.
 pub fn router(shared: Arc<Shared>) -> Router {
-    let at_home = axum::middleware::from_fn_with_state(Arc::clone(&shared), relay::route);
-    Router::new()
-        .route("/health", get(async || health::health()))
-        .route("/ready", get(async |State(shared): State<Arc<Shared>>| shared.ready()))
-        .route("/metrics", get(serve_metrics))
-        .route("/api/v1/tables/{tenant}/{table}", axum::routing::put(upload::put).route_layer(at_home.clone()))
-        .route("/charts/{tenant}/{file}", get(chart::get).route_layer(at_home.clone()))
-        .route("/dashboards/{tenant}/{file}", get(chart::get).route_layer(at_home.clone()))
-        .route("/api/v1/auth/oidc/{tenant}/{provider}", get(oidc::start).route_layer(at_home.clone()))
-        .route("/api/v1/auth/oidc/{tenant}/{provider}/callback", get(oidc::finish).route_layer(at_home))
-        .route("/api/v1/auth/csrf", get(cookie::get_csrf_token))
-        .merge(super::auth::routes(&shared))
-        .fallback(async || not_found())
-        .method_not_allowed_fallback(async || {
-            error(StatusCode::METHOD_NOT_ALLOWED, "the endpoint does not take this method")
+    let add = |router: Router<Arc<Shared>>, route: Route| router.route(route.path, route.into_service(&shared));
+    api::list_routes()
+        .into_iter()
+        .fold(Router::new(), add)
+        .fallback(async |uri: Uri| not_found(&uri))
+        .method_not_allowed_fallback(async |uri: Uri| {
+            error(&uri, StatusCode::METHOD_NOT_ALLOWED, "the endpoint does not take this method")
         })
         .with_state(shared)
 }
 
-async fn serve_metrics(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+pub(super) async fn serve_metrics(State(shared): State<Arc<Shared>>, request: Request) -> Response {
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
     let headers = request.headers().clone();
     let by_tenant = shared.public_tenant_metrics || may_see_tenants(&shared, peer, &headers).await;
@@ -78,7 +76,7 @@ async fn serve_metrics(State(shared): State<Arc<Shared>>, request: Request) -> R
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], text).into_response()
 }
 
-/// True while no superuser has a password, and afterwards for a superuser's login.
+/// True while no superuser has a password, and afterwards for a superuser or a server-wide member of `pg_read_all_stats`.
 async fn may_see_tenants(shared: &Shared, peer: Option<SocketAddr>, headers: &HeaderMap) -> bool {
     let Some(database) = shared.database.get() else { return false };
     if database.engine.meta().roles.values().all(|role| !role.superuser || role.verifier.is_none()) {
@@ -92,24 +90,30 @@ async fn may_see_tenants(shared: &Shared, peer: Option<SocketAddr>, headers: &He
         return false;
     }
     let meta = database.engine.meta();
-    let superusers = || meta.roles.values().filter(|role| role.superuser);
+    let may_monitor = |role: &RoleDef| {
+        role.superuser || roles_of(&meta, &TenantCatalog::default(), role, true).contains(&READ_ALL_STATS)
+    };
     // No tenant has this name, so only server-wide roles are found.
     let Some(Ok(caller)) = peer.map(|peer| Caller::new(shared, peer, "\0", headers)) else { return false };
-    caller
-        .authenticate()
-        .await
-        .is_ok_and(|verified| superusers().any(|role| verified.role == Some(role.id) && role.login))
+    let Ok(verified) = caller.authenticate().await else { return false };
+    meta.roles.values().any(|role| verified.role == Some(role.id) && role.login && may_monitor(role))
 }
 
-fn not_found() -> Response {
-    error(
-        StatusCode::NOT_FOUND,
-        "no such endpoint; there are /health, /ready, /metrics, /charts/{tenant}/{name}.png, /dashboards/{tenant}/{name} and /api/v1/tables/{tenant}/{table}",
-    )
+fn not_found(uri: &Uri) -> Response {
+    let message = match api::has_envelope(uri.path()) {
+        true => "no such route; /api/v1/docs lists them",
+        false => {
+            "no such endpoint; there are /health, /ready, /metrics, /charts/{tenant}/{name}.png, /dashboards/{tenant}/{name} and /api/v1/tables/{tenant}/{table}"
+        }
+    };
+    error(uri, StatusCode::NOT_FOUND, message)
 }
 
 /// An error as JSON; `message` is ours and needs no escaping.
-fn error(status: StatusCode, message: &'static str) -> Response {
+fn error(uri: &Uri, status: StatusCode, message: &'static str) -> Response {
+    if api::has_envelope(uri.path()) {
+        return Failure::new(status, SqlState::PROTOCOL_VIOLATION, message).into_response();
+    }
     let body = format!("{{\"error\":{{\"status\":{},\"message\":\"{message}\"}}}}\n", status.as_u16());
     (status, [(header::CONTENT_TYPE, "application/json")], body).into_response()
 }

@@ -36,6 +36,8 @@ use crate::catalog::row_cache::CatalogRowCache;
 use crate::catalog::vacuum_stats::VacuumStats;
 use crate::conflict_queue::ConflictQueue;
 use crate::identity::{Identity, Startup};
+use crate::latency::Latencies;
+use crate::live::InputRecorder;
 use crate::login::{Login, Scope};
 use crate::memory::{Memory, StatementMemory};
 use crate::meter::Meter;
@@ -46,7 +48,10 @@ use crate::s3_files::S3Files;
 use crate::secret_key::SecretKey;
 use crate::sequence::Sequences;
 use crate::session_handle::{CursorInfo, PreparedStatementInfo};
+use crate::slow_queries::SlowQueries;
+use crate::settings::system::Configuration;
 use crate::statement_stats::{Measured, StatementStats};
+use crate::trace::{Origin, SessionTrace, Tracer};
 
 /// Connections kept for superusers, so that they can look into a full server.
 const RESERVED_CONNECTIONS: usize = 3;
@@ -86,6 +91,8 @@ pub struct QueueOptions {
 pub struct Database {
     pub engine: Arc<Engine>,
     pub options: DatabaseOptions,
+    /// The settings and limits that can change while the node runs.
+    pub configuration: Configuration,
     /// The state of the layers and features above, one value for each [`NodeState`].
     extensions: Vec<(TypeId, Arc<dyn Any + Send + Sync>)>,
     /// What every scan of a table starts from.
@@ -116,6 +123,9 @@ pub struct Database {
     pub tended: VacuumStats,
     /// What statements have cost.
     pub tally: StatementStats,
+    pub latencies: Latencies,
+    pub slow_queries: SlowQueries,
+    pub tracer: Arc<Tracer>,
     /// The events that wait for the audit log.
     pub audit: AuditQueue,
 }
@@ -161,6 +171,9 @@ pub struct Registered {
     /// What functions have to say beside their answers.
     pub notices: Mutex<Vec<Notice>>,
     pub voice: NotifyState,
+    pub trace: Mutex<SessionTrace>,
+    /// What the running live query has read.
+    pub inputs: InputRecorder,
     /// Charges what it uses to the role that logged in.
     pub meter: Arc<Meter>,
     /// Cancelled when the session is terminated or its tenure closes.
@@ -280,6 +293,7 @@ impl Database {
         let started_us = engine.clock().now_us();
         let mut database = Database {
             engine,
+            configuration: Configuration::new(&options),
             options,
             extensions: Vec::new(),
             tables,
@@ -298,6 +312,9 @@ impl Database {
             notifier: Notifier::default(),
             tended: VacuumStats::default(),
             tally: StatementStats::default(),
+            latencies: Latencies::default(),
+            slow_queries: SlowQueries::default(),
+            tracer: Arc::default(),
             audit: AuditQueue::default(),
         };
         let create = |state: &NodeState| Ok((state.type_id, (state.create)(&database)?));
@@ -397,12 +414,13 @@ impl Database {
         tenure: Tenure,
     ) -> Result<Arc<Registered>> {
         let mut sessions = self.sessions.lock();
-        let free = self.options.max_connections.saturating_sub(sessions.len());
+        let max_connections = self.configuration.limits.max_connections();
+        let free = max_connections.saturating_sub(sessions.len());
         let too_many = |text: String| Err(Error::new(SqlState::TOO_MANY_CONNECTIONS, text));
         if free == 0 {
             return too_many("sorry, too many clients already".to_string());
         }
-        if !role.superuser && free <= RESERVED_CONNECTIONS.min(self.options.max_connections / 2) {
+        if !role.superuser && free <= RESERVED_CONNECTIONS.min(max_connections / 2) {
             return too_many(
                 "remaining connection slots are reserved for non-replication superuser connections".to_string(),
             );
@@ -479,6 +497,8 @@ impl Database {
             progress: Mutex::default(),
             notices: Mutex::default(),
             voice: NotifyState::default(),
+            trace: Mutex::new(SessionTrace { origin: Origin::current(), executing: None }),
+            inputs: InputRecorder::default(),
             meter: Arc::default(),
             end,
             tenure,

@@ -157,6 +157,8 @@ pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> R
         progress: Mutex::default(),
         notices: Mutex::default(),
         voice: NotifyState::default(),
+        inputs: Default::default(),
+        trace: Default::default(),
         meter: Arc::default(),
         end: CancellationToken::new(),
         tenure: Tenure { group: database.engine.group(tenant)?, term: 0, closed: CancellationToken::new() },

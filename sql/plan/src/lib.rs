@@ -17,6 +17,7 @@ pub mod chart;
 mod datatype;
 mod direct;
 pub mod distribute;
+pub mod endpoint;
 pub mod error_position;
 pub mod execute;
 mod fair_queue;
@@ -111,6 +112,9 @@ pub fn plan_query(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Optio
 }
 
 fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
+    if ctx.limits.0.inputs.is_recording() && has_time(query) {
+        ctx.limits.0.inputs.mark_unstable();
+    }
     let mut query = query.clone();
     let path = ctx.relation_path();
     registry::expand_macros(ctx, &path, &mut query)?;
@@ -243,8 +247,9 @@ impl NameScope {
     fn provider<'a>(&'a self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
         let NameScope { depth, search_path, readers, expanding: _ } = self;
         let charts = Arc::new(chart::Charts { ctx: ctx.clone(), depth: *depth });
+        let own = [charts as _, Arc::new(endpoint::EndpointPlanner) as _];
         provider::Provider {
-            relation_planners: state.relation_planners().iter().cloned().chain([charts as _]).collect(),
+            relation_planners: state.relation_planners().iter().cloned().chain(own).collect(),
             ctx,
             state,
             depth: *depth,
@@ -327,6 +332,7 @@ fn plan_stored(
 ) -> Result<LogicalPlan> {
     if has_time(&query) {
         ctx.timed.store(true, Ordering::Relaxed);
+        ctx.limits.0.inputs.mark_unstable();
     }
     registry::expand_macros(ctx, &view.search_path, &mut query)?;
     user_types::resolve(ctx, &view.search_path, &mut query);

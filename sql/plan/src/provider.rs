@@ -15,7 +15,7 @@ use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::planner::{ContextProvider, ExprPlanner, RelationPlanner, TypePlanner};
 use datafusion::logical_expr::simplify::SimplifyContext;
 use datafusion::logical_expr::{
-    AggregateUDF, Expr, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, ScalarUDF, TableSource, WindowUDF,
+    AggregateUDF, Expr, HigherOrderUDF, LogicalPlan, LogicalPlanBuilder, ScalarUDF, TableSource, Volatility, WindowUDF,
 };
 use datafusion::optimizer::simplify_expressions::ExprSimplifier;
 use sightline_context::authorize::privileges::unreadable;
@@ -34,8 +34,9 @@ use sightline_types::privileges::denied;
 use crate::NameScope;
 use crate::chart::named;
 use crate::datatype::{composites, domains, json_populate, row_values};
+use crate::endpoint;
 use crate::function::{sequences, transaction_time};
-use crate::protect::Protection;
+use crate::protect::{Protection, session_values};
 
 /// Views inside views deeper than this are an error: a view can't contain itself, but its text may be replaced.
 pub(crate) const VIEW_DEPTH_MAX: usize = 64;
@@ -107,6 +108,27 @@ impl Provider<'_> {
         crate::plan_stored(self.ctx, &view, query, self.parameters.clone(), &scope, None)
     }
 
+    fn plan_endpoint(&self, call: &str) -> sightline_types::error::Result<LogicalPlan> {
+        if self.depth > 0 {
+            return Err(sightline_context::object::endpoint::refuse_stored_call());
+        }
+        let (view, query) = endpoint::resolve_call(self.ctx, &self.search_path, &self.readers.reader, call)?;
+        sightline_context::catalog::object_view::check_unhidden(self.ctx, &view, &query)?;
+        let scope = self.scope.enter(self.ctx, &view, self.deeper(&view)?)?;
+        let plan = crate::plan_stored(self.ctx, &view, query, self.parameters.clone(), &scope, None)?;
+        // The caller's conditions must not see the rows that the endpoint filters out.
+        crate::protect::add_barrier(self.ctx, &view, endpoint::name_columns(plan)?)
+    }
+
+    fn bind_function(&self, name: &str) -> Option<Arc<ScalarUDF>> {
+        let function = sightline_context::registry::bind_function(self.ctx, name)?;
+        // Such a function may read any state of the node.
+        if self.ctx.limits.0.inputs.is_recording() && !session_values::is_of_session(name) {
+            self.ctx.limits.0.inputs.mark_unstable();
+        }
+        Some(function)
+    }
+
     fn deeper(&self, view: &ViewDef) -> sightline_types::error::Result<usize> {
         if self.depth >= VIEW_DEPTH_MAX {
             return Err(sightline_types::error::Error::new(
@@ -128,6 +150,7 @@ impl ContextProvider for Provider<'_> {
             return if table == name { Ok(rows) } else { Err(refuse()) };
         }
         if let Some(call) = sightline_files::Call::of_relation(name.table()).filter(|_| name.schema().is_none()) {
+            self.ctx.limits.0.inputs.mark_unstable();
             // The beginnings of the files are read here.
             let table = run_blocking(true, || sightline_files::open(self.ctx, &call)).map_err(to_df)?;
             return Ok(provider_as_source(table));
@@ -138,6 +161,10 @@ impl ContextProvider for Provider<'_> {
                 None,
             ))));
         }
+        if let Some(call) = name.table().strip_prefix(endpoint::MARK) {
+            let plan = self.plan_endpoint(call).map_err(to_df)?;
+            return Ok(provider_as_source(Arc::new(datafusion::datasource::ViewTable::new(plan, None))));
+        }
         if let Some((table, column)) = crate::relation::ctid::asked(&name) {
             return crate::relation::ctid::added(self.ctx, &self.get_table_source(table)?, column);
         }
@@ -145,6 +172,11 @@ impl ContextProvider for Provider<'_> {
             return Ok(provider_as_source(given.provider()?));
         }
         let relation = self.relation(&name).map_err(to_df)?;
+        match &relation {
+            Relation::Table(def) => self.ctx.limits.0.inputs.add_table(def.id),
+            Relation::Sequence(_) | Relation::System(..) => self.ctx.limits.0.inputs.mark_unstable(),
+            Relation::View(_) => {}
+        }
         let refused = match resolve::is_ours(name.table()) {
             true => Vec::new(),
             false => unreadable(&self.readers.reader, &relation),
@@ -239,8 +271,13 @@ impl ContextProvider for Provider<'_> {
             .or_else(|| json::subscripts(name))
             .or_else(|| json_populate::function(self.ctx, name))
             .or_else(|| crate::datatype::subscript_assignment::function(name))
-            .or_else(|| sightline_context::registry::bind_function(self.ctx, name))
+            .or_else(|| self.bind_function(name))
             .or_else(|| self.state.scalar_functions().get(name).cloned())
+            .inspect(|function| {
+                if function.signature().volatility == Volatility::Volatile {
+                    self.ctx.limits.0.inputs.mark_unstable();
+                }
+            })
     }
 
     fn get_higher_order_meta(&self, name: &str) -> Option<Arc<HigherOrderUDF>> {

@@ -17,9 +17,11 @@ pub(crate) mod audit;
 mod barrier;
 mod block;
 mod commit;
+mod configuration;
 mod connect;
 mod context;
 mod end;
+pub mod live;
 mod locks;
 mod metering;
 mod narrowed;
@@ -30,6 +32,7 @@ mod prepare;
 mod replica;
 pub(crate) mod scan;
 mod sequences;
+pub(crate) mod spans;
 mod speculation;
 mod tally;
 pub mod temporary;
@@ -247,6 +250,7 @@ impl Session {
         };
         // From here on a failure drops the session, which takes it out of the register.
         session.input.lag = replica::apply_replica_lag(&mut settings, &parameters)?;
+        settings.adopt_system(session.database.configuration.get(), session.is_client());
         for (name, value) in defaults {
             // A value that is wrong by now keeps nobody out.
             if let Err(e) = settings::at_startup(&mut settings, &name, &value) {
@@ -412,6 +416,7 @@ impl Session {
     /// Whatever the statement finds wrong; 25P02 in a failed block; 57014 if it was cancelled or took too long.
     pub async fn execute(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
         self.text_bytes = prepared.statement.text.len();
+        self.adopt_configuration();
         if !self.is_active() {
             self.begin_prepared(prepared);
         }
@@ -419,7 +424,10 @@ impl Session {
             let text = format!("identifier \"{name}\" will be truncated to \"{}\"", cut_name(name));
             self.notice(Notice::new(SqlState::new("42622"), text));
         }
-        let answer = self.run_metered(prepared, parameters).await;
+        let answer = match self.start_span("execute", &prepared.statement) {
+            span if span.is_recorded() => Box::pin(self.run_traced(span, prepared, parameters)).await,
+            _ => self.run_metered(prepared, parameters).await,
+        };
         if answer.is_err() {
             self.fail_transaction();
         }

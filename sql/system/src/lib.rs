@@ -19,8 +19,9 @@ mod sys;
 use std::sync::Arc;
 
 use datafusion::logical_expr::ScalarUDF;
+use sightline_context::live::LiveQueries;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{PostgresSchema, Registry};
+use sightline_context::registry::{NodeState, PostgresSchema, Registry};
 
 pub use self::indexdef::keys as index_keys;
 pub use self::lookup::{Lookup, reads_only_catalog};
@@ -45,5 +46,6 @@ pub fn register(registry: &mut Registry) {
     registry.add(PostgresSchema { name: "pg_catalog", find_builder: pg_catalog::builder });
     registry.add(PostgresSchema { name: "information_schema", find_builder: information_schema::builder });
     sys::RELATIONS.iter().for_each(|relation| registry.add(*relation));
+    registry.add(NodeState::new(|_| Ok(LiveQueries::default())));
     functions::register(registry);
 }

@@ -259,6 +259,7 @@ impl Made {
         let plan = with_sources(self.plan.clone(), &mut |scan: &TableScan| {
             let table = scan.source.downcast_ref::<Absent>().and_then(|t| ctx.snapshot.tables.get(&t.table));
             let table = table.ok_or_else(|| internal_datafusion_err!("a plan without its table"))?;
+            ctx.limits.0.inputs.add_table(table.def.id);
             let table = ctx.database.table(table.clone(), ctx.identity.tenant, &ctx.memory);
             Ok(provider_as_source(table))
         });

@@ -66,7 +66,7 @@ pub(crate) fn session_function(ctx: &Arc<QueryContext>, name: &str) -> Option<Ar
 pub(crate) fn current_value(ctx: &QueryContext, name: &str) -> Option<ScalarValue> {
     let local = || ctx.settings.local_us(ctx.now_us);
     let utc = |us: i64| ScalarValue::TimestampMicrosecond(Some(us), Some("UTC".into()));
-    Some(match name {
+    let value = match name {
         "now" | "current_timestamp" | "transaction_timestamp" | "statement_timestamp" => utc(ctx.now_us),
         "clock_timestamp" => utc(ctx.database.engine.clock().now_us()),
         "localtimestamp" => ScalarValue::TimestampMicrosecond(Some(local()), None),
@@ -76,5 +76,7 @@ pub(crate) fn current_value(ctx: &QueryContext, name: &str) -> Option<ScalarValu
         }
         "localtime" | "current_time" => ScalarValue::Time64Microsecond(Some(local().rem_euclid(DAY_US))),
         _ => return None,
-    })
+    };
+    ctx.limits.0.inputs.mark_unstable();
+    Some(value)
 }

@@ -25,6 +25,11 @@ use sightline_types::error::{self, Error, SqlState};
 const OF_ROLE: [&str; 6] =
     ["current_catalog", "current_database", "current_role", "current_user", "pg_has_role", "user"];
 
+/// Whether a function's result depends only on its arguments, the session and the catalogs.
+pub(crate) fn is_of_session(function: &str) -> bool {
+    OF_ROLE.contains(&function) || matches!(function, "claim" | "current_setting" | "session_user")
+}
+
 /// A text that differs between the sessions of a role.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum SessionCall {

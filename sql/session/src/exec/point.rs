@@ -235,6 +235,7 @@ async fn find_row(
     let allowed = authorize(who, Action::Read(&point.table)).is_ok() && unreadable(who, &point.table).is_empty();
     let table = snapshot.tables.get(&table.id).filter(|_| allowed && point.scope.is_current(session, meta, snapshot));
     let Some(table) = table else { return Ok(None) };
+    session.inputs().add_table(table.def.id);
     let row = match point.key(parameters)? {
         None => None,
         Some(key) => match session.database.engine.row_by_key(table, &point.search, &key, &point.columns).await? {

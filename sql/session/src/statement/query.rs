@@ -30,6 +30,7 @@ pub(crate) async fn run(
     }
     let ctx = session.context()?;
     if let Some(lookup) = prepared.lookup.as_ref().filter(|_| reads_only_catalog(&ctx, query)) {
+        session.inputs().mark_unstable();
         let columns = lookup.columns.clone();
         return match lookup.rows(&ctx)? {
             Some(found) => Ok(Answer::Rows {

@@ -2,11 +2,13 @@
 //! shape as `relations.tsv` does.
 
 mod cluster;
+mod live_queries;
 mod maintenance;
 mod memory;
 mod object_storage;
 mod part_columns;
 mod parts;
+mod slow_queries;
 mod statements;
 mod tenants;
 
@@ -92,6 +94,11 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         "Memory in use by statements and tenants. A superuser also sees each part of the node.",
     ),
     SystemRelation::new(
+        live_queries::SHAPE,
+        live_queries::build,
+        "The open subscriptions of WebSocket clients on this node. `timed` ones also run without a commit.",
+    ),
+    SystemRelation::new(
         part_columns::SHAPE,
         part_columns::build,
         "The bounds of each column of each part, by which scans skip parts.",
@@ -105,6 +112,11 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         maintenance::SHAPE,
         maintenance::build,
         "Running and recent flushes, compactions and retention drops since the last start.",
+    ),
+    SystemRelation::new(
+        slow_queries::SHAPE,
+        slow_queries::build,
+        "The latest statements on this node that took at least `log_min_duration_statement`, without their constants.",
     ),
     SystemRelation::new(
         statements::SHAPE,

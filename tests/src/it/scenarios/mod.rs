@@ -9,8 +9,9 @@ use crate::clients::python;
 use crate::support::{Outcome, ensure, repository, soak, trial};
 
 /// Imported before each file, to see whether the packages are installed. `authlib` comes with the OIDC provider and loads faster.
-const MODULES: &str = "psycopg, duckdb, pyarrow, openpyxl, authlib";
-const PACKAGES: [&str; 8] = [
+const MODULES: &str =
+    "psycopg, duckdb, pyarrow, openpyxl, standardwebhooks, websockets, authlib, yaml, opentelemetry.proto";
+const PACKAGES: [&str; 16] = [
     "psycopg[binary]>=3.2,<4",
     "duckdb",
     "pyarrow",
@@ -19,7 +20,15 @@ const PACKAGES: [&str; 8] = [
     // The provider reads attributes of requests that Authlib 1.10 no longer has.
     "authlib>=1.6,<1.7",
     "pyjwt[crypto]>=2.10,<3",
+    "opentelemetry-proto",
+    "prometheus-client",
     "pyotp",
+    "schemathesis>=4.32,<5",
+    "influxdb-client",
+    "standardwebhooks",
+    "websockets>=15,<17",
+    "pyyaml",
+    "httpx",
 ];
 
 /// One trial for each `test_*.py`; for a `test_*_soak.py` only in a soak.
