@@ -1,34 +1,93 @@
-//! Logs: `tracing` to standard error, as human lines or one JSON object a line. A line written while a connection is
-//! served carries the connection's id, and the statement's while one runs: the spans below are the only place that
-//! names those fields.
+//! Logs: `tracing` to standard error or to a file, as human lines or one JSON object a line. A line carries the ids of
+//! the connection, statement, request, tenant and trace that it is written for: the spans below name those fields.
+
+mod file;
 
 use std::io::IsTerminal;
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 
+use sightline_sql::trace::TraceContext;
 use sightline_storage::error::{Error, Result, SqlState};
 use tracing::Span;
-use tracing_subscriber::EnvFilter;
+use tracing::field::Empty;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Registry, fmt, reload};
 
-use crate::config::LogFormat;
+use self::file::LogQueue;
+pub(crate) use self::file::count_dropped_lines;
+use crate::config::{Config, LogFormat};
 
-/// Starts logging and sends panics there too. To be called once a process.
+static FILTER: OnceLock<reload::Handle<EnvFilter, Registry>> = OnceLock::new();
+
+/// Waits for the queued lines of the log file when it is dropped. Hold it until the process ends.
+#[derive(Debug)]
+#[must_use]
+pub struct LogGuard(Option<LogQueue>);
+
+impl Drop for LogGuard {
+    fn drop(&mut self) {
+        if let Some(queue) = &self.0 {
+            queue.drain();
+        }
+    }
+}
+
+/// Starts logging to standard error and sends panics there too. To be called once a process.
 ///
 /// # Errors
 /// F0000 if `level` is no filter, XX000 if logging was started before.
 pub fn start(level: &str, format: LogFormat) -> Result<()> {
-    let filter = EnvFilter::try_new(expand_sql_targets(level)).map_err(|e| {
+    install(level, format, BoxMakeWriter::new(std::io::stderr), std::io::stderr().is_terminal())
+}
+
+/// As [`start`], but to `log_file` if that is set.
+///
+/// # Errors
+/// Also F0000 if the file cannot be opened.
+pub fn start_with(config: &Config) -> Result<LogGuard> {
+    let Some(path) = &config.log_file else {
+        return start(&config.log_level, config.log_format).map(|()| LogGuard(None));
+    };
+    let queue = LogQueue::start(path, config.log_file_size, config.log_keep).map_err(|e| {
+        Error::new(SqlState::new("F0000"), format!("could not open log_file \"{}\": {e}", path.display())).source(e)
+    })?;
+    let guard = LogGuard(Some(queue.clone()));
+    install(&config.log_level, config.log_format, BoxMakeWriter::new(move || queue.clone()), false)?;
+    Ok(guard)
+}
+
+/// Changes the level of a log that has been started.
+///
+/// # Errors
+/// F0000 if `level` is no filter.
+pub fn set_level(level: &str) -> Result<()> {
+    let filter = parse_filter(level)?;
+    let Some(handle) = FILTER.get() else { return Ok(()) };
+    handle.reload(filter).map_err(|e| Error::internal(format!("cannot change the log level: {e}")))
+}
+
+fn install(level: &str, format: LogFormat, writer: BoxMakeWriter, has_colors: bool) -> Result<()> {
+    let (filter, handle) = reload::Layer::new(parse_filter(level)?);
+    let (registry, lines) = (Registry::default().with(filter), fmt::layer().with_writer(writer));
+    let started = match format {
+        LogFormat::Human => registry.with(lines.with_ansi(has_colors)).try_init(),
+        LogFormat::Json => registry.with(lines.json().flatten_event(true).with_current_span(false)).try_init(),
+    };
+    started.map_err(|e| Error::internal(format!("cannot start logging: {e}")))?;
+    FILTER.get_or_init(|| handle);
+    log_panics();
+    Ok(())
+}
+
+pub(crate) fn parse_filter(level: &str) -> Result<EnvFilter> {
+    EnvFilter::try_new(expand_sql_targets(level)).map_err(|e| {
         Error::new(SqlState::new("F0000"), format!("invalid value for \"log_level\": \"{level}\""))
             .hint("It takes error, warn, info, debug or trace, or levels by module.")
             .source(e)
-    })?;
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    let started = match format {
-        LogFormat::Human => builder.with_ansi(std::io::stderr().is_terminal()).try_init(),
-        LogFormat::Json => builder.json().flatten_event(true).with_current_span(false).try_init(),
-    };
-    started.map_err(|e| Error::internal(format!("cannot start logging: {e}")))?;
-    log_panics();
-    Ok(())
+    })
 }
 
 /// The crates that log below `sightline_sql`, each with the modules of `sightline_sql` whose code it holds.
@@ -59,7 +118,7 @@ fn expand_sql_targets(filter: &str) -> String {
 
 /// The span of one client connection. Its id, the process id that the client knows, follows at login.
 pub fn connection_span(peer: SocketAddr) -> Span {
-    tracing::info_span!("connection", %peer, connection = tracing::field::Empty)
+    tracing::info_span!("connection", %peer, connection = Empty, tenant = Empty)
 }
 
 /// Gives the span of the connection at hand its id.
@@ -70,6 +129,26 @@ pub fn record_connection(pid: i32) {
 /// The span of one statement; `statement` counts from 1 in its connection.
 pub fn statement_span(statement: u64) -> Span {
     tracing::info_span!("statement", statement)
+}
+
+/// As [`statement_span`], for a statement that is part of a trace.
+pub(crate) fn traced_statement_span(statement: u64, trace: TraceContext) -> Span {
+    tracing::info_span!("statement", statement, trace_id = %trace.trace_id)
+}
+
+/// The span of one HTTP request. Its level keeps it on the lines of every `log_level`.
+pub(crate) fn request_span(request_id: &str, trace: Option<TraceContext>) -> Span {
+    tracing::error_span!("request", request_id, trace_id = trace.map(|trace| display(trace.trace_id)), tenant = Empty)
+}
+
+/// The span of a job's run, if that is traced.
+pub(crate) fn run_span(trace: Option<TraceContext>) -> Span {
+    trace.map_or_else(Span::none, |trace| tracing::error_span!("run", trace_id = %trace.trace_id))
+}
+
+/// Names the tenant of the current connection, or of a request whose path does not name it.
+pub fn record_tenant(name: &str) {
+    Span::current().record("tenant", name);
 }
 
 /// A panic is a bug of ours that costs one connection, never the process: it must be found in the log.

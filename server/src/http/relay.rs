@@ -9,31 +9,33 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use axum::body::Body;
+use axum::body::{Body, HttpBody};
 use axum::extract::{ConnectInfo, RawPathParams, Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use axum::{RequestExt, Router, ServiceExt};
 use bytes::Bytes;
-use futures::{FutureExt, StreamExt};
+use futures::future::BoxFuture;
+use futures::{FutureExt, Stream, StreamExt};
 use serde::{Deserialize, Serialize};
 use sightline_replication::peer::{PeerStream, read_frame, write_frame};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
+use tokio::sync::{Mutex, OwnedMutexGuard, oneshot};
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use super::error::{answer, refused};
+use super::error::answer;
 use super::router::{Shared, router};
+use crate::api;
 use crate::cluster::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, Route, home_lost, response_lost};
 
 const SERVICE: &str = "http";
-/// The largest frame of a request's body. An empty one ends it.
+/// The largest frame of a streamed body. An empty one ends it.
 const CHUNK_BYTES: usize = 256 << 10;
-/// The largest response: endpoints build theirs in memory.
+/// The largest response that is built in memory.
 const RESPONSE_BYTES_MAX: usize = 256 << 20;
 
 type Headers = Vec<(String, Vec<u8>)>;
@@ -59,11 +61,16 @@ enum Reply {
         status: u16,
         headers: Headers,
     },
+    /// The next frames are the body. An empty one ends it; without that it is incomplete.
+    Stream {
+        status: u16,
+        headers: Headers,
+    },
 }
 
-/// The tenant of a request whose path names none.
+/// The tenant that serves a request, unless it is the one in the path.
 #[derive(Clone)]
-pub(super) struct Destination(pub String);
+pub(crate) struct Destination(pub String);
 
 /// Marks a request that has been relayed already.
 #[derive(Clone)]
@@ -72,7 +79,8 @@ struct Relayed;
 /// Relays requests from now on, and serves those of other nodes.
 pub(crate) fn start(shared: &Arc<Shared>, relay: &Arc<Relay>) {
     shared.relay.get_or_init(|| Arc::clone(relay));
-    let (endpoints, watcher) = (router(Arc::clone(shared)), Arc::clone(relay));
+    let observer = axum::middleware::from_fn_with_state(Arc::clone(shared), crate::telemetry::request::observe_relayed);
+    let (endpoints, watcher) = (router(Arc::clone(shared)).layer(observer), Arc::clone(relay));
     relay.peers().serve_streams(SERVICE, Handle::current(), move |node, header, stream| {
         let serving = serve(endpoints.clone(), header, stream, watcher.silence_token(node));
         serving.map(move |served| served.unwrap_or_else(|e| debug!(%node, "a relayed request failed: {e}"))).boxed()
@@ -80,14 +88,15 @@ pub(crate) fn start(shared: &Arc<Shared>, relay: &Arc<Relay>) {
 }
 
 /// The middleware of routes with `{tenant}`: runs the endpoint at the tenant's home, after the barrier of a login.
-pub(super) async fn route(State(shared): State<Arc<Shared>>, mut request: Request, next: Next) -> Response {
+pub(crate) async fn route(State(shared): State<Arc<Shared>>, mut request: Request, next: Next) -> Response {
     let Some(relay) = shared.relay.get() else { return next.run(request).await };
     let parameters = request.extract_parts::<RawPathParams>().await.ok();
     let tenant = parameters.iter().flatten().find(|(name, _)| *name == "tenant").map(|(_, tenant)| tenant.to_owned());
-    let tenant = tenant.or_else(|| request.extensions().get::<Destination>().map(|found| found.0.clone()));
+    let tenant = request.extensions().get::<Destination>().map(|found| found.0.clone()).or(tenant);
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
     // The endpoint rejects such a request.
     let Some((tenant, peer)) = tenant.zip(peer) else { return next.run(request).await };
+    let has_envelope = api::has_envelope(request.uri().path());
     let routed = async {
         if request.extensions().get::<Relayed>().is_some() {
             relay.admit(&tenant, false).await?;
@@ -101,7 +110,7 @@ pub(super) async fn route(State(shared): State<Arc<Shared>>, mut request: Reques
             }
         }
     };
-    Box::pin(routed).await.unwrap_or_else(|e: Error| refused(&e))
+    Box::pin(routed).await.unwrap_or_else(|e: Error| api::refuse(has_envelope, e))
 }
 
 /// Returns the home's response; none if the request can be repeated elsewhere.
@@ -111,7 +120,7 @@ async fn forward(
     peer: SocketAddr,
     request: &mut Request,
 ) -> Result<Option<Response>> {
-    let _slot = relay.take_slot()?;
+    let slot = relay.take_slot()?;
     let (method, uri) = (request.method().to_string(), request.uri().to_string());
     let head = RequestHead { peer, method, uri, headers: encode_headers(request.headers()) };
     let Some(stream) = relay.open(home, SERVICE, to_json(&head)).await else { return Ok(None) };
@@ -132,7 +141,7 @@ async fn forward(
         tokio::select! {
             response = response => response,
             broken = send_body(&mut to_home, body, &body_sent) => {
-                Some(answer(StatusCode::BAD_REQUEST, "08006", &format!("the body broke off: {broken}"), None))
+                Some((answer(StatusCode::BAD_REQUEST, "08006", &format!("the body broke off: {broken}"), None), false))
             }
         }
     };
@@ -148,7 +157,16 @@ async fn forward(
     match response {
         None if body_sent.into_inner() => Err(response_lost()),
         None if body_taken => Err(home_lost()),
-        response => Ok(response),
+        Some((head, true)) => {
+            let frames = receive_frames(from_home, relay.silence_token(home.node));
+            // The home takes the end of the stream for a hang-up.
+            let held = (slot, to_home);
+            let frames = frames.inspect(move |_| {
+                let _held = &held;
+            });
+            Ok(Some(head.map(|_| Body::from_stream(frames))))
+        }
+        response => Ok(response.map(|(whole, _)| whole)),
     }
 }
 
@@ -177,45 +195,83 @@ async fn read_reply(from_home: &mut (impl AsyncRead + Unpin)) -> Option<Reply> {
     serde_json::from_slice(&read_frame(from_home, CHUNK_BYTES).await.ok()??).ok()
 }
 
-async fn read_response(from_home: &mut (impl AsyncRead + Unpin), reply: Reply) -> Option<Response> {
-    let Reply::Response { status, headers } = reply else { return None };
-    let mut response = Response::new(Body::from(read_frame(from_home, RESPONSE_BYTES_MAX).await.ok()??));
+/// Returns the response, and whether its body has yet to be streamed.
+async fn read_response(from_home: &mut (impl AsyncRead + Unpin), reply: Reply) -> Option<(Response, bool)> {
+    let (status, headers, body) = match reply {
+        Reply::Response { status, headers } => {
+            (status, headers, Some(read_frame(from_home, RESPONSE_BYTES_MAX).await.ok()??))
+        }
+        Reply::Stream { status, headers } => (status, headers, None),
+        Reply::SendBody | Reply::NotHome => return None,
+    };
+    let is_streamed = body.is_none();
+    let mut response = Response::new(Body::from(body.unwrap_or_default()));
     *response.status_mut() = StatusCode::from_u16(status).ok()?;
     *response.headers_mut() = decode_headers(headers);
-    Some(response)
+    Some((response, is_streamed))
 }
 
 /// At the home: runs one relayed request.
 async fn serve(endpoints: Router, header: Bytes, stream: PeerStream, silent: CancellationToken) -> io::Result<()> {
     let head: RequestHead = serde_json::from_slice(&header)?;
     let (from_relay, mut to_relay) = tokio::io::split(stream);
-    let (wanted, mut body_wanted) = oneshot::channel();
+    let from_relay = Arc::new(Mutex::new(from_relay));
+    let (wanted, body_wanted) = oneshot::channel();
     let mut request = Request::builder()
         .method(head.method.as_str())
         .uri(head.uri)
         .extension(ConnectInfo(head.peer))
         .extension(Relayed)
-        .body(receive_body(from_relay, wanted, silent.clone()))
+        .body(receive_body(from_relay.clone().lock_owned().await, wanted, silent.clone()))
         .map_err(io::Error::other)?;
     *request.headers_mut() = decode_headers(head.headers);
-    let mut running = call_endpoint(endpoints, request).boxed();
+    // Only these handlers can be dropped at any point.
+    let is_cancellable = api::has_envelope(request.uri().path());
+    let hang_up = async {
+        // The body holds the lock until it is read or dropped.
+        let closed = async { tokio::io::copy(&mut *from_relay.lock().await, &mut tokio::io::sink()).await };
+        silent.run_until_cancelled(closed).await
+    };
+    tokio::select! {
+        biased;
+        served = respond(call_endpoint(endpoints, request).boxed(), body_wanted, &mut to_relay, &silent) => served,
+        _ = hang_up, if is_cancellable => Ok(()),
+    }
+}
+
+async fn respond(
+    mut running: BoxFuture<'_, Response>,
+    mut body_wanted: oneshot::Receiver<()>,
+    to_relay: &mut (impl AsyncWrite + Unpin),
+    silent: &CancellationToken,
+) -> io::Result<()> {
     let (body_read, response) = tokio::select! {
         response = &mut running => (false, response),
         Ok(()) = &mut body_wanted => {
-            write_frame(&mut to_relay, &to_json(&Reply::SendBody)).await?;
+            write_frame(to_relay, &to_json(&Reply::SendBody)).await?;
             (true, running.await)
         }
     };
     let responding = async {
         let code = response.extensions().get::<SqlState>().copied();
         if !body_read && matches!(code, Some(SqlState::CANNOT_CONNECT_NOW | SqlState::ADMIN_SHUTDOWN)) {
-            return write_frame(&mut to_relay, &to_json(&Reply::NotHome)).await;
+            return write_frame(to_relay, &to_json(&Reply::NotHome)).await;
         }
         let (parts, body) = response.into_parts();
-        let body = axum::body::to_bytes(body, RESPONSE_BYTES_MAX).await.map_err(io::Error::other)?;
-        let reply = Reply::Response { status: parts.status.as_u16(), headers: encode_headers(&parts.headers) };
-        write_frame(&mut to_relay, &to_json(&reply)).await?;
-        write_frame(&mut to_relay, &body).await
+        let (status, headers) = (parts.status.as_u16(), encode_headers(&parts.headers));
+        if body.size_hint().exact().is_some() {
+            let body = axum::body::to_bytes(body, RESPONSE_BYTES_MAX).await.map_err(io::Error::other)?;
+            write_frame(to_relay, &to_json(&Reply::Response { status, headers })).await?;
+            return write_frame(to_relay, &body).await;
+        }
+        write_frame(to_relay, &to_json(&Reply::Stream { status, headers })).await?;
+        let mut chunks = body.into_data_stream();
+        while let Some(chunk) = chunks.next().await {
+            for frame in chunk.map_err(io::Error::other)?.chunks(CHUNK_BYTES) {
+                write_frame(to_relay, frame).await?;
+            }
+        }
+        write_frame(to_relay, &[]).await
     };
     silent.run_until_cancelled(responding).await.unwrap_or(Ok(()))
 }
@@ -230,18 +286,33 @@ where
 }
 
 /// A body that signals `wanted` when it is first read, and fails if it ends without its end mark.
-fn receive_body(
-    from_relay: impl AsyncRead + Send + Unpin + 'static,
-    wanted: oneshot::Sender<()>,
-    silent: CancellationToken,
-) -> Body {
+fn receive_body<R>(from_relay: OwnedMutexGuard<R>, wanted: oneshot::Sender<()>, silent: CancellationToken) -> Body
+where
+    R: AsyncRead + Send + Unpin + 'static,
+{
     let state = (from_relay, Some(wanted), silent);
     Body::from_stream(futures::stream::try_unfold(state, |(mut from_relay, wanted, silent)| async move {
         let _asked = wanted.map(|wanted| wanted.send(()));
-        let frame = silent.run_until_cancelled(read_frame(&mut from_relay, CHUNK_BYTES)).await;
-        let frame = frame.ok_or(io::ErrorKind::TimedOut)??.ok_or(io::ErrorKind::UnexpectedEof)?;
-        Ok::<_, io::Error>((!frame.is_empty()).then_some((frame, (from_relay, None, silent))))
+        let frame = receive_frame(&mut *from_relay, &silent).await?;
+        Ok::<_, io::Error>(frame.map(|frame| (frame, (from_relay, None, silent))))
     }))
+}
+
+fn receive_frames(
+    from_home: impl AsyncRead + Send + Unpin + 'static,
+    silent: CancellationToken,
+) -> impl Stream<Item = io::Result<Bytes>> + Send {
+    futures::stream::try_unfold((from_home, silent), |(mut from_home, silent)| async move {
+        let frame = receive_frame(&mut from_home, &silent).await?;
+        Ok(frame.map(|frame| (frame, (from_home, silent))))
+    })
+}
+
+/// The next frame of a body; none for its end mark.
+async fn receive_frame(from: &mut (impl AsyncRead + Unpin), silent: &CancellationToken) -> io::Result<Option<Bytes>> {
+    let frame = silent.run_until_cancelled(read_frame(from, CHUNK_BYTES)).await;
+    let frame = frame.ok_or(io::ErrorKind::TimedOut)??.ok_or(io::ErrorKind::UnexpectedEof)?;
+    Ok(Some(frame).filter(|frame| !frame.is_empty()))
 }
 
 fn to_json(value: &impl Serialize) -> Bytes {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sightline_sql::database::Database;
+use sightline_sql::trace::{Origin, Span};
 use sightline_sql::watch::Object;
 use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::work::{Lease, Work, Worked, record_end, tenant_name};
@@ -13,8 +14,9 @@ use sightline_storage::command::Op;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::TenantId;
 use sightline_storage::jobs::{Run, RunEnd, RunStatus, run_id};
-use tracing::{debug, warn};
+use tracing::{Instrument, debug, warn};
 
+use crate::logging;
 use crate::outbound::Outbound;
 
 /// Classes of errors that another attempt would only repeat: wrong data, constraints, logins, states, statements.
@@ -31,8 +33,21 @@ pub(super) struct Attempt {
     pub(super) until: Option<i64>,
 }
 
-/// Does it.
+/// Runs the attempt in a trace of its own.
 pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: Attempt) {
+    let mut span = database.tracer.start_entry("run", None);
+    if span.is_recorded() {
+        span.add_text("db.namespace", &tenant_name(&database, attempt.tenant));
+        span.add_text("sightline.job.kind", attempt.def.kind.noun());
+        span.add_text("sightline.job.name", &attempt.def.name);
+        span.add_integer("sightline.run.attempt", attempt.run.attempt.into());
+    }
+    let origin = Origin { request_id: None, trace: span.context() };
+    let log_span = logging::run_span(origin.trace);
+    origin.scope(Box::pin(run_attempt(database, outbound, attempt, span))).instrument(log_span).await;
+}
+
+async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attempt, mut span: Span) {
     let Attempt { tenure, tenant, def, run, last_success_at, until: _ } = &attempt;
     let lease = Lease { object: def.id.0, number: run.number, attempt: run.attempt, epoch: run.epoch };
     let work = Work {
@@ -48,6 +63,7 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
         ObjectKind::Alert => database.work(&work).await,
         _ => in_time(database.work(&work), def.options.timeout_us).await,
     };
+    span.record_result(&worked);
     let now_us = database.engine.clock().now_us();
     let end = match worked {
         Ok(Worked::Ended) => {
@@ -60,12 +76,13 @@ pub(super) async fn run(database: Arc<Database>, outbound: Outbound, attempt: At
         }
         // Nothing is recorded. A run whose commit went through has ended with it; any other is resumed as after a crash.
         Err(error) if database.is_interruption(tenure, &error) => {
-            debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, %error, "run interrupted");
+            debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, code = %error.code(), "run interrupted");
             return;
         }
         Err(error) => {
             let tenant = tenant_name(&database, *tenant);
-            warn!(kind = def.kind.noun(), name = def.name, tenant, number = run.number, attempt = run.attempt, %error, "run failed");
+            // The message may quote values. It is stored with the run.
+            warn!(kind = def.kind.noun(), name = def.name, tenant, number = run.number, attempt = run.attempt, code = %error.code(), "run failed");
             failed(&attempt, lease, &error, now_us)
         }
     };

@@ -2,6 +2,7 @@
 //! All go through the `guard`.
 
 mod chat;
+mod collector;
 mod gateway;
 mod guard;
 mod mail;

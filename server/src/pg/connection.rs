@@ -25,6 +25,7 @@ use super::retry::Answered;
 use super::wire::{Broken, Reader, Writer, framed};
 use crate::logging;
 use crate::metrics::TenantStatements;
+use crate::telemetry::connection::RequestTrace;
 
 /// How long a running statement may go on when the server stops.
 pub(super) const STOP_GRACE: Duration = Duration::from_secs(5);
@@ -175,6 +176,7 @@ pub(super) struct Connection {
     /// The number of the statement at work, for the log: counts what simple queries and Execute messages there were.
     statement: u64,
     span: Span,
+    trace: RequestTrace,
     counters: Arc<TenantStatements>,
 }
 
@@ -202,6 +204,7 @@ impl Connection {
             held_tag: HeldTag::None,
             statement: 0,
             span: logging::statement_span(0),
+            trace: RequestTrace::new("postgresql"),
             counters,
         }
     }
@@ -296,14 +299,12 @@ impl Connection {
         if self.skip_to_sync && !matches!(kind, b'S' | b'X') {
             return Ok(true);
         }
-        let message = match decode(kind, body, self.writer.encoding) {
+        let mut message = match decode(kind, body, self.writer.encoding) {
             Ok(message) => message,
             Err(e) => return self.refuse(kind, &e).await.map(|()| true),
         };
-        if matches!(kind, b'Q' | b'E') {
-            self.statement += 1;
-            self.counters.count_run();
-            self.span = logging::statement_span(self.statement);
+        if matches!(kind, b'Q' | b'E' | b'P') {
+            self.begin_message(&mut message);
         }
         // These messages log nothing unless they fail, and entering a span takes as long as they do.
         let done = match &message {
@@ -324,6 +325,24 @@ impl Connection {
             return Box::pin(self.end_message(failed)).instrument(span).await.map(|()| true);
         }
         Box::pin(self.dispatch(message)).instrument(span).await
+    }
+
+    /// Counts and traces a Query, Parse or Execute message.
+    fn begin_message(&mut self, message: &mut Frontend) {
+        let executes = !matches!(message, Frontend::Parse { .. });
+        if let Frontend::Query(sql) | Frontend::Parse { sql, .. } = message {
+            self.trace.read_comment(&self.session, sql);
+        }
+        self.trace.begin(&self.session, executes);
+        if executes {
+            self.statement += 1;
+            self.counters.count_run();
+        }
+        match self.trace.context() {
+            Some(trace) => self.span = logging::traced_statement_span(self.statement, trace),
+            None if executes => self.span = logging::statement_span(self.statement),
+            None => {}
+        }
     }
 
     /// Does what a message asks for; false if it was the last.
@@ -368,7 +387,10 @@ impl Connection {
             return Err(Stop::Fatal(if unknown { e.again() } else { shutdown() }));
         }
         self.counters.count_failed();
-        info!(code = e.code().as_str(), "statement failed: {}", e.message());
+        // The message may quote the statement's values.
+        info!(code = e.code().as_str(), "statement failed");
+        self.session.count_error(e);
+        self.trace.fail(e.code());
         self.session.fail_transaction();
         self.tell_notices()?;
         Ok(self.writer.message(&response(e, Severity::Error))?)
@@ -393,6 +415,10 @@ impl Connection {
             self.writer.message(&ParameterStatus::new(name.to_string(), value))?;
         }
         self.session.rest();
+        if self.trace.context().is_some() {
+            self.span = logging::statement_span(self.statement);
+        }
+        self.trace.end(&self.session);
         self.tell_notifications().await?;
         let status = self.session.transaction_status();
         if self.link.relayed {

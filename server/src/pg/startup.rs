@@ -140,6 +140,7 @@ async fn finish(
         Ok(Admitted::Session(session, version)) => {
             let (pid, secret) = session.cancel_key();
             logging::record_connection(pid);
+            logging::record_tenant(&session.identity().tenant_name);
             info!(role = session.identity().role_name, tenant = session.identity().tenant_name, "logged in");
             greet(&mut writer, &session, version)?;
             let counters = host.options.statements.of(session.identity().tenant);

@@ -14,6 +14,8 @@ use sightline_syntax::parser::Statement;
 use sightline_types::ids::{RoleId, TenantId};
 use tokio::time::Instant;
 
+use crate::latency::StatementKind;
+
 /// The most statements of a tenant, so that one cannot push out what others want to see, …
 const TENANT_MAX: usize = 1000;
 /// … and of a node, as `pg_stat_statements.max` is from the start: at most 20 MB.
@@ -155,13 +157,14 @@ impl State {
 #[derive(Clone, Debug)]
 pub struct Measured {
     pub shape: Arc<Shape>,
+    pub kind: StatementKind,
     pub since: Instant,
 }
 
 impl Measured {
     /// One that begins now.
     pub fn new(statement: &Statement) -> Measured {
-        Measured { shape: statement.shape(), since: Instant::now() }
+        Measured { shape: statement.shape(), kind: StatementKind::of(&statement.body), since: Instant::now() }
     }
 
     /// `queryid` of `pg_stat_statements`.

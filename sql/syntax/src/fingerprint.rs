@@ -4,8 +4,11 @@
 //! Constants become `$1`, `$2` … as in PostgreSQL's `pg_stat_statements`, by the tokens alone. What stands for a column of the
 //! result (`ORDER BY 1`) and belongs to a type (`numeric(10,2)`) stays.
 
+mod trace_comment;
+
 use std::sync::Arc;
 
+pub use self::trace_comment::TraceComment;
 use crate::parser::{Body, Statement};
 
 /// Only so much of a text is looked at: the rest of a longer one is rows that a program has written.
@@ -83,20 +86,32 @@ pub fn without_values(text: &str) -> String {
     Pass::over(text, true).kept
 }
 
+/// A text on one line, without comments, and with `$1` … for its values: what logs and traces show of a statement.
+pub fn redact_text(text: &str) -> String {
+    // A number that looks like a position may be a value, as in `ORDER BY 4711 - n`. Real positions are short.
+    flatten(&without_values(text), 2)
+}
+
 /// A text on one line, without comments, and with `?` for each string and number.
 pub fn strip_values(text: &str) -> String {
+    flatten(text, 0)
+}
+
+/// Replaces blanks and comments with single spaces, and strings and numbers of more than `digits_max` characters with `?`.
+fn flatten(text: &str, digits_max: usize) -> String {
     let mut rest = &text[..text.floor_char_boundary(LOOKED_AT_MAX)];
-    let mut stripped = String::new();
+    let mut flat = String::new();
     while let Some((kind, length)) = token(rest) {
         match kind {
-            Kind::Blank if stripped.ends_with(' ') => {}
-            Kind::Blank => stripped.push(' '),
-            Kind::Number | Kind::Text => stripped.push('?'),
-            Kind::Word | Kind::Other | Kind::Sign => stripped.push_str(&rest[..length]),
+            Kind::Blank if flat.ends_with(' ') => {}
+            Kind::Blank => flat.push(' '),
+            Kind::Number if length <= digits_max => flat.push_str(&rest[..length]),
+            Kind::Number | Kind::Text => flat.push('?'),
+            Kind::Word | Kind::Other | Kind::Sign => flat.push_str(&rest[..length]),
         }
         rest = &rest[length..];
     }
-    stripped.trim().to_owned()
+    flat.trim().to_owned()
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

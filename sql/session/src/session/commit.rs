@@ -1,12 +1,35 @@
 //! How a transaction ends: with all that belongs to it besides its operations.
 
-use sightline_types::error::{Result, SqlState};
+use sightline_storage::command::Op;
+use sightline_types::error::{Error, Result, SqlState};
 
+use super::spans::CommitTimer;
 use super::transaction::{self, Committed, Transaction};
-use super::{PendingWrite, Session};
+use super::{PendingWrite, Repeatable, Session};
 use crate::hooks;
 
 impl Session {
+    /// Commits the implicit transaction in one command with operations of the server, even if it is read-only. Returns false if it
+    /// lost a race. No statement runs again, because the operations describe this attempt.
+    ///
+    /// # Errors
+    /// 25001 in a transaction block; those of a commit.
+    pub async fn commit_with(&mut self, ops: Vec<Op>) -> Result<bool> {
+        (self.implicit, self.repeatable) = (false, Repeatable::Nothing);
+        let added = match self.in_explicit_block() {
+            true => Err(Error::new(SqlState::new("25001"), "the request has left a transaction block open")),
+            false => self.take_arrived().and_then(|()| self.transaction().push(ops, 0, None)),
+        };
+        if let Err(e) = added {
+            self.roll_back().await;
+            return Err(e);
+        }
+        let is_committed = Box::pin(self.commit()).await? == Committed::Yes;
+        // The next attempt queues for its table instead of racing again.
+        self.losses = usize::from(!is_committed);
+        Ok(is_committed)
+    }
+
     /// Commits the running transaction, if there is one.
     ///
     /// # Errors
@@ -53,11 +76,15 @@ impl Session {
         let (kept, before) = (transaction.settings_kept.clone(), transaction.settings_before.clone());
         let (database, said) = (self.database.clone(), self.take_said());
         let order = database.notifier.order(self.identity.tenant, &said).await;
+        let timer = transaction.has_ops().then(|| CommitTimer::start(&database, &self.registered));
         let committed = match transaction.commit(&database, self.tenure(), self.identity.tenant, asking.as_ref()).await
         {
             Err(e) if around && e.code() == SqlState::new("23505") => Ok(Committed::Lost),
             committed => committed,
         };
+        if let Some(timer) = timer {
+            timer.finish(&database, &committed);
+        }
         drop(turn);
         self.end_locks();
         let done = matches!(committed, Ok(Committed::Yes));

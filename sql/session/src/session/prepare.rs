@@ -113,12 +113,15 @@ impl Session {
         declared: &[Option<SqlType>],
         shared: Option<Arc<SharedText>>,
     ) -> Result<Prepared> {
+        self.adopt_configuration();
         self.text_bytes = statement.text.len();
         self.meter().set_timed(false);
+        let mut span = self.start_span("plan", &statement);
         let error = match self.look_at(&statement, declared, shared.as_ref()).await {
             Ok(prepared) => return Ok(prepared),
             Err(error) => Box::pin(self.count_failure(&statement.body, error)).await,
         };
+        span.fail(Some(error.code()));
         self.report_refusal(&statement, &error);
         // It was begun, and it will not be executed.
         self.end_statement();
@@ -219,6 +222,21 @@ impl Session {
         self.command = statement.body.command();
         Box::pin(self.settle()).await?;
         self.describe(statement, declared)
+    }
+
+    /// Runs a statement as part of the running one, with its usual checks and audit event.
+    ///
+    /// # Errors
+    /// Those of the statement.
+    pub async fn run_nested(&mut self, statement: Statement) -> Result<Answer> {
+        let outer = (self.command, std::mem::replace(&mut self.nested, true));
+        let prepared = self.prepare_nested(&Arc::new(statement), &[]).await;
+        let answer = match prepared {
+            Ok(prepared) => Box::pin(statement::run(self, &prepared, Vec::new())).await,
+            Err(error) => Err(error),
+        };
+        (self.command, self.nested) = outer;
+        answer
     }
 
     pub(crate) fn describe(&mut self, statement: &Arc<Statement>, declared: &[Option<SqlType>]) -> Result<Prepared> {

@@ -38,6 +38,7 @@ use self::rejects::Rejects;
 use super::{insert, names};
 use crate::answer::Answer;
 use crate::exec::write::{TableWriter, Written, abandon};
+use crate::session::spans::CommitTimer;
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
 use crate::session::{Inbox, PendingWrite, Prepared, Session};
 
@@ -515,7 +516,10 @@ async fn commit(ctx: &Arc<QueryContext>, _allowed: Allowed, written: Written, re
         return Err(e);
     }
     let asking = Some(ctx).filter(|_| transaction.is_counted());
-    match transaction.commit(&ctx.database, ctx.limits.tenure(), ctx.identity.tenant, asking).await? {
+    let timer = CommitTimer::start(&ctx.database, &ctx.limits.0);
+    let committed = transaction.commit(&ctx.database, ctx.limits.tenure(), ctx.identity.tenant, asking).await;
+    timer.finish(&ctx.database, &committed);
+    match committed? {
         Committed::Yes => Ok(()),
         Committed::Lost => Err(serialization_failure()),
     }

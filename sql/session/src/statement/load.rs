@@ -122,8 +122,9 @@ impl Session {
             columns: None,
             point: Default::default(),
         };
-        match self.execute(&prepared, vec![]).await? {
+        match self.execute(&prepared, vec![]).await.inspect_err(|error| self.count_error(error))? {
             Answer::Done { tag } => {
+                self.count_statement(&tag);
                 let rows = tag.rsplit(' ').next().and_then(|n| n.parse().ok());
                 rows.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "a load answered no number"))
             }

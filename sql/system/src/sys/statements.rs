@@ -24,7 +24,7 @@ pub(super) const SHAPE: &str = "15020\tsys\tpg_stat_statements\tv\tuserid:oid db
 pub(super) const INFO_SHAPE: &str = "15021\tsys\tpg_stat_statements_info\tv\tdealloc:int8 stats_reset:timestamptz";
 
 /// What PostgreSQL shows instead of a statement that is nobody else's business.
-const HIDDEN: &str = "<insufficient privilege>";
+pub(super) const HIDDEN: &str = "<insufficient privilege>";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(
