@@ -26,6 +26,7 @@ const SKEW_TRIES: u32 = 4;
 const CLOCK_SKEW: SqlState = SqlState::new("22008");
 
 /// What a new node tells the cluster.
+#[derive(Clone)]
 pub struct JoinOptions {
     pub key: [u8; 32],
     /// Peer addresses of any members.

@@ -4,6 +4,7 @@
 //! delays a vote. [`tls`] proves that both sides hold the secret key, and [`greeting`] that they belong together. [`link`] is
 //! the dialling side and [`listen`] the accepting side.
 
+mod census;
 mod frame;
 mod greeting;
 mod link;
@@ -28,6 +29,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
+pub use census::detect_cluster;
 pub use frame::{read_frame, write_frame};
 pub use greeting::Greeting;
 use link::Link;

@@ -9,7 +9,7 @@ use sightline_storage::error::Result;
 
 use crate::config::Config;
 use crate::node::engine_options;
-use crate::{secret_key, test_overrides};
+use crate::{initial_password, secret_key, test_overrides};
 
 /// Makes a new or existing directory the first node of a cluster.
 pub(crate) async fn initialize(config: &Config) -> Result<String> {
@@ -24,6 +24,12 @@ pub(crate) async fn initialize(config: &Config) -> Result<String> {
         let created = secret_key::read(config);
         engine.close().await?;
         created?;
+    }
+    if config.initial_password_file.is_some() && Identity::read(&config.data_dir)?.is_none() {
+        let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
+        let applied = initial_password::apply(config, &engine).await;
+        engine.close().await?;
+        applied?;
     }
     let identity = cluster::initialize(engine_options(config), test_overrides::clock()).await?;
     let (directory, key_file) = (config.data_dir.display(), key_file.display());

@@ -1,5 +1,6 @@
 //! The server's part of a cluster: what a node checks and starts, and how it serves clients whose tenant is led elsewhere.
 
+mod bootstrap;
 pub(crate) mod commands;
 mod fragments;
 pub mod relay;

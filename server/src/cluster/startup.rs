@@ -10,7 +10,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::TcpSocket;
 
 use super::relay::Relay;
-use super::{services, tenure};
+use super::{bootstrap, services, tenure};
 use crate::config::Config;
 use crate::node::{VERSION, bind, listen};
 use crate::{secret_key, test_overrides};
@@ -22,8 +22,6 @@ pub(crate) struct Membership {
     address: String,
     parts_url: String,
     tick: Duration,
-    replicate_all: bool,
-    replace_after: Duration,
 }
 
 impl Membership {
@@ -34,7 +32,8 @@ impl Membership {
     pub(crate) async fn prepare(config: &Config) -> Result<Option<Membership>> {
         let identity = Identity::read(&config.data_dir)?;
         check_settings(config, identity.as_ref())?;
-        if !config.join.is_empty() && identity.is_some_and(|identity| identity.node == NodeId::FIRST) {
+        let is_first = identity.is_some_and(|identity| identity.node == NodeId::FIRST);
+        if is_first && !config.join.is_empty() && !config.cluster_bootstrap {
             tracing::warn!("join is ignored: `cluster init` has made this directory the first node of a cluster");
         }
         let Some(peer_listen) = config.peer_listen else { return Ok(None) };
@@ -51,26 +50,23 @@ impl Membership {
                 version: VERSION.to_owned(),
                 level: test_overrides::level(),
             };
-            Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await?;
+            if config.cluster_bootstrap {
+                Box::pin(bootstrap::create_if_first(config, socket.local_addr()?, &options)).await?;
+                Box::pin(bootstrap::join_when_available(config, &options)).await?;
+            } else {
+                Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await?;
+            }
         }
-        let (replicate_all, replace_after) = (config.cluster_replicate_all, config.cluster_replace_after);
-        Ok(Some(Membership {
-            key,
-            socket,
-            address,
-            parts_url,
-            tick: config.cluster_tick,
-            replicate_all,
-            replace_after,
-        }))
+        Ok(Some(Membership { key, socket, address, parts_url, tick: config.cluster_tick }))
     }
 
     /// Starts replication and the services for peers.
     ///
     /// # Errors
     /// 58030 if the peer port cannot be used; those of [`Cluster::new`].
-    pub(crate) fn start(self, database: &Arc<Database>) -> Result<(Arc<Cluster>, Arc<Relay>)> {
-        let Membership { key, socket, address, parts_url, tick, replicate_all, replace_after } = self;
+    pub(crate) fn start(self, database: &Arc<Database>, config: &Config) -> Result<(Arc<Cluster>, Arc<Relay>)> {
+        let Membership { key, socket, address, parts_url, tick } = self;
+        let (replicate_all, replace_after) = (config.cluster_replicate_all, config.cluster_replace_after);
         let listener = listen(socket, "peer_listen")?.into_std()?;
         let (version, level) = (VERSION.to_owned(), test_overrides::level());
         let options = Options { key, listener, address, parts_url, version, level, tick, replicate_all, replace_after };
@@ -85,6 +81,12 @@ impl Membership {
 fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
     let refuse = |message: &str, hint: &str| Err(Error::new(SqlState::new("F0000"), message).hint(hint));
     let directory = config.data_dir.display();
+    if config.cluster_bootstrap && config.join.is_empty() {
+        return refuse(
+            "cluster_bootstrap needs join",
+            "List the peer addresses of the initial nodes, in one order on all.",
+        );
+    }
     let Some(peer_listen) = config.peer_listen else {
         let hint = "Name the address on which this node accepts its peers, such as --peer-listen 10.0.0.1:5434.";
         return match identity.filter(|identity| identity.has_joined()) {
