@@ -1,0 +1,43 @@
+"""Programs that Debian does not package. They are installed from conda-forge into the cache."""
+
+import fcntl
+import functools
+import os
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+CACHE = Path(os.environ.get("SIGHTLINE_CACHE") or Path.home() / ".cache/sightline")
+PACKAGES = {
+    "docker-compose": "docker-compose=5.5.1",
+    "etcd": "etcd=3.4.16",
+    "helm": "kubernetes-helm=4.2.0",
+    "kube-apiserver": "kubernetes-server=1.34.3",
+}
+
+
+def run(*command, **options):
+    """Returns the output of a command that must succeed."""
+    result = subprocess.run(command, capture_output=True, text=True, timeout=options.pop("timeout", 120), **options)
+    assert result.returncode == 0, f"{command} ended with {result.returncode}:\n{result.stdout}{result.stderr}"
+    return result.stdout
+
+
+@functools.cache
+def find_program(name):
+    """The pinned version if a conda client can install it, else the one on PATH. Without either, only CI fails."""
+    prefix = CACHE / "conda" / PACKAGES[name].replace("=", "-")
+    program = prefix / "bin" / name
+    prefix.parent.mkdir(parents=True, exist_ok=True)
+    with (CACHE / "conda.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        client = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
+        if client and not program.exists():
+            shutil.rmtree(prefix, ignore_errors=True)
+            options = ["--yes", "--quiet", "--no-deps", "--override-channels", "--channel", "conda-forge"]
+            run(client, "create", *options, "--prefix", prefix, PACKAGES[name], timeout=900)
+    if found := shutil.which(program) or shutil.which(name):
+        return found
+    problem = f"{name} is missing; install it, or micromamba"
+    raise AssertionError(problem) if os.environ.get("CI") else unittest.SkipTest(problem)
