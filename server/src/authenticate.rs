@@ -1,6 +1,7 @@
 //! The door through which passwords, keys and tokens pass on every listener before a session exists. [`Door`] holds what the
 //! listeners share, and `visit` takes one client through it.
 
+mod accepted;
 pub(crate) mod revocation;
 mod throttle;
 pub(crate) mod visit;
@@ -19,6 +20,7 @@ use sightline_sql::password::{self, Verifier};
 use sightline_storage::error::{Error, Result, SqlState};
 use tracing::warn;
 
+use self::accepted::AcceptedPasswords;
 use self::throttle::Throttle;
 
 /// The rule by which connections are let in. Cheap to clone.
@@ -28,10 +30,11 @@ pub struct Door {
     /// Makes the verifiers of roles that do not exist.
     secret: [u8; 32],
     throttle: Arc<Throttle>,
+    accepted: Arc<AcceptedPasswords>,
     /// Somebody was let in on trust, and the log says so.
     warned: Arc<AtomicBool>,
     signer: Arc<TokenSigner>,
-    lifetimes: Lifetimes,
+    lifetimes: Arc<parking_lot::Mutex<Lifetimes>>,
     /// Held while a user registers.
     registering: Arc<tokio::sync::Mutex<()>>,
 }
@@ -62,15 +65,21 @@ impl Door {
             trust_remote,
             secret,
             throttle: Arc::default(),
+            accepted: Arc::new(AcceptedPasswords::new(&crate::secret_key::derive(key, "accepted passwords"))),
             warned: Arc::default(),
             signer: Arc::default(),
-            lifetimes: Lifetimes::default(),
+            lifetimes: Arc::default(),
             registering: Arc::default(),
         }
     }
 
     pub(crate) fn with_tokens(self, signer: TokenSigner, lifetimes: Lifetimes) -> Door {
-        Door { signer: Arc::new(signer), lifetimes, ..self }
+        Door { signer: Arc::new(signer), lifetimes: Arc::new(lifetimes.into()), ..self }
+    }
+
+    /// Sets the lifetimes of the tokens that are issued from now on, by all clones.
+    pub(crate) fn set_lifetimes(&self, lifetimes: Lifetimes) {
+        *self.lifetimes.lock() = lifetimes;
     }
 
     pub(crate) fn signer(&self) -> &TokenSigner {

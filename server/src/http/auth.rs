@@ -1,16 +1,14 @@
 //! `/api/v1/auth/…`: logging in and out, refreshing tokens, registering, and enrolling a second factor.
 
-mod destination;
+pub(crate) mod destination;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::{ConnectInfo, FromRequest, Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{from_fn_with_state, map_response};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
 use bytes::Bytes;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -26,24 +24,84 @@ use sightline_types::secret::Secret;
 use super::caller::Caller;
 use super::cookie;
 use super::error::{answer, refused};
-use super::relay::{self, Destination};
+use super::relay::Destination;
 use super::router::Shared;
+use crate::api::envelope::JSON;
+use crate::api::route::{Route, Service, relay_home};
+use crate::api::schema::{array, boolean, integer, open_object, string};
 use crate::authenticate::visit::{DEVICE_CHARS_MAX, Verified, refuse_token};
 
 /// The endpoints. All but the key set run at the home of the tenant that the request names.
-pub(super) fn routes(shared: &Arc<Shared>) -> Router<Arc<Shared>> {
-    Router::new()
-        .route("/api/v1/auth/login", post(log_in))
-        .route("/api/v1/auth/refresh", post(refresh))
-        .route("/api/v1/auth/logout", post(log_out))
-        .route("/api/v1/auth/me", get(describe_caller))
-        .route("/api/v1/auth/register", post(register))
-        .route("/api/v1/auth/totp/enroll", post(enroll))
-        .route("/api/v1/auth/totp/confirm", post(confirm))
-        .route_layer(from_fn_with_state(Arc::clone(shared), relay::route))
-        .route_layer(from_fn_with_state(Arc::clone(shared), destination::find))
-        .route("/api/v1/auth/jwks", get(list_keys))
-        .route_layer(map_response(async |response: Response| finish(response)))
+pub(super) fn routes() -> Vec<Route> {
+    use axum::http::Method;
+
+    let returns = |route: Route, status: u16, description: &str, members: Json| {
+        route.response(status, description, Some((JSON, open_object(members, &[]))))
+    };
+    let tokens = json!({
+        "token_type": string(),
+        "access_token": string(),
+        "expires_in": integer(),
+        "refresh_token": string(),
+        "refresh_expires_in": integer(),
+        "session_id": string(),
+    });
+    let mut credentials = json!({"tenant": string(), "user": string(), "password": string(), "device": string()});
+    let registration = open_object(credentials.clone(), &["user", "password"]);
+    (credentials["code"], credentials["cookie"]) = (string(), boolean());
+    let caller =
+        json!({"user": string(), "tenant": string(), "roles": array(string()), "method": string(), "scope": string()});
+    let named = |route: Route| route.query("tenant", string(), "The tenant to log in to with a password.");
+    let login = Route::plain(Method::POST, "/api/v1/auth/login", "logIn", "Log in", log_in)
+        .json_body(open_object(credentials, &["user", "password"]));
+    let refreshing = Route::plain(Method::POST, "/api/v1/auth/refresh", "refreshTokens", "Refresh tokens", refresh)
+        .json_body(open_object(json!({"refresh_token": string()}), &["refresh_token"]));
+    let registering = Route::plain(Method::POST, "/api/v1/auth/register", "register", "Register a user", register)
+        .json_body(registration);
+    let me = Route::plain(Method::GET, "/api/v1/auth/me", "getCaller", "Describe the caller", describe_caller);
+    let enrolling =
+        Route::plain(Method::POST, "/api/v1/auth/totp/enroll", "enrollTotp", "Enroll a second factor", enroll);
+    let confirming =
+        Route::plain(Method::POST, "/api/v1/auth/totp/confirm", "confirmTotp", "Confirm a second factor", confirm)
+            .json_body(open_object(json!({"code": string()}), &["code"]));
+    let at_home = [
+        returns(login.public(), 200, "Tokens, or with cookie a CSRF token.", tokens.clone()),
+        returns(refreshing.public(), 200, "New tokens.", tokens.clone()),
+        Route::plain(Method::POST, "/api/v1/auth/logout", "logOut", "Log out", log_out).response(
+            204,
+            "The session has ended.",
+            None,
+        ),
+        returns(named(me), 200, "The role and its credential.", caller),
+        returns(registering.public(), 201, "The tokens of the new user.", tokens),
+        returns(
+            named(enrolling),
+            200,
+            "The secret for an authenticator.",
+            json!({"secret": string(), "uri": string()}),
+        ),
+        returns(
+            named(confirming),
+            200,
+            "The factor is required from now on.",
+            json!({"recovery_codes": array(string())}),
+        ),
+    ];
+    let keys = Route::plain(Method::GET, "/api/v1/auth/jwks", "listKeys", "List the keys of access tokens", list_keys);
+    let keys = returns(keys.public(), 200, "A JSON Web Key Set.", json!({"keys": array(json!({"type": "object"}))}));
+    at_home
+        .into_iter()
+        .map(|route| route.wrap(relay_to_tenant))
+        .chain([keys.wrap(|service, _| add_headers(service))])
+        .collect()
+}
+
+fn relay_to_tenant(service: Service, shared: &Arc<Shared>) -> Service {
+    add_headers(relay_home(service, shared).route_layer(from_fn_with_state(Arc::clone(shared), destination::find)))
+}
+
+fn add_headers(service: Service) -> Service {
+    service.route_layer(map_response(async |response: Response| finish(response)))
 }
 
 fn finish(mut response: Response) -> Response {

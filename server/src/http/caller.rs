@@ -34,7 +34,7 @@ pub struct Open {
 }
 
 /// The sender of a request to a tenant.
-pub(super) struct Caller<'a> {
+pub(crate) struct Caller<'a> {
     pub database: &'a Arc<Database>,
     pub open: &'a Open,
     peer: SocketAddr,
@@ -45,13 +45,13 @@ pub(super) struct Caller<'a> {
 
 /// # Errors
 /// 57P03 while the node starts.
-pub(super) fn find_open(shared: &Shared) -> Result<(&Arc<Database>, &Open)> {
+pub(crate) fn find_open(shared: &Shared) -> Result<(&Arc<Database>, &Open)> {
     let starting = || Error::new(SqlState::new("57P03"), "the database system is starting up");
     shared.database.get().zip(shared.open.get()).ok_or_else(starting)
 }
 
 /// What follows `Authorization: scheme`.
-pub(super) fn read_authorization<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
+pub(crate) fn read_authorization<'a>(headers: &'a HeaderMap, scheme: &str) -> Option<&'a str> {
     let (given, rest) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     given.eq_ignore_ascii_case(scheme).then(|| rest.trim())
 }
@@ -59,7 +59,7 @@ pub(super) fn read_authorization<'a>(headers: &'a HeaderMap, scheme: &str) -> Op
 impl<'a> Caller<'a> {
     /// # Errors
     /// 57P03 while the node starts.
-    pub(super) fn new(
+    pub(crate) fn new(
         shared: &'a Shared,
         peer: SocketAddr,
         tenant: &'a str,
@@ -70,27 +70,27 @@ impl<'a> Caller<'a> {
     }
 
     /// Names what the request does with its credential, for the audit log.
-    pub(super) fn with_action(self, action: LoginAction) -> Caller<'a> {
+    pub(crate) fn with_action(self, action: LoginAction) -> Caller<'a> {
         Caller { action, ..self }
     }
 
-    pub(super) fn visit(&self) -> Visit<'a> {
+    pub(crate) fn visit(&self) -> Visit<'a> {
         let Caller { database, open, peer, tenant, headers, action } = *self;
         let user_agent = headers.get(header::USER_AGENT).and_then(|agent| std::str::from_utf8(agent.as_bytes()).ok());
         Visit { door: &open.door, database, tenant, peer, user_agent, action }
     }
 
-    pub(super) fn header(&self, name: HeaderName) -> Option<&'a str> {
+    pub(crate) fn header(&self, name: HeaderName) -> Option<&'a str> {
         self.headers.get(name).and_then(|value| value.to_str().ok())
     }
 
     /// What stands behind `Authorization: scheme`.
-    pub(super) fn authorization(&self, scheme: &str) -> Option<&'a str> {
+    pub(crate) fn authorization(&self, scheme: &str) -> Option<&'a str> {
         read_authorization(self.headers, scheme)
     }
 
     /// Verifies the request's credential.
-    pub(super) async fn authenticate(&self) -> Result<Verified> {
+    pub(crate) async fn authenticate(&self) -> Result<Verified> {
         let visit = self.visit();
         if let Some(token) = self.authorization("bearer") {
             return Box::pin(visit.verify_token(token)).await;
@@ -107,12 +107,12 @@ impl<'a> Caller<'a> {
         } else if names_nobody {
             return Err(Error::new(SqlState::INVALID_AUTHORIZATION, "a user and a password are needed"));
         }
-        let proved = challenge.check_password(password).await?;
+        let proved = challenge.check_repeated_password(&self.open.door, password).await?;
         visit.conclude(challenge, proved).await
     }
 
     /// As [`authenticate`](Caller::authenticate), for a chart: it also accepts a chart token, or a signature of the address.
-    pub(super) async fn authenticate_viewer(&self, signature: Option<&str>, request: &Request) -> Result<Verified> {
+    pub(crate) async fn authenticate_viewer(&self, signature: Option<&str>, request: &Request) -> Result<Verified> {
         let is_chart_token = |token: &&str| !token.contains('.') && keys::read_tenant(token).is_none();
         match (signature, self.authorization("bearer").filter(is_chart_token)) {
             (Some(signature), _) => self.visit().verify_pass(signature, Some(request)),
@@ -122,14 +122,14 @@ impl<'a> Caller<'a> {
     }
 
     /// Opens a login session for a user of an identity provider. Returns an access token that lasts as long as the session.
-    pub(super) async fn start_external_session(&self, user: ExternalUser, lifetime: Duration) -> Result<String> {
+    pub(crate) async fn start_external_session(&self, user: ExternalUser, lifetime: Duration) -> Result<String> {
         let visit = Visit { action: LoginAction::Login, ..self.visit() };
         let issuer = SessionIssuer { lifetimes: Lifetimes { access: lifetime, session: lifetime }, ..visit.issuer() };
         Ok(Box::pin(visit.log_in_external(user, &issuer)).await?.access_token.reveal().to_string())
     }
 
     /// Reports that a login at an identity provider has failed.
-    pub(super) fn report_refusal(&self, error: &Error) {
+    pub(crate) fn report_refusal(&self, error: &Error) {
         let visit = Visit { action: LoginAction::Login, ..self.visit() };
         visit.report("", &visit.describe_method(Method::Provider), Some(error));
     }
@@ -149,16 +149,16 @@ impl<'a> Caller<'a> {
     }
 
     /// It counts as a connection.
-    pub(super) async fn session(&self, verified: Verified) -> Result<Session> {
+    pub(crate) async fn session(&self, verified: Verified) -> Result<Session> {
         self.visit().open_session(self.startup(), verified).await
     }
 
     /// Authenticates the request, and opens a session for statements.
-    pub(super) async fn open_sql_session(&self) -> Result<Session> {
+    pub(crate) async fn open_sql_session(&self) -> Result<Session> {
         self.visit().open_sql_session(self.startup(), self.authenticate().await?).await
     }
 
-    fn startup(&self) -> Startup {
+    pub(crate) fn startup(&self) -> Startup {
         Startup {
             database: self.tenant.to_string(),
             peer: Some(self.peer),

@@ -15,7 +15,7 @@ use super::error::refused;
 use super::router::Shared;
 
 /// What is no page runs no script and loads nothing, even if it is opened as one.
-const PICTURE_POLICY: &str = "default-src 'none'; img-src data:; style-src 'unsafe-inline'";
+pub(crate) const PICTURE_POLICY: &str = "default-src 'none'; img-src data:; style-src 'unsafe-inline'";
 
 /// Both endpoints.
 pub(super) async fn get(

@@ -14,8 +14,8 @@ use sightline_storage::error::{Error, Result, SqlState};
 use url::{Origin, Url};
 
 use super::cookie;
-use super::error::refused;
 use super::listener::Remote;
+use crate::api;
 use crate::config::Config;
 
 const FORWARDED_FOR: &str = "x-forwarded-for";
@@ -47,7 +47,7 @@ pub(crate) async fn guard(
     let secure = edge.is_secure(remote, request.headers());
     let mut response = match edge.admit(remote, secure, &mut request) {
         Ok(()) => next.run(request).await,
-        Err(e) => refused(&e),
+        Err(e) => api::refuse(api::has_envelope(request.uri().path()), e),
     };
     let mut add = |name: HeaderName, value: HeaderValue| {
         response.headers_mut().entry(name).or_insert(value);
@@ -93,7 +93,7 @@ impl Edge {
         }
         request.headers_mut().insert(CLIENT_SCHEME, HeaderValue::from_static(if secure { "https" } else { "http" }));
         // The signature is the only credential of such a request, and it is meant for other sites.
-        if is_signed_picture(request) {
+        if is_signed_address(request) {
             return Ok(());
         }
         self.check_origin(request.headers(), secure)?;
@@ -143,10 +143,14 @@ fn parse_hop(hop: &[u8]) -> Option<SocketAddr> {
     text.parse().ok().or_else(|| Some(SocketAddr::new(text.trim_matches(['[', ']']).parse().ok()?, 0)))
 }
 
-fn is_signed_picture(request: &Request) -> bool {
+fn is_signed_address(request: &Request) -> bool {
     let uri = request.uri();
+    let is_endpoint = || {
+        let below_tenant = uri.path().strip_prefix("/api/v1/tenants/").and_then(|rest| rest.split_once('/'));
+        below_tenant.is_some_and(|(_, rest)| rest.starts_with("endpoints/"))
+    };
     matches!(*request.method(), Method::GET | Method::HEAD)
-        && ["/charts/", "/dashboards/"].iter().any(|prefix| uri.path().starts_with(prefix))
+        && (["/charts/", "/dashboards/"].iter().any(|prefix| uri.path().starts_with(prefix)) || is_endpoint())
         && url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()).any(|(name, _)| name == SIGNATURE)
 }
 

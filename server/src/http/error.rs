@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use sightline_quotas::{Exceeded, classify_error};
 use sightline_storage::error::{Error, SqlState};
 
-pub(super) fn refused(e: &Error) -> Response {
+pub(crate) fn refused(e: &Error) -> Response {
     let more = [e.get_detail(), e.get_context(), e.get_hint()].into_iter().flatten().collect::<Vec<_>>();
     let more = (!more.is_empty()).then(|| more.join(" "));
     let exceeded = classify_error(e);
@@ -50,7 +50,7 @@ fn status(code: SqlState) -> StatusCode {
 }
 
 /// An error as JSON.
-pub(super) fn answer(status: StatusCode, code: &str, message: &str, detail: Option<&str>) -> Response {
+pub(crate) fn answer(status: StatusCode, code: &str, message: &str, detail: Option<&str>) -> Response {
     let detail = detail.map_or(String::new(), |detail| format!(",\"detail\":{}", Json::from(detail)));
     let (number, message) = (status.as_u16(), Json::from(message));
     let body = format!("{{\"error\":{{\"status\":{number},\"code\":\"{code}\",\"message\":{message}{detail}}}}}\n");

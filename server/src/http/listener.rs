@@ -58,10 +58,14 @@ impl Listener for HttpListener {
     async fn accept(&mut self) -> (Stream, Remote) {
         loop {
             tokio::select! {
-                (socket, address) = Listener::accept(&mut self.socket) => match self.tls.clone() {
-                    Some(tls) => drop(self.handshakes.spawn(negotiate(socket, address, tls, self.handshake_timeout))),
-                    None => return (Either::Left(socket), Remote { address, encrypted: false }),
-                },
+                (socket, address) = Listener::accept(&mut self.socket) => {
+                    // Otherwise the end of a response waits for the acknowledgement of its start, or of TLS session tickets.
+                    let _closed = socket.set_nodelay(true);
+                    match self.tls.clone() {
+                        Some(tls) => drop(self.handshakes.spawn(negotiate(socket, address, tls, self.handshake_timeout))),
+                        None => return (Either::Left(socket), Remote { address, encrypted: false }),
+                    }
+                }
                 Some(finished) = self.handshakes.join_next() => {
                     if let Ok(Some(connection)) = finished {
                         return connection;
@@ -89,8 +93,6 @@ async fn negotiate(
     }
     let handshake = async {
         let acceptor = tls.wait_for(Option::is_some).await.ok()?.clone()?;
-        // Otherwise the first response waits for the acknowledgement of the session tickets.
-        socket.set_nodelay(true).ok()?;
         acceptor.accept(socket).await.inspect_err(|e| debug!(%address, "a TLS handshake failed: {e}")).ok()
     };
     let stream = timeout(limit, Box::pin(handshake)).await.ok()??;

@@ -1,16 +1,17 @@
-//! The HTTP listener: health for load balancers, metrics for Prometheus, uploads, charts. `router` lists all endpoints on one page.
+//! The HTTP listener: health for load balancers, metrics for Prometheus, uploads, charts. `api::list_routes` lists all routes.
 
-mod auth;
+pub(crate) mod auth;
 pub mod caller;
-mod chart;
+pub(crate) mod chart;
 mod cookie;
 pub(crate) mod edge;
-mod error;
+pub(crate) mod error;
 pub mod health;
 pub(crate) mod listener;
 mod oidc;
 pub(crate) mod relay;
 pub mod router;
+pub(crate) mod routes;
 pub mod upload;
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! The body goes to a file in the data directory as it comes, up to a limit, and only when it is whole the table is touched.
 
+use sightline_sql::session::Session;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -17,19 +18,22 @@ use serde_json::{Value as Json, json};
 use sightline_sql::answer::Notice;
 use sightline_sql::meter::{Meter, Size};
 use sightline_sql::statement::load::Load;
-use sightline_storage::error::{Error, Result};
+use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncWriteExt;
 
 use super::caller::Caller;
 use super::error::{self, answer};
 use super::router::Shared;
+use crate::api::envelope::Failure;
+use crate::api::route::Route;
+use crate::api::schema::{boolean, choice};
 
 /// What uploads need.
 #[derive(Debug)]
 pub struct Uploads {
     /// Where files lie until they are rows.
     folder: PathBuf,
-    bytes_max: u64,
+    bytes_max: AtomicU64,
     count: AtomicU64,
 }
 
@@ -44,12 +48,21 @@ impl Uploads {
             std::fs::remove_dir_all(&folder)?;
         }
         std::fs::create_dir_all(&folder)?;
-        Ok(Uploads { folder, bytes_max, count: AtomicU64::new(0) })
+        Ok(Uploads { folder, bytes_max: bytes_max.into(), count: AtomicU64::new(0) })
+    }
+
+    pub(crate) fn bytes_max(&self) -> u64 {
+        self.bytes_max.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_bytes_max(&self, bytes_max: u64) {
+        self.bytes_max.store(bytes_max, Ordering::Relaxed);
     }
 }
 
 /// What a body is called: errors name it.
 const BODY: &str = "upload";
+const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
 /// A folder for one body, which is removed with this.
 struct Spooled(PathBuf);
@@ -63,7 +76,7 @@ impl Drop for Spooled {
 }
 
 /// Why a request is refused.
-enum Refusal {
+pub(crate) enum Refusal {
     TooLarge(u64),
     /// The body has no format that is known.
     Format(String),
@@ -87,12 +100,25 @@ pub(super) async fn put(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    let request = match Caller::new(&shared, peer, &tenant, &headers) {
-        Ok(caller) => Request { uploads: &caller.open.uploads, caller, table, options },
-        Err(e) => return error::refused(&e),
-    };
     let mut notices = Vec::new();
-    match request.run(body, &mut notices).await {
+    let loading = async {
+        let caller = Caller::new(&shared, peer, &tenant, &headers)?;
+        let user = caller.authenticate().await?;
+        if user.login.scope.is_read_only() {
+            return Err(Refusal::Sql(user.login.scope.refuse("uploading")));
+        }
+        let (uploads, table) = (&caller.open.uploads, table.split('.').map(str::to_string).collect());
+        let upload = Upload::new(uploads, table, options, caller.header(header::CONTENT_TYPE))?;
+        let length = caller.header(header::CONTENT_LENGTH).and_then(|n| n.parse::<u64>().ok());
+        if length.is_some_and(|n| n > uploads.bytes_max()) {
+            return Err(Refusal::TooLarge(uploads.bytes_max()));
+        }
+        let mut session = caller.session(user).await?;
+        session.meter().check_size(Size::Request, &|| length.unwrap_or_default())?;
+        upload.load(&mut session, body, &mut notices).await
+    };
+    let loaded = Box::pin(loading).await;
+    match loaded {
         Ok(rows) => {
             let warnings = notices.iter().map(|notice| json!({"message": notice.message, "hint": notice.hint}));
             let warnings = Json::from_iter(warnings);
@@ -100,9 +126,21 @@ pub(super) async fn put(
             let body = format!("{{\"rows\":{rows}{warnings}}}\n");
             (StatusCode::OK, [(header::CONTENT_TYPE, "application/json")], body).into_response()
         }
-        Err(Refusal::Sql(e)) if !notices.is_empty() => error::refused(&add_warnings(e, &notices)),
-        Err(refusal) => refused(&refusal),
+        Err(refusal) => refused(refusal),
     }
+}
+
+/// Describes the request of an upload.
+pub(crate) fn describe(route: Route) -> Route {
+    let route = route
+        .describe("All rows are stored, or none. Other query parameters are options of the format's read function.")
+        .query("format", choice(&["csv", "ndjson", "json", "parquet", "xlsx"]), "Overrides the content type.")
+        .query("create", boolean(), "Creates the table if it does not exist.")
+        .query("ignore_unknown_columns", boolean(), "Skips the columns that the table lacks.");
+    let types = ["text/csv", "application/x-ndjson", "application/json", "application/vnd.apache.parquet", XLSX];
+    types
+        .into_iter()
+        .fold(route, |route, media_type| route.body(media_type, json!({"type": "string", "format": "binary"})))
 }
 
 /// Appends the warnings to an error's hint, because a wrong guess about the file is a likely cause.
@@ -112,57 +150,60 @@ fn add_warnings(e: Error, notices: &[Notice]) -> Error {
     e.hint(hint)
 }
 
-struct Request<'a> {
-    caller: Caller<'a>,
+/// A file that is about to arrive.
+pub(crate) struct Upload<'a> {
     uploads: &'a Uploads,
-    table: String,
-    options: HashMap<String, String>,
+    table: Vec<String>,
+    format: String,
+    options: Vec<(String, String)>,
 }
 
-impl Request<'_> {
-    async fn run(mut self, body: Body, notices: &mut Vec<Notice>) -> std::result::Result<u64, Refusal> {
-        let user = self.caller.authenticate().await?;
-        if user.login.scope.is_read_only() {
-            return Err(user.login.scope.refuse("uploading").into());
+impl<'a> Upload<'a> {
+    pub(crate) fn new(
+        uploads: &'a Uploads,
+        table: Vec<String>,
+        mut options: HashMap<String, String>,
+        content_type: Option<&str>,
+    ) -> Result<Upload<'a>, Refusal> {
+        let (format, charset) = Upload::find_format(options.remove("format"), content_type)?;
+        if let Some(charset) = charset {
+            options.entry("encoding".to_string()).or_insert(charset);
         }
-        let (format, charset) = self.format()?;
-        let length = self.caller.header(header::CONTENT_LENGTH).and_then(|n| n.parse::<u64>().ok());
-        if length.is_some_and(|n| n > self.uploads.bytes_max) {
-            return Err(Refusal::TooLarge(self.uploads.bytes_max));
-        }
-        let mut session = self.caller.session(user).await?;
-        let ended = session.end_token().clone();
-        let meter = session.meter().clone();
-        meter.check_size(Size::Request, &|| length.unwrap_or_default())?;
+        let mut options = options.into_iter().collect::<Vec<_>>();
+        options.sort();
+        Ok(Upload { uploads, table, format, options })
+    }
+
+    /// Receives the file and loads it. Returns the number of rows.
+    pub(crate) async fn load(
+        self,
+        session: &mut Session,
+        body: Body,
+        notices: &mut Vec<Notice>,
+    ) -> Result<u64, Refusal> {
+        let (ended, meter) = (session.end_token().clone(), session.meter().clone());
         let spooled =
             ended.run_until_cancelled(self.spool(body, &meter)).await.ok_or_else(|| session.end_error())??;
-        let mut options = std::mem::take(&mut self.options).into_iter().collect::<Vec<_>>();
-        if let Some(charset) = charset.filter(|_| !options.iter().any(|(key, _)| key == "encoding")) {
-            options.push(("encoding".to_string(), charset));
-        }
-        options.sort();
-        let load = Load {
-            table: self.table.split('.').map(str::to_string).collect(),
-            folder: spooled.0.clone(),
-            file: BODY.to_string(),
-            format,
-            options,
-        };
+        let Upload { table, format, options, .. } = self;
+        let load = Load { table, folder: spooled.0.clone(), file: BODY.to_string(), format, options };
         // Notices of the login are not about the file.
         session.take_notices();
         let rows = session.load(load).await;
+        match &rows {
+            Ok(rows) => session.count_statement(&format!("COPY {rows}")),
+            Err(e) => session.count_error(e),
+        }
         *notices = session.take_notices();
         drop(spooled);
-        Ok(rows?)
+        Ok(rows.map_err(|e| if notices.is_empty() { e } else { add_warnings(e, notices) })?)
     }
 
     /// The format of the body, and the encoding that it is said to have.
-    fn format(&mut self) -> std::result::Result<(String, Option<String>), Refusal> {
-        let content = self.caller.header(header::CONTENT_TYPE).unwrap_or_default().to_ascii_lowercase();
+    fn find_format(named: Option<String>, content_type: Option<&str>) -> Result<(String, Option<String>), Refusal> {
+        let content = content_type.unwrap_or_default().to_ascii_lowercase();
         let mut parts = content.split(';').map(str::trim);
         let kind = parts.next().unwrap_or_default();
         let charset = parts.find_map(|p| p.strip_prefix("charset=")).map(|c| c.trim_matches('"').to_string());
-        let named = self.options.remove("format");
         let format = match named.as_deref().unwrap_or(kind) {
             "csv" | "tsv" | "text/csv" | "text/tab-separated-values" | "application/csv" => "csv",
             "json"
@@ -174,7 +215,7 @@ impl Request<'_> {
             | "application/jsonl"
             | "application/x-jsonlines" => "json",
             "parquet" | "application/vnd.apache.parquet" | "application/x-parquet" => "parquet",
-            "xlsx" | "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet" => "xlsx",
+            "xlsx" | XLSX => "xlsx",
             other => return Err(Refusal::Format(other.to_string())),
         };
         Ok((format.to_string(), charset))
@@ -192,8 +233,8 @@ impl Request<'_> {
         while let Some(chunk) = chunks.next().await {
             let chunk = chunk.map_err(|e| Refusal::Broken(e.to_string()))?;
             written += chunk.len() as u64;
-            if written > self.uploads.bytes_max {
-                return Err(Refusal::TooLarge(self.uploads.bytes_max));
+            if written > self.uploads.bytes_max() {
+                return Err(Refusal::TooLarge(self.uploads.bytes_max()));
             }
             meter.check_size(Size::Request, &|| written)?;
             file.write_all(&chunk).await.map_err(Error::from)?;
@@ -203,18 +244,32 @@ impl Request<'_> {
     }
 }
 
-fn refused(refusal: &Refusal) -> Response {
-    match refusal {
-        Refusal::TooLarge(most) => {
-            let text = format!("the body is larger than http_upload_max, {most} bytes");
-            answer(StatusCode::PAYLOAD_TOO_LARGE, "54000", &text, None)
+impl From<Refusal> for Failure {
+    fn from(refusal: Refusal) -> Failure {
+        match refusal {
+            Refusal::TooLarge(most) => {
+                let text = format!("the body is larger than http_upload_max, {most} bytes");
+                Failure::new(StatusCode::PAYLOAD_TOO_LARGE, SqlState::PROGRAM_LIMIT_EXCEEDED, text)
+            }
+            Refusal::Format(kind) => {
+                let text = format!("content type \"{kind}\" is no format of a table");
+                Failure::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, SqlState::INVALID_PARAMETER_VALUE, text)
+                    .with_hint("Formats are csv, ndjson, json, parquet and xlsx, by content type or ?format=.")
+            }
+            Refusal::Broken(why) => Failure::new(
+                StatusCode::BAD_REQUEST,
+                SqlState::CONNECTION_FAILURE,
+                format!("the body broke off: {why}"),
+            ),
+            Refusal::Sql(e) => e.into(),
         }
-        Refusal::Format(kind) => {
-            let text = format!("content type \"{kind}\" is no format of a table");
-            let hint = "Formats are csv, ndjson, json, parquet and xlsx, by content type or ?format=.";
-            answer(StatusCode::UNSUPPORTED_MEDIA_TYPE, "22023", &text, Some(hint))
-        }
-        Refusal::Broken(why) => answer(StatusCode::BAD_REQUEST, "08006", &format!("the body broke off: {why}"), None),
-        Refusal::Sql(e) => error::refused(e),
     }
+}
+
+fn refused(refusal: Refusal) -> Response {
+    if let Refusal::Sql(e) = &refusal {
+        return error::refused(e);
+    }
+    let failure = Failure::from(refusal);
+    answer(failure.status(), failure.error.code().as_str(), failure.error.message(), failure.error.get_hint())
 }

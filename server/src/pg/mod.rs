@@ -29,3 +29,5 @@ mod sasl;
 mod startup;
 mod startup_packet;
 mod wire;
+
+pub(crate) use self::portal::{padded, unlimited};

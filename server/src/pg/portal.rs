@@ -76,7 +76,7 @@ fn parameters(bind: &Bind, types: &[SqlType], inserts: bool, style: &Style) -> R
 
 /// What a parameter may hold where its type was found at a cast: that cuts and pads by itself. In an INSERT it is the
 /// column's, and nothing but the value's input looks at its length.
-fn unlimited(ty: &SqlType) -> SqlType {
+pub(crate) fn unlimited(ty: &SqlType) -> SqlType {
     match ty {
         SqlType::Unknown | SqlType::Void | SqlType::Char(_) => SqlType::Text,
         SqlType::Varchar(_) => SqlType::Varchar(None),
@@ -85,7 +85,7 @@ fn unlimited(ty: &SqlType) -> SqlType {
 }
 
 /// A parameter that is compared with a `character(n)` gets its blanks, which do not count. What is longer stays.
-fn padded(value: ScalarValue, ty: &SqlType) -> ScalarValue {
+pub(crate) fn padded(value: ScalarValue, ty: &SqlType) -> ScalarValue {
     match (value, ty) {
         (ScalarValue::Utf8View(Some(text)), SqlType::Char(Some(n))) => {
             let bare = text.trim_end_matches(' ');

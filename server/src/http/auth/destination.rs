@@ -7,7 +7,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{Query, Request, State};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode};
+use axum::http::{HeaderMap, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use serde::Deserialize;
 use sightline_auth::{keys, sessions, tokens};
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::error::Result;
-use sightline_storage::ids::META_GROUP;
+use sightline_storage::ids::{META_GROUP, TenantId};
 
 use crate::http::caller::{find_open, read_authorization};
 use crate::http::error::{answer, refused};
@@ -56,19 +56,27 @@ pub(super) async fn find(State(shared): State<Arc<Shared>>, request: Request, ne
 }
 
 async fn name_tenant(shared: &Shared, parts: &Parts, hints: Hints) -> Result<String> {
-    let engine = &find_open(shared)?.0.engine;
     let query = Query::<HashMap<String, String>>::try_from_uri(&parts.uri).ok();
     let named = hints.tenant.or_else(|| query?.0.remove("tenant"));
-    let id = match parts.uri.path().rsplit('/').next() {
-        Some("login" | "register") => None,
-        Some("refresh") => hints.refresh_token.as_deref().and_then(sessions::read_tenant),
-        _ => read_authorization(&parts.headers, "bearer")
-            .and_then(|token| keys::read_tenant(token).or_else(|| tokens::read_tenant(token))),
+    let of_token = match parts.uri.path().rsplit('/').next() {
+        Some("login" | "register") => find_name(shared, None).await?,
+        Some("refresh") => find_name(shared, hints.refresh_token.as_deref().and_then(sessions::read_tenant)).await?,
+        _ => find_bearer_tenant(shared, &parts.headers).await?,
     };
+    Ok(of_token.or(named).filter(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_TENANT.to_string()))
+}
+
+/// The tenant that a request's API key or access token claims to belong to.
+pub(crate) async fn find_bearer_tenant(shared: &Shared, headers: &HeaderMap) -> Result<Option<String>> {
+    let token = read_authorization(headers, "bearer");
+    find_name(shared, token.and_then(|token| keys::read_tenant(token).or_else(|| tokens::read_tenant(token)))).await
+}
+
+async fn find_name(shared: &Shared, id: Option<TenantId>) -> Result<Option<String>> {
+    let engine = &find_open(shared)?.0.engine;
     if id.is_some_and(|id| engine.is_clustered() && engine.meta().tenant(id).is_none()) {
         engine.barrier(&[META_GROUP]).await?;
     }
     // A token of an unknown tenant is refused like any other.
-    let of_token = id.and_then(|id| engine.meta().tenant(id).map(|tenant| tenant.name.clone()));
-    Ok(of_token.or(named).filter(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_TENANT.to_string()))
+    Ok(id.and_then(|id| engine.meta().tenant(id).map(|tenant| tenant.name.clone())))
 }

@@ -1,0 +1,215 @@
+//! What a request asks a session to do: statements with their parameters, and how to present the last result. It can run again.
+
+use super::template::Template;
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use futures::TryStreamExt;
+use sightline_sql::answer::{Answer, Column, RowStream, RowsTag};
+use sightline_sql::codec::input::ScalarValue;
+use sightline_sql::parser::plan_slot::PlanSlot;
+use sightline_sql::parser::utility::Transaction;
+use sightline_sql::parser::{Body, Statement};
+use sightline_sql::session::{Prepared, Session};
+use sightline_storage::error::{Error, Result, SqlState};
+
+use super::encode::{Format, JsonOptions};
+use super::envelope::Failure;
+use super::json::Json;
+use super::list::Page;
+use super::params::{Argument, bind_json, bind_named};
+
+/// The statements of one request.
+#[derive(Clone, Debug)]
+pub(crate) struct Work {
+    pub steps: Vec<Step>,
+    pub presentation: Presentation,
+}
+
+/// How a result becomes a response.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Presentation {
+    pub status: StatusCode,
+    pub format: Format,
+    pub json: JsonOptions,
+    /// The result is this page, and one more row if another page follows.
+    pub page: Option<Page>,
+    /// `data` is the only row. Without one, the response is 404 with this message.
+    pub single: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Step {
+    pub statement: Arc<Statement>,
+    pub values: Values,
+}
+
+/// The values of a statement's parameters.
+#[derive(Clone, Debug)]
+pub(crate) enum Values {
+    /// For the client's own SQL. Errors name their field after this prefix.
+    Listed { prefix: String, params: Vec<Json> },
+    /// For a statement that the server has built, each with the field that it came from.
+    Named(Vec<(String, Argument)>),
+    /// The same, and the fields that the parts of its text came from.
+    Template(Template),
+}
+
+/// The result of a statement. Its rows have yet to be computed.
+pub(crate) struct Output {
+    /// None if the statement returns no rows.
+    pub columns: Option<Arc<[Column]>>,
+    pub rows: RowStream,
+    pub tag: RowsTag,
+}
+
+impl Output {
+    /// The command tag once so many rows have been read.
+    pub(crate) fn format_tag(tag: &RowsTag, rows: u64) -> String {
+        match tag {
+            RowsTag::Counted(word) => format!("{word} {rows}"),
+            RowsTag::Fixed(tag) => tag.clone(),
+        }
+    }
+
+    fn without_rows(tag: String) -> Output {
+        Output { columns: None, rows: Box::pin(futures::stream::empty()), tag: RowsTag::Fixed(tag) }
+    }
+
+    /// Computes and discards the rows, and counts the statement.
+    async fn drain(mut self, session: &mut Session) -> Result<()> {
+        let mut count = 0;
+        while let Some(batch) = self.rows.try_next().await.inspect_err(|e| session.count_error(e))? {
+            count += batch.num_rows() as u64;
+        }
+        session.count_statement(&Output::format_tag(&self.tag, count));
+        Ok(())
+    }
+}
+
+impl Work {
+    pub(crate) fn new(step: Step, presentation: Presentation) -> Work {
+        Work { steps: vec![step], presentation }
+    }
+
+    /// Runs the statements in the session's current transaction, if it has one, and returns the result of the last. The caller
+    /// reads its rows and counts it.
+    pub(crate) async fn run(&self, session: &mut Session) -> Result<Output, Failure> {
+        let Some((last, earlier)) = self.steps.split_last() else { return Ok(Output::without_rows(String::new())) };
+        for step in earlier {
+            step.run(session).await?.drain(session).await?;
+        }
+        last.run(session).await
+    }
+}
+
+impl Step {
+    /// A statement from its tree. `text` is what activity views and the audit log show, and must hold no secret.
+    pub(crate) fn from_tree(body: Body, text: String) -> Step {
+        let statement = Statement {
+            source: text.as_str().into(),
+            text,
+            offset: 0,
+            before: String::new(),
+            body,
+            plans: PlanSlot::default(),
+            shape: Default::default(),
+            long_names: Vec::new(),
+        };
+        Step { statement: Arc::new(statement), values: Values::Named(Vec::new()) }
+    }
+
+    /// A statement that the server has written from key words, quoted names and placeholders. The text finds its cached plan.
+    pub(crate) fn from_template(session: &Session, sql: &str, values: Vec<(String, Argument)>) -> Result<Step> {
+        match <[_; 1]>::try_from(session.parse(sql).map_err(remove_position)?) {
+            Ok([statement]) => Ok(Step { statement, values: Values::Named(values) }),
+            Err(_) => Err(Error::internal("a generated text is not one statement")),
+        }
+    }
+
+    /// Its columns, without running it.
+    pub(crate) async fn describe(&self, session: &mut Session) -> Result<Option<Arc<[Column]>>, Failure> {
+        let prepared = Box::pin(session.prepare(self.statement.clone(), &[])).await;
+        prepared.map(|prepared| prepared.columns).map_err(|e| self.locate(e.into()))
+    }
+
+    /// Runs it. A failure is counted.
+    pub(crate) async fn run(&self, session: &mut Session) -> Result<Output, Failure> {
+        session.begin_statement(&self.statement);
+        let output = Box::pin(self.execute(session)).await;
+        output.map_err(|failure| self.locate(failure)).inspect_err(|failure| session.count_error(&failure.error))
+    }
+
+    async fn execute(&self, session: &mut Session) -> Result<Output, Failure> {
+        check_statement(&self.statement)?;
+        let prepared = session.prepare(self.statement.clone(), &[]).await?;
+        let parameters = self.bind(session, &prepared)?;
+        Ok(match session.execute(&prepared, parameters).await? {
+            Answer::Rows { columns, rows, tag } => Output { columns: Some(columns), rows, tag },
+            Answer::Fetched { columns, rows, .. } => {
+                Output { columns: Some(columns), rows, tag: RowsTag::Counted("FETCH") }
+            }
+            Answer::Done { tag } => Output::without_rows(tag),
+            Answer::Empty => Output::without_rows(String::new()),
+            Answer::CopyIn(_) | Answer::CopyOut { .. } => {
+                let error = Error::unsupported("COPY cannot use STDIN or STDOUT over HTTP");
+                return Err(error.hint("Upload a file to its table, or choose a query's format with Accept.").into());
+            }
+        })
+    }
+
+    fn bind(&self, session: &Session, prepared: &Prepared) -> Result<Vec<ScalarValue>, Failure> {
+        let mut style = session.settings().style().clone();
+        style.now_us = Some(session.database.engine.clock().now_us());
+        match &self.values {
+            Values::Listed { params, .. } => bind_json(prepared, params, &style),
+            Values::Named(values) | Values::Template(Template { values, .. }) => bind_named(prepared, values, &style),
+        }
+    }
+
+    /// Relates an error to the request.
+    fn locate(&self, mut failure: Failure) -> Failure {
+        match &self.values {
+            Values::Named(_) => failure.error = remove_position(failure.error),
+            Values::Template(template) => {
+                let field = failure.error.get_position().and_then(|position| template.find_field(position));
+                failure.field = failure.field.take().or(field.map(String::from));
+                failure.error = remove_position(failure.error);
+            }
+            Values::Listed { prefix, .. } => {
+                let is_in_text = failure.error.get_position().is_some() || !prefix.is_empty();
+                let field = failure.field.take().or_else(|| is_in_text.then(|| "sql".to_string()));
+                failure.field = field.map(|field| format!("{prefix}{field}"));
+            }
+        }
+        failure
+    }
+}
+
+/// The client has not seen the text that a position would refer to.
+pub(crate) fn remove_position(error: Error) -> Error {
+    if error.get_position().is_none() {
+        return error;
+    }
+    let mut plain = Error::new(error.code(), error.message());
+    if let Some(detail) = error.get_detail() {
+        plain = plain.detail(detail);
+    }
+    if let Some(hint) = error.get_hint() {
+        plain = plain.hint(hint);
+    }
+    if let Some(object) = error.get_object() {
+        plain = plain.object(object.clone());
+    }
+    plain
+}
+
+fn check_statement(statement: &Statement) -> Result<()> {
+    match &statement.body {
+        Body::Transaction(control) if !matches!(control, Transaction::Set(_)) => {
+            let error = Error::new(SqlState::new("2D000"), "transaction control is not allowed over HTTP");
+            Err(error.hint("A request is one transaction. Send its statements together."))
+        }
+        _ => Ok(()),
+    }
+}
