@@ -9,7 +9,9 @@ venv=$cache/bench-venv
 # DuckDB loads only extensions of its own version.
 packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 
+script=${1:-}
 case ${1:-} in
+http) script=http_api ;;
 tpch | groups | series | events | optimize | planning | load | neighbours | fragments) ;;
 ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
@@ -39,6 +41,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
     echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
     echo 'cluster three nodes: commits beside PostgreSQL 15 with a synchronous standby, failover, a join; or name the parts'
+    echo 'http    an endpoint at 1,000 requests a second, and line protocol beside VictoriaMetrics; or name the parts'
     echo 'chart   lines as PNG and SVG, and a dashboard, beside matplotlib, vl-convert and plotly'
     exit
     ;;
@@ -60,4 +63,4 @@ fi
 # The peers are in process: encryption would be measured on one side only.
 export PGSSLMODE=disable
 export SIGHTLINE_BINARY=${SIGHTLINE_BINARY:-$cache/target/release/sightline} SIGHTLINE_CACHE=$cache
-PATH=$venv/bin:$PATH exec "$venv/bin/python" "$1.py" "${@:2}"
+PATH=$venv/bin:$PATH exec "$venv/bin/python" "$script.py" "${@:2}"

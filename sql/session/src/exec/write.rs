@@ -64,6 +64,7 @@ pub struct TableWriter {
     changed: Option<Vec<ColumnId>>,
     /// Unique indexes that the rows were held against already.
     held: Vec<IndexId>,
+    is_exclusive: bool,
 }
 
 /// What a writer leaves for the transaction.
@@ -109,6 +110,7 @@ impl TableWriter {
             reservation: consumer.register(&ctx.memory.loads()),
             changed: None,
             held: Vec::new(),
+            is_exclusive: false,
         })
     }
 
@@ -118,6 +120,11 @@ impl TableWriter {
         if self.ctx.done.is_none() {
             self.held.push(index);
         }
+    }
+
+    /// The command will hold only if no other row has come to the table, and need not list its keys.
+    pub(crate) fn exclude_others(&mut self) {
+        self.is_exclusive = true;
     }
 
     /// Each row replaces one, and differs from it in these columns only, and in what is generated of them.
@@ -261,7 +268,7 @@ impl TableWriter {
     /// As for [`finish`](TableWriter::finish).
     pub(crate) async fn finish_after(mut self, deletes: Vec<Op>) -> Result<Written> {
         let (changed, held) = (self.changed.take(), std::mem::take(&mut self.held));
-        let distinct = self.distinct.take().map(Distinct::look);
+        let (distinct, is_exclusive) = (self.distinct.take().map(Distinct::look), self.is_exclusive);
         let (ctx, table, engine) = (self.ctx.clone(), self.table.clone(), self.database.engine.clone());
         let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation } } = self.finish_unchecked().await?;
         let unclaimed = OrphanPartsGuard::new(&engine, &new);
@@ -272,7 +279,7 @@ impl TableWriter {
                 Some(distinct) => distinct.end().await?,
                 None => Vec::new(),
             };
-            let known = Known { changed: changed.as_deref(), held: &held, distinct: &distinct };
+            let known = Known { changed: changed.as_deref(), held: &held, distinct: &distinct, is_exclusive };
             unique::guarded(&ctx.with_pending_snapshot(), &table, ops, known).await
         };
         match guarded.await {

@@ -52,6 +52,7 @@ impl Session {
                 Verb::Execute { .. } | Verb::Refresh { .. } => write(),
                 _ => change("ddl"),
             },
+            Body::Feature(statement) if statement.inserts_rows() => write(),
             Body::Feature(statement) => {
                 let has_word = |words: &[&str]| statement.command().split(' ').any(|word| words.contains(&word));
                 match () {

@@ -23,4 +23,19 @@ impl Session {
         }
         Box::pin(acquire_lock(&database, &self.limits(), request, self.settings.lock_timeout())).await
     }
+
+    /// As [`take_turn`](Session::take_turn), but other writers of the table wait until this statement has committed. Returns
+    /// false if the statement already has a turn, or is in a block.
+    ///
+    /// # Errors
+    /// As for [`take_turn`](Session::take_turn).
+    pub async fn take_exclusive_turn(&mut self, table: TableId) -> Result<bool> {
+        self.share_table(table).await?;
+        if self.in_explicit_block() || self.turn.is_some() {
+            return Ok(false);
+        }
+        let turns = self.database.turns.clone();
+        self.turn = turns.take(self.identity.tenant, table, true).await;
+        Ok(true)
+    }
 }

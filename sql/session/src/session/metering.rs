@@ -83,6 +83,7 @@ fn weigh_statement(body: &Body) -> Weight {
         | Body::Close(_) => Weight::Free,
         // Nobody is locked out of lifting a quota.
         Body::Feature(statement) if statement.downcast::<QuotaStatement>().is_some() => Weight::Free,
+        Body::Feature(statement) if statement.inserts_rows() => Weight::Query,
         Body::CreateTable(table) if table.query.is_some() || table.execute.is_some() => Weight::Query,
         Body::Query(_)
         | Body::Insert(_)

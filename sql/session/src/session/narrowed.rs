@@ -75,6 +75,7 @@ fn is_within(scope: Scope, body: &Body) -> bool {
         Body::Lock(lock) if lock.shared => true,
         Body::Notify(_) => scope != Scope::Ingest,
         Body::Insert(_) | Body::Copy(_) | Body::Load(_) => !scope.is_read_only(),
+        Body::Feature(statement) if statement.inserts_rows() => !scope.is_read_only(),
         Body::Change(_) | Body::Merge(_) | Body::Chain(_) | Body::Truncate(_) | Body::Lock(_) => {
             matches!(scope, Scope::Write | Scope::All)
         }
@@ -85,6 +86,7 @@ fn is_within(scope: Scope, body: &Body) -> bool {
 /// Whether a statement can create a credential, or work that later runs as the role without the session's claims.
 fn could_widen(body: &Body) -> bool {
     match body {
+        Body::Feature(statement) if statement.inserts_rows() => false,
         Body::Role(_) | Body::Tenant(_) | Body::Cluster(_) | Body::Restore(_) | Body::Feature(_) => true,
         Body::Object(statement) => !matches!(statement.kind, ObjectKind::Chart | ObjectKind::Dashboard),
         _ => false,

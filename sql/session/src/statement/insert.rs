@@ -6,6 +6,7 @@
 //! gathered and held against those that are there ([`upsert`]).
 
 mod arbiter;
+pub mod batch;
 mod filled;
 pub mod plain;
 mod subscripts;

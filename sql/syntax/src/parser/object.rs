@@ -159,6 +159,7 @@ macro_rules! tag {
             ObjectKind::Secret => concat!($verb, " SECRET"),
             ObjectKind::Chart => concat!($verb, " CHART"),
             ObjectKind::Dashboard => concat!($verb, " DASHBOARD"),
+            ObjectKind::Endpoint => concat!($verb, " ENDPOINT"),
         }
     };
 }
@@ -216,7 +217,8 @@ pub(super) fn mentions_secret(text: &str) -> bool {
         |kind: &str| words().zip(words().skip(1)).any(|(verb, noun)| defines(verb) && noun.eq_ignore_ascii_case(kind));
     // Also what is misspelt, or said as to another database.
     let has_password = || text.contains(['\'', '$']) || words().any(|word| word.eq_ignore_ascii_case("password"));
-    of("secret") || ["role", "user", "group"].into_iter().any(of) && has_password()
+    let has_secret = || text.contains(['\'', '$']) && words().any(|word| word.eq_ignore_ascii_case("secret"));
+    of("secret") || of("source") && has_secret() || ["role", "user", "group"].into_iter().any(of) && has_password()
 }
 
 /// The kind whose words stand `n` tokens from here, and how many they are.

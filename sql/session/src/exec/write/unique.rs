@@ -45,6 +45,8 @@ pub(crate) struct Known<'a> {
     pub(crate) held: &'a [IndexId],
     /// The indexes that have no two of them with one key.
     pub(crate) distinct: &'a [IndexId],
+    /// Other writers wait for the commit, so it need not list its keys.
+    pub(crate) is_exclusive: bool,
 }
 
 /// Refuses rows that break a unique index, and answers the operations with a guard against those who write meanwhile. `ops`
@@ -74,7 +76,7 @@ pub(crate) async fn guarded(
             refuse(new.looking()?, table, index, &there(table, index)).await?;
         }
     }
-    let guard = new.guard().await?;
+    let guard = new.guard(known.is_exclusive).await?;
     Ok(guard.into_iter().chain(ops).collect())
 }
 
@@ -174,9 +176,9 @@ impl<'a> New<'a> {
     }
 
     /// What keeps others from bringing the same keys meanwhile.
-    async fn guard(&self) -> Result<Vec<Op>> {
+    async fn guard(&self, is_exclusive: bool) -> Result<Vec<Op>> {
         let (table, since) = (self.table.id, self.ctx.snapshot.logged());
-        let keys = self.hashes().await?;
+        let keys = if is_exclusive { None } else { self.hashes().await? };
         let next_row = self.ctx.snapshot.tables.get(&table).map_or(0, |t| t.next_row());
         let alone = keys.is_none().then_some(Op::NoNewRows { table, next_row });
         Ok([Op::NewKeys { table, since, keys }].into_iter().chain(alone).collect())

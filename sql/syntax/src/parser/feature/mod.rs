@@ -3,7 +3,6 @@
 pub mod backup;
 pub mod credential;
 pub mod default_roles;
-pub mod endpoint;
 pub mod mask;
 pub mod network;
 pub mod policy;
@@ -27,6 +26,11 @@ pub trait FeatureStatement: Any + Debug + Send + Sync {
         None
     }
 
+    /// Whether it counts as an INSERT for scopes, quotas and the audit log.
+    fn inserts_rows(&self) -> bool {
+        false
+    }
+
     /// Whether it must be a transaction of its own.
     fn runs_alone(&self) -> bool {
         false
@@ -46,7 +50,6 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     backup::parse_statement,
     credential::parse_statement,
     default_roles::parse_statement,
-    endpoint::parse_statement,
     mask::parse_statement,
     network::parse_statement,
     policy::parse_statement,
