@@ -240,6 +240,11 @@ impl Engine {
         &self.memory
     }
 
+    /// Changes [`Options::maintenance_rate`].
+    pub fn set_maintenance_rate(&self, bytes_per_second: u64) {
+        self.ager.pace.set_rate(bytes_per_second);
+    }
+
     /// Where statements may put what they have no memory for. Each start empties it.
     pub fn temporary(&self) -> &Path {
         &self.temporary

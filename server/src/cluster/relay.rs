@@ -38,7 +38,7 @@ const CANCEL_SERVICE: &str = "cancel";
 pub struct Relay {
     database: Arc<Database>,
     peers: Peers,
-    /// One for each client that is relayed from here.
+    /// One for each client that is relayed from here. It only counts them, because their limit can change.
     slots: Arc<Semaphore>,
     /// Cancelled and removed when the node falls silent.
     silenced: Mutex<HashMap<NodeId, CancellationToken>>,
@@ -79,7 +79,7 @@ impl Relay {
         let relay = Arc::new(Relay {
             database: Arc::clone(database),
             peers: peers.clone(),
-            slots: Arc::new(Semaphore::new(database.options.max_connections.min(Semaphore::MAX_PERMITS))),
+            slots: Arc::new(Semaphore::new(Semaphore::MAX_PERMITS)),
             silenced: Mutex::default(),
             replica_turn: AtomicUsize::new(0),
             stop: CancellationToken::new(),
@@ -118,7 +118,9 @@ impl Relay {
     /// # Errors
     /// 53300 if this node relays `max_connections` clients already.
     pub(crate) fn take_slot(&self) -> Result<OwnedSemaphorePermit> {
-        Arc::clone(&self.slots).try_acquire_owned().map_err(|_| {
+        let slot = Arc::clone(&self.slots).try_acquire_owned().ok();
+        let taken = Semaphore::MAX_PERMITS - self.slots.available_permits();
+        slot.filter(|_| taken <= self.database.configuration.limits.max_connections()).ok_or_else(|| {
             Error::new(SqlState::TOO_MANY_CONNECTIONS, "sorry, too many clients already")
                 .detail("This node relays as many connections as max_connections allows.")
         })

@@ -1,5 +1,9 @@
 //! Layers, values and the errors they give.
 
+use sightline_sql::settings::system::Parameter;
+
+use super::rules::find_rule;
+use super::value::memory_total;
 use super::*;
 
 fn load(file: &str, environment: &[(&str, &str)], flags: &[(&str, &str)]) -> Result<Config> {
@@ -99,4 +103,27 @@ fn cluster_settings() {
         }
     }
     assert!(load("cluster_tick", "0").is_err() && load("cluster_tick", "2s").is_err());
+}
+
+/// `./dev docs` selects it by its name.
+#[test]
+fn reference_page_is_fresh() {
+    let describe = |parameter: Parameter| {
+        let default = if parameter.default.is_empty() { String::new() } else { format!("`{}`", parameter.default) };
+        let stored = if find_rule(&parameter.name).is_some_and(|rule| rule.is_stored) { "yes" } else { "no" };
+        let effect = if parameter.is_live { "at once" } else { "restart" };
+        format!("| `{}` | {default} | {stored} | {effect} |\n", parameter.name)
+    };
+    let rows = String::from_iter(Config::defaults().list_parameters(&[]).into_iter().map(describe));
+    let text = format!(
+        "{}\n## Settings of a node\n\n`sightline config` explains each of these. A change by `ALTER SYSTEM`, or by the file and a \
+         reload, takes effect at once or waits for a restart: see [Configuration](configuration.md).\n\n\
+         | name | default | `ALTER SYSTEM` | takes effect |\n|---|---|---|---|\n{rows}",
+        sightline_sql::settings::page::page()
+    );
+    let path = Path::new(&std::env::var("CARGO_MANIFEST_DIR").unwrap()).join("../docs/settings.md");
+    if std::env::var_os("UPDATE_DOCS").is_some() {
+        std::fs::write(&path, &text).unwrap();
+    }
+    assert!(std::fs::read_to_string(&path).is_ok_and(|old| old == text), "docs/settings.md is stale: run ./dev docs");
 }

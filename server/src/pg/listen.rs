@@ -12,7 +12,7 @@ use sightline_storage::cluster::NodeId;
 use sightline_storage::error::Result;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
@@ -60,6 +60,14 @@ impl PgOptions {
     }
 }
 
+/// The options that can change while the listener runs. A connection has those of the moment when it was accepted.
+#[derive(Clone)]
+pub(crate) struct LoginOptions {
+    pub tls: Option<TlsAcceptor>,
+    pub require_tls: bool,
+    pub timeout: Duration,
+}
+
 /// Serves clients until `stop`; then idle connections end with 57P01, running statements have five seconds more.
 ///
 /// # Errors
@@ -70,7 +78,8 @@ pub async fn serve(
     stop: CancellationToken,
     options: PgOptions,
 ) -> Result<()> {
-    serve_with(listener, database, stop, options, None, false).await
+    let logins = LoginOptions { tls: options.tls.clone(), require_tls: false, timeout: options.authentication_timeout };
+    serve_with(listener, database, stop, options, None, watch::channel(logins).1).await
 }
 
 /// As [`serve`]. With a relay it also passes clients to other nodes, and serves those that they pass here.
@@ -80,7 +89,7 @@ pub(crate) async fn serve_with(
     stop: CancellationToken,
     options: PgOptions,
     relay: Option<Arc<Relay>>,
-    require_tls: bool,
+    logins: watch::Receiver<LoginOptions>,
 ) -> Result<()> {
     let (sender, mut relayed) = mpsc::unbounded_channel();
     if let Some(relay) = &relay {
@@ -90,7 +99,11 @@ pub(crate) async fn serve_with(
             std::future::ready(()).boxed()
         });
     }
-    let host = Host { database, options, relay, require_tls };
+    let build_host = || {
+        let LoginOptions { tls, require_tls, timeout } = logins.borrow().clone();
+        let options = PgOptions { tls, authentication_timeout: timeout, ..options.clone() };
+        Host { database: Arc::clone(&database), options, relay: relay.clone(), require_tls }
+    };
     let mut tasks = JoinSet::new();
     loop {
         tokio::select! {
@@ -98,12 +111,12 @@ pub(crate) async fn serve_with(
             Some(_) = tasks.join_next(), if !tasks.is_empty() => {}
             Some((node, login, stream)) = relayed.recv() => {
                 let span = logging::connection_span(login.peer);
-                tasks.spawn(serve_relayed(node, login, stream, host.clone(), stop.child_token()).instrument(span));
+                tasks.spawn(serve_relayed(node, login, stream, build_host(), stop.child_token()).instrument(span));
             }
             accepted = listener.accept() => match accepted {
                 Ok((socket, peer)) => {
                     // A token of its own: who waits for one takes its lock.
-                    let client = serve_client(socket, peer, host.clone(), stop.child_token());
+                    let client = serve_client(socket, peer, build_host(), stop.child_token());
                     tasks.spawn(client.instrument(logging::connection_span(peer)));
                 }
                 Err(e) => {

@@ -5,10 +5,11 @@
 
 mod accepted;
 pub mod page;
+pub mod system;
 mod table;
 mod value;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
 use sightline_types::zone::Zone;
 
+use self::system::SystemSettings;
 pub use self::table::ISOLATION;
 pub use self::value::{in_unit, significant};
 use crate::audit::AuditSettings;
@@ -110,6 +112,11 @@ pub struct Settings {
     values: Values,
     /// What RESET goes back to: defaults, changed by what the client said when it connected.
     initial: Values,
+    /// The positions of the values that the tenant, the role or the client gave when the session opened.
+    pinned: BTreeSet<usize>,
+    /// The positions of the values that SET has given since.
+    assigned: BTreeSet<usize>,
+    system: Arc<SystemSettings>,
     /// Settings with a dot in their name, which programs make up.
     custom: BTreeMap<String, String>,
     search_path: Vec<String>,
@@ -179,6 +186,9 @@ impl Default for Settings {
         let mut settings = Settings {
             initial: Values::default(),
             values: Values::default(),
+            pinned: BTreeSet::new(),
+            assigned: BTreeSet::new(),
+            system: Arc::default(),
             custom: BTreeMap::new(),
             search_path: Vec::new(),
             zone: Zone::UTC,
@@ -207,16 +217,19 @@ impl Settings {
         match position(name) {
             Some(n) => Some(&self.values[n]),
             None if name.eq_ignore_ascii_case("role") => Some(self.role()),
-            None => self.custom.get(&name.to_lowercase()).map(String::as_str),
+            None => self.custom.get(&name.to_lowercase()).map(String::as_str).or_else(|| self.find_node_value(name)),
         }
     }
 
     /// The value as SHOW prints it.
     ///
     /// # Errors
-    /// 42704 if there is no such setting.
+    /// 42704 if there is no such setting, 42501 for a setting of the node unless the role is a superuser.
     pub fn show(&self, name: &str) -> Result<&str> {
-        self.get(name).ok_or_else(|| unrecognized(name))
+        self.get(name).ok_or_else(|| match self.system.find_parameter(name) {
+            Some(_) => Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("must be superuser to examine \"{name}\"")),
+            None => unrecognized(name),
+        })
     }
 
     /// SET. `values` are the comma separated ones, as plain text; none is DEFAULT.
@@ -235,6 +248,10 @@ impl Settings {
             return Err(Error::unsupported("cannot set transaction read-write mode during recovery"));
         }
         self.values[n] = value;
+        match values {
+            Some(_) => self.assigned.insert(n),
+            None => self.assigned.remove(&n),
+        };
         self.resolve();
         Ok(())
     }
@@ -274,6 +291,10 @@ impl Settings {
             part.chars().next().is_some_and(|c| c.is_alphabetic() || c == '_')
                 && part.chars().all(|c| c.is_alphanumeric() || c == '_' || c == '$')
         };
+        if self.system.find_parameter(name).is_some() {
+            return Err(Error::new(SqlState::new("55P02"), format!("parameter \"{name}\" cannot be changed now"))
+                .detail("It is a setting of the server, not of a session."));
+        }
         if !name.contains('.') {
             return Err(unrecognized(name));
         }
@@ -300,8 +321,10 @@ impl Settings {
             None => {
                 for (n, setting) in all().iter().enumerate() {
                     let transaction = setting.name.starts_with("transaction_");
-                    if !transaction && self.values[n] != self.initial[n] && self.may_change(setting).is_ok() {
+                    let is_set = self.values[n] != self.initial[n] || self.assigned.contains(&n);
+                    if !transaction && is_set && self.may_change(setting).is_ok() {
                         self.values[n] = self.initial[n].clone();
+                        self.assigned.remove(&n);
                     }
                 }
                 self.custom.values_mut().for_each(String::clear);
@@ -354,6 +377,7 @@ impl Settings {
     /// Makes the present values what RESET goes back to: they came with the connection.
     pub fn keep_as_initial(&mut self) {
         self.initial = self.values.clone();
+        self.pinned.append(&mut self.assigned);
     }
 
     /// All settings with their values, ordered by name.

@@ -17,7 +17,8 @@ pub(crate) struct Capacity {
 }
 
 pub(crate) struct FairQueue {
-    capacity: Capacity,
+    /// Locked after `state`.
+    capacity: Mutex<Capacity>,
     state: Mutex<State>,
 }
 
@@ -45,7 +46,12 @@ pub(crate) struct Slot {
 
 impl FairQueue {
     pub(crate) fn new(capacity: Capacity) -> Arc<FairQueue> {
-        Arc::new(FairQueue { capacity, state: Mutex::default() })
+        Arc::new(FairQueue { capacity: Mutex::new(capacity), state: Mutex::default() })
+    }
+
+    /// Changes the capacity from the next arrival or departure on. Slots that are held stay held.
+    pub(crate) fn resize(&self, capacity: Capacity) {
+        *self.capacity.lock() = capacity;
     }
 
     pub(crate) async fn acquire(self: &Arc<Self>, tenant: TenantId) -> Slot {
@@ -70,7 +76,7 @@ impl FairQueue {
         if waiting.len() == 1 {
             state.turns.push_back(tenant);
         }
-        state.grant_slots(self.capacity);
+        state.grant_slots(*self.capacity.lock());
         receiver
     }
 }
@@ -112,6 +118,6 @@ impl Drop for Slot {
         if demand.held == 0 && demand.waiting.is_empty() {
             state.tenants.remove(&self.tenant);
         }
-        state.grant_slots(self.queue.capacity);
+        state.grant_slots(*self.queue.capacity.lock());
     }
 }

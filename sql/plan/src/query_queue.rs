@@ -23,9 +23,10 @@ use datafusion::physical_plan::{ExecutionPlan, SendableRecordBatchStream, execut
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
-use sightline_context::database::{Database, QueueOptions};
+use sightline_context::database::Database;
 use sightline_context::meter::Meter;
 use sightline_context::query::QueryContext;
+use sightline_context::settings::system::Limits;
 use sightline_functions::error::to_datafusion;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
@@ -53,9 +54,8 @@ type Work = BoxFuture<'static, PlanResult<SendableRecordBatchStream>>;
 
 /// The queue of a node.
 pub(crate) struct QueryQueue {
-    slots_per_tenant: usize,
+    limits: Arc<Limits>,
     threads: usize,
-    timeout: Duration,
     slots: Arc<FairQueue>,
     /// Counts the small plans that compute for long; it has no limit.
     busy: Arc<FairQueue>,
@@ -79,18 +79,20 @@ impl Drop for Slot {
     }
 }
 
+fn compute_capacity(limits: &Limits, threads: usize) -> Capacity {
+    let per_tenant = match limits.queue().slots {
+        0 => threads.saturating_mul(SLOTS_PER_THREAD),
+        slots => slots,
+    };
+    Capacity { total: per_tenant.saturating_mul(FULL_TENANTS), per_tenant, guaranteed: 1 }
+}
+
 impl QueryQueue {
-    pub(crate) fn new(options: QueueOptions, threads: usize) -> QueryQueue {
-        let per_tenant = if options.slots == 0 { threads.saturating_mul(SLOTS_PER_THREAD) } else { options.slots };
+    pub(crate) fn new(limits: Arc<Limits>, threads: usize) -> QueryQueue {
         QueryQueue {
-            slots_per_tenant: per_tenant,
+            slots: FairQueue::new(compute_capacity(&limits, threads)),
+            limits,
             threads,
-            timeout: options.timeout,
-            slots: FairQueue::new(Capacity {
-                total: per_tenant.saturating_mul(FULL_TENANTS),
-                per_tenant,
-                guaranteed: 1,
-            }),
             busy: FairQueue::new(Capacity { total: usize::MAX, per_tenant: usize::MAX, guaranteed: 0 }),
             holders: Mutex::default(),
             overflow: Default::default(),
@@ -165,10 +167,11 @@ impl QueryQueue {
             return Ok(None);
         }
         let _paused = meter.pause_timing();
+        self.slots.resize(compute_capacity(&self.limits, self.threads));
         let acquire = self.slots.acquire(tenant);
-        let slot = match self.timeout {
+        let slot = match self.limits.queue().timeout {
             Duration::ZERO => acquire.await,
-            timeout => tokio::time::timeout(timeout, acquire).await.map_err(|_| self.build_timeout_error())?,
+            timeout => tokio::time::timeout(timeout, acquire).await.map_err(|_| self.build_timeout_error(timeout))?,
         };
         let is_first = self.holders.lock().insert(pid);
         Ok(is_first.then(|| Slot { queue: self.clone(), pid, _slot: slot }))
@@ -190,7 +193,7 @@ impl QueryQueue {
     }
 
     fn is_overloaded(&self, tenant: TenantId) -> bool {
-        self.count_demand(tenant) > self.slots_per_tenant
+        self.count_demand(tenant) > compute_capacity(&self.limits, self.threads).per_tenant
     }
 
     /// Whether a tenant is active that is not overloaded.
@@ -204,8 +207,8 @@ impl QueryQueue {
         active.0.iter().any(|tenant| !self.is_overloaded(*tenant))
     }
 
-    fn build_timeout_error(&self) -> Error {
-        let (waited, slots) = (self.timeout, self.slots_per_tenant);
+    fn build_timeout_error(&self, waited: Duration) -> Error {
+        let slots = compute_capacity(&self.limits, self.threads).per_tenant;
         Error::new(SqlState::INSUFFICIENT_RESOURCES, "too many large queries are running in this database")
             .detail(format!("The query waited {waited:?} for its turn; concurrent_queries allows {slots} at once."))
             .hint("Try again later, or raise concurrent_queries or queue_timeout in the server's configuration.")

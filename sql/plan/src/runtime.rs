@@ -136,7 +136,7 @@ impl PlannerRuntime {
             shared_queries: AtomicU64::new(0),
             direct_queries: AtomicU64::new(0),
             results: Results::new(memory.budget().clone(), options.result_cache_bytes),
-            queue: Arc::new(QueryQueue::new(options.queue, threads)),
+            queue: Arc::new(QueryQueue::new(database.configuration.limits.clone(), threads)),
         })
     }
 

@@ -11,6 +11,7 @@ use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use sightline_context::answer::Notice;
 use sightline_context::meter::{Account, Metric, QuerySlot, Size, Weight};
+use sightline_context::settings::system::Limits;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_storage::records::RecordKind;
@@ -36,8 +37,7 @@ pub(crate) struct RoleAccount {
     pub(crate) ledger: Arc<Ledger>,
     role: RoleId,
     index: Arc<Mutex<QuotaIndex>>,
-    /// Zero is no limit.
-    queue_timeout: Duration,
+    node_limits: Arc<Limits>,
     /// Usage that the ledger has yet to collect.
     pending: [AtomicU64; METRICS.len()],
     /// A bit for each metric and resource that has a rule.
@@ -67,13 +67,13 @@ impl RoleAccount {
         ledger: Arc<Ledger>,
         role: RoleId,
         index: Arc<Mutex<QuotaIndex>>,
-        queue_timeout: Duration,
+        node_limits: Arc<Limits>,
     ) -> Self {
         RoleAccount {
             ledger,
             role,
             index,
-            queue_timeout,
+            node_limits,
             pending: Default::default(),
             limited: AtomicU32::new(0),
             terms: RwLock::default(),
@@ -222,7 +222,7 @@ impl RoleAccount {
 
     async fn acquire_slots(&self) -> Result<QuerySlot> {
         let rules = Vec::from_iter(self.terms.read().rules.list_limits(Resource::ConcurrentQueries).cloned());
-        let timeout = if self.queue_timeout.is_zero() { Duration::MAX } else { self.queue_timeout };
+        let timeout = Some(self.node_limits.queue().timeout).filter(|limit| !limit.is_zero()).unwrap_or(Duration::MAX);
         let (started, mut permits) = (tokio::time::Instant::now(), Vec::new());
         for rule in rules {
             let acquire = self.ledger.find_slots(&rule).acquire_owned();

@@ -24,7 +24,6 @@ mod views;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use sightline_context::catalog::dump::DumpStatements;
@@ -32,6 +31,7 @@ use sightline_context::database::Database;
 use sightline_context::meter::AccountOpener;
 use sightline_context::registry::{NodeState, Registry, SqlMacros};
 use sightline_session::hooks::FeatureStatements;
+use sightline_context::settings::system::Limits;
 use sightline_storage::engine::Engine;
 use sightline_syntax::parser::feature::quota::QuotaStatement;
 use sightline_types::ids::{RoleId, TenantId};
@@ -63,7 +63,7 @@ pub fn register(registry: &mut Registry) {
 /// The accounts and ledgers of a node.
 pub(crate) struct Quotas {
     engine: Arc<Engine>,
-    queue_timeout: Duration,
+    limits: Arc<Limits>,
     index: Arc<Mutex<QuotaIndex>>,
     state: Mutex<State>,
     /// Whether usage is stored at all.
@@ -80,7 +80,7 @@ impl Quotas {
     fn new(database: &Database) -> Quotas {
         Quotas {
             engine: database.engine.clone(),
-            queue_timeout: database.options.queue.timeout,
+            limits: database.configuration.limits.clone(),
             index: Arc::default(),
             state: Mutex::default(),
             is_saving: AtomicBool::new(false),
@@ -104,7 +104,7 @@ impl Quotas {
 
     fn open_account(&self, tenant: TenantId, role: RoleId) -> Arc<RoleAccount> {
         let ledger = self.open_ledger(tenant);
-        let create = || Arc::new(RoleAccount::new(ledger.clone(), role, self.index.clone(), self.queue_timeout));
+        let create = || Arc::new(RoleAccount::new(ledger.clone(), role, self.index.clone(), self.limits.clone()));
         let account = match ledger.group {
             Some(_) => self.state.lock().accounts.entry((tenant, role)).or_insert_with(create).clone(),
             None => create(),

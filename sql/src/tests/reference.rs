@@ -35,11 +35,6 @@ fn check_page(name: &str, text: &str) {
 }
 
 #[test]
-fn settings_page_is_fresh() {
-    check_page("settings.md", &crate::settings::page::page());
-}
-
-#[test]
 fn sys_page_is_fresh() {
     crate::install_features();
     let mut sections = Vec::new();

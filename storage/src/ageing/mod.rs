@@ -59,7 +59,7 @@ pub(crate) struct Ager {
     store: PartStore,
     clock: Arc<dyn Clock>,
     flusher: Flusher,
-    pace: Arc<Pace>,
+    pub(crate) pace: Arc<Pace>,
     /// Bytes in memory of the rows of a part that it makes.
     part_bytes: u64,
 }

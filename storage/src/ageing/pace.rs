@@ -1,5 +1,6 @@
 //! Spreads work over time: maintenance leaves most of the machine to those who wait for an answer.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -11,14 +12,21 @@ const CREDIT: Duration = Duration::from_millis(100);
 #[derive(Debug)]
 pub(crate) struct Pace {
     /// 0 for as fast as it goes.
-    bytes_per_second: u64,
+    bytes_per_second: AtomicU64,
     /// When all work so far would be done at that rate.
     due: Mutex<Instant>,
 }
 
 impl Pace {
     pub(crate) fn new(bytes_per_second: u64) -> Pace {
-        Pace { bytes_per_second, due: Mutex::new(Instant::now()) }
+        Pace { bytes_per_second: bytes_per_second.into(), due: Mutex::new(Instant::now()) }
+    }
+
+    /// Changes the rate, and forgets the delay that the old one has built up.
+    pub(crate) fn set_rate(&self, bytes_per_second: u64) {
+        if self.bytes_per_second.swap(bytes_per_second, Ordering::Relaxed) != bytes_per_second {
+            *self.due.lock() = Instant::now();
+        }
     }
 
     /// After work on so many bytes: sleeps if it was too fast, else gives way. Not for threads of the async runtime.
@@ -29,12 +37,13 @@ impl Pace {
     }
 
     fn early(&self, bytes: u64, now: Instant) -> Option<Duration> {
-        if self.bytes_per_second == 0 {
+        let bytes_per_second = self.bytes_per_second.load(Ordering::Relaxed);
+        if bytes_per_second == 0 {
             return None;
         }
         let mut due = self.due.lock();
         let from = now.checked_sub(CREDIT).map_or(*due, |oldest| oldest.max(*due));
-        *due = from + Duration::from_secs_f64(bytes as f64 / self.bytes_per_second as f64);
+        *due = from + Duration::from_secs_f64(bytes as f64 / bytes_per_second as f64);
         due.checked_duration_since(now).filter(|early| !early.is_zero())
     }
 }

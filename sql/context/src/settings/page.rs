@@ -5,13 +5,13 @@ use std::fmt::Write;
 use super::{Context, Kind, Setting, all, significant, value};
 
 const HEAD: &str = "\
-# Settings of a session
+# Settings
 
 This page is generated from the code by `./dev docs`.
 
 `SET`, `SET LOCAL`, `RESET`, `SHOW`, `set_config`, `current_setting` and `pg_settings` accept these names, with the values, \
-units and ranges of PostgreSQL 15. Any name with a dot, such as `myapp.user`, is a custom setting. The settings of a node are \
-described in [Operations](operations.md#configuration).
+units and ranges of PostgreSQL 15. Any name with a dot, such as `myapp.user`, is a custom setting. [`ALTER SYSTEM`](configuration.md) changes the \
+default of a session's setting without a restart. The [settings of a node](#settings-of-a-node) are listed last.
 ";
 
 /// The page.

@@ -262,7 +262,7 @@ pub(super) fn change(p: &mut Parser) -> Result<Option<Change>, ParserError> {
     }
 }
 
-fn set_value(p: &mut Parser) -> Result<String, ParserError> {
+pub(super) fn set_value(p: &mut Parser) -> Result<String, ParserError> {
     match &p.peek_token_ref().token {
         // Unquoted words fold, as everywhere.
         Token::Word(w) if w.quote_style.is_none() => {
@@ -288,7 +288,7 @@ fn time_zone(p: &mut Parser) -> Result<Option<Vec<String>>, ParserError> {
 }
 
 /// `name` or `extension.name`.
-fn setting_name(p: &mut Parser) -> Result<String, ParserError> {
+pub(super) fn setting_name(p: &mut Parser) -> Result<String, ParserError> {
     let mut whole = name(p)?;
     while p.consume_token(&Token::Period) {
         whole = format!("{whole}.{}", name(p)?);

@@ -70,7 +70,6 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_backend_pid", &[], returns::int4, |ctx, _| Ok(ctx.pid.into())),
     Function::new("version", &[], returns::text, version),
     Function::new("pg_postmaster_start_time", &[], returns::timestamptz, started),
-    Function::new("pg_conf_load_time", &[], returns::timestamptz, started),
     Function::new("pg_is_in_recovery", &[], returns::bool, |ctx, _| Ok(ctx.limits.tenure().is_replica().into())),
     Function::new("pg_jit_available", &[], returns::bool, no),
     Function::new("pg_my_temp_schema", &[], returns::oid, temporary),
@@ -111,7 +110,7 @@ fn no(_: &QueryContext, _: &[Value]) -> Result<Value> {
     Ok(false.into())
 }
 
-/// When the node was started; its settings are read then and never again.
+/// When the node was started.
 fn started(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
     Ok(ctx.database.started_us.into())
 }

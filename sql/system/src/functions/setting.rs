@@ -1,13 +1,17 @@
-//! `current_setting` and `set_config`.
+//! `current_setting`, `set_config` and the functions that reload the configuration.
 
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
+use sightline_context::registry;
+use sightline_context::settings::system::ReloadConfiguration;
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Arg, Function, returns};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_setting", &[Arg::Text, Arg::Bool], returns::text, current_setting).required(1),
+    Function::new("pg_conf_load_time", &[], returns::timestamptz, get_load_time),
+    Function::new("pg_reload_conf", &[], returns::bool, reload_configuration).volatile(),
     Function::new("pg_settings_get_flags", &[Arg::Text], returns::texts, flags),
     Function::new("set_config", &[Arg::Text, Arg::Text, Arg::Bool], returns::text, set_config).called_on_null(),
 ];
@@ -18,6 +22,15 @@ fn current_setting(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         return Ok(ctx.settings.get(name).map(str::to_string).into());
     }
     ctx.settings.show(name).map(|v| v.to_string().into())
+}
+
+fn get_load_time(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
+    Ok(ctx.settings.system().loaded_us.unwrap_or(ctx.database.started_us).into())
+}
+
+fn reload_configuration(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
+    let reload = registry::entries::<ReloadConfiguration>().first();
+    (reload.ok_or_else(|| Error::unsupported("this build cannot reload its configuration"))?.0)(ctx).map(Value::from)
 }
 
 /// PostgreSQL marks settings for its own tests; here none is marked.

@@ -1,9 +1,10 @@
-//! `pg_settings`: the session's settings, from the one table of settings.
+//! `pg_settings`: the session's settings, from the one table of settings, and for a superuser those of the node.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
+use sightline_context::settings::system::{Parameter, Source};
 use sightline_context::settings::{self, Context, Kind, Setting, Unit};
 use sightline_types::error::Result;
 
@@ -29,27 +30,61 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     );
     // PostgreSQL keeps these two to SHOW.
     let hidden = ["is_superuser", "session_authorization"];
+    let system = ctx.settings.system();
+    let of_node = system.parameters.iter().filter(|p| ctx.identity.superuser && settings::find(&p.name).is_none());
+    let mut of_node = of_node.peekable();
     for (setting, value) in ctx.settings.all().filter(|(s, _)| !hidden.contains(&s.name)) {
+        while let Some(parameter) = of_node.next_if(|parameter| parameter.name < setting.name.to_lowercase()) {
+            rows.push(build_node_row(parameter));
+        }
         let reset = ctx.settings.reset_value(setting.name).unwrap_or_default();
         let kind = Shape::of(setting);
+        let parameter = system.find_parameter(setting.name).filter(|_| setting.context == Context::Postmaster);
+        let system_source = parameter.map(|p| p.source).or_else(|| ctx.settings.find_system_source(setting.name));
         rows.push([
             setting.name.into(),
             settings::in_unit(setting, value).into(),
             kind.unit.into(),
             setting.category.into(),
             setting.description.into(),
-            context(setting.context).into(),
+            parameter.map_or(context(setting.context), name_node_context).into(),
             kind.name.into(),
-            source(setting, value, reset).into(),
+            system_source.map_or_else(|| source(setting, value, reset), Source::name).into(),
             kind.min.into(),
             kind.max.into(),
             kind.words,
             settings::in_unit(setting, setting.default).into(),
             settings::in_unit(setting, reset).into(),
-            false.into(),
+            parameter.is_some_and(|parameter| parameter.is_restart_pending).into(),
         ]);
     }
+    for parameter in of_node {
+        rows.push(build_node_row(parameter));
+    }
     rows.finish()
+}
+
+fn build_node_row(parameter: &Parameter) -> [Value; 14] {
+    [
+        Value::from(&parameter.name),
+        Value::from(&parameter.value),
+        Value::Null,
+        "Node".into(),
+        Value::from(&parameter.description),
+        name_node_context(parameter).into(),
+        "string".into(),
+        parameter.source.name().into(),
+        Value::Null,
+        Value::Null,
+        Value::Null,
+        Value::from(&parameter.default),
+        Value::from(&parameter.value),
+        parameter.is_restart_pending.into(),
+    ]
+}
+
+fn name_node_context(parameter: &Parameter) -> &'static str {
+    if parameter.is_live { "sighup" } else { "postmaster" }
 }
 
 fn context(context: Context) -> &'static str {
