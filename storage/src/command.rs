@@ -2,7 +2,7 @@
 //! against a snapshot at `base` before it is proposed.
 
 use crate::audit::AuditBatch;
-use crate::cluster::{ClusterChange, DEFINITIONS_LEVEL, Premise, Tenure};
+use crate::cluster::{API_LEVEL, ClusterChange, DEFINITIONS_LEVEL, LEVEL, Premise, Tenure};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,12 +11,16 @@ use bytes::Bytes;
 
 use crate::backup::ArchiveChange;
 use crate::catalog::{
-    AccessDef, Definition, ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef, ViewDef,
+    AccessDef, Definition, ObjectDef, ObjectKind, RoleDef, SchemaDef, SequenceDef, TableDef, TenantDef, TypeDef,
+    ViewDef,
 };
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::jobs::{Decision, RunEnd};
 use crate::records::{RecordChange, RecordKind};
 use crate::table::{Deletes, PartDeletes, PartMeta};
+
+/// Internal tables from this OID on need [`API_LEVEL`].
+const FIRST_API_TABLE: TableId = TableId(15300);
 
 /// What is proposed: all of its operations happen, or none.
 #[derive(Clone, Debug)]
@@ -205,11 +209,17 @@ impl Op {
     /// The feature level that a cluster needs for this operation.
     pub fn level(&self) -> u32 {
         match self {
-            Op::PutDefinition(_) | Op::DropDefinition(_) => DEFINITIONS_LEVEL,
+            Op::PutDefinition(definition) => definition.level(),
+            Op::CreateObject(object) | Op::PutObject(object) if object.kind == ObjectKind::Endpoint => API_LEVEL,
+            Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
+            Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_API_TABLE => API_LEVEL,
+            // An image may hold anything that this binary can store.
+            Op::LoadTenant(_) => LEVEL,
+            Op::DropDefinition(_) => DEFINITIONS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Notification => DEFINITIONS_LEVEL,
             Op::Audit(_) | Op::TrimAuditOutbox(_) => DEFINITIONS_LEVEL,
             Op::CreateTable(table) if table.is_internal() => DEFINITIONS_LEVEL,
-            Op::Archive(_) | Op::AlignOid(_) | Op::LoadTenant(_) | Op::ResetHistory => DEFINITIONS_LEVEL,
+            Op::Archive(_) | Op::AlignOid(_) | Op::ResetHistory => DEFINITIONS_LEVEL,
             _ => 1,
         }
     }
@@ -256,4 +266,23 @@ fn fresh_id() -> u128 {
     static FIRST: LazyLock<u128> = LazyLock::new(|| uuid::Uuid::new_v4().as_u128());
     static NEXT: AtomicU64 = AtomicU64::new(0);
     FIRST.wrapping_add(u128::from(NEXT.fetch_add(1, Ordering::Relaxed)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::RecordKey;
+
+    #[test]
+    fn new_kinds_need_the_level_that_introduced_them() {
+        let definition = |kind| Op::PutDefinition(Definition::new(kind, 0, "", Bytes::new()));
+        let object = |kind| Op::CreateObject(ObjectDef { kind, ..ObjectDef::default() });
+        let record =
+            |kind| Op::PutRecord(RecordChange { key: RecordKey::first(kind, ObjectId(0)), seen: 0, value: None });
+        let table = |oid| Op::CreateTable(TableDef::new_internal(TableId(oid), "internal", [], 0));
+        let old = [definition("quota"), object(ObjectKind::Chart), record(RecordKind::Backup), table(15240)];
+        let new = [definition("any other"), object(ObjectKind::Endpoint), record(RecordKind::Task), table(15300)];
+        assert_eq!(old.map(|op| op.level()), [3, 1, 3, 3]);
+        assert_eq!(new.map(|op| op.level()), [4; 4]);
+    }
 }

@@ -33,7 +33,9 @@ pub(crate) const FORMAT_ALONE: u32 = 1;
 pub(crate) const FORMAT_CLUSTER: u32 = 2;
 /// The format with the definitions of features, with or without peers.
 pub(crate) const FORMAT_DEFINITIONS: u32 = 3;
-const FORMAT_VERSION: u32 = FORMAT_DEFINITIONS;
+/// The format with endpoints, tasks, webhook sources and stored settings.
+pub(crate) const FORMAT_API: u32 = 4;
+const FORMAT_VERSION: u32 = FORMAT_API;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 14] = [

@@ -25,11 +25,13 @@ pub enum RecordKind {
     Audit,
     /// The state of a backup's destination.
     Backup,
+    /// The status of a request that runs in the background.
+    Task,
 }
 
 impl RecordKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [RecordKind; 7] = [
+    pub const ALL: [RecordKind; 8] = [
         RecordKind::State,
         RecordKind::Silence,
         RecordKind::Notification,
@@ -37,6 +39,7 @@ impl RecordKind {
         RecordKind::Quota,
         RecordKind::Audit,
         RecordKind::Backup,
+        RecordKind::Task,
     ];
 }
 

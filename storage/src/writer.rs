@@ -8,7 +8,7 @@ pub(crate) mod intake;
 pub(crate) mod replicated;
 
 use crate::checkpoint::Checkpoints;
-use crate::cluster::{DEFINITIONS_LEVEL, Task};
+use crate::cluster::{API_LEVEL, DEFINITIONS_LEVEL, Task};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,7 +19,7 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use self::replicated::Pipeline;
 use crate::command::Outcome;
-use crate::directory::{Directory, FORMAT_DEFINITIONS, disk_full, spare_bytes};
+use crate::directory::{Directory, FORMAT_API, FORMAT_DEFINITIONS, disk_full, spare_bytes};
 use crate::entry::{Draft, Entry, EntryBuilder};
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, META_GROUP};
@@ -228,10 +228,15 @@ impl Writer {
     /// Makes older servers refuse the directory by its version, once it may hold what they cannot read.
     fn raise_format(&mut self) {
         let level = self.store.group(META_GROUP).meta.cluster.level;
-        let is_due = self.published.identity.is_none() || level >= DEFINITIONS_LEVEL;
-        if is_due && self.directory.format < Some(FORMAT_DEFINITIONS) {
-            match self.directory.set_format(FORMAT_DEFINITIONS) {
-                Ok(()) => self.directory.format = Some(FORMAT_DEFINITIONS),
+        let format = match level {
+            _ if self.published.identity.is_none() => FORMAT_API,
+            API_LEVEL.. => FORMAT_API,
+            DEFINITIONS_LEVEL => FORMAT_DEFINITIONS,
+            _ => return,
+        };
+        if self.directory.format < Some(format) {
+            match self.directory.set_format(format) {
+                Ok(()) => self.directory.format = Some(format),
                 // The next entry tries again. Until then an older server reports new entries as damage.
                 Err(e) => tracing::warn!(error = %e, "could not write the format version"),
             }

@@ -43,7 +43,7 @@ class Formats(ClusterTest):
         self.assertEqual(node.command("cluster", "init")[0], -signal.SIGABRT, node.output())
         node.environment = {}
         self.cluster.start_first(node)
-        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], "3")
+        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], "4")
         self.check_on_new_nodes(RELEASED / "format-1")
 
     def test_init_refuses_a_key_that_is_not_the_directorys(self):

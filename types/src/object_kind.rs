@@ -28,13 +28,27 @@ pub enum ObjectKind {
     Secret,
     Chart,
     Dashboard,
+    Endpoint,
 }
 
 impl ObjectKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 11] = {
+    pub const ALL: [ObjectKind; 12] = {
         use self::ObjectKind::*;
-        [Schedule, Alert, Probe, Segment, MaterializedView, Entity, Channel, Template, Secret, Chart, Dashboard]
+        [
+            Schedule,
+            Alert,
+            Probe,
+            Segment,
+            MaterializedView,
+            Entity,
+            Channel,
+            Template,
+            Secret,
+            Chart,
+            Dashboard,
+            Endpoint,
+        ]
     };
 
     /// What messages call it; SQL has the same words.
@@ -51,6 +65,7 @@ impl ObjectKind {
             ObjectKind::Secret => "secret",
             ObjectKind::Chart => "chart",
             ObjectKind::Dashboard => "dashboard",
+            ObjectKind::Endpoint => "endpoint",
         }
     }
 
@@ -64,12 +79,17 @@ impl ObjectKind {
         matches!(self, ObjectKind::Segment | ObjectKind::MaterializedView)
     }
 
+    /// Whether its query takes parameters from its caller.
+    pub const fn has_parameters(self) -> bool {
+        matches!(self, ObjectKind::Chart | ObjectKind::Endpoint)
+    }
+
     /// Which privileges there are on it.
     pub const fn grantable(self) -> Grantable {
         match (self.is_relation(), self.runs()) {
             (true, _) => Grantable::Refreshed,
             (false, true) => Grantable::Job,
-            (false, false) if matches!(self, ObjectKind::Chart | ObjectKind::Dashboard) => Grantable::Picture,
+            (false, false) if self.has_parameters() || matches!(self, ObjectKind::Dashboard) => Grantable::Picture,
             (false, false) => Grantable::Resource,
         }
     }

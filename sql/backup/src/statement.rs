@@ -13,7 +13,7 @@ use sightline_session::session::Session;
 use sightline_session::statement::{done, names};
 use sightline_storage::audit::AuditEvent;
 use sightline_storage::catalog::TenantDef;
-use sightline_storage::cluster::DEFINITIONS_LEVEL;
+use sightline_storage::cluster::{DEFINITIONS_LEVEL, LEVEL};
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::backup::{BackupScope, BackupStatement, BackupVerb};
 use sightline_types::column::Column;
@@ -81,7 +81,9 @@ pub(crate) async fn run(session: &mut Session, feature: &dyn FeatureStatement) -
     check_privileges(&ctx, &statement.verb)?;
     if !is_read_only {
         session.writable()?;
-        if !ctx.meta.supports(DEFINITIONS_LEVEL) {
+        // A backup may hold anything that this binary can store.
+        let restores = matches!(statement.verb, BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster);
+        if !ctx.meta.supports(if restores { LEVEL } else { DEFINITIONS_LEVEL }) {
             let message = format!("{} needs every node of the cluster to be upgraded", feature.command());
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }

@@ -10,6 +10,31 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
+use crate::cluster::{API_LEVEL, DEFINITIONS_LEVEL};
+
+/// The kinds that a server of feature level 3 knows. Any other kind needs a higher level, so none can be forgotten.
+const LEVEL_3_KINDS: [&str; 19] = [
+    "api key",
+    "column attributes",
+    "column mask",
+    "identity provider",
+    "mask key",
+    "masking policy",
+    "network policy",
+    "network policy assignment",
+    "policy",
+    "prices",
+    "quota",
+    "registration",
+    "restore placeholder",
+    "row security",
+    "row security bypass",
+    "second factor",
+    "tenant reservation",
+    "token signing key",
+    "view security",
+];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -29,6 +54,11 @@ pub struct Definition {
 impl Definition {
     pub fn new(kind: &str, subject: u32, name: &str, value: Bytes) -> Definition {
         Definition { id: 0, kind: kind.to_owned(), subject, name: name.to_owned(), version: 0, value }
+    }
+
+    /// The feature level that a cluster needs to store it.
+    pub(crate) fn level(&self) -> u32 {
+        if LEVEL_3_KINDS.contains(&self.kind.as_str()) { DEFINITIONS_LEVEL } else { API_LEVEL }
     }
 }
 
