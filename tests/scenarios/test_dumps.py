@@ -61,6 +61,7 @@ CREATE TEMPLATE short LOCALE 'en' BODY 'it''s {{{{ alert }}}} \\ $$';
 CREATE CHART spending (p_least int DEFAULT 0)
   AS SELECT email, spent FROM customers WHERE spent > p_least VISUALISE DRAW bar;
 CREATE DASHBOARD board REFRESH EVERY '1 minute' WITH (title = 'Shop') AS ROW (spending WIDTH 8) HEIGHT 200;
+CREATE ENDPOINT buyers (p_least int DEFAULT 0) COMMENT '买家' AS SELECT id FROM customers WHERE spent > p_least;
 CREATE ALERT outage MANUAL AS SELECT 1 AS one WHERE false;
 CREATE ALERT big CRON '0 9 * * *' KEYED BY (who) WHEN total > 1000 THEN CRITICAL
   FOR '5 minutes' LABELS (team = 'shop')
@@ -84,6 +85,7 @@ GRANT SELECT, MAINTAIN ON vip TO analysts WITH GRANT OPTION;
 GRANT USAGE ON CHANNEL hook, journal TO analysts;
 GRANT EXECUTE ON SCHEDULE nightly TO "Ann O'Neil";
 GRANT SELECT ON DASHBOARD board TO PUBLIC;
+GRANT SELECT ON ENDPOINT buyers TO analysts;
 ALTER ALERT big OWNER TO analysts;
 ALTER SEGMENT optout OWNER TO "Ann O'Neil";
 INSERT INTO orders VALUES (4, 1000);
@@ -105,6 +107,7 @@ STATE = [
     'TABLE "App Schema".a_count',
     'TABLE "App Schema".a_picture',
     "TABLE mailable ORDER BY id",
+    """SELECT * FROM endpoint('"App Schema".buyers') ORDER BY id""",
     "SELECT key, action, author, created_at FROM sys.segment_overrides ORDER BY key::text",
     "SELECT name, version FROM sys.segments ORDER BY 1",
     "SELECT predicate, starts_at, ends_at, author, comment FROM sys.silences ORDER BY 1",

@@ -48,6 +48,7 @@ CREATE VIEW owned AS SELECT * FROM people;
 CREATE CHART scores AS SELECT email, score FROM people VISUALISE DRAW bar;
 CREATE CHART over_view AS SELECT email, score FROM owned VISUALISE DRAW bar;
 CREATE DASHBOARD board AS ROW (scores);
+CREATE ENDPOINT contacts AS SELECT id, email FROM people;
 CREATE SEGMENT audience ON people AS SELECT id, email FROM people;
 CREATE SEGMENT by_email KEY (email) AS SELECT email FROM people;
 CREATE SEGMENT zebras ON people WHERE email LIKE 'zebra%';
@@ -62,6 +63,7 @@ GRANT ALL ON people, guesses TO staff;
 GRANT SELECT ON invoked, audience, by_email, zebras, copied, copied_twice, over_copy TO staff;
 GRANT SELECT ON CHART scores, over_view TO staff;
 GRANT SELECT ON DASHBOARD board TO staff;
+GRANT SELECT ON ENDPOINT contacts TO staff;
 GRANT ALL ON ALERT high, broken TO staff
 """
 # For the statistics each role owns a table, with two parts that were merged.
@@ -177,6 +179,8 @@ WAYS = {
     "chart_over_http": lambda client: client.get("charts", "scores.csv"),
     "signed_address": lambda client: client.get_signed("scores.csv"),
     "dashboard": lambda client: client.get("dashboards", "board.txt"),
+    "endpoint": lambda client: client.repeat("SELECT email FROM endpoint('contacts')"),
+    "endpoint_over_http": lambda client: client.get("api/v1/tenants", "endpoints/contacts"),
     "segment": sql("SELECT * FROM audience"),
     "segment_version": sql("SELECT * FROM segment('audience', 1)"),
     "segment_changes": sql("SELECT * FROM segment_changes('by_email')"),

@@ -452,6 +452,7 @@ impl<'a> Analysis<'a> {
         }
         let ty = match arguments {
             _ if sightline_syntax::file_call::reads_files(name)
+                || sightline_context::object::endpoint::is_function(name)
                 || sightline_context::registry::find_macro(name).is_some() =>
             {
                 OPEN

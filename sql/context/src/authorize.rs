@@ -297,7 +297,7 @@ fn not_owner(kind: &str, name: &str) -> Error {
 
 /// The functions that make one. SQL that is stored does not find them: it runs as who reads the view or writes the row, and its
 /// author would get that role's pass.
-pub const ISSUERS: [&str; 3] = ["chart_token", "chart_url", "dashboard_url"];
+pub const ISSUERS: [&str; 4] = ["chart_token", "chart_url", "dashboard_url", "endpoint_url"];
 
 #[cfg(test)]
 mod tests;

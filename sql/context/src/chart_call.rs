@@ -146,7 +146,7 @@ pub fn drawn(query: &Query, columns: &str, lines: bool, more: Vec<(String, Expr)
     Ok(Query { with, ..Call { source, arguments, lines, alias: alias("chart") }.selected(columns)? })
 }
 
-fn argument(given: &FunctionArg) -> Option<(String, Expr)> {
+pub(crate) fn argument(given: &FunctionArg) -> Option<(String, Expr)> {
     match given {
         FunctionArg::Named { name, arg: FunctionArgExpr::Expr(value), .. }
         | FunctionArg::ExprNamed { name: Expr::Identifier(name), arg: FunctionArgExpr::Expr(value), .. } => {

@@ -1,6 +1,7 @@
 //! Stored objects (alerts, schedules, segments, charts …): reading their clauses, finding them, and acting as their owner.
 
 pub mod chart;
+pub mod endpoint;
 pub mod mailbox;
 pub mod options;
 
@@ -86,7 +87,7 @@ impl Object {
     /// The query that it is made of. That of a static segment has its columns, and no rows.
     pub fn query(&self, catalog: &TenantCatalog) -> Result<Option<String>> {
         let predicate = match &self.clauses.source {
-            Some(_) if self.def.kind == ObjectKind::Chart => return Ok(Some(self.unbound()?.to_string())),
+            Some(_) if self.def.kind.has_parameters() => return Ok(Some(self.unbound()?.to_string())),
             Some(Source::Query(query)) => return Ok(Some(query.clone())),
             Some(Source::Where(predicate)) => predicate,
             Some(Source::Static) => "false",

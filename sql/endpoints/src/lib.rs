@@ -1,5 +1,34 @@
 //! Saved queries that HTTP serves, background tasks, and the stored responses of idempotent requests.
+//!
+//! An endpoint is an object, so `sightline-watch` runs its statements and `sightline-plan` plans its calls. Tasks and idempotent
+//! requests store their responses in the `store`, in the command that commits their writes.
 
-use sightline_context::registry::Registry;
+mod address;
+mod endpoint;
+pub mod idempotency;
+mod store;
+pub mod task;
+mod views;
 
-pub fn register(_registry: &mut Registry) {}
+pub use sightline_context::digest::digest as compute_etag;
+use sightline_context::digest::identity;
+use sightline_context::login::Login;
+pub use sightline_context::object::endpoint::RESERVED_NAMES;
+use sightline_context::registry::{NodeState, Registry};
+use sightline_types::ids::RoleId;
+
+pub use self::address::{build_path, build_signed_request};
+pub use self::endpoint::{Endpoint, ParameterInfo, Signature, Window};
+
+/// Registers the relations, the function and the state of this feature.
+pub fn register(registry: &mut Registry) {
+    registry.add(NodeState::new(|_| Ok(idempotency::KeyLocks::default())));
+    registry.add(NodeState::new(|_| Ok(task::ActiveTasks::default())));
+    sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);
+    views::register(registry);
+}
+
+/// Identifies all that decides which rows a client sees. A stored response is returned only to a client for which it is equal.
+fn identify_client(role: RoleId, login: &Login) -> String {
+    identity(&(role.0, login.scope, &login.claims, &login.provider))
+}

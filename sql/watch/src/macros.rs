@@ -31,7 +31,7 @@ pub(crate) const NAMES: [&str; 5] = ["segment", "segment_changes", "alert_rows",
 /// What stands for the nth argument in the text of a piece.
 const ARGUMENT: &str = "\u{2}argument ";
 
-/// Puts the pieces in, and answers the OIDs of the segments and charts that they read.
+/// Puts the pieces in, and answers the OIDs of the segments, charts and endpoints that they read.
 ///
 /// # Errors
 /// 42883 for wrong arguments, 42P01, 42501.
@@ -79,6 +79,7 @@ impl VisitorMut for Pass<'_> {
 impl Pass<'_> {
     fn relation(&mut self, factor: &mut TableFactor) -> Result<()> {
         self.objects.extend(sightline_plan::chart::named::prepare(self.ctx, self.path, factor)?);
+        self.objects.extend(sightline_plan::endpoint::prepare_call(self.ctx, self.path, factor)?);
         let (name, given, alias) = match factor {
             TableFactor::Table { name, args: Some(args), alias, .. } => (name, &args.args, alias),
             TableFactor::Function { name, args, alias, .. } => (name, &*args, alias),

@@ -4,6 +4,7 @@
 use sightline_storage::catalog::access::{Acl, list_of};
 use sightline_storage::catalog::{ObjectDef, SchemaDef, SequenceDef, TableDef, TableKind, TypeDef, ViewDef};
 use sightline_types::ids::{ColumnId, RoleId};
+use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::{Grantable, Privileges};
 
 use super::members::{READ_ALL_DATA, VIEW_CHARTS, WRITE_ALL_DATA};
@@ -72,7 +73,9 @@ pub fn held(identity: &Identity, object: &Object<'_>) -> (Privileges, Privileges
     let (reads, writes) = (is(READ_ALL_DATA), is(WRITE_ALL_DATA));
     match object.kind {
         Grantable::Schema if reads || writes || is(VIEW_CHARTS) => held = held.and(Privileges::USAGE),
-        Grantable::Picture if is(VIEW_CHARTS) => held = held.and(Privileges::SELECT),
+        Grantable::Picture if is(VIEW_CHARTS) && object.noun != ObjectKind::Endpoint.noun() => {
+            held = held.and(Privileges::SELECT)
+        }
         Grantable::Table | Grantable::Refreshed | Grantable::Sequence => {
             if reads {
                 held = held.and(Privileges::SELECT);

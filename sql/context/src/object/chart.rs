@@ -1,4 +1,4 @@
-//! Binds the parameters of a stored chart in its query.
+//! Binds the parameters of a stored chart or endpoint in its query.
 
 use std::ops::ControlFlow;
 
@@ -7,13 +7,14 @@ use sightline_syntax::parser::object::{Parameter, Source};
 use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::{Expr, Query, Value};
 
-use super::Object;
+use super::{Object, endpoint};
 use crate::chart_call;
 
 impl Object {
-    /// Those of a chart.
+    /// Those of a chart or endpoint.
     pub fn parameters(&self) -> &[Parameter] {
         self.clauses.parameters.as_deref().unwrap_or_default()
     }
@@ -24,26 +25,24 @@ impl Object {
         self.bound(needed.map(|parameter| (parameter.name.clone(), Expr::value(Value::Null))).collect(), false)
     }
 
-    /// The query of a chart with values in the places of its parameters, which it names or numbers.
+    /// The query of a chart or endpoint with values in the places of its parameters, which it names or numbers.
     pub fn bound(&self, mut arguments: Vec<(String, Expr)>, lines: bool) -> Result<Query> {
+        self.check_arguments(&Vec::from_iter(arguments.iter().map(|(name, _)| name.as_str())))?;
         let (parameters, mut values) = (self.parameters(), Vec::new());
-        let refused = |what: String| {
-            let known = Vec::from_iter(parameters.iter().map(ToString::to_string)).join(", ");
-            Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("chart \"{}\" {what}", self.def.name))
-                .hint(format!("Beside options such as width and theme it takes ({known})."))
-        };
         for Parameter { name, ty, default } in parameters {
             let given = arguments.extract_if(.., |(given, _)| given == name).last().map(|(_, value)| Ok(value));
-            let value = given.or_else(|| default.as_deref().map(parser::parse_expr));
-            values.push(cast_argument(value.ok_or_else(|| refused(format!("needs a value for \"{name}\"")))??, ty)?);
-        }
-        if let Some((name, _)) = arguments.iter().find(|(name, _)| !is_of_chart(name)) {
-            return Err(refused(format!("has no parameter \"{name}\"")));
+            let value = given.unwrap_or_else(|| parser::parse_expr(default.as_deref().unwrap_or_default()));
+            values.push(cast_argument(value?, ty)?);
         }
         let Some(Source::Query(text)) = &self.clauses.source else {
-            return Err(Error::internal("a chart has no query"));
+            return Err(Error::internal("an object with parameters has no query"));
         };
-        let mut query = chart_call::drawn(&parser::query(text)?, "*", lines, Vec::new())?;
+        let (is_chart, mut query) = (self.def.kind == ObjectKind::Chart, parser::query(text)?);
+        if is_chart {
+            query = chart_call::drawn(&query, "*", lines, Vec::new())?;
+        } else {
+            endpoint::alias_parameters(&mut query, parameters);
+        }
         let _: ControlFlow<()> = walk::expressions_mut(&mut query, |expr| {
             let place = match expr {
                 Expr::Identifier(name) => parameters.iter().position(|parameter| parameter.name == fold(name)),
@@ -55,7 +54,29 @@ impl Object {
             place.into_iter().for_each(|place| *expr = values[place].clone());
             ControlFlow::Continue(())
         });
-        chart_call::drawn(&query, "*", lines, arguments)
+        if is_chart { chart_call::drawn(&query, "*", lines, arguments) } else { Ok(query) }
+    }
+
+    /// Checks the names of a call's arguments.
+    ///
+    /// # Errors
+    /// 22023 if one is missing or unknown, or for an endpoint repeated.
+    pub fn check_arguments(&self, names: &[&str]) -> Result<()> {
+        let (parameters, is_chart) = (self.parameters(), self.def.kind == ObjectKind::Chart);
+        let is_known = |name: &str| parameters.iter().any(|known| known.name == name) || is_chart && is_of_chart(name);
+        let count = |parameter: &Parameter| names.iter().filter(|name| **name == parameter.name).count();
+        let missing = parameters.iter().find(|parameter| parameter.default.is_none() && count(parameter) == 0);
+        let repeated = parameters.iter().find(|parameter| !is_chart && count(parameter) > 1);
+        let problem = match (missing, names.iter().find(|name| !is_known(name)), repeated) {
+            (Some(parameter), ..) => format!("needs a value for \"{}\"", parameter.name),
+            (_, Some(name), _) => format!("has no parameter \"{name}\""),
+            (.., Some(parameter)) => format!("takes only one value for \"{}\"", parameter.name),
+            _ => return Ok(()),
+        };
+        let known = Vec::from_iter(parameters.iter().map(ToString::to_string)).join(", ");
+        let subject = if is_chart { "Beside options such as width and theme it" } else { "It" };
+        let message = format!("{} \"{}\" {problem}", self.def.kind.noun(), self.def.name);
+        Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).hint(format!("{subject} takes ({known}).")))
     }
 }
 

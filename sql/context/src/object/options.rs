@@ -275,7 +275,7 @@ impl Object {
             | ObjectKind::Entity
             | ObjectKind::Template
             | ObjectKind::Secret => &[],
-            ObjectKind::Chart => &[POLICIES],
+            ObjectKind::Chart | ObjectKind::Endpoint => &[POLICIES],
             ObjectKind::Dashboard => DASHBOARD,
         };
         self.types().iter().filter(|(name, _)| *name == self.of_type()).flat_map(|(_, known)| *known).chain(of_kind)

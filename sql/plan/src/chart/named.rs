@@ -101,7 +101,7 @@ pub(crate) fn view(
 }
 
 /// The view as which an object's query is planned: with the object's owner and search path.
-pub(super) fn as_view(def: &ObjectDef) -> ViewDef {
+pub(crate) fn as_view(def: &ObjectDef) -> ViewDef {
     ViewDef {
         id: ViewId(def.id.0),
         schema: def.schema,

@@ -212,6 +212,11 @@ pub(crate) fn protect_view(ctx: &QueryContext, view: &ViewDef, plan: LogicalPlan
     if !policy::ViewSecurity::of(&ctx.snapshot.catalog, view.id.0)?.is_barrier() {
         return Ok(plan);
     }
+    add_barrier(ctx, view, plan)
+}
+
+/// Puts a barrier above the plan of a view or endpoint.
+pub(crate) fn add_barrier(ctx: &QueryContext, view: &ViewDef, plan: LogicalPlan) -> error::Result<LogicalPlan> {
     let is_opaque = !policy::is_owner(&ctx.identity, view.owner);
     // A barrier does not maintain an order, so the view's ORDER BY stays above it.
     let placed = session_values::detach(ctx, plan)?.transform_down(|node| {

@@ -49,6 +49,7 @@ use datafusion::sql::sqlparser::ast::{
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_analysis::ResolvedNames;
 use sightline_context::chart_call;
+use sightline_context::object::endpoint;
 use sightline_syntax::inspect::call;
 use sightline_syntax::walk;
 use sightline_types::error::{Error, Result, SqlState};
@@ -497,7 +498,9 @@ impl VisitorMut for Pass {
     }
 
     fn post_visit_table_factor(&mut self, factor: &mut TableFactor) -> ControlFlow<()> {
-        if matches!(factor, TableFactor::Table { name, args: Some(_), .. } if chart_call::function(name).is_some()) {
+        if let TableFactor::Table { name, args: Some(_), .. } = factor
+            && (chart_call::function(name).is_some() || endpoint::is_function(name))
+        {
             return ControlFlow::Continue(());
         }
         if crate::relation::packed_values::find_arrays(factor).is_some() {

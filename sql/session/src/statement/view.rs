@@ -26,6 +26,7 @@ use crate::session::Session;
 pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answer> {
     let mut ctx = session.context()?;
     let mut reads = dependencies::relations_of(&ctx, &create.query);
+    sightline_context::object::endpoint::check_stored_reads(&ctx.snapshot.catalog, &reads)?;
     reads.extend(types_of(&ctx, &create.query));
     // What reads a temporary relation is one itself.
     let temporary = create.temporary || {

@@ -55,6 +55,7 @@ fn listed(kind: ObjectKind) -> &'static str {
         ObjectKind::Secret => "created_at, rotated_at, placeholder FROM sys.secrets",
         ObjectKind::Chart => "parameters, path, owner, comment FROM sys.charts",
         ObjectKind::Dashboard => "charts, path, owner, comment FROM sys.dashboards",
+        ObjectKind::Endpoint => "parameters, path, owner, comment FROM sys.endpoints",
     }
 }
 

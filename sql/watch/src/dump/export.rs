@@ -114,7 +114,7 @@ impl Export {
                 found = true;
             }
         }
-        for def in source.objects.values().filter(|def| def.kind.runs() || def.kind == ObjectKind::Chart) {
+        for def in source.objects.values().filter(|def| def.kind.runs() || def.kind.has_parameters()) {
             let mut clauses = Object::load(def)?.clauses;
             let (Some(Source::Query(text)) | Some(Source::Where(text))) = &mut clauses.source else { continue };
             let Some((query, oids)) = qualify_literals(&self.ctx, &def.search_path, text) else { continue };

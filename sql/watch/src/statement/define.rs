@@ -9,7 +9,7 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::history;
 use sightline_context::dependencies::relations_of;
-use sightline_context::object::{Object, as_owner, find};
+use sightline_context::object::{Object, as_owner, endpoint, find};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{is_temporary, resolve_creation, resolve_relation};
 use sightline_plan::{has_time, plan_query};
@@ -252,14 +252,15 @@ fn readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
 /// It has the clauses that its kind needs, and they make sense. A key that is not said is that of its entity or table.
 pub(super) fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<()> {
     use sightline_types::object_kind::ObjectKind::{
-        Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Secret, Segment, Template,
+        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Probe, Schedule, Secret, Segment,
+        Template,
     };
     let (kind, entity) = (object.def.kind, object.entity(&ctx.snapshot.catalog)?);
     let c = &mut object.clauses;
     c.key = c.key.take().or(entity.clone().map(|(_, key)| key).filter(|key| !key.is_empty()));
     let missing = match kind {
         Schedule if c.command.is_none() => Some("DO"),
-        Alert | MaterializedView | Secret | Chart | Dashboard if c.source.is_none() => Some("AS"),
+        Alert | MaterializedView | Secret | Chart | Dashboard | Endpoint if c.source.is_none() => Some("AS"),
         Segment if c.source.is_none() => Some("WHERE, AS or STATIC"),
         Segment | Entity if c.on.is_none() && !matches!(c.source, Some(Source::Query(_))) => Some("ON"),
         Segment | Entity if c.key.is_none() => Some("KEY, or ON a table with a primary key"),
@@ -313,7 +314,11 @@ pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc
             return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));
         }
         (Arc::make_mut(&mut object.def).reads, columns) = (relations_of(&owner, query), planned.columns);
+        endpoint::check_stored_reads(catalog, &object.def.reads)?;
         chart::check_parameters(ctx, object)?;
+        if object.def.kind == ObjectKind::Endpoint {
+            chart::check_endpoint_columns(&columns)?;
+        }
         if matches!(object.def.trigger, Trigger::Change { every: None, .. }) && ages(ctx, query, &object.def.reads)? {
             return Err(Error::new(
                 SqlState::INVALID_OBJECT_DEFINITION,

@@ -28,7 +28,7 @@ use super::constraints::still_needed;
 use super::renamed::{find_unaliased, rewrite_levels};
 use crate::session::Session;
 
-/// The context in which a stored query is read, and the chart whose parameters it may name.
+/// The context in which a stored query is read, and the chart or endpoint whose parameters it may name.
 pub(super) struct Reader<'a> {
     ctx: Arc<QueryContext>,
     chart: Option<&'a Object>,
@@ -40,7 +40,7 @@ impl<'a> Reader<'a> {
     }
 
     fn of_object(ctx: &QueryContext, object: &'a Object) -> Result<Reader<'a>> {
-        Ok(Reader { ctx: as_owner(ctx, &object.def)?, chart: (object.def.kind == ObjectKind::Chart).then_some(object) })
+        Ok(Reader { ctx: as_owner(ctx, &object.def)?, chart: object.def.kind.has_parameters().then_some(object) })
     }
 
     /// Parameters become NULL, so that they are not taken for columns.
@@ -255,7 +255,7 @@ pub(super) fn check_meanings(
                 Some(now) => warn(format!("column {name} of table {table}, whose type is now {}", now.ty)),
             }
         }
-        if grew && def.kind == ObjectKind::Chart && reader.find_uses(&text, unchanged(""))?.has_star() {
+        if grew && def.kind.has_parameters() && reader.find_uses(&text, unchanged(""))?.has_star() {
             warn(format!("all columns of table {table}, including new ones"));
         }
     }

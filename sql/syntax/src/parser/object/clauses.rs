@@ -17,7 +17,7 @@ use crate::parser::tokens::{expect, is_word, name, optional, plain_value, string
 pub struct Clauses {
     /// Names for the columns of a materialized view.
     pub columns: Option<Vec<String>>,
-    /// Those of a chart.
+    /// Those of a chart or endpoint.
     pub parameters: Option<Vec<Parameter>>,
     /// REFRESH EVERY of a dashboard.
     pub refresh: Option<String>,
@@ -73,7 +73,7 @@ pub struct Reference {
     pub oid: u32,
 }
 
-/// A parameter of a chart.
+/// A parameter of a chart or endpoint.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Parameter {
     pub name: String,
@@ -231,7 +231,10 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
     if kind == ObjectKind::MaterializedView && p.peek_token_ref().token == Token::LParen {
         all.columns = Some(list(p, name)?);
     }
-    if kind == ObjectKind::Chart && p.peek_token_ref().token == Token::LParen {
+    if kind.has_parameters()
+        && !p.consume_tokens(&[Token::LParen, Token::RParen])
+        && p.peek_token_ref().token == Token::LParen
+    {
         all.parameters = Some(list(p, |p| parameter(p, text))?);
     }
     // The WHEN clauses without THEN; they take the alert's SEVERITY, which may follow them.
@@ -260,7 +263,7 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
 /// Reads a clause if one follows, and answers whether it had been said before.
 fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Result<Option<bool>, ParserError> {
     use sightline_types::object_kind::ObjectKind::{
-        Alert, Channel, Chart, Dashboard, Entity, MaterializedView, Probe, Schedule, Segment, Template,
+        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Probe, Schedule, Segment, Template,
     };
     if kind.runs()
         && let Some(trigger) = trigger(p)?
@@ -279,7 +282,7 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
             let mode = Mode::NAMES.iter().find(|(word, _)| phrase(p, word));
             mode.is_some_and(|(_, mode)| set(&mut c.mode, *mode))
         }
-        Alert | Segment | MaterializedView | Chart if phrase(p, "AS") => {
+        Alert | Segment | MaterializedView | Chart | Endpoint if phrase(p, "AS") => {
             set(&mut c.source, Source::Query(query(p, text)?))
         }
         ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),

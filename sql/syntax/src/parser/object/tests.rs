@@ -172,7 +172,7 @@ impl Chance {
                 ..none
             },
             ObjectKind::Secret => none,
-            ObjectKind::Chart => {
+            ObjectKind::Chart | ObjectKind::Endpoint => {
                 let parameter = |c: &mut Chance| Parameter {
                     name: c.word(),
                     ty: "numeric(9, 2)".to_string(),

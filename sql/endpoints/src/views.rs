@@ -1,0 +1,66 @@
+//! `sys.endpoints` and `sys.tasks`.
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{Registry, SystemRelation};
+use sightline_types::error::Result;
+use sightline_types::object_kind::ObjectKind;
+
+use crate::address::build_path;
+use crate::task::load_tasks;
+use crate::{Endpoint, identify_client};
+
+const ENDPOINTS: &str = "15300\tsys\tendpoints\tv\tendpoint_id:oid schema_name:name name:name parameters:text path:text \
+                         owner:name comment:text";
+const TASKS: &str = "15301\tsys\ttasks\tv\ttask_id:text role_name:name request:text state:text created_at:timestamptz \
+                     finished_at:timestamptz expires_at:timestamptz result_bytes:int8 sqlstate:text";
+
+pub(crate) fn register(registry: &mut Registry) {
+    registry.add(SystemRelation::new(ENDPOINTS, build_endpoints, "Saved queries that HTTP serves."));
+    registry.add(SystemRelation::new(
+        TASKS,
+        build_tasks,
+        "HTTP requests that run or ran in the background. The tenant's owner sees all, and others see their own.",
+    ));
+}
+
+fn build_endpoints(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let all = ctx.snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Endpoint);
+    relation.of(all.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok()).map(|def| {
+        let endpoint = Endpoint::load(ctx, def)?;
+        let parameters = Vec::from_iter(endpoint.object().parameters().iter().map(ToString::to_string));
+        Ok(vec![
+            def.id.0.into(),
+            schema_name(ctx, def.schema.0).map(str::to_string).into(),
+            (&def.name).into(),
+            parameters.join(", ").into(),
+            build_path(&ctx.identity.tenant_name, "endpoints", endpoint.path_name()).into(),
+            role_name(ctx, def.owner.0).into_owned().into(),
+            def.comment.clone().into(),
+        ])
+    }))
+}
+
+fn build_tasks(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let (client, sees_all) =
+        (identify_client(ctx.identity.role, ctx.login()), ctx.identity.superuser || ctx.identity.owner);
+    let now_us = ctx.database.engine.clock().now_us();
+    let mut tasks = load_tasks(&ctx.database, ctx.identity.tenant, None, !ctx.limits.tenure().is_replica())?;
+    tasks.retain(|task| (sees_all || task.is_of(&client)) && now_us < task.expires_us());
+    relation.of(tasks.into_iter().map(|task| {
+        Ok(vec![
+            (&task.id).into(),
+            role_name(ctx, task.role).into_owned().into(),
+            (&task.request).into(),
+            task.state.name().into(),
+            task.created_us.into(),
+            task.finished_us.into(),
+            task.expires_us().into(),
+            task.result.as_ref().map(|result| result.bytes.cast_signed()).into(),
+            task.error().map(|error| error.code().as_str().to_string()).into(),
+        ])
+    }))
+}
