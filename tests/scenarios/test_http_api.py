@@ -394,8 +394,8 @@ class Http(ServerTest):
         self.assertEqual((read["roles"], read["login"], read["connection_limit"]), (["tenant_admin"], False, 5))
         self.assertEqual(api.get("users", filter="connection_limit:5", count="true").data, [read])
         self.assertEqual(api.request("PATCH", path, {"owner": "tenant_admin"}).status, 200)
-        tenant = api.get(path).data
-        self.assertEqual((tenant["owner"], tenant["connection_limit"]), ("tenant_admin", 9))
+        self.assertEqual(api.get(path).data["owner"], "tenant_admin")
+        self.assertEqual(self.db.run("SELECT datconnlimit FROM pg_database WHERE datname = '客户 A'"), "9")
         self.assertEqual(api.request("DELETE", 'users/a"; b').status, 200)
         self.assertEqual(api.get('users/a"; b').refusal[:2], (404, "42704"))
         self.assertEqual(api.post("users", {"name": "x" * 64}).refusal, (400, "22023", "name"))

@@ -69,6 +69,10 @@ class Document(ServerTest):
         }
         texts = {"select": "id,a", "sort": "-a", "returning": "*", "on_conflict": "id", "login_tenant": "sightline"}
         for _, _, operation in list_operations(document):
+            # schemathesis can generate bytes only under this type.
+            content = operation.get("requestBody", {}).get("content", {})
+            if content.pop("application/x-protobuf", None):
+                content["application/octet-stream"] = {"schema": {"type": "string", "format": "binary"}}
             for parameter in operation.get("parameters", []):
                 name = parameter["name"]
                 if parameter["in"] == "path" and name in names:

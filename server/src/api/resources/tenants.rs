@@ -28,12 +28,7 @@ const ONE: &str = "/api/v1/tenants/{tenant}";
 const LOGIN_TENANT: &str = "login_tenant";
 const NOUN: &str = "TENANT";
 
-const TENANTS: Collection = Collection {
-    noun: "tenant",
-    relation: "(SELECT t.*, d.datconnlimit AS connection_limit FROM sys.tenants t \
-        JOIN pg_catalog.pg_database d ON d.oid = t.oid) AS tenants",
-    has_schemas: false,
-};
+const TENANTS: Collection = Collection { noun: "tenant", relation: "sys.tenants", has_schemas: false };
 
 pub(super) fn routes() -> Vec<Route> {
     let from_outside = |route: Route| {

@@ -23,15 +23,7 @@ const ONE: &str = "/api/v1/tenants/{tenant}/users/{user}";
 const MEMBERSHIP: &str = "/api/v1/tenants/{tenant}/users/{user}/roles/{role}";
 const OPTIONS: [&str; 5] = ["password", "login", "create_role", "connection_limit", "valid_until"];
 
-const USERS: Collection = Collection {
-    noun: "user",
-    relation: "(SELECT r.rolname AS name, r.rolcanlogin AS login, r.rolsuper AS superuser, r.rolcreaterole AS create_role, \
-        r.rolconnlimit AS connection_limit, r.rolvaliduntil AS valid_until, coalesce(g.roles, '{}') AS roles \
-        FROM pg_catalog.pg_roles r LEFT JOIN (SELECT m.member, array_agg(p.rolname::text ORDER BY p.rolname) AS roles \
-        FROM pg_catalog.pg_auth_members m JOIN pg_catalog.pg_roles p ON p.oid = m.roleid GROUP BY m.member) g ON g.member = r.oid \
-        WHERE left(r.rolname, 3) NOT IN ('pg_', 'sl_')) AS users",
-    has_schemas: false,
-};
+const USERS: Collection = Collection { noun: "user", relation: "sys.users", has_schemas: false };
 
 pub(super) fn routes() -> Vec<Route> {
     let options = json!({

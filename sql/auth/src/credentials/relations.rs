@@ -1,6 +1,7 @@
 //! The relations of `sys` that list credentials. A session sees those that it may drop; a narrowed one sees only its own.
 
 use arrow::array::RecordBatch;
+use sightline_context::catalog::objects::role_name;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::login::list_sessions;
@@ -17,7 +18,7 @@ use crate::realm::Realm;
 use crate::registration::{count_members, find_registration};
 use crate::sessions::SessionRecord;
 
-pub(super) const RELATIONS: [SystemRelation; 4] = [
+pub(super) const RELATIONS: [SystemRelation; 5] = [
     SystemRelation::new(
         "15250\tsys\tapi_keys\tv\tname:name role:name key_id:text scope:text claims:jsonb valid_until:timestamptz \
          active:bool created_at:timestamptz created_by:name",
@@ -39,6 +40,12 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         "15253\tsys\tregistration\tv\trole:name members:int8 max_members:int8",
         build_registration,
         "The role that self-registered users join. It has no row while registration is off.",
+    ),
+    SystemRelation::new(
+        "15254\tsys\tusers\tv\tname:name login:bool superuser:bool create_role:bool connection_limit:int4 \
+         valid_until:timestamptz roles:_text",
+        build_users,
+        "The roles of `pg_roles` that are not predefined, each with the roles that were granted to it.",
     ),
 ];
 
@@ -117,6 +124,25 @@ fn build_registration(ctx: &QueryContext, relation: &'static Relation) -> Result
     if let Some((role, registration)) = find_registration(&realm)? {
         let members = u32::try_from(count_members(&realm, role.id)).ok();
         rows.push([(&role.name).into(), members.into(), registration.max_members.into()]);
+    }
+    rows.finish()
+}
+
+fn build_users(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let names = ["name", "login", "superuser", "create_role", "connection_limit", "valid_until", "roles"];
+    let mut rows = Rows::new(relation, names);
+    for role in ctx.meta.roles.values().chain(ctx.snapshot.catalog.roles.values()) {
+        let mut granted = role.member_of.iter().map(|id| role_name(ctx, id.0).into_owned()).collect::<Vec<_>>();
+        granted.sort();
+        rows.push([
+            (&role.name).into(),
+            role.login.into(),
+            role.superuser.into(),
+            role.create_role.into(),
+            role.connection_limit.into(),
+            role.valid_until.into(),
+            granted.into(),
+        ]);
     }
     rows.finish()
 }
