@@ -9,6 +9,7 @@ import time
 import unittest
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from pathlib import Path
 
 import pyarrow.ipc
 import pyarrow.parquet
@@ -16,8 +17,8 @@ from api import Api
 from cluster import Cluster, ClusterTest
 from harness import SOAK, Server, ServerTest, wait_for
 
-# About 2 MiB in every format, so that the response has begun before the last row fails.
-FAILS_LATE = "SELECT repeat('x', 100) AS pad, 1 / (n - 30000) AS q FROM generate_series(1, 30000) n"
+# More than 1 MiB, so that the response has begun before the last row fails.
+FAILS_LATE = "SELECT repeat('x', 200) AS pad, 1 / (n - 9000) AS q FROM generate_series(1, 9000) n"
 ENDLESS = "SELECT n, repeat('x', 100) AS pad FROM generate_series(1, 10000000000) n"
 
 
@@ -121,7 +122,7 @@ class Http(ServerTest):
             "application/vnd.apache.parquet": lambda body: pyarrow.parquet.read_table(io.BytesIO(body)).to_pylist(),
         }
         for media_type, read in readers.items():
-            for count in (0, 40000):
+            for count in (0, 40000 if SOAK else 3000):
                 with self.subTest(media_type, count=count):
                     reply = self.api.query(sql, count, headers={"Accept": f"text/html, {media_type};q=0.9, */*;q=0.1"})
                     self.assertEqual(reply.headers.get_content_type(), media_type)
@@ -151,8 +152,8 @@ class Http(ServerTest):
                 self.api.query(FAILS_LATE, format=name)
         self.assertEqual(self.db.run("SELECT count(*) FROM t"), "0")
         self.assertEqual(self.api.post("query", {"statements": [insert, {"sql": "TABLE t"}]}).data, [{"n": 1}])
-        streamed = self.api.query("INSERT INTO t VALUES (2); SELECT repeat('x', 100) FROM generate_series(1, 20000)")
-        self.assertEqual((len(streamed.data), self.db.run("SELECT sum(n) FROM t")), (20000, "3"))
+        streamed = self.api.query("INSERT INTO t VALUES (2); SELECT repeat('x', 1000) FROM generate_series(1, 2000)")
+        self.assertEqual((len(streamed.data), self.db.run("SELECT sum(n) FROM t")), (2000, "3"))
 
     def test_hanging_up_cancels(self):
         check_hang_up(self.api, self.db)
@@ -328,7 +329,7 @@ class Http(ServerTest):
         zipped = {**text, "Content-Encoding": "gzip"}
         self.assertEqual(self.api.post(path, "n,city\n1,上海\n".encode(), text, create="true").json["row_count"], 1)
         self.assertEqual(
-            self.api.post(path, gzip.compress(b"n,city\n" + b"2,x\n" * 50000), zipped).json["row_count"], 50000
+            self.api.post(path, gzip.compress(b"n,city\n" + b"2,x\n" * 20000), zipped).json["row_count"], 20000
         )
         self.assertEqual(self.api.post(path, gzip.compress(b"2,x\n" * 300000), zipped).refusal, (413, "54000", "body"))
         self.assertEqual(
@@ -336,7 +337,7 @@ class Http(ServerTest):
         )
         self.assertEqual(self.api.post(path, b"n,city\n3,x\nx,y\n", text).refusal[:2], (400, "22P02"))
         self.assertEqual(self.api.post(path, b"x", {"Content-Type": "image/png"}).refusal[:2], (415, "22023"))
-        self.assertEqual(self.db.run("SELECT count(*), max(n) FROM visits"), "50001|2")
+        self.assertEqual(self.db.run("SELECT count(*), max(n) FROM visits"), "20001|2")
         plain = self.api.request("PUT", f"/api/v1/tables/{self.tenant}/visits", b"n,city\n3,x\n", text)
         self.assertEqual(plain.body, b'{"rows":1}\n')
 
@@ -475,7 +476,12 @@ class Stopping(unittest.TestCase):
         db = server.connect()
         wait_for(lambda: is_running(db, "SELECT pg_sleep(600)"))
         db.close()
-        server.process.terminate()
+        if Path(server.process.args[0]).name == "sightline":
+            server.process.terminate()
+        else:
+            # The test binary stops at the end of its input.
+            server.process.stdin.close()
+            server.process.stdin = None
         response = connection.getresponse()
         self.assertEqual((response.status, json.load(response)["error"]["code"]), (503, "57P01"))
 

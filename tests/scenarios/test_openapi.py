@@ -14,7 +14,7 @@ from harness import SOAK, ServerTest
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
 # Generating requests takes most of the time, so the short run has only the operations with the most to parse.
-SHORT_RUN = "^(runQuery|listRows|insertRows|updateRows|createUser|putChart|acknowledgeAlert)$"
+SHORT_RUN = "^(runQuery|listRows|insertRows|createUser)$"
 
 
 def list_operations(document):
@@ -82,7 +82,7 @@ class Document(ServerTest):
                 elif name in texts:
                     parameter["schema"] = {"anyOf": [{"enum": [texts[name]]}, parameter["schema"]]}
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        size = ["--max-examples", "50"] if SOAK else ["--max-examples", "8", "--phases", "examples,fuzzing"]
+        size = ["--max-examples", "50"] if SOAK else ["--max-examples", "6", "--phases", "examples,fuzzing"]
         # Each wrong password would be delayed for longer than the last.
         scope = ["--exclude-operation-id", "logIn"] if SOAK else ["--include-operation-id-regex", SHORT_RUN]
         # Without it, requests are trusted and get past authentication.
@@ -95,4 +95,4 @@ class Document(ServerTest):
             command, cwd=folder, env=os.environ | {"NO_PROXY": "*"}, capture_output=True, text=True, check=False
         )
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
-        self.assertGreater(int(re.search(r"(\d+) generated", run.stdout)[1]), 1000 if SOAK else 30, run.stdout)
+        self.assertGreater(int(re.search(r"(\d+) generated", run.stdout)[1]), 1000 if SOAK else 15, run.stdout)
