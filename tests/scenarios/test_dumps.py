@@ -188,7 +188,7 @@ class DumpTest(ServerTest):
 
     def test_every_kind_of_object_survives(self):
         self.create_everything()
-        self.assertEqual(self.db.run("SELECT count(DISTINCT kind) FROM sys.objects"), "11")
+        self.assertEqual(self.db.run("SELECT count(DISTINCT kind) FROM sys.objects"), "12")
         archive = self.enterContext(tempfile.NamedTemporaryFile()).name
         self.dump("--format=custom", "--file", archive)
         script, expected = run_program(self.server, "pg_restore", "--file=-", archive).stdout, read_state(self.db)
