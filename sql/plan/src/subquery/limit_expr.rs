@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
-use datafusion::logical_expr::{Expr, FetchType, Limit, LogicalPlan, LogicalPlanBuilder, SkipType, Sort};
+use datafusion::logical_expr::{
+    EmptyRelation, Expr, FetchType, Limit, LogicalPlan, LogicalPlanBuilder, SkipType, Sort,
+};
 use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryStreamExt};
@@ -59,11 +61,15 @@ fn ends_with_open_sort(plan: &LogicalPlan) -> bool {
 /// the sort in `SELECT sum(n) FROM (SELECT n FROM t ORDER BY n LIMIT $1) s`, since nothing above it asks for an order.
 fn bound_sort(node: LogicalPlan) -> datafusion::common::Result<Transformed<LogicalPlan>> {
     let count_rows = |limit: &Limit| match (limit.get_skip_type(), limit.get_fetch_type()) {
-        // A sort cannot have a limit of 0.
-        (Ok(SkipType::Literal(skip)), Ok(FetchType::Literal(Some(fetch @ 1..)))) => skip.checked_add(fetch),
+        (Ok(SkipType::Literal(skip)), Ok(FetchType::Literal(Some(fetch)))) => skip.checked_add(fetch),
         _ => None,
     };
     let fetch = match &node {
+        // A sort panics on a limit of 0.
+        LogicalPlan::Limit(limit) if matches!(limit.get_fetch_type(), Ok(FetchType::Literal(Some(0)))) => {
+            let empty = EmptyRelation { produce_one_row: false, schema: node.schema().clone() };
+            return Ok(Transformed::yes(LogicalPlan::EmptyRelation(empty)));
+        }
         LogicalPlan::Limit(limit) if ends_with_open_sort(&limit.input) => count_rows(limit),
         _ => None,
     };
