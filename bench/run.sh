@@ -12,7 +12,7 @@ packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
-tpch | groups | series | events | optimize | planning | load | neighbours | fragments) ;;
+tpch | groups | series | events | optimize | planning | load | neighbours | fragments | backup) ;;
 ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 web) packages+=(chdb) ;;
@@ -30,6 +30,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
     echo 'neighbours the P95 of one tenant beside another with 200 heavy queries, and alone'
     echo 'fragments distributed queries: two nodes with one core each, beside one node with one core'
+    echo 'backup  BACKUP and RESTORE of 10 GB, beside a plain copy'
     echo 'ingest  COPY in csv and durable INSERTs of 100 rows and of one, beside PostgreSQL 15'
     echo 'dml     upserts, updates and deletes by key, and scans after them, beside PostgreSQL 15 and DuckDB'
     echo 'disk    bytes of hits, events and lineitem on disk, beside DuckDB and Parquet'
