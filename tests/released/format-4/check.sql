@@ -1,0 +1,15 @@
+SELECT * FROM endpoint('top', p_least => 1);
+SELECT name, parameters, comment FROM sys.endpoints;
+SET ROLE shop;
+SELECT count(*) FROM endpoint('top');
+SELECT count(*) FROM orders;
+RESET ROLE;
+SELECT id, body FROM payments;
+SELECT name FROM sys.sources;
+DROP SECRET hook;
+SHOW lock_timeout;
+SHOW statement_timeout;
+SELECT version, name FROM sys.config_history ORDER BY 1, 2;
+ALTER SYSTEM RESTORE VERSION 3;
+SHOW statement_timeout;
+SELECT count(*) FROM sys.tasks WHERE state = 'running';

@@ -1,0 +1,12 @@
+CREATE TABLE orders (id int PRIMARY KEY, region text);
+INSERT INTO orders VALUES (1, '华东'), (2, '华北'), (3, '华东');
+CREATE ROLE shop LOGIN;
+CREATE ENDPOINT top (p_least int DEFAULT 0) COMMENT '订单' AS SELECT id, region FROM orders WHERE id > p_least ORDER BY id;
+GRANT SELECT ON ENDPOINT top TO shop;
+CREATE SECRET hook AS 'whsec_c2VjcmV0';
+CREATE SOURCE payments TYPE webhook WITH (signature = 'standard', secret = SECRET hook, max_bytes = 4096, retention = '36500 days');
+INSERT INTO payments VALUES ('a', '2026-01-01 00:00:00+00', '{"amount": 1}');
+ALTER SYSTEM SET lock_timeout = '1h';
+ALTER SYSTEM SET otlp_authorization = 'Bearer test';
+ALTER SYSTEM SET statement_timeout = '2h';
+ALTER SYSTEM RESTORE VERSION 2;
