@@ -48,8 +48,8 @@ use crate::s3_files::S3Files;
 use crate::secret_key::SecretKey;
 use crate::sequence::Sequences;
 use crate::session_handle::{CursorInfo, PreparedStatementInfo};
-use crate::slow_queries::SlowQueries;
 use crate::settings::system::Configuration;
+use crate::slow_queries::SlowQueries;
 use crate::statement_stats::{Measured, StatementStats};
 use crate::trace::{Origin, SessionTrace, Tracer};
 
