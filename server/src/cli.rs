@@ -18,7 +18,8 @@ sightline: a SQL analytics database that speaks PostgreSQL's protocol
   sightline serve     runs a server until SIGTERM or Ctrl-C
       --data-dir DIR         where all data is stored (./sightline-data)
       --pg-listen ADDR       where PostgreSQL clients connect (127.0.0.1:5433)
-      --http-listen ADDR     /health, /ready, /metrics (127.0.0.1:8080)
+      --http-listen ADDR     the HTTP API, /health, /ready, /metrics (127.0.0.1:8080)
+      --flight-listen ADDR   where Arrow Flight SQL clients connect (off)
       --peer-listen ADDR     in a cluster: where other nodes connect
       --peer-advertise ADDR  the address that they use, if it differs
       --join ADDR[,ADDR]     nodes of the cluster that a new node joins
@@ -44,7 +45,8 @@ const EXIT_USAGE: u8 = 2;
 const STACK_BYTES: usize = 64 << 20;
 
 /// Flags of `serve` that are settings: the flag without its dashes is the key with `_` for `-`.
-const SERVE_FLAGS: &[&str] = &["data_dir", "pg_listen", "http_listen", "peer_listen", "peer_advertise", "join"];
+const SERVE_FLAGS: &[&str] =
+    &["data_dir", "pg_listen", "http_listen", "flight_listen", "peer_listen", "peer_advertise", "join"];
 /// The same for `cluster`.
 const CLUSTER_FLAGS: &[&str] = &["data_dir"];
 

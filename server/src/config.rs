@@ -39,6 +39,8 @@ pub struct Config {
     pub data_dir: PathBuf,
     pub pg_listen: SocketAddr,
     pub http_listen: SocketAddr,
+    /// None: Flight SQL is off.
+    pub flight_listen: Option<SocketAddr>,
     /// None: the node has no peers.
     pub peer_listen: Option<SocketAddr>,
     /// `host:port`; none for `peer_listen`.
@@ -301,6 +303,8 @@ impl Layers {
             data_dir: self.get("data_dir", |s| non_empty(s).map(PathBuf::from))?,
             pg_listen: self.get("pg_listen", address)?,
             http_listen: self.get("http_listen", address)?,
+            flight_listen: self
+                .get("flight_listen", |s| if s.is_empty() { Some(None) } else { address(s).map(Some) })?,
             peer_listen: self.get("peer_listen", |s| if s.is_empty() { Some(None) } else { address(s).map(Some) })?,
             peer_advertise: self
                 .get("peer_advertise", |s| if s.is_empty() { Some(None) } else { peer_address(s).map(Some) })?,
@@ -425,6 +429,7 @@ impl Origin {
 fn expected(key: &str) -> Option<&'static str> {
     Some(match key {
         "pg_listen" | "http_listen" => "It takes an address and a port, such as 127.0.0.1:5433.",
+        "flight_listen" => "It takes an address and a port, such as 127.0.0.1:32010, or nothing.",
         "peer_listen" => "It takes an address and a port, such as 10.0.0.1:5434, or nothing.",
         "peer_advertise" => "It takes a host and a port that other nodes can reach, such as db1:5434, or nothing.",
         "join" => "It takes hosts and ports such as db1:5434, with commas between them.",

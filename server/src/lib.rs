@@ -13,6 +13,8 @@ mod allocator;
 mod api;
 pub mod authenticate;
 pub mod cluster;
+mod flight;
+mod graphql;
 pub mod http;
 mod initial_password;
 pub mod jobs;

@@ -1,6 +1,6 @@
 //! A node: everything that runs, started in one visible order and stopped in reverse.
 //!
-//! 1. both ports are bound, so that a start that cannot succeed fails before a long replay;
+//! 1. the ports are bound, so that a start that cannot succeed fails before a long replay;
 //! 2. HTTP answers: `/health` 200, `/ready` 503;
 //! 3. a new node of a cluster joins; storage opens: the lock on the directory, the log's replay, the background flush;
 //!    the stored settings are read, and storage opens again if they change its sizes;
@@ -8,16 +8,18 @@
 //! 5. what runs by itself begins, and what a crash has left of it;
 //! 6. PostgreSQL clients are let in, `/ready` turns 200, and one line on standard output says so.
 
-use sightline_auth::network::NetworkOptions;
-use sightline_auth::sessions::Lifetimes;
 use std::io::Write;
 use std::net::SocketAddr;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
 use axum::extract::{ConnectInfo, Request, State};
 use axum::middleware::Next;
+use futures::TryFutureExt;
+use sightline_auth::network::NetworkOptions;
+use sightline_auth::sessions::Lifetimes;
 use sightline_replication::Cluster;
 use sightline_sql::database::{Database, DatabaseOptions, QueueOptions};
 use sightline_sql::files::S3Files;
@@ -49,7 +51,7 @@ use crate::logging;
 use crate::metrics;
 use crate::outbound::Outbound;
 use crate::pg::listen::{LoginOptions, PgOptions, serve_with};
-use crate::{secret_key, telemetry, test_overrides, tls};
+use crate::{flight, secret_key, telemetry, test_overrides, tls};
 
 /// The version this binary says it is.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -68,6 +70,7 @@ const CLUSTER_READY_TIMEOUT: Duration = Duration::from_secs(3);
 pub struct Node {
     pub pg_address: SocketAddr,
     pub http_address: SocketAddr,
+    pub flight_address: Option<SocketAddr>,
     pub database: Arc<Database>,
     engine: Arc<Engine>,
     cluster: Option<(Arc<Cluster>, Arc<Relay>)>,
@@ -136,13 +139,22 @@ pub async fn start(config: Config) -> Result<Node> {
     let shared = Arc::new(Shared { public_tenant_metrics: config.metrics_public_tenants, ..Shared::default() });
     let http_listener = listen(http_socket, "http_listen")?;
     let http_address = http_listener.local_addr()?;
+    let flight_socket =
+        config.flight_listen.map(|address| listen(bind(address, "flight_listen")?, "flight_listen")).transpose()?;
+    let flight_address = flight_socket.as_ref().map(TcpListener::local_addr).transpose()?;
     // A missing certificate is created later, when this process has the data directory.
     let early_tls = if tls::has_certificate(&config) { tls::build_http_acceptor(&config)? } else { None };
     let (http_tls, pending_tls) = watch::channel(early_tls);
-    let http_listener =
-        HttpListener::new(http_listener, config.tls.then_some(pending_tls), config.authentication_timeout);
+    let wrap =
+        |socket| HttpListener::new(socket, config.tls.then(|| pending_tls.clone()), config.authentication_timeout);
     let edge = watch::Sender::new(Arc::new(Edge::new(&config)));
-    let http = Service::start(|stop| serve_http(http_listener, edge.subscribe(), Arc::clone(&shared), stop));
+    let flight = flight_socket.map(|socket| (wrap(socket).for_grpc(), flight::build_router(&shared)));
+    let listeners = std::iter::once((wrap(http_listener), router(Arc::clone(&shared)))).chain(flight);
+    let http = Service::start(|stop| {
+        let serve =
+            |(listener, routes)| serve_http(listener, routes, edge.subscribe(), Arc::clone(&shared), stop.clone());
+        futures::future::try_join_all(listeners.map(serve)).map_ok(drop)
+    });
 
     let opened = Box::pin(open(&config)).await;
     let own_config = config;
@@ -229,6 +241,7 @@ pub async fn start(config: Config) -> Result<Node> {
     Ok(Node {
         pg_address,
         http_address,
+        flight_address,
         database,
         engine,
         cluster,
@@ -257,6 +270,7 @@ impl Node {
         let Node {
             pg_address: _,
             http_address: _,
+            flight_address: _,
             database,
             engine,
             cluster,
@@ -310,7 +324,8 @@ impl Node {
     /// The line that tells a person or a script where to connect.
     pub fn ready_line(&self) -> String {
         let (pg, http) = (self.pg_address, self.http_address);
-        format!("sightline {VERSION} ready: postgres://sightline@{pg}/sightline http://{http}")
+        let flight = self.flight_address.map(|address| format!(" grpc://{address}")).unwrap_or_default();
+        format!("sightline {VERSION} ready: postgres://sightline@{pg}/sightline http://{http}{flight}")
     }
 }
 
@@ -474,6 +489,7 @@ async fn record_usage(database: Arc<Database>, interval: Option<Duration>, stop:
 
 async fn serve_http(
     listener: HttpListener,
+    routes: Router,
     edge: watch::Receiver<Arc<Edge>>,
     shared: Arc<Shared>,
     stop: CancellationToken,
@@ -482,9 +498,8 @@ async fn serve_http(
         let edge = Arc::clone(&edge.borrow());
         http::edge::guard(State(edge), remote, request, next)
     };
-    let observer = axum::middleware::from_fn_with_state(Arc::clone(&shared), telemetry::request::observe);
-    let endpoints = router(shared).layer(axum::middleware::from_fn(guard));
-    let endpoints = endpoints.layer(observer);
+    let observer = axum::middleware::from_fn_with_state(shared, telemetry::request::observe);
+    let endpoints = routes.layer(axum::middleware::from_fn(guard)).layer(observer);
     axum::serve(listener, endpoints.into_make_service_with_connect_info::<Remote>())
         .with_graceful_shutdown(stop.cancelled_owned())
         .await?;

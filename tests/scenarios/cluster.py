@@ -213,6 +213,10 @@ class Node(Server):
         """What the node's latest process has printed and logged."""
         return self.log.read_bytes()[self._log_start :].decode(errors="replace")
 
+    @property
+    def flight_port(self):
+        return int(re.search(r" grpc://\S+:(\d+)", self.output())[1])
+
     def command(self, *arguments):
         """Runs `sightline ARGUMENT… --data-dir …` to its end, and returns the exit code and the output."""
         process = self._spawn(*arguments)
@@ -229,6 +233,8 @@ class Node(Server):
         """Starts the process without waiting for it."""
         assert not self.running, f"{self} is running"
         addresses = ["--pg-listen", f"{self.host}:{self.port}", "--http-listen", f"{self.host}:{self.http_port}"]
+        if "flight_listen" in self.settings:
+            addresses += ["--flight-listen", f"{self.host}:0"]
         join = ["--join", ",".join(self.seeds)] if self.seeds else []
         self.process, self.paused = self._spawn("serve", *addresses, "--peer-listen", self.peer, *join), False
 

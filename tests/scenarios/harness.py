@@ -46,6 +46,9 @@ class Server:
         binary = os.environ["SIGHTLINE_IT_BINARY"]
         ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
         arguments = ["serve", *ports, "--data-dir"] if Path(binary).name == "sightline" else ["--serve"]
+        if "flight_listen" in self.settings and arguments == ["--serve"]:
+            # Only the command line reports that port.
+            arguments = ["--sightline", "serve", *ports, "--data-dir"]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
                 [binary, *arguments, self.data],
@@ -59,7 +62,7 @@ class Server:
         if not ready:
             self.kill()
             raise RuntimeError(f"the server did not start: {self.log.read_text()}")
-        self.port, self.http_port = map(int, ready)
+        self.port, self.http_port, self.flight_port = [*map(int, ready), None][:3]
 
     def kill(self):
         self.process.kill()

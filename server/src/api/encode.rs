@@ -20,6 +20,7 @@ use sightline_storage::types::SqlType;
 use sightline_types::json::value::write_text;
 
 use self::arrow::ArrowEncoder;
+pub(crate) use self::arrow::find_arrow_type;
 use self::csv::CsvEncoder;
 
 /// A chunk ends with the row that exceeds this size.

@@ -121,7 +121,7 @@ impl IntoResponse for Failure {
 }
 
 /// A statement can raise any SQLSTATE, so only those that are known to be the server's fault are 5xx.
-fn map_status(code: SqlState) -> StatusCode {
+pub(crate) fn map_status(code: SqlState) -> StatusCode {
     match code.as_str() {
         "42501" => StatusCode::FORBIDDEN,
         "3D000" | "3F000" | "42P01" | "42704" | "58P01" => StatusCode::NOT_FOUND,

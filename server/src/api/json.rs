@@ -92,7 +92,6 @@ impl From<serde_json::Value> for Json {
 }
 
 /// Omits the lexer's detail and context: they quote the text, which may hold a password.
-#[expect(clippy::boxed_local, reason = "the lexer returns its errors in a box")]
 fn convert_error(error: Box<FunctionError>) -> Error {
     let error = from_function(&error);
     Error::new(error.code(), error.message())

@@ -15,7 +15,7 @@ mod openapi;
 mod page;
 pub(crate) mod params;
 pub(crate) mod query;
-mod resources;
+pub(crate) mod resources;
 pub(crate) mod respond;
 pub(crate) mod route;
 mod rows;
@@ -33,7 +33,7 @@ use tokio::time::{sleep, timeout};
 
 use self::envelope::Failure;
 use self::route::Route;
-use crate::http;
+use crate::{flight, http};
 
 /// How long running requests may go on when the node stops, and how long they then have to end.
 const STOP_GRACE: Duration = Duration::from_secs(5);
@@ -47,6 +47,7 @@ pub(crate) fn list_routes() -> Vec<Route> {
         endpoints::routes(),
         tasks::routes(),
         resources::routes(),
+        crate::graphql::routes(),
         crate::push::routes(),
         http::routes::routes(),
         crate::live::routes(),
@@ -61,8 +62,12 @@ pub(crate) fn has_envelope(path: &str) -> bool {
 }
 
 /// The response of a middleware that refuses a request, in the form that the path's own errors have.
-pub(crate) fn refuse(has_envelope: bool, error: Error) -> Response {
-    if has_envelope { Failure::from(error).into_response() } else { http::error::refused(&error) }
+pub(crate) fn refuse(path: &str, error: Error) -> Response {
+    match path {
+        _ if has_envelope(path) => Failure::from(error).into_response(),
+        _ if flight::is_flight(path) => flight::status::refuse(error),
+        _ => http::error::refused(&error),
+    }
 }
 
 /// Ends the sessions of HTTP requests before the engine closes. The other listeners end their own within the same grace.

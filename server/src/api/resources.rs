@@ -2,7 +2,7 @@
 //! tree.
 
 mod alerts;
-mod charts;
+pub(crate) mod charts;
 mod sources;
 mod tenants;
 mod users;

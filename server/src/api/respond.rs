@@ -133,7 +133,7 @@ fn describe_hang_up() -> Error {
 }
 
 /// A response in the making.
-pub(super) struct Renderer {
+pub(crate) struct Renderer {
     chunks: ChunkStream,
     /// The rows that the statement has returned, including those beyond the page.
     rows: Arc<AtomicU64>,
@@ -143,7 +143,7 @@ pub(super) struct Renderer {
 }
 
 impl Renderer {
-    pub(super) fn new(session: &mut Session, output: Output, mut presentation: Presentation) -> Result<Renderer> {
+    pub(crate) fn new(session: &mut Session, output: Output, mut presentation: Presentation) -> Result<Renderer> {
         if output.columns.is_none() {
             presentation.format = Format::Json;
         }
@@ -164,7 +164,7 @@ impl Renderer {
     }
 
     /// Encodes rows until the buffer exceeds a size. Returns true, and counts the statement, if none is left.
-    pub(super) async fn fill(&mut self, session: &mut Session, bytes: usize) -> Result<bool, Failure> {
+    pub(crate) async fn fill(&mut self, session: &mut Session, bytes: usize) -> Result<bool, Failure> {
         while self.buffer.len() <= bytes {
             match self.chunks.try_next().await.inspect_err(|e| session.count_error(e))? {
                 Some(chunk) => self.buffer.extend_from_slice(&chunk),
@@ -181,12 +181,12 @@ impl Renderer {
     }
 
     /// Removes what has been encoded so far.
-    pub(super) fn take_buffer(&mut self) -> Vec<u8> {
+    pub(crate) fn take_buffer(&mut self) -> Vec<u8> {
         std::mem::take(&mut self.buffer)
     }
 
     /// Appends what follows the rows in an envelope.
-    pub(super) fn close(&mut self, session: &mut Session, failure: Option<&Failure>) {
+    pub(crate) fn close(&mut self, session: &mut Session, failure: Option<&Failure>) {
         if self.presentation.format != Format::Json {
             return;
         }
@@ -209,7 +209,7 @@ impl Renderer {
         envelope::close(&mut self.buffer, failure);
     }
 
-    pub(super) fn into_reply(self) -> Reply {
+    pub(crate) fn into_reply(self) -> Reply {
         let Presentation { status, format, .. } = self.presentation;
         Reply { status, content_type: format.content_type(), body: self.buffer.into() }
     }

@@ -1,6 +1,5 @@
 //! What a request asks a session to do: statements with their parameters, and how to present the last result. It can run again.
 
-use super::template::Template;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -18,6 +17,7 @@ use super::envelope::Failure;
 use super::json::Json;
 use super::list::Page;
 use super::params::{Argument, bind_json, bind_named};
+use super::template::Template;
 
 /// The statements of one request.
 #[derive(Clone, Debug)]
@@ -76,20 +76,34 @@ impl Output {
         Output { columns: None, rows: Box::pin(futures::stream::empty()), tag: RowsTag::Fixed(tag) }
     }
 
-    /// Computes and discards the rows, and counts the statement.
-    async fn drain(mut self, session: &mut Session) -> Result<()> {
+    /// Computes and discards the rows, and counts the statement. Returns the number in its tag, or 0.
+    pub(crate) async fn drain(mut self, session: &mut Session) -> Result<u64> {
         let mut count = 0;
         while let Some(batch) = self.rows.try_next().await.inspect_err(|e| session.count_error(e))? {
             count += batch.num_rows() as u64;
         }
-        session.count_statement(&Output::format_tag(&self.tag, count));
-        Ok(())
+        let tag = Output::format_tag(&self.tag, count);
+        session.count_statement(&tag);
+        Ok(tag.rsplit(' ').next().and_then(|rows| rows.parse().ok()).unwrap_or(0))
     }
 }
 
 impl Work {
     pub(crate) fn new(step: Step, presentation: Presentation) -> Work {
         Work { steps: vec![step], presentation }
+    }
+
+    /// Begins a transaction if there are rows to return, so that a write can be undone if they turn out to be too many. Any other
+    /// statement by itself commits at once, and runs again if it loses a race. Returns whether it has begun one.
+    pub(crate) async fn defer_commit(&self, session: &mut Session) -> Result<bool, Failure> {
+        let returns_rows = match self.steps.as_slice() {
+            [step] => step.describe(session).await?.is_some(),
+            _ => true,
+        };
+        if returns_rows {
+            session.begin_implicit(self.steps.len() > 1);
+        }
+        Ok(returns_rows)
     }
 
     /// Runs the statements in the session's current transaction, if it has one, and returns the result of the last. The caller
@@ -129,8 +143,12 @@ impl Step {
 
     /// Its columns, without running it.
     pub(crate) async fn describe(&self, session: &mut Session) -> Result<Option<Arc<[Column]>>, Failure> {
-        let prepared = Box::pin(session.prepare(self.statement.clone(), &[])).await;
-        prepared.map(|prepared| prepared.columns).map_err(|e| self.locate(e.into()))
+        Ok(self.prepare(session).await?.columns)
+    }
+
+    /// Analyses it, without running it.
+    pub(crate) async fn prepare(&self, session: &mut Session) -> Result<Prepared, Failure> {
+        Box::pin(session.prepare(self.statement.clone(), &[])).await.map_err(|e| self.locate(e.into()))
     }
 
     /// Runs it. A failure is counted.

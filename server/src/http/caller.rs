@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, header};
-use base64::prelude::{BASE64_STANDARD, Engine};
+use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
 use sightline_auth::keys;
 use sightline_auth::oidc::ExternalUser;
 use sightline_auth::sessions::{Lifetimes, SessionIssuer};
@@ -168,7 +168,9 @@ impl<'a> Caller<'a> {
     }
 
     fn basic(&self) -> Option<(String, String)> {
-        let text = String::from_utf8(BASE64_STANDARD.decode(self.authorization("basic")?).ok()?).ok()?;
+        // Arrow's Flight client for Go omits the padding.
+        let encoded = self.authorization("basic")?.trim_end_matches('=');
+        let text = String::from_utf8(BASE64_STANDARD_NO_PAD.decode(encoded).ok()?).ok()?;
         text.split_once(':').map(|(user, password)| (user.to_string(), password.to_string()))
     }
 }

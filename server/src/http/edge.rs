@@ -47,7 +47,7 @@ pub(crate) async fn guard(
     let secure = edge.is_secure(remote, request.headers());
     let mut response = match edge.admit(remote, secure, &mut request) {
         Ok(()) => next.run(request).await,
-        Err(e) => api::refuse(api::has_envelope(request.uri().path()), e),
+        Err(e) => api::refuse(request.uri().path(), e),
     };
     let mut add = |name: HeaderName, value: HeaderValue| {
         response.headers_mut().entry(name).or_insert(value);

@@ -2,10 +2,12 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
+use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -41,13 +43,19 @@ pub(crate) struct HttpListener {
     /// None if TLS is off.
     tls: Option<PendingAcceptor>,
     handshake_timeout: Duration,
+    /// Whether TLS offers HTTP/2, which gRPC needs, instead of HTTP/1.1.
+    is_grpc: bool,
     /// Each has its own task, so that a slow client delays no other.
     handshakes: JoinSet<Option<(Stream, Remote)>>,
 }
 
 impl HttpListener {
     pub(crate) fn new(socket: TcpListener, tls: Option<PendingAcceptor>, handshake_timeout: Duration) -> HttpListener {
-        HttpListener { socket, tls, handshake_timeout, handshakes: JoinSet::new() }
+        HttpListener { socket, tls, handshake_timeout, is_grpc: false, handshakes: JoinSet::new() }
+    }
+
+    pub(crate) fn for_grpc(self) -> HttpListener {
+        HttpListener { is_grpc: true, ..self }
     }
 }
 
@@ -62,7 +70,9 @@ impl Listener for HttpListener {
                     // Otherwise the end of a response waits for the acknowledgement of its start, or of TLS session tickets.
                     let _closed = socket.set_nodelay(true);
                     match self.tls.clone() {
-                        Some(tls) => drop(self.handshakes.spawn(negotiate(socket, address, tls, self.handshake_timeout))),
+                        Some(tls) => {
+                            self.handshakes.spawn(negotiate(socket, address, tls, self.handshake_timeout, self.is_grpc));
+                        }
                         None => return (Either::Left(socket), Remote { address, encrypted: false }),
                     }
                 }
@@ -85,6 +95,7 @@ async fn negotiate(
     address: SocketAddr,
     mut tls: PendingAcceptor,
     limit: Duration,
+    is_grpc: bool,
 ) -> Option<(Stream, Remote)> {
     let mut first = [0];
     // A connection that stays silent may be a pool's spare one, so it is not closed.
@@ -92,7 +103,12 @@ async fn negotiate(
         return Some((Either::Left(socket), Remote { address, encrypted: false }));
     }
     let handshake = async {
-        let acceptor = tls.wait_for(Option::is_some).await.ok()?.clone()?;
+        let mut acceptor = tls.wait_for(Option::is_some).await.ok()?.clone()?;
+        if is_grpc {
+            let mut settings = ServerConfig::clone(acceptor.config());
+            settings.alpn_protocols = vec![b"h2".to_vec()];
+            acceptor = Arc::new(settings).into();
+        }
         acceptor.accept(socket).await.inspect_err(|e| debug!(%address, "a TLS handshake failed: {e}")).ok()
     };
     let stream = timeout(limit, Box::pin(handshake)).await.ok()??;

@@ -18,6 +18,8 @@ use axum::{RequestExt, Router, ServiceExt};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{FutureExt, Stream, StreamExt};
+use http_body::Frame;
+use http_body_util::{BodyStream, StreamBody};
 use serde::{Deserialize, Serialize};
 use sightline_replication::peer::{PeerStream, read_frame, write_frame};
 use sightline_storage::error::{Error, Result, SqlState};
@@ -29,8 +31,8 @@ use tracing::debug;
 
 use super::error::answer;
 use super::router::{Shared, router};
-use crate::api;
 use crate::cluster::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, Route, home_lost, response_lost};
+use crate::{api, flight};
 
 const SERVICE: &str = "http";
 /// The largest frame of a streamed body. An empty one ends it.
@@ -61,7 +63,7 @@ enum Reply {
         status: u16,
         headers: Headers,
     },
-    /// The next frames are the body. An empty one ends it; without that it is incomplete.
+    /// The next frames are the body. An empty one ends it, and the trailers follow; without those it is incomplete.
     Stream {
         status: u16,
         headers: Headers,
@@ -80,7 +82,8 @@ struct Relayed;
 pub(crate) fn start(shared: &Arc<Shared>, relay: &Arc<Relay>) {
     shared.relay.get_or_init(|| Arc::clone(relay));
     let observer = axum::middleware::from_fn_with_state(Arc::clone(shared), crate::telemetry::request::observe_relayed);
-    let (endpoints, watcher) = (router(Arc::clone(shared)).layer(observer), Arc::clone(relay));
+    let endpoints = router(Arc::clone(shared)).merge(flight::route_methods(shared));
+    let (endpoints, watcher) = (endpoints.layer(observer), Arc::clone(relay));
     relay.peers().serve_streams(SERVICE, Handle::current(), move |node, header, stream| {
         let serving = serve(endpoints.clone(), header, stream, watcher.silence_token(node));
         serving.map(move |served| served.unwrap_or_else(|e| debug!(%node, "a relayed request failed: {e}"))).boxed()
@@ -96,7 +99,7 @@ pub(crate) async fn route(State(shared): State<Arc<Shared>>, mut request: Reques
     let peer = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|info| info.0);
     // The endpoint rejects such a request.
     let Some((tenant, peer)) = tenant.zip(peer) else { return next.run(request).await };
-    let has_envelope = api::has_envelope(request.uri().path());
+    let uri = request.uri().clone();
     let routed = async {
         if request.extensions().get::<Relayed>().is_some() {
             relay.admit(&tenant, false).await?;
@@ -110,7 +113,7 @@ pub(crate) async fn route(State(shared): State<Arc<Shared>>, mut request: Reques
             }
         }
     };
-    Box::pin(routed).await.unwrap_or_else(|e: Error| api::refuse(has_envelope, e))
+    Box::pin(routed).await.unwrap_or_else(|e: Error| api::refuse(uri.path(), e))
 }
 
 /// Returns the home's response; none if the request can be repeated elsewhere.
@@ -164,7 +167,7 @@ async fn forward(
             let frames = frames.inspect(move |_| {
                 let _held = &held;
             });
-            Ok(Some(head.map(|_| Body::from_stream(frames))))
+            Ok(Some(head.map(|_| Body::new(StreamBody::new(frames)))))
         }
         response => Ok(response.map(|(whole, _)| whole)),
     }
@@ -226,7 +229,7 @@ async fn serve(endpoints: Router, header: Bytes, stream: PeerStream, silent: Can
         .map_err(io::Error::other)?;
     *request.headers_mut() = decode_headers(head.headers);
     // Only these handlers can be dropped at any point.
-    let is_cancellable = api::has_envelope(request.uri().path());
+    let is_cancellable = api::has_envelope(request.uri().path()) || flight::is_flight(request.uri().path());
     let hang_up = async {
         // The body holds the lock until it is read or dropped.
         let closed = async { tokio::io::copy(&mut *from_relay.lock().await, &mut tokio::io::sink()).await };
@@ -265,13 +268,16 @@ async fn respond(
             return write_frame(to_relay, &body).await;
         }
         write_frame(to_relay, &to_json(&Reply::Stream { status, headers })).await?;
-        let mut chunks = body.into_data_stream();
-        while let Some(chunk) = chunks.next().await {
-            for frame in chunk.map_err(io::Error::other)?.chunks(CHUNK_BYTES) {
-                write_frame(to_relay, frame).await?;
+        let (mut frames, mut trailers) = (BodyStream::new(body), Headers::new());
+        while let Some(frame) = frames.next().await {
+            let frame = frame.map_err(io::Error::other)?;
+            trailers.extend(frame.trailers_ref().into_iter().flat_map(encode_headers));
+            for chunk in frame.into_data().unwrap_or_default().chunks(CHUNK_BYTES) {
+                write_frame(to_relay, chunk).await?;
             }
         }
-        write_frame(to_relay, &[]).await
+        write_frame(to_relay, &[]).await?;
+        write_frame(to_relay, &to_json(&trailers)).await
     };
     silent.run_until_cancelled(responding).await.unwrap_or(Ok(()))
 }
@@ -301,10 +307,15 @@ where
 fn receive_frames(
     from_home: impl AsyncRead + Send + Unpin + 'static,
     silent: CancellationToken,
-) -> impl Stream<Item = io::Result<Bytes>> + Send {
-    futures::stream::try_unfold((from_home, silent), |(mut from_home, silent)| async move {
-        let frame = receive_frame(&mut from_home, &silent).await?;
-        Ok(frame.map(|frame| (frame, (from_home, silent))))
+) -> impl Stream<Item = io::Result<Frame<Bytes>>> + Send {
+    futures::stream::try_unfold(Some((from_home, silent)), |state| async move {
+        let Some((mut from_home, silent)) = state else { return Ok(None) };
+        if let Some(chunk) = receive_frame(&mut from_home, &silent).await? {
+            return Ok(Some((Frame::data(chunk), Some((from_home, silent)))));
+        }
+        let trailers: Headers =
+            serde_json::from_slice(&receive_frame(&mut from_home, &silent).await?.unwrap_or_default())?;
+        Ok((!trailers.is_empty()).then(|| (Frame::trailers(decode_headers(trailers)), None)))
     })
 }
 

@@ -1,6 +1,5 @@
 //! The router, which is made from the list of routes, and the state that they share.
 
-use sightline_storage::error::SqlState;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -12,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use sightline_sql::authorize::members::roles_of;
 use sightline_sql::database::Database;
 use sightline_storage::catalog::{RoleDef, TenantCatalog};
+use sightline_storage::error::SqlState;
 use sightline_storage::ids::{META_GROUP, READ_ALL_STATS};
 
 use super::caller::{Caller, Open};

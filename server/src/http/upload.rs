@@ -2,7 +2,6 @@
 //!
 //! The body goes to a file in the data directory as it comes, up to a limit, and only when it is whole the table is touched.
 
-use sightline_sql::session::Session;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -17,6 +16,7 @@ use futures::StreamExt;
 use serde_json::{Value as Json, json};
 use sightline_sql::answer::Notice;
 use sightline_sql::meter::{Meter, Size};
+use sightline_sql::session::Session;
 use sightline_sql::statement::load::Load;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncWriteExt;

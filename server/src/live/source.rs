@@ -45,7 +45,7 @@ impl Source {
     /// Its `kind` and `query` in `sys.live_queries`.
     pub(super) fn describe(&self) -> (&'static str, String) {
         match self {
-            Source::Sql { statement, .. } => ("sql", statement.text.to_string()),
+            Source::Sql { statement, .. } => ("sql", statement.text.clone()),
             Source::Endpoint { name, .. } => ("endpoint", name.clone()),
             Source::Picture(request) if request.kind == ObjectKind::Chart => ("chart", request.name.join(".")),
             Source::Picture(request) => ("dashboard", request.name.join(".")),

@@ -10,6 +10,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::Response;
 use futures::StreamExt;
+use http_body_util::{BodyStream, StreamBody};
 use sightline_sql::trace::{Origin, Span, TraceContext};
 use sightline_storage::error::SqlState;
 use tokio::time::Instant;
@@ -17,8 +18,8 @@ use tracing::{Instrument, debug, info};
 
 use super::route::find_route;
 use crate::http::router::Shared;
-use crate::logging;
 use crate::metrics::requests::RequestClass;
+use crate::{flight, logging};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
@@ -93,8 +94,9 @@ async fn serve(shared: Arc<Shared>, mut request: Request, next: Next, is_relayed
     let origin = Origin { request_id: Some(id.0), trace: own.or(parent) };
     let mut response = origin.scope(next.run(request)).instrument(observation.log_span.clone()).await;
     response.headers_mut().insert(REQUEST_ID, header);
-    observation.class.status = response.status().as_u16();
-    observation.code = response.extensions().get().copied();
+    let failure = flight::status::read_failure(response.headers());
+    observation.class.status = failure.map_or(response.status(), |(status, _)| status).as_u16();
+    observation.code = failure.map(|(_, code)| code).or(response.extensions().get().copied());
     if response.body().size_hint().exact().is_some() {
         return response;
     }
@@ -146,8 +148,8 @@ impl Observation {
 
     /// Extends the observation to the end of a streamed body.
     fn follow(self, body: Body) -> Body {
-        let (mut chunks, mut observation) = (body.into_data_stream(), Some(self));
-        Body::from_stream(futures::stream::poll_fn(move |context| {
+        let (mut chunks, mut observation) = (BodyStream::new(body), Some(self));
+        Body::new(StreamBody::new(futures::stream::poll_fn(move |context| {
             let next = chunks.poll_next_unpin(context);
             if let Poll::Ready(None | Some(Err(_))) = next
                 && let Some(mut observation) = observation.take()
@@ -156,7 +158,7 @@ impl Observation {
                 observation.span.fail(None);
             }
             next
-        }))
+        })))
     }
 }
 
@@ -187,10 +189,5 @@ fn label_method(method: &Method) -> &'static str {
 }
 
 fn decode_segment(segment: &str) -> String {
-    if !segment.contains('%') {
-        return segment.to_owned();
-    }
-    // The parser of forms also decodes percent signs, but gives these three a meaning.
-    let escaped = segment.replace('+', "%2B").replace('&', "%26").replace('=', "%3D");
-    url::form_urlencoded::parse(escaped.as_bytes()).map(|(name, _)| name).collect()
+    percent_encoding::percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }

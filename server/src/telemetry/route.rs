@@ -7,7 +7,7 @@ const UNMATCHED: &str = "unmatched";
 
 /// The segments of each template, and the template. `{` sorts after letters, so the first match is the router's.
 static TEMPLATES: LazyLock<Vec<(Vec<&str>, &str)>> = LazyLock::new(|| {
-    let paths = crate::api::list_routes().into_iter().map(|route| route.path);
+    let paths = crate::api::list_routes().into_iter().map(|route| route.path).chain(crate::flight::PATHS);
     let mut templates = paths.map(|path| (path.split('/').collect::<Vec<_>>(), path)).collect::<Vec<_>>();
     templates.sort_unstable();
     templates.dedup();

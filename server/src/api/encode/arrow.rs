@@ -42,8 +42,9 @@ impl ArrowEncoder {
 
 impl Encoder for ArrowEncoder {
     fn write(&mut self, batch: &RecordBatch, out: &mut Vec<u8>) -> Result<usize> {
+        // gRPC clients accept messages of 4 MiB.
         let row_bytes = batch.get_array_memory_size().div_ceil(batch.num_rows()).max(1);
-        let rows = (32 * CHUNK_BYTES / row_bytes).max(64).min(batch.num_rows());
+        let rows = (16 * CHUNK_BYTES / row_bytes).max(64).min(batch.num_rows());
         let converted = self.convert_batch(batch.slice(0, rows).columns(), rows)?;
         let writer = match &mut self.writer {
             Some(writer) => writer,
@@ -65,6 +66,11 @@ impl Encoder for ArrowEncoder {
         *out = writer.into_inner()?;
         Ok(())
     }
+}
+
+/// The type in which values are sent. For an array, that of one dimension.
+pub(crate) fn find_arrow_type(ty: &SqlType) -> Result<DataType> {
+    Ok(convert_array(&new_empty_array(&ty.arrow()), ty, &Style::default())?.data_type().clone())
 }
 
 fn convert_array(array: &ArrayRef, ty: &SqlType, style: &Style) -> Result<ArrayRef> {

@@ -79,8 +79,18 @@ fn take_query(session: &Session, fields: &mut Fields) -> Result<(Arc<Statement>,
 
 async fn draw(mut call: Call) -> Result<Response, Failure> {
     let session = call.open_session().await?;
-    let mut fields = Fields::new(call.read_json(&session).await?, "", &["sql", "params", "format", "options"])?;
-    let (statement, query) = take_query(&session, &mut fields)?;
+    let body = call.read_json(&session).await?;
+    let (step, media_type) = build_drawing(&session, body)?;
+    let presentation = Presentation { format: Format::Raw(media_type), ..Presentation::default() };
+    let mut response = call.respond(session, Work::new(step, presentation)).await?;
+    response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PICTURE_POLICY));
+    Ok(response)
+}
+
+/// The statement that draws the chart of a request, and the picture's media type.
+pub(crate) fn build_drawing(session: &Session, request: Json) -> Result<(Step, &'static str), Failure> {
+    let mut fields = Fields::new(request, "", &["sql", "params", "format", "options"])?;
+    let (statement, query) = take_query(session, &mut fields)?;
     let name = fields.take_text("format")?.unwrap_or_else(|| "png".to_string());
     let format = IMAGE_FORMATS.iter().find(|(known, _)| *known == name).map(|(_, format)| *format);
     let format = format.ok_or_else(|| Failure::invalid("format", "must be one of png, svg, pdf"))?;
@@ -96,10 +106,7 @@ async fn draw(mut call: Call) -> Result<Response, Failure> {
     let body = Body::Query(Box::new(wrap_query(&query, "image", false, options)?));
     let statement = Arc::new(Statement { body, ..Statement::clone(&statement) });
     let values = Values::Listed { prefix: String::new(), params: fields.take_array("params")?.unwrap_or_default() };
-    let presentation = Presentation { format: Format::Raw(format.mime()), ..Presentation::default() };
-    let mut response = call.respond(session, Work::new(Step { statement, values }, presentation)).await?;
-    response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PICTURE_POLICY));
-    Ok(response)
+    Ok((Step { statement, values }, format.mime()))
 }
 
 async fn put(mut call: Call) -> Result<Response, Failure> {

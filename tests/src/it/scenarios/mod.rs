@@ -9,9 +9,9 @@ use crate::clients::python;
 use crate::support::{Outcome, ensure, repository, soak, trial};
 
 /// Imported before each file, to see whether the packages are installed. `authlib` comes with the OIDC provider and loads faster.
-const MODULES: &str =
-    "psycopg, duckdb, pyarrow, openpyxl, standardwebhooks, websockets, authlib, yaml, opentelemetry.proto";
-const PACKAGES: [&str; 16] = [
+const MODULES: &str = "psycopg, duckdb, pyarrow, openpyxl, standardwebhooks, websockets, authlib, yaml, opentelemetry.proto, \
+     adbc_driver_flightsql";
+const PACKAGES: [&str; 18] = [
     "psycopg[binary]>=3.2,<4",
     "duckdb",
     "pyarrow",
@@ -29,6 +29,8 @@ const PACKAGES: [&str; 16] = [
     "websockets>=15,<17",
     "pyyaml",
     "httpx",
+    "adbc-driver-flightsql>=1.13",
+    "graphql-core",
 ];
 
 /// One trial for each `test_*.py`; for a `test_*_soak.py` only in a soak.

@@ -1,0 +1,241 @@
+//! The methods of Flight. Each decodes its Flight SQL command and hands it to the module that runs it.
+
+use std::sync::Arc;
+
+use arrow::datatypes::Schema;
+use arrow::ipc::writer::IpcWriteOptions;
+use arrow_flight::flight_service_server::FlightService;
+use arrow_flight::sql::{
+    ActionCreatePreparedStatementRequest, ActionCreatePreparedStatementResult, Any, Command,
+    DoPutPreparedStatementResult, DoPutUpdateResult, ProstMessageExt,
+};
+use arrow_flight::{
+    Action, ActionType, Criteria, Empty, FlightData, FlightDescriptor, FlightEndpoint, FlightInfo, HandshakeRequest,
+    HandshakeResponse, IpcMessage, PollInfo, PutResult, SchemaAsIpc, SchemaResult, Ticket,
+};
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use parking_lot::Mutex;
+use prost::Message;
+use sightline_sql::meter::Size;
+use sightline_sql::session::Session;
+use sightline_storage::error::{Error, Result};
+use tonic::{Request, Response, Status, Streaming};
+
+use super::decode::{BatchReader, receive_message};
+use super::results::{DataStream, stream_batch};
+use super::sealed::Handle;
+use super::statement::{self, Script};
+use super::status::{refuse_message, refuse_transaction};
+use super::{catalog, ingest};
+use crate::api::envelope::Failure;
+use crate::http::caller::find_open;
+use crate::http::router::Shared;
+
+const CREATE_PREPARED: &str = "CreatePreparedStatement";
+const CLOSE_PREPARED: &str = "ClosePreparedStatement";
+
+type Items<T> = BoxStream<'static, Result<T, Status>>;
+type Reply<T> = Result<Response<T>, Status>;
+
+/// One call of an admitted client.
+pub(super) struct Call {
+    shared: Arc<Shared>,
+    /// Until the method takes it.
+    session: Mutex<Option<Session>>,
+    /// What a handshake returns.
+    token: Option<String>,
+}
+
+impl Call {
+    pub(super) fn new(shared: Arc<Shared>, session: Session, token: Option<String>) -> Call {
+        Call { shared, session: Mutex::new(Some(session)), token }
+    }
+
+    /// The session, if its quota allows a request of this size.
+    fn take_session(&self, bytes: usize) -> Result<Session, Failure> {
+        let session = self.session.lock().take().ok_or_else(|| Error::internal("a call ran twice"))?;
+        session.meter().check_size(Size::Request, &|| bytes as u64)?;
+        Ok(session)
+    }
+
+    async fn plan_flight(&self, descriptor: FlightDescriptor) -> Result<FlightInfo, Failure> {
+        let mut session = self.take_session(descriptor.cmd.len())?;
+        let command = decode_command(&descriptor.cmd)?;
+        let info = match find_handle(&session, &command)? {
+            Some(handle) => Box::pin(statement::issue_ticket(&mut session, handle)).await?,
+            None => {
+                let endpoint = FlightEndpoint::new().with_ticket(Ticket::new(descriptor.cmd.clone()));
+                let schema = catalog::describe_command(&command)?;
+                FlightInfo::new().with_endpoint(endpoint).try_with_schema(&schema).map_err(Error::from)?
+            }
+        };
+        Ok(info.with_descriptor(descriptor).with_ordered(true))
+    }
+
+    async fn describe_flight(&self, descriptor: FlightDescriptor) -> Result<SchemaResult, Failure> {
+        let mut session = self.take_session(descriptor.cmd.len())?;
+        let command = decode_command(&descriptor.cmd)?;
+        let schema = match find_handle(&session, &command)? {
+            Some(handle) => Arc::new(Script::parse(&session, &handle)?.describe(&mut session).await?.0),
+            None => catalog::describe_command(&command)?,
+        };
+        Ok(SchemaResult { schema: encode_schema(&schema)? })
+    }
+
+    async fn read_flight(&self, ticket: Ticket) -> Result<DataStream, Failure> {
+        let mut session = self.take_session(0)?;
+        match decode_command(&ticket.ticket)? {
+            Command::TicketStatementQuery(ticket) => statement::redeem_ticket(session, &ticket.statement_handle).await,
+            command => Box::pin(catalog::run_command(&mut session, command)).await.map(stream_batch),
+        }
+    }
+
+    /// Returns the metadata of the result.
+    async fn write_flight(&self, mut messages: Streaming<FlightData>) -> Result<Vec<u8>, Failure> {
+        let mut session = self.take_session(0)?;
+        let end = session.end_token().clone();
+        let first = receive_message(&mut messages, &end).await?.ok_or_else(|| refuse_message("stream"))?;
+        let descriptor = first.flight_descriptor.as_ref().ok_or_else(|| refuse_message("stream"))?;
+        session.meter().check_size(Size::Request, &|| descriptor.cmd.len() as u64)?;
+        let command = decode_command(&descriptor.cmd)?;
+        let (handle, reader) = (find_handle(&session, &command)?, BatchReader::new(&session, first, messages));
+        let record_count = match (command, handle) {
+            (Command::CommandStatementIngest(command), _) => {
+                let uploads = &find_open(&self.shared)?.1.uploads;
+                Box::pin(ingest::ingest_batches(&mut session, uploads, command, reader)).await?
+            }
+            (Command::CommandPreparedStatementQuery(_), Some(handle)) => {
+                let bound = Box::pin(statement::bind_parameters(&mut session, handle, reader)).await?;
+                let prepared_statement_handle = Some(bound.seal(&session)?);
+                return Ok(DoPutPreparedStatementResult { prepared_statement_handle }.encode_to_vec());
+            }
+            (Command::CommandStatementUpdate(_) | Command::CommandPreparedStatementUpdate(_), Some(handle)) => {
+                Box::pin(statement::run_update(&mut session, handle, reader)).await?
+            }
+            (other, _) => return Err(catalog::refuse_command(&other).into()),
+        };
+        Ok(DoPutUpdateResult { record_count }.encode_to_vec())
+    }
+
+    async fn run_action(&self, action: Action) -> Result<Option<Bytes>, Failure> {
+        let mut session = self.take_session(action.body.len())?;
+        match action.r#type.as_str() {
+            CREATE_PREPARED => {}
+            CLOSE_PREPARED => return Ok(None),
+            "BeginTransaction" | "EndTransaction" | "BeginSavepoint" | "EndSavepoint" => {
+                return Err(refuse_transaction());
+            }
+            other => return Err(Error::unsupported(format!("the action \"{other}\" is not supported")).into()),
+        }
+        let request = Any::decode(action.body).ok().and_then(|any| any.unpack().ok()?);
+        let request: ActionCreatePreparedStatementRequest = request.ok_or_else(|| refuse_message("action"))?;
+        check_no_transaction(request.transaction_id.as_ref())?;
+        let handle = Handle::new(request.query);
+        let script = Script::parse(&session, &handle)?;
+        let (columns, parameters) = script.describe(&mut session).await?;
+        let result = ActionCreatePreparedStatementResult {
+            prepared_statement_handle: handle.seal(&session)?,
+            dataset_schema: encode_schema(&columns)?,
+            parameter_schema: encode_schema(&parameters)?,
+        };
+        Ok(Some(result.as_any().encode_to_vec().into()))
+    }
+}
+
+fn decode_command(bytes: &Bytes) -> Result<Command, Failure> {
+    let command = Any::decode(bytes.clone()).ok().and_then(|any| Command::try_from(any).ok());
+    command.ok_or_else(|| refuse_message("Flight SQL command"))
+}
+
+/// The statement of a command that has one.
+fn find_handle(session: &Session, command: &Command) -> Result<Option<Handle>, Failure> {
+    let (sql, transaction) = match command {
+        Command::CommandStatementQuery(c) => (&c.query, &c.transaction_id),
+        Command::CommandStatementUpdate(c) => (&c.query, &c.transaction_id),
+        Command::CommandPreparedStatementQuery(c) => {
+            return Ok(Some(Handle::open(session, &c.prepared_statement_handle)?));
+        }
+        Command::CommandPreparedStatementUpdate(c) => {
+            return Ok(Some(Handle::open(session, &c.prepared_statement_handle)?));
+        }
+        _ => return Ok(None),
+    };
+    check_no_transaction(transaction.as_ref()).map(|()| Some(Handle::new(sql.clone())))
+}
+
+fn check_no_transaction(id: Option<&Bytes>) -> Result<(), Failure> {
+    if id.is_some_and(|id| !id.is_empty()) { Err(refuse_transaction()) } else { Ok(()) }
+}
+
+fn encode_schema(schema: &Schema) -> Result<Bytes> {
+    Ok(IpcMessage::try_from(SchemaAsIpc::new(schema, &IpcWriteOptions::default()))?.0)
+}
+
+fn list_items<T: Send + 'static>(items: impl IntoIterator<Item = T>) -> Response<Items<T>> {
+    Response::new(futures::stream::iter(items.into_iter().map(Ok).collect::<Vec<_>>()).boxed())
+}
+
+fn refuse_method<T>() -> Reply<T> {
+    Err(Failure::from(Error::unsupported("this method of Flight is not supported")).into())
+}
+
+#[async_trait]
+impl FlightService for Call {
+    type HandshakeStream = Items<HandshakeResponse>;
+    type ListFlightsStream = Items<FlightInfo>;
+    type DoGetStream = DataStream;
+    type DoPutStream = Items<PutResult>;
+    type DoExchangeStream = DataStream;
+    type DoActionStream = Items<arrow_flight::Result>;
+    type ListActionsStream = Items<ActionType>;
+
+    async fn handshake(&self, _request: Request<Streaming<HandshakeRequest>>) -> Reply<Self::HandshakeStream> {
+        let mut response = list_items([HandshakeResponse::default()]);
+        if let Some(token) = self.token.as_ref().and_then(|token| token.parse().ok()) {
+            response.metadata_mut().insert("authorization", token);
+        }
+        Ok(response)
+    }
+
+    async fn get_flight_info(&self, request: Request<FlightDescriptor>) -> Reply<FlightInfo> {
+        Ok(Response::new(Box::pin(self.plan_flight(request.into_inner())).await?))
+    }
+
+    async fn get_schema(&self, request: Request<FlightDescriptor>) -> Reply<SchemaResult> {
+        Ok(Response::new(Box::pin(self.describe_flight(request.into_inner())).await?))
+    }
+
+    async fn do_get(&self, request: Request<Ticket>) -> Reply<DataStream> {
+        Ok(Response::new(Box::pin(self.read_flight(request.into_inner())).await?))
+    }
+
+    async fn do_put(&self, request: Request<Streaming<FlightData>>) -> Reply<Self::DoPutStream> {
+        let app_metadata = Box::pin(self.write_flight(request.into_inner())).await?.into();
+        Ok(list_items([PutResult { app_metadata }]))
+    }
+
+    async fn do_action(&self, request: Request<Action>) -> Reply<Self::DoActionStream> {
+        Ok(list_items(Box::pin(self.run_action(request.into_inner())).await?.map(arrow_flight::Result::new)))
+    }
+
+    async fn list_actions(&self, _request: Request<Empty>) -> Reply<Self::ListActionsStream> {
+        let actions =
+            [(CREATE_PREPARED, "Prepares a statement."), (CLOSE_PREPARED, "Does nothing: no handle is stored.")];
+        Ok(list_items(actions.map(|(name, text)| ActionType { r#type: name.into(), description: text.into() })))
+    }
+
+    async fn list_flights(&self, _request: Request<Criteria>) -> Reply<Self::ListFlightsStream> {
+        refuse_method()
+    }
+
+    async fn poll_flight_info(&self, _request: Request<FlightDescriptor>) -> Reply<PollInfo> {
+        refuse_method()
+    }
+
+    async fn do_exchange(&self, _request: Request<Streaming<FlightData>>) -> Reply<DataStream> {
+        refuse_method()
+    }
+}
