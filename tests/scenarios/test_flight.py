@@ -2,7 +2,7 @@
 
 import contextlib
 import unittest
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 
 import pyarrow as pa
@@ -87,6 +87,9 @@ class Flight(ServerTest):
     def test_large_results(self):
         table = fetch(self.client, "SELECT n, repeat('x', 400) AS pad FROM generate_series(1, 50000) n")
         self.assertTrue(table["n"].to_pylist() == list(range(1, 50001)))
+        self.assertEqual(
+            fetch(self.client, "SELECT repeat('x', 1000000) || n FROM generate_series(1, 20) n").num_rows, 20
+        )
         self.assertEqual(self.refuse(FAILS_LATE), "22012")
         check_hang_up(self.open_raw(), self.db)
 
@@ -159,6 +162,25 @@ class Flight(ServerTest):
         batches = pa.Table.from_batches([pa.record_batch({"id": ids}) for ids in ([1, 2], [3, 1])])
         self.assertEqual(find_code(lambda: self.ingest("keyed", batches, mode="append", db_schema_name="s")), "23505")
         self.assertEqual(self.db.run("SELECT count(*) FROM s.keyed"), "0")
+
+    def test_parameters_and_ingestion_store_the_same(self):
+        self.db.run("CREATE TABLE t (day date, n int, id uuid, span interval, doc jsonb)")
+        rows = pa.table(
+            {
+                "day": [datetime(2024, 1, 1, tzinfo=timezone(timedelta(hours=8)))],
+                "n": [1.0],
+                "id": pa.array([bytes(15) + b"\x01"], pa.uuid()),
+                "span": [pa.MonthDayNano([-1, 2, -3000])],
+                "doc": pa.array(['{"a":1}'], pa.json_()),
+            }
+        )
+        self.ingest("t", rows, mode="append")
+        with self.client.cursor() as cursor:
+            cursor.executemany("INSERT INTO t VALUES ($1, $2, $3, $4, $5)", rows)
+        row = '2023-12-31|1|00000000-0000-0000-0000-000000000001|-1 mons +2 days -00:00:00.000003|{"a": 1}'
+        self.assertEqual(self.db.run("TABLE t"), f"{row}\n{row}")
+        self.ingest("created", rows)
+        self.assertEqual(self.db.run("SELECT pg_typeof(id), pg_typeof(doc) FROM created"), "uuid|jsonb")
 
     def test_small_messages_cannot_expand_without_bound(self):
         self.db.run("CREATE TABLE t (v text)")

@@ -103,6 +103,8 @@ class Graphql(ServerTest):
         columns = [{"name": "n", "type": "integer"}, {"name": "j", "type": "jsonb"}]
         rows = [{"n": 42, "j": {"b": str(10**30 + 1)}}]
         self.assertEqual(found["analysis"], {"columns": columns, "rows": rows, "rowCount": 1})
+        quoted = self.run_ok('{ analysis(sql: "SELECT 100000000000000000001 AS n") { rows } }')
+        self.assertEqual(quoted["analysis"]["rows"], [{"n": "100000000000000000001"}])
         self.assertEqual(self.refuse(query, sql="INSERT INTO t VALUES (1)"), "22023")
         self.assertEqual(self.refuse(query, sql="SELECT nextval('s')"), "25006")
 
@@ -117,6 +119,32 @@ class Graphql(ServerTest):
         self.assertEqual(response["data"], expected)
         errors = [(error["path"], error["extensions"]["code"]) for error in response["errors"]]
         self.assertEqual(errors, [(["b"], "23505"), (["c"], "54000")])
+
+    def test_a_mutation_runs_once_unless_it_is_skipped(self):
+        self.db.run("CREATE TABLE t (n int)")
+        insert = 'runAnalysis(sql: "INSERT INTO t VALUES (1)")'
+        skipped = f"{{ {insert} @skip(if: $dry) {{ rowCount }} }}"
+        self.assertEqual(self.run_ok("mutation ($dry: Boolean = true) " + skipped), {})
+        self.assertEqual(self.refuse("mutation ($dry: Boolean!) " + skipped), "22023")
+        self.assertEqual(self.refuse("mutation ($dry: Boolean) " + skipped), "22023")
+        self.assertEqual(self.refuse("mutation ($dry: Boolean!) " + skipped, dry="true"), "22023")
+        other = 'runAnalysis(sql: "INSERT INTO t VALUES (2)")'
+        self.assertEqual(
+            self.refuse(f"mutation {{ {insert} {{ rows }} ... on Mutation {{ {other} {{ rows }} }} }}"), "42601"
+        )
+        self.assertEqual(self.db.run("TABLE t"), "")
+        twice = self.run_ok(f"mutation {{ {insert} {{ rowCount }} ... on Mutation {{ {insert} {{ command }} }} }}")
+        self.assertEqual(twice, {"runAnalysis": {"rowCount": 1, "command": "INSERT"}})
+        self.assertEqual(self.db.run("TABLE t"), "1")
+        ordered = self.run_ok('{ c: analysis(sql: "SELECT 1") { rows } b: __typename a: visualizations { name } }')
+        self.assertEqual(list(ordered), ["c", "b", "a"])
+
+    def test_a_newer_endpoint_does_not_take_over_a_field(self):
+        self.db.run("CREATE SCHEMA shop; CREATE ENDPOINT shop.top AS SELECT 1 AS n")
+        self.assertEqual(self.run_ok("{ shop_top { n } }"), {"shop_top": [{"n": 1}]})
+        self.db.run("CREATE ENDPOINT shop_top AS SELECT 2 AS n")
+        self.assertEqual(self.refuse("{ shop_top { n } }"), "42601")
+        self.assertEqual(self.run_ok("{ a: shop_top_1 { n } b: shop_top_2 { n } }"), {"a": [{"n": 1}], "b": [{"n": 2}]})
 
     def test_upload(self):
         upload = """mutation ($data: String!, $format: DataFormat!, $create: Boolean) {
@@ -136,6 +164,7 @@ class Graphql(ServerTest):
         copies = " ".join(f"r{n}: rows" for n in range(100))
         for query in (
             "{ __typename }" + " " * 70_000,
+            '{ analysis(sql: "SELECT $1 -- \\" \\\\", params: [100000000000000000001]) { rows } }',
             '{ analysis(sql: "", params: ' + "[" * 20_000 + "]" * 20_000 + ") { rows } }",
             "{ __schema { types " + "{ fields { type " * 5 + "{ name }" + " } }" * 5 + " } }",
             "{ ...f0 }" + doubling + "fragment f30 on Query { __typename }",

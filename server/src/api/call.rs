@@ -135,7 +135,10 @@ impl Operation {
         for (n, (name, _)) in arguments.iter().enumerate() {
             if !known.contains(name) {
                 let failure = Failure::invalid(name, "is not a parameter of this route");
-                return Err(failure.with_hint(format!("Its parameters are: {}.", known.join(", "))));
+                return Err(match known.is_empty() {
+                    true => failure.with_hint("With this method, it has none."),
+                    false => failure.with_hint(format!("Its parameters are: {}.", known.join(", "))),
+                });
             }
             if name != "filter" && arguments[..n].iter().any(|(earlier, _)| earlier == name) {
                 return Err(Failure::invalid(name, "is given more than once"));

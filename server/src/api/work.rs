@@ -11,6 +11,7 @@ use sightline_sql::parser::utility::Transaction;
 use sightline_sql::parser::{Body, Statement};
 use sightline_sql::session::{Prepared, Session};
 use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::types::SqlType;
 
 use super::encode::{Format, JsonOptions};
 use super::envelope::Failure;
@@ -51,6 +52,8 @@ pub(crate) enum Values {
     Listed { prefix: String, params: Vec<Json> },
     /// For a statement that the server has built, each with the field that it came from.
     Named(Vec<(String, Argument)>),
+    /// The same, for a client that says the types of some.
+    Typed(Vec<(String, Argument)>, Vec<Option<SqlType>>),
     /// The same, and the fields that the parts of its text came from.
     Template(Template),
 }
@@ -148,7 +151,7 @@ impl Step {
 
     /// Analyses it, without running it.
     pub(crate) async fn prepare(&self, session: &mut Session) -> Result<Prepared, Failure> {
-        Box::pin(session.prepare(self.statement.clone(), &[])).await.map_err(|e| self.locate(e.into()))
+        Box::pin(session.prepare(self.statement.clone(), self.list_declared())).await.map_err(|e| self.locate(e.into()))
     }
 
     /// Runs it. A failure is counted.
@@ -160,7 +163,7 @@ impl Step {
 
     async fn execute(&self, session: &mut Session) -> Result<Output, Failure> {
         check_statement(&self.statement)?;
-        let prepared = session.prepare(self.statement.clone(), &[]).await?;
+        let prepared = session.prepare(self.statement.clone(), self.list_declared()).await?;
         let parameters = self.bind(session, &prepared)?;
         Ok(match session.execute(&prepared, parameters).await? {
             Answer::Rows { columns, rows, tag } => Output { columns: Some(columns), rows, tag },
@@ -170,10 +173,14 @@ impl Step {
             Answer::Done { tag } => Output::without_rows(tag),
             Answer::Empty => Output::without_rows(String::new()),
             Answer::CopyIn(_) | Answer::CopyOut { .. } => {
-                let error = Error::unsupported("COPY cannot use STDIN or STDOUT over HTTP");
-                return Err(error.hint("Upload a file to its table, or choose a query's format with Accept.").into());
+                let error = Error::unsupported("COPY can use STDIN and STDOUT only in PostgreSQL's protocol");
+                return Err(error.hint("Upload or ingest the data, or run the query by itself.").into());
             }
         })
+    }
+
+    fn list_declared(&self) -> &[Option<SqlType>] {
+        if let Values::Typed(_, declared) = &self.values { declared } else { &[] }
     }
 
     fn bind(&self, session: &Session, prepared: &Prepared) -> Result<Vec<ScalarValue>, Failure> {
@@ -181,13 +188,16 @@ impl Step {
         style.now_us = Some(session.database.engine.clock().now_us());
         match &self.values {
             Values::Listed { params, .. } => bind_json(prepared, params, &style),
-            Values::Named(values) | Values::Template(Template { values, .. }) => bind_named(prepared, values, &style),
+            Values::Named(values) | Values::Typed(values, _) | Values::Template(Template { values, .. }) => {
+                bind_named(prepared, values, &style)
+            }
         }
     }
 
     /// Relates an error to the request.
     fn locate(&self, mut failure: Failure) -> Failure {
         match &self.values {
+            Values::Typed(..) => {}
             Values::Named(_) => failure.error = remove_position(failure.error),
             Values::Template(template) => {
                 let field = failure.error.get_position().and_then(|position| template.find_field(position));
@@ -225,7 +235,7 @@ pub(crate) fn remove_position(error: Error) -> Error {
 fn check_statement(statement: &Statement) -> Result<()> {
     match &statement.body {
         Body::Transaction(control) if !matches!(control, Transaction::Set(_)) => {
-            let error = Error::new(SqlState::new("2D000"), "transaction control is not allowed over HTTP");
+            let error = Error::new(SqlState::new("2D000"), "transaction control is not allowed in a request");
             Err(error.hint("A request is one transaction. Send its statements together."))
         }
         _ => Ok(()),

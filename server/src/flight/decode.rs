@@ -24,6 +24,7 @@ use super::MESSAGE_BYTES_MAX;
 use crate::api::body::STALL_TIMEOUT;
 use crate::api::json::Json;
 
+pub(super) const UUID_EXTENSION: &str = "arrow.uuid";
 /// The most values in one batch, list items included.
 const VALUES_MAX: u64 = 1 << 24;
 /// The most bytes in one batch once its dictionaries are expanded.
@@ -217,8 +218,14 @@ fn measure_bytes(array: &ArrayRef) -> Result<usize, ArrowError> {
 /// The values of each row, as texts that the input functions of our types read.
 pub(super) fn convert_rows(batch: &RecordBatch) -> Result<Vec<Vec<Json>>> {
     let mut rows = vec![Vec::with_capacity(batch.num_columns()); batch.num_rows()];
-    for column in batch.columns() {
-        rows.iter_mut().zip(convert_array(column).map_err(refuse_data)?).for_each(|(row, value)| row.push(value));
+    for (column, field) in batch.columns().iter().zip(batch.schema_ref().fields()) {
+        let is_uuid = field.extension_type_name() == Some(UUID_EXTENSION);
+        for (row, value) in rows.iter_mut().zip(convert_array(column).map_err(refuse_data)?) {
+            row.push(match value {
+                Json::Text(hex) if is_uuid => Json::Text(hex.trim_start_matches("\\x").to_string()),
+                value => value,
+            });
+        }
     }
     Ok(rows)
 }

@@ -2,20 +2,25 @@
 
 use std::collections::HashMap;
 use std::io;
+use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use arrow::datatypes::SchemaRef;
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Field, FieldRef, Schema, SchemaRef};
 use arrow_flight::sql::{CommandStatementIngest, TableExistsOption, TableNotExistOption};
 use axum::body::Body;
 use bytes::Bytes;
-use parquet::arrow::ArrowWriter;
+use parquet::arrow::arrow_writer::ArrowWriterOptions;
+use parquet::arrow::{ArrowSchemaConverter, ArrowWriter};
+use parquet::basic::LogicalType;
 use parquet::errors::ParquetError;
 use parquet::file::properties::WriterProperties;
+use parquet::schema::types::{SchemaDescriptor, Type, TypePtr};
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::sync::oneshot;
 
-use super::decode::{BatchReader, refuse_data};
+use super::decode::{BatchReader, UUID_EXTENSION, refuse_data};
 use super::status::refuse_transaction;
 use crate::api::envelope::Failure;
 use crate::api::list::fetch_integer;
@@ -56,9 +61,19 @@ pub(super) async fn ingest_batches(
     let upload = Upload::new(uploads, table.into_iter().map(String::from).collect(), options, None)?;
     let (failed, mut failure) = oneshot::channel();
     let loaded = Box::pin(upload.load(session, encode_file(reader, failed), &mut Vec::new())).await;
-    let rows = loaded.map_err(|refusal| failure.try_recv().map_or_else(|_| Failure::from(refusal), Failure::from))?;
+    let rows =
+        loaded.map_err(|refusal| failure.try_recv().map_or_else(|_| replace_hint(refusal.into()), Failure::from))?;
     Box::pin(session.end_implicit(false)).await?;
     Ok(rows.cast_signed())
+}
+
+/// The hints of an upload name options of HTTP.
+fn replace_hint(failure: Failure) -> Failure {
+    match failure.error.code() {
+        SqlState::UNDEFINED_TABLE => failure.with_hint("The modes create and create_append create the table."),
+        SqlState::UNDEFINED_COLUMN => failure.with_hint("Columns are matched by name. Send only those of the table."),
+        _ => failure,
+    }
 }
 
 fn check_command(session: &Session, command: &CommandStatementIngest) -> Result<(), Failure> {
@@ -119,12 +134,46 @@ fn write_batch(
     schema: SchemaRef,
     batch: Option<RecordBatch>,
 ) -> Result<(Bytes, Option<Writer>), ParquetError> {
-    let properties = || WriterProperties::builder().set_dictionary_enabled(false).build();
-    let mut writer = writer.map_or_else(|| Writer::try_new(Vec::new(), schema, Some(properties())), Ok)?;
+    let mut writer = writer.map_or_else(|| create_writer(&schema), Ok)?;
     let Some(batch) = batch else { return Ok((writer.into_inner()?.into(), None)) };
-    writer.write(&batch)?;
+    let columns = batch.columns().iter().map(|column| cast(column, &find_written_type(column.data_type())));
+    writer.write(&RecordBatch::try_new(convert_schema(&schema), columns.collect::<Result<_, _>>()?)?)?;
     if writer.memory_size() >= GROUP_BYTES {
         writer.flush()?;
     }
     Ok((std::mem::take(writer.inner_mut()).into(), Some(writer)))
+}
+
+/// Parquet's own intervals have neither a sign nor microseconds.
+fn find_written_type(ty: &DataType) -> DataType {
+    if matches!(ty, DataType::Interval(_)) { DataType::Utf8 } else { ty.clone() }
+}
+
+fn convert_schema(schema: &Schema) -> SchemaRef {
+    let convert = |field: &FieldRef| Field::clone(field).with_data_type(find_written_type(field.data_type()));
+    Arc::new(Schema::new(schema.fields().iter().map(convert).collect::<Vec<_>>()))
+}
+
+/// Columns of Arrow's extension types for UUIDs and JSON get Parquet's annotations.
+fn create_writer(schema: &Schema) -> Result<Writer, ParquetError> {
+    let schema = convert_schema(schema);
+    let plain = ArrowSchemaConverter::new().convert(&schema)?;
+    let annotate = |(column, field): (&TypePtr, &FieldRef)| {
+        let (logical, length) = match (field.extension_type_name(), field.data_type()) {
+            (Some(UUID_EXTENSION), DataType::FixedSizeBinary(16)) => (LogicalType::Uuid, 16),
+            (Some("arrow.json"), ty) if ty.is_string() => (LogicalType::Json, -1),
+            _ => return Ok(Arc::clone(column)),
+        };
+        let leaf = Type::primitive_type_builder(column.name(), column.get_physical_type()).with_length(length);
+        leaf.with_repetition(column.get_basic_info().repetition())
+            .with_logical_type(Some(logical))
+            .build()
+            .map(Arc::new)
+    };
+    let columns = plain.root_schema().get_fields().iter().zip(schema.fields()).map(annotate);
+    let root = Type::group_type_builder(plain.name()).with_fields(columns.collect::<Result<_, _>>()?).build()?;
+    let options = ArrowWriterOptions::new()
+        .with_properties(WriterProperties::builder().set_dictionary_enabled(false).build())
+        .with_parquet_schema(SchemaDescriptor::new(Arc::new(root)));
+    Writer::try_new_with_options(Vec::new(), schema, options)
 }

@@ -24,6 +24,9 @@ pub(super) struct Parameter {
     /// In the text format of its type; none for NULL.
     #[prost(string, optional, tag = "1")]
     pub text: Option<String>,
+    /// The OID of its type; 0 if the statement decides.
+    #[prost(uint32, tag = "2")]
+    pub declared: u32,
 }
 
 impl Handle {

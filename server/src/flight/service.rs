@@ -97,7 +97,10 @@ impl Call {
     async fn write_flight(&self, mut messages: Streaming<FlightData>) -> Result<Vec<u8>, Failure> {
         let mut session = self.take_session(0)?;
         let end = session.end_token().clone();
-        let first = receive_message(&mut messages, &end).await?.ok_or_else(|| refuse_message("stream"))?;
+        let empty = || {
+            refuse_message("stream").with_hint("It is empty. For a table without rows, send one empty record batch.")
+        };
+        let first = receive_message(&mut messages, &end).await?.ok_or_else(empty)?;
         let descriptor = first.flight_descriptor.as_ref().ok_or_else(|| refuse_message("stream"))?;
         session.meter().check_size(Size::Request, &|| descriptor.cmd.len() as u64)?;
         let command = decode_command(&descriptor.cmd)?;

@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::{Field, Schema};
+use arrow::array::RecordBatch;
+use arrow::datatypes::{DataType, Field, Schema};
 use arrow::ipc::reader::StreamReader;
 use arrow_flight::sql::{ProstMessageExt, TicketStatementQuery};
 use arrow_flight::{FlightEndpoint, FlightInfo, Ticket};
@@ -56,7 +57,11 @@ impl Script {
         let name = |(n, parameter): (usize, &Parameter)| {
             (format!("${}", n + 1), parameter.text.clone().map_or(Argument::Json(Json::Null), Argument::Text))
         };
-        self.find_only_step()?.values = Values::Named(parameters.iter().enumerate().map(name).collect());
+        let declared = parameters
+            .iter()
+            .map(|parameter| Some(parameter.declared).filter(|oid| *oid != 0).and_then(SqlType::from_oid));
+        self.find_only_step()?.values =
+            Values::Typed(parameters.iter().enumerate().map(name).collect(), declared.collect());
         Ok(())
     }
 
@@ -209,19 +214,31 @@ async fn read_parameters(
             none => none.insert(script.find_only_step()?.prepare(session).await?.parameters.into()),
         };
         let types = Arc::clone(types);
-        let converting = tokio::task::spawn_blocking(move || format_rows(convert_rows(&batch)?, &types));
+        let converting = tokio::task::spawn_blocking(move || format_rows(&batch, &types));
         rows.extend(converting.await.map_err(|_| Error::internal("converting parameters ended early"))??);
     }
     Ok(rows)
 }
 
-fn format_rows(rows: Vec<Vec<Json>>, types: &[SqlType]) -> Result<Vec<Vec<Parameter>>> {
-    let format = |(n, value): (usize, Json)| match value {
-        // For a `json` parameter too, a string is the value's text.
-        Json::Text(text) => Ok(Parameter { text: Some(text) }),
-        value => {
-            Ok(Parameter { text: format_value(&value, types.get(n).unwrap_or(&SqlType::Text))?.map(String::from) })
-        }
+fn format_rows(batch: &RecordBatch, types: &[SqlType]) -> Result<Vec<Vec<Parameter>>> {
+    let declared = batch.schema_ref().fields().iter().map(|field| declare_type(field.data_type())).collect::<Vec<_>>();
+    let format = |(n, value): (usize, Json)| {
+        let text = match value {
+            // For a `json` parameter too, a string is the value's text.
+            Json::Text(text) => Some(text),
+            value => format_value(&value, types.get(n).unwrap_or(&SqlType::Text))?.map(String::from),
+        };
+        Ok(Parameter { text, declared: declared[n].as_ref().map_or(0, SqlType::oid) })
     };
-    rows.into_iter().map(|row| row.into_iter().enumerate().map(format).collect()).collect()
+    convert_rows(batch)?.into_iter().map(|row| row.into_iter().enumerate().map(format).collect()).collect()
+}
+
+/// These must be cast to the statement's type: as text, an offset would be ignored, and 1.0 would be no integer.
+fn declare_type(ty: &DataType) -> Option<SqlType> {
+    match ty {
+        DataType::Timestamp(_, Some(_)) => Some(SqlType::TimestampTz),
+        DataType::Float32 => Some(SqlType::Real),
+        DataType::Float64 => Some(SqlType::Double),
+        _ => None,
+    }
 }

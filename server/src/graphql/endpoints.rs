@@ -114,18 +114,24 @@ fn map_type(ty: &SqlType) -> &'static str {
     }
 }
 
-/// A GraphQL name for each SQL name. Those that need no change are served first, so that they never get a suffix for another's
-/// sake.
+/// A GraphQL name for each SQL name. Where several would get the same, each gets a suffix: a document that names an endpoint must
+/// fail rather than call a newer one.
 fn choose_names<'a>(names: impl Iterator<Item = &'a str>, reserved: &[&str]) -> Vec<String> {
-    let mut chosen = names.map(|name| (escape_name(name), name)).collect::<Vec<_>>();
-    let mut taken = reserved.iter().map(ToString::to_string).collect::<HashSet<_>>();
-    let is_final =
-        chosen.iter().map(|(escaped, name)| escaped == name && taken.insert(escaped.clone())).collect::<Vec<_>>();
-    for ((escaped, _), _) in chosen.iter_mut().zip(is_final).filter(|(_, is_final)| !is_final) {
-        let mut candidates = std::iter::once(escaped.clone()).chain((2..).map(|n| format!("{escaped}_{n}")));
-        *escaped = candidates.find(|name| taken.insert(name.clone())).expect("the candidates never end");
+    let escaped = names.map(escape_name).collect::<Vec<_>>();
+    let (mut taken, mut contested) = (HashSet::new(), HashSet::new());
+    for name in escaped.iter().map(String::as_str).chain(reserved.iter().copied()) {
+        if !taken.insert(name.to_string()) {
+            contested.insert(name);
+        }
     }
-    chosen.into_iter().map(|(escaped, _)| escaped).collect()
+    let choose = |name: &String| match contested.contains(name.as_str()) {
+        true => (1..)
+            .map(|n| format!("{name}_{n}"))
+            .find(|name| taken.insert(name.clone()))
+            .expect("the suffixes never end"),
+        false => name.clone(),
+    };
+    escaped.iter().map(choose).collect()
 }
 
 /// GraphQL allows only ASCII letters, digits and underscores, and reserves two leading underscores.
@@ -148,7 +154,7 @@ mod tests {
     #[test]
     fn names_are_valid_and_distinct() {
         let names = ["a.b", "a_b", "地区", "1st", "__x", "?column?", "datasets", "?"];
-        let expected = ["a_b_2", "a_b", "_u5730_u533a", "n1st", "n__x", "_column_", "datasets_2", "n_"];
+        let expected = ["a_b_1", "a_b_2", "_u5730_u533a", "n1st", "n__x", "_column_", "datasets_1", "n_"];
         assert_eq!(choose_names(names.into_iter(), &QUERIES), expected);
     }
 }

@@ -9,6 +9,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use futures::FutureExt;
 use sightline_sql::parser::Body;
 use sightline_sql::settings::Settings;
+use sightline_storage::error::SqlState;
 
 use super::JSON_SCALAR;
 use super::runner::{Arguments, Turn, define_member, define_root};
@@ -123,7 +124,8 @@ pub(super) fn add_mutations(mutation: Object) -> Object {
         .argument(InputValue::new("table", required(TypeRef::STRING)))
         .argument(InputValue::new("data", required(TypeRef::STRING)).description("PARQUET and XLSX are in base64."))
         .argument(InputValue::new("format", required("DataFormat")))
-        .argument(InputValue::new("create", optional(TypeRef::BOOLEAN)).description("Creates a missing table."));
+        .argument(InputValue::new("create", optional(TypeRef::BOOLEAN)).description("Creates a missing table."))
+        .argument(InputValue::new("options", optional(JSON_SCALAR)).description("Those of an upload, such as header."));
     let run = define_root("runAnalysis", optional("Analysis"), |turn, given| run_sql(turn, given, false).boxed())
         .description("Runs any statements as one transaction, and returns the result of the last.");
     let draw = define_root("generateVisualization", optional("Picture"), |turn, given| draw_chart(turn, given).boxed())
@@ -227,11 +229,13 @@ async fn upload_data(turn: &mut Turn, arguments: Arguments) -> Result<Value, Fai
     if scope.is_read_only() {
         return Err(scope.refuse("uploading").into());
     }
-    let mut fields = Fields::new(Json::Object(arguments), "", &["table", "data", "format", "create"])?;
+    let mut fields = Fields::new(Json::Object(arguments), "", &["table", "data", "format", "create", "options"])?;
     let table = parse_qualified("table", &fields.require_text("table")?)?.into_iter().map(String::from).collect();
     let (data, format) = (fields.require_text("data")?, fields.require_text("format")?.to_ascii_lowercase());
     let create = fields.take_bool("create")? == Some(true);
-    let mut options = HashMap::from([("create".to_string(), create.to_string())]);
+    let given =
+        fields.take_object("options")?.unwrap_or_default().into_iter().map(|(name, value)| (name, value.to_text()));
+    let mut options = given.chain([("create".to_string(), create.to_string())]).collect::<HashMap<_, _>>();
     let file = match format.as_str() {
         "parquet" | "xlsx" => BASE64_STANDARD.decode(data).map_err(|_| Failure::invalid("data", "must be base64"))?,
         _ => {
@@ -241,7 +245,13 @@ async fn upload_data(turn: &mut Turn, arguments: Arguments) -> Result<Value, Fai
     };
     options.insert("format".to_string(), format);
     let (upload, mut notices) = (Upload::new(&turn.call.caller()?.open.uploads, table, options, None)?, Vec::new());
-    let rows = Box::pin(upload.load(&mut turn.session, file.into(), &mut notices)).await?;
+    let rows = Box::pin(upload.load(&mut turn.session, file.into(), &mut notices)).await;
+    let rows = rows.map_err(|refusal| match Failure::from(refusal) {
+        failure if failure.error.code() == SqlState::UNDEFINED_TABLE => {
+            failure.with_hint("Pass create: true to create it.")
+        }
+        failure => failure,
+    })?;
     let notices = (!notices.is_empty()).then(|| Value::from_json(crate::api::respond::describe_notices(&notices)).ok());
     Ok(build_object([("rowCount", rows.into()), ("notices", notices.flatten().unwrap_or_default())]))
 }

@@ -1,12 +1,13 @@
 //! Bounds the work of a document before it is validated. Fragments can make a short text select billions of fields.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use async_graphql::parser::types::{ExecutableDocument, Selection, SelectionSet};
 use async_graphql::{Request, SelectionField, ServerError};
 use sightline_storage::error::SqlState;
 
-use super::set_code;
+use super::values::parse_exact;
+use super::{Checked, refuse_document};
 
 const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Bounds the nesting of values, which the parser follows by recursion.
@@ -16,40 +17,63 @@ const SELECTIONS_MAX: usize = 1000;
 const DEPTH_MAX: usize = 10;
 /// Also counts fragments and `ofType`.
 const NESTING_MAX: usize = 32;
-const ROOT_FIELDS_MAX: usize = 20;
 const ALIAS_BYTES_MAX: usize = 128;
 
-type Checked<T> = Result<T, Box<ServerError>>;
-
-/// Returns the names of the root fields; none if the schema is inspected, which needs all of them.
-pub(super) fn check_request(request: &mut Request) -> Checked<Option<HashSet<String>>> {
+pub(super) fn check_request(request: &mut Request) -> Checked<()> {
     if request.query.len() > TEXT_BYTES_MAX {
         return Err(refuse(format!("the document is larger than {TEXT_BYTES_MAX} bytes; pass data as variables")));
     }
     if request.query.matches(['[', '{']).count() > BRACKETS_MAX {
         return Err(refuse(format!("the document has more than {BRACKETS_MAX} brackets; pass data as variables")));
     }
+    if let Some(number) = find_rounded_number(&request.query) {
+        return Err(refuse(format!("the number {number:.40} does not fit into 64 bits; write it as a string")));
+    }
     let document = request.parsed_query()?;
-    let mut walk = Walk { document, selections: 0, roots: Vec::new() };
-    let mut wanted = HashSet::new();
-    for (_, operation) in document.operations.iter() {
-        walk.visit(&operation.node.selection_set.node, 0, 0)?;
-        if walk.roots.len() > ROOT_FIELDS_MAX {
-            return Err(refuse(format!("an operation can have at most {ROOT_FIELDS_MAX} root fields")));
+    let mut walk = Walk { document, selections: 0 };
+    // Validation also follows the fragments that nothing uses.
+    let fragments = document.fragments.values().map(|fragment| &fragment.node.selection_set.node);
+    let operations = document.operations.iter().map(|(_, operation)| &operation.node.selection_set.node);
+    operations.chain(fragments).try_for_each(|set| walk.visit(set, 0, 0))
+}
+
+/// The first number outside strings and comments that the parser would round.
+fn find_rounded_number(mut text: &str) -> Option<&str> {
+    let is_word = |c: char| c.is_ascii_alphanumeric() || "_.+-".contains(c);
+    while let Some(first) = text.chars().next() {
+        let length = match first {
+            '"' => measure_string(text)?,
+            '#' => text.find(['\n', '\r'])?,
+            _ if is_word(first) => text.find(|c| !is_word(c)).unwrap_or(text.len()),
+            _ => first.len_utf8(),
+        };
+        let (token, rest) = text.split_at(length);
+        let is_number = token.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
+        if is_number && token.parse::<f64>().is_ok() && parse_exact(token).is_none() {
+            return Some(token);
         }
-        wanted.extend(walk.roots.drain(..).map(String::from));
+        text = rest;
     }
-    // Validation also follows those that nothing uses.
-    for fragment in document.fragments.values() {
-        walk.visit(&fragment.node.selection_set.node, 0, 0)?;
+    None
+}
+
+/// The length of the string that a text starts with; none if it does not end.
+fn measure_string(text: &str) -> Option<usize> {
+    let quote = if text.starts_with("\"\"\"") { "\"\"\"" } else { "\"" }.as_bytes();
+    let mut at = quote.len();
+    loop {
+        at += match text.as_bytes().get(at..).filter(|rest| !rest.is_empty())? {
+            rest if rest.starts_with(quote) => return Some(at + quote.len()),
+            [b'\\', rest @ ..] if rest.starts_with(quote) => 1 + quote.len(),
+            [b'\\', b'\\', ..] if quote.len() == 1 => 2,
+            _ => 1,
+        };
     }
-    Ok(Some(wanted).filter(|wanted| !wanted.contains("__schema") && !wanted.contains("__type")))
 }
 
 struct Walk<'a> {
     document: &'a ExecutableDocument,
     selections: usize,
-    roots: Vec<&'a str>,
 }
 
 impl<'a> Walk<'a> {
@@ -73,7 +97,6 @@ impl<'a> Walk<'a> {
                     if field.node.alias.as_ref().is_some_and(|alias| alias.node.len() > ALIAS_BYTES_MAX) {
                         return Err(refuse(format!("an alias is longer than {ALIAS_BYTES_MAX} bytes")));
                     }
-                    self.roots.extend((depth == 0).then_some(name));
                     (&field.node.selection_set, inner_depth)
                 }
                 Selection::InlineFragment(fragment) => (&fragment.node.selection_set, depth),
@@ -90,9 +113,7 @@ impl<'a> Walk<'a> {
 }
 
 fn refuse(message: String) -> Box<ServerError> {
-    let mut error = ServerError::new(message, None);
-    set_code(&mut error, SqlState::PROGRAM_LIMIT_EXCEEDED);
-    Box::new(error)
+    refuse_document(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
 }
 
 /// How often aliases repeat any one value below a field.

@@ -5,6 +5,7 @@
 mod endpoints;
 mod fields;
 mod limits;
+mod operation;
 mod runner;
 mod values;
 
@@ -12,7 +13,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use async_graphql::dynamic::{Object, Scalar, Schema};
-use async_graphql::{ErrorExtensionValues, Request, ServerError, Variables};
+use async_graphql::{ErrorExtensionValues, Request, ServerError, Value, Variables};
 use axum::http::{Method, StatusCode};
 use axum::response::Response;
 use serde_json::json;
@@ -33,6 +34,8 @@ const TEXT: &str = "text/plain; charset=utf-8";
 const JSON_SCALAR: &str = "JSON";
 const BIG_INT: &str = "BigInt";
 const DECIMAL: &str = "Decimal";
+
+type Checked<T> = Result<T, Box<ServerError>>;
 
 pub(crate) fn routes() -> Vec<Route> {
     let optional = |ty: &str| json!({"type": [ty, "null"]});
@@ -73,14 +76,23 @@ async fn run_operation(mut call: Call) -> Result<Response, Failure> {
     }
     let body = call.read_json(&session).await?;
     let mut request = parse_request(body)?;
-    let wanted = match limits::check_request(&mut request) {
-        Ok(wanted) => wanted,
+    let roots = match limits::check_request(&mut request).and_then(|()| operation::prepare_operation(&mut request)) {
+        Ok(roots) => roots,
         Err(error) => return write_response(async_graphql::Response::from_errors(vec![*error])).await,
     };
-    let schema = Box::pin(build_schema(&mut session, wanted.as_ref())).await?;
+    let wanted = roots.iter().map(|root| root.name.clone()).collect::<HashSet<_>>();
+    let is_inspected = wanted.contains("__schema") || wanted.contains("__type");
+    let schema = Box::pin(build_schema(&mut session, Some(&wanted).filter(|_| !is_inspected))).await?;
     // It counts the memory of the results, so it lives until they are written.
-    let runner = Arc::new(Runner::new(call, session));
-    write_response(Box::pin(schema.execute(request.data(Arc::clone(&runner)))).await).await
+    let runner = Arc::new(Runner::new(call, session, &roots));
+    let mut response = Box::pin(schema.execute(request.data(Arc::clone(&runner)))).await;
+    match &mut response.data {
+        Value::Object(members) => members.sort_by_cached_key(|key, _| roots.iter().position(|root| *key == root.key)),
+        // Every field was skipped.
+        data if response.errors.is_empty() => *data = values::build_object([]),
+        _ => {}
+    }
+    write_response(response).await
 }
 
 fn parse_request(body: Json) -> Result<Request, Failure> {
@@ -99,6 +111,12 @@ async fn write_response(mut response: async_graphql::Response) -> Result<Respons
     let written = tokio::task::spawn_blocking(move || serde_json::to_vec(&response)).await;
     let body = written.ok().and_then(Result::ok).ok_or_else(|| Error::internal("a response cannot be written"))?;
     Ok(build_response(StatusCode::OK, JSON, body))
+}
+
+fn refuse_document(code: SqlState, message: String) -> Box<ServerError> {
+    let mut error = ServerError::new(message, None);
+    set_code(&mut error, code);
+    Box::new(error)
 }
 
 fn set_code(error: &mut ServerError, code: SqlState) {

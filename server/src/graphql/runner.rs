@@ -1,5 +1,6 @@
 //! Runs the root fields of a request in its session, within one budget for their results.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use async_graphql::dynamic::{Field, FieldFuture, FieldValue, ResolverContext, TypeRef};
@@ -13,6 +14,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 use tokio::sync::Mutex;
 
 use super::limits::count_copies;
+use super::operation::Root;
 use super::values::{count_values, from_json, to_json};
 use crate::api::call::Call;
 use crate::api::encode::JsonOptions;
@@ -40,6 +42,16 @@ pub(super) struct Turn {
     values: usize,
     /// How often the response repeats what the running field returns.
     copies: usize,
+    /// The fields that are selected more than once. Each runs once.
+    repeated: HashMap<String, Option<Finished>>,
+}
+
+/// What a field has returned, and the size of one copy.
+#[derive(Clone, Default)]
+struct Finished {
+    value: Value,
+    bytes: usize,
+    values: usize,
 }
 
 /// The arguments of a field, without those that were not given.
@@ -47,9 +59,10 @@ pub(super) type Arguments = Vec<(String, Json)>;
 pub(super) type Outcome<'a> = BoxFuture<'a, Result<Value, Failure>>;
 
 impl Runner {
-    pub(super) fn new(call: Call, session: Session) -> Runner {
+    pub(super) fn new(call: Call, session: Session, roots: &[Root]) -> Runner {
         let memory = session.retain_memory();
-        Runner(Mutex::new(Turn { call, session, memory, bytes: 0, values: 0, copies: 1 }))
+        let repeated = roots.iter().filter(|root| root.is_repeated).map(|root| (root.key.clone(), None)).collect();
+        Runner(Mutex::new(Turn { call, session, memory, bytes: 0, values: 0, copies: 1, repeated }))
     }
 
     async fn run(
@@ -61,11 +74,22 @@ impl Runner {
         let arguments = given.map(|(name, value)| (name.to_string(), to_json(value))).collect();
         let mut turn = self.0.lock().await;
         turn.copies = count_copies(context.field());
-        let settings = Arc::clone(&turn.session.settings);
+        let key = context.item.node.response_key().node.as_str();
+        if let Some(Finished { value, bytes, values }) = turn.repeated.get(key).cloned().flatten() {
+            turn.charge(bytes, values)?;
+            return Ok(value);
+        }
+        let (settings, bytes, values) = (Arc::clone(&turn.session.settings), turn.bytes, turn.values);
         let outcome = resolve(&mut turn, arguments).await;
         let ended = Box::pin(turn.session.end_implicit(outcome.is_err())).await;
         turn.session.settings = settings;
-        ended?;
+        let outcome = ended.map_err(Failure::from).and(outcome);
+        let (bytes, values) = ((turn.bytes - bytes) / turn.copies, (turn.values - values) / turn.copies);
+        if let Some(slot) = turn.repeated.get_mut(key) {
+            *slot = Some(
+                outcome.as_ref().map(|value| Finished { value: value.clone(), bytes, values }).unwrap_or_default(),
+            );
+        }
         outcome
     }
 }
@@ -73,14 +97,10 @@ impl Runner {
 /// An argument whose variable has no value counts as omitted, although the library passes it as null.
 fn is_given(context: &ResolverContext<'_>, name: &str) -> bool {
     let written = context.item.node.get_argument(name).map(|value| value.node.clone());
-    let definitions = &context.query_env.operation.node.variable_definitions;
     written.is_none_or(|value| {
         let is_whole = value.clone().into_const_with(|_| Ok::<_, ()>(Value::Null)) == Ok(Value::Null);
-        let has_value = |name: async_graphql::Name| {
-            let has_default = definitions.iter().any(|d| d.node.name.node == name && d.node.default_value.is_some());
-            (has_default || context.query_env.variables.contains_key(&name)).then_some(Value::Null).ok_or(())
-        };
-        !is_whole || value.into_const_with(has_value).is_ok()
+        let check = |name| context.query_env.variables.contains_key(&name).then_some(Value::Null).ok_or(());
+        !is_whole || value.into_const_with(check).is_ok()
     })
 }
 
@@ -102,7 +122,7 @@ pub(super) fn define_root(
                 context
                     .add_error(context.set_error_path(describe_failure(&failure).into_server_error(context.item.pos)));
             };
-            Ok(outcome.map_err(report).ok().map(FieldValue::value))
+            Ok(outcome.map_err(report).ok().filter(|value| *value != Value::Null).map(FieldValue::value))
         })
     })
 }
@@ -148,9 +168,8 @@ impl Turn {
         let room =
             if returns_rows { RESULT_BYTES_MAX.saturating_sub(self.bytes) / self.copies } else { RESULT_BYTES_MAX };
         let reply = Box::pin(render(&mut self.session, &work, room)).await?;
-        self.bytes += self.copies * reply.body.len();
         if returns_rows {
-            self.memory.resize(BYTE_COPIES * self.bytes + VALUE_BYTES * self.values)?;
+            self.charge(reply.body.len(), 0)?;
         }
         Ok(reply.body)
     }
@@ -166,15 +185,23 @@ impl Turn {
         let (values, envelope) =
             parsed.map_err(|e| Error::internal(format!("reading a result ended early: {e}")))??;
         if values > 0 {
-            let total = self.values + self.copies * values;
-            if total > RESULT_VALUES_MAX {
-                let message = format!("the results of a request can have at most {RESULT_VALUES_MAX} values");
-                return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).into());
-            }
-            self.memory.resize(BYTE_COPIES * self.bytes + VALUE_BYTES * total)?;
-            self.values = total;
+            self.charge(0, values)?;
         }
         Ok(envelope)
+    }
+
+    /// Counts a result of the running field.
+    fn charge(&mut self, bytes: usize, values: usize) -> Result<()> {
+        let (bytes, values) = (self.bytes + self.copies * bytes, self.values + self.copies * values);
+        if bytes > RESULT_BYTES_MAX || values > RESULT_VALUES_MAX {
+            let message = format!(
+                "the results of a request can have at most {RESULT_BYTES_MAX} bytes and {RESULT_VALUES_MAX} values"
+            );
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+        }
+        self.memory.resize(BYTE_COPIES * bytes + VALUE_BYTES * values)?;
+        (self.bytes, self.values) = (bytes, values);
+        Ok(())
     }
 }
 

@@ -9,16 +9,18 @@ pub(super) fn from_json(json: Json) -> Value {
     match json {
         Json::Null => Value::Null,
         Json::Bool(value) => Value::Boolean(value),
-        Json::Number(text) => match text.parse::<Number>() {
-            Ok(number) if list_digits(&number.to_string()) == list_digits(&text) => Value::Number(number),
-            _ => Value::String(text),
-        },
+        Json::Number(text) => parse_exact(&text).map_or_else(|| Value::String(text), Value::Number),
         Json::Text(text) => Value::String(text),
         Json::Array(items) => Value::List(items.into_iter().map(from_json).collect()),
         Json::Object(members) => {
             Value::Object(members.into_iter().map(|(key, value)| (Name::new(key), from_json(value))).collect())
         }
     }
+}
+
+/// None if the number would be rounded.
+pub(super) fn parse_exact(text: &str) -> Option<Number> {
+    text.parse::<Number>().ok().filter(|number| list_digits(&number.to_string()) == list_digits(text))
 }
 
 /// The significant digits of a number.

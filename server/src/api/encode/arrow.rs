@@ -17,6 +17,9 @@ use sightline_storage::types::SqlType;
 
 use super::{CHUNK_BYTES, Encoder};
 
+/// The intended size of a batch. gRPC clients accept messages of 4 MiB.
+const MESSAGE_BYTES: usize = 16 * CHUNK_BYTES;
+
 pub(super) struct ArrowEncoder {
     columns: Vec<Column>,
     style: Style,
@@ -42,10 +45,17 @@ impl ArrowEncoder {
 
 impl Encoder for ArrowEncoder {
     fn write(&mut self, batch: &RecordBatch, out: &mut Vec<u8>) -> Result<usize> {
-        // gRPC clients accept messages of 4 MiB.
         let row_bytes = batch.get_array_memory_size().div_ceil(batch.num_rows()).max(1);
-        let rows = (16 * CHUNK_BYTES / row_bytes).max(64).min(batch.num_rows());
-        let converted = self.convert_batch(batch.slice(0, rows).columns(), rows)?;
+        let mut rows = (MESSAGE_BYTES / row_bytes).max(64).min(batch.num_rows());
+        let converted = loop {
+            let converted = self.convert_batch(batch.slice(0, rows).columns(), rows)?;
+            let sizes = converted.columns().iter().map(|column| column.to_data().get_slice_memory_size());
+            let bytes = sizes.sum::<Result<usize, _>>()?;
+            if rows == 1 || bytes <= MESSAGE_BYTES * 3 / 2 {
+                break converted;
+            }
+            rows = (rows * MESSAGE_BYTES / bytes).max(1);
+        };
         let writer = match &mut self.writer {
             Some(writer) => writer,
             none => none.insert(StreamWriter::try_new(Vec::new(), converted.schema_ref())?),
