@@ -25,11 +25,10 @@ const TABLES: &str = "SELECT n.nspname, c.relname, \
     CASE WHEN n.nspname IN ('pg_catalog', 'information_schema', 'sys') THEN 'SYSTEM TABLE' WHEN c.relkind = 'v' THEN 'VIEW' \
     WHEN c.relkind = 'm' THEN 'MATERIALIZED VIEW' ELSE 'TABLE' END";
 const COLUMNS: &str = ", a.attname, a.atttypid::bigint, a.atttypmod, a.attnotnull";
-const RELATIONS: &str = " FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace";
-const ATTRIBUTES: &str =
-    " JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped";
+const RELATIONS: &str = " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace";
+const ATTRIBUTES: &str = " JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped";
 const IS_VISIBLE: &str = "c.relkind IN ('r', 'p', 'v', 'm', 'f') \
-    AND pg_catalog.has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE')";
+    AND has_any_column_privilege(c.oid, 'SELECT, INSERT, UPDATE')";
 
 const PRIMARY_KEYS: &str = "SELECT current_database(), n.nspname, c.relname, a.attname, k.conname, \
     array_position(k.conkey, a.attnum)";
@@ -37,11 +36,11 @@ const FOREIGN_KEYS: &str = "SELECT current_database() AS pk_catalog, pn.nspname 
     pa.attname AS pk_column, current_database(), n.nspname, c.relname, a.attname, array_position(k.conkey, a.attnum), \
     k.conname, i.relname AS pk_name, strpos('crnad', k.confupdtype::text) - 1 AS on_update, \
     strpos('crnad', k.confdeltype::text) - 1 AS on_delete";
-const KEY_COLUMNS: &str = " JOIN pg_catalog.pg_constraint k ON k.conrelid = c.oid AND a.attnum = ANY (k.conkey)";
-const REFERENCED: &str = " JOIN pg_catalog.pg_class p ON p.oid = k.confrelid \
-    JOIN pg_catalog.pg_namespace pn ON pn.oid = p.relnamespace \
-    JOIN pg_catalog.pg_attribute pa ON pa.attrelid = p.oid AND pa.attnum = k.confkey[array_position(k.conkey, a.attnum)] \
-    LEFT JOIN pg_catalog.pg_class i ON i.oid = k.conindid";
+const KEY_COLUMNS: &str = " JOIN pg_constraint k ON k.conrelid = c.oid AND a.attnum = ANY (k.conkey)";
+const REFERENCED: &str = " JOIN pg_class p ON p.oid = k.confrelid \
+    JOIN pg_namespace pn ON pn.oid = p.relnamespace \
+    JOIN pg_attribute pa ON pa.attrelid = p.oid AND pa.attnum = k.confkey[array_position(k.conkey, a.attnum)] \
+    LEFT JOIN pg_class i ON i.oid = k.conindid";
 
 /// The catalog, schema and name that a command gives for a table.
 type TableName = (Option<String>, Option<String>, String);
@@ -135,9 +134,7 @@ pub(super) async fn run_command(session: &mut Session, command: Command) -> Resu
         }
         Command::CommandGetDbSchemas(command) => {
             let (mut builder, mut query) = (command.into_builder(), Template::default());
-            query.push(
-                "SELECT nspname FROM pg_catalog.pg_namespace WHERE pg_catalog.has_schema_privilege(oid, 'USAGE')",
-            );
+            query.push("SELECT nspname FROM pg_namespace WHERE has_schema_privilege(oid, 'USAGE')");
             let columns = fetch_columns(session, query, &[DataType::Utf8]).await?;
             columns[0].as_string::<i32>().iter().flatten().for_each(|name| builder.append(&tenant, name));
             return Ok(builder.build().map_err(refuse_metadata)?);

@@ -32,12 +32,12 @@ pub(super) const QUERIES: [&str; 3] = ["datasets", "analysis", "visualizations"]
 
 const DATASETS: &str = "SELECT n.nspname AS schema, c.relname AS name, \
     CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind, \
-    pg_catalog.obj_description(c.oid, 'pg_class') AS comment, \
-    json_agg(json_build_object('name', a.attname, 'type', pg_catalog.format_type(a.atttypid, a.atttypmod), \
-    'nullable', NOT a.attnotnull, 'comment', pg_catalog.col_description(c.oid, a.attnum)) ORDER BY a.attnum) AS columns \
-    FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace \
-    JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped";
-const IS_DATASET: &str = "c.relkind IN ('r', 'p', 'v', 'm', 'f') AND pg_catalog.has_any_column_privilege(c.oid, 'SELECT') \
+    obj_description(c.oid, 'pg_class') AS comment, \
+    json_agg(json_build_object('name', a.attname, 'type', format_type(a.atttypid, a.atttypmod), \
+    'nullable', NOT a.attnotnull, 'comment', col_description(c.oid, a.attnum)) ORDER BY a.attnum) AS columns \
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+    JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped";
+const IS_DATASET: &str = "c.relkind IN ('r', 'p', 'v', 'm', 'f') AND has_any_column_privilege(c.oid, 'SELECT') \
     AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'sys', 'cron')";
 const VISUALIZATIONS: &str =
     "SELECT schema_name AS schema, name, parameters, path, comment FROM sys.charts ORDER BY 1, 2";
