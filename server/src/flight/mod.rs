@@ -90,7 +90,7 @@ async fn run_call(shared: Arc<Shared>, request: Request) -> Result<Response> {
     let (mut parts, body) = request.into_parts();
     let found = parts.extensions.remove::<ConnectInfo<SocketAddr>>().zip(parts.extensions.remove::<Destination>());
     let (ConnectInfo(peer), Destination(tenant)) = found.ok_or_else(|| Error::internal("a request was not routed"))?;
-    // Before the body is read, so that a stranger cannot make the node buffer one, and a relay can still try another home.
+    // Before the body is read: an unauthenticated client must not make the node buffer one, and a relay can still retry.
     let caller = Caller::new(&shared, peer, &tenant, &parts.headers)?;
     let mut session = Box::pin(caller.open_sql_session()).await?;
     session.note_input(0);
