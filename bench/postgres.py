@@ -27,8 +27,8 @@ SETTINGS = {
 class Postgres:
     """The server, with settings beside those above; root lets the user `postgres` run it."""
 
-    def __init__(self, **more):
-        self.folder = CACHE / "postgres"
+    def __init__(self, name="postgres", **more):
+        self.folder = CACHE / name
         shutil.rmtree(self.folder, ignore_errors=True)
         self.folder.mkdir(parents=True)
         if not (BIN / "initdb").exists():
@@ -38,7 +38,7 @@ class Postgres:
             user = pwd.getpwnam("postgres")
             os.chown(self.folder, user.pw_uid, user.pw_gid)
             # The cache may lie in root's home, which others cannot enter.
-            self.folder = Path("/var/tmp") / f"sightline-bench-{os.getpid()}"
+            self.folder = Path("/var/tmp") / f"sightline-bench-{name}-{os.getpid()}"
             self.folder.mkdir()
             os.chown(self.folder, user.pw_uid, user.pw_gid)
             self.as_user = ["runuser", "-u", "postgres", "--"]

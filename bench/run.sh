@@ -12,10 +12,13 @@ packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
-tpch | groups | series | events | optimize | planning | load | neighbours | fragments | backup) ;;
+tpch | groups | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules) ;;
 ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
-web) packages+=(chdb) ;;
+live) packages+=(websockets) ;;
+sources) packages+=(confluent-kafka) ;;
+web | funnel) packages+=(chdb) ;;
+console) packages+=(playwright) ;;
 # The last kaleido that brings its own browser.
 chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
 '')
@@ -25,6 +28,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'events  events of a shop: 12 queries beside DataFusion and DuckDB; all answers are compared'
     echo 'groups  groups by a few small keys over 20 million rows, beside DuckDB; all answers are compared'
     echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; all answers are compared'
+    echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order, beside the time of loading them'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
@@ -41,8 +45,13 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'ageing  one-row INSERTs beside OPTIMIZE TABLE, scans after deletes and after it'
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
     echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
+    echo 'rules   the preview of segment rules over a million customers and ten million events'
     echo 'cluster three nodes: commits beside PostgreSQL 15 with a synchronous standby, failover, a join; or name the parts'
     echo 'http    an endpoint at 1,000 requests a second, and line protocol beside VictoriaMetrics; or name the parts'
+    echo 'sources a first copy from PostgreSQL beside a piped COPY, JSON from Kafka, and a change to its alert; or name the parts'
+    echo 'live    a live dashboard with 200 viewers: from a commit to the picture, and drawings for each commit'
+    echo 'report  a PDF of 20 pages, and the time and memory of a workbook of a million rows'
+    echo 'console the console in Chromium: the sample shop, a long result and a cancel; and installing each pack'
     echo 'chart   lines as PNG and SVG, and a dashboard, beside matplotlib, vl-convert and plotly'
     exit
     ;;

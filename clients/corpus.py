@@ -25,6 +25,9 @@ OWN = {
     # Columns of PostgreSQL's storage.
     *("chunk_id", "chunk_seq", "chunk_data"),
     *("sys", "cron", "cron.job", "cron.job_run_details", "pg_stat_statements", "pg_stat_statements_info"),
+    # Types that PostgreSQL has only in extensions, and their OIDs.
+    *(prefix + name for name in ("citext", "vector", "geometry", "geography", "h3index") for prefix in ("", "_")),
+    *map(str, range(8100, 8110)),
     # Settings of ours.
     *("chart.output", "memory_limit", "statement_memory_limit", "tenant_memory_limit"),
 }

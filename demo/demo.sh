@@ -97,6 +97,11 @@ questions() {
     sql -f queries.sql
 }
 
+analyse() {
+    say "a funnel, cohorts and a forecast"
+    sql -e -At -c 'SET chart.output = text' -f analysis.sql
+}
+
 # await WHAT QUERY: until the query is true.
 await() {
     local until=$((SECONDS + 90))
@@ -203,21 +208,29 @@ dashboard() {
     printf '%s\n' "$PWD"/out/*
 }
 
+shop() {
+    say "a sample shop whose generator keeps running"
+    sql -e -c "CALL sys.install_pack('ecommerce', schema => 'shop', history => '14 days', rate => 20)" \
+        -c "SELECT * FROM endpoint('shop.summary')"
+}
+
 farewell() {
     say "connect"
     cat <<TEXT
 psql postgres://sightline@$pg_address/demo
+open http://$http_address/console/?tenant=demo
 open http://$http_address/dashboards/demo/flights
 curl http://$http_address/metrics
 data $data
 log  $work/server.log
 TEXT
     if [[ -t 0 ]]; then
-        printf '\nThe server stays up until Ctrl-C.\n'
+        printf '\nThe server stays up until Ctrl-C. The live shop is at\n%s\n' "http://$http_address/dashboards/demo/shop.live"
         trap 'printf "\nstopping\n"; stop; exit 0' INT TERM
         wait "$server"
     else
         printf '\nNot on a terminal, so the server stops now. To have it again:\n%s serve --data-dir %s\n' "$sightline" "$data"
+        printf 'The live shop is then at\nhttp://127.0.0.1:8080/dashboards/demo/shop.live\n'
     fi
 }
 
@@ -225,10 +238,12 @@ trap 'stop; [[ -z $inbox ]] || kill "$inbox"' EXIT
 prepare
 load
 questions
+analyse
 watch
 crash
 compare
 rollups
 dashboard
+shop
 printf '\nThe demo took %s s.\n' "$SECONDS"
 farewell

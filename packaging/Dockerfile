@@ -2,12 +2,13 @@
 
 FROM rust:1.95-bookworm AS build
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libclang-dev python3
+    && apt-get install --yes --no-install-recommends libclang-dev nodejs npm python3
 WORKDIR /src
 COPY . .
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --locked --release --package sightline-server \
+    console=$(clients/console/build.sh) \
+    && SIGHTLINE_DEV_CONSOLE=$console cargo build --locked --release --package sightline-server \
     && install -D target/release/sightline /out/usr/bin/sightline \
     && install -D -m 644 LICENSE /out/usr/share/doc/sightline/LICENSE \
     && packaging/collect_licenses.py /out/usr/share/doc/sightline/licenses

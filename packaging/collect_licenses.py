@@ -5,6 +5,7 @@ import argparse
 import os
 import re
 import shutil
+import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
@@ -105,6 +106,8 @@ def main() -> None:
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "rust-crates.txt").write_text(notices, encoding="utf-8")
     shutil.copyfile(root / "functions/chart/src/font/OFL.txt", folder / "NotoSansCJK-OFL.txt")
+    console = subprocess.check_output([root / "clients/console/build.sh"], text=True).strip()
+    shutil.copyfile(Path(console, "licenses.txt"), folder / "npm-packages.txt")
     for path in (root / "packaging/licenses").iterdir():
         shutil.copyfile(path, folder / path.name)
 

@@ -17,8 +17,10 @@ use arrow::datatypes::{
 };
 use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, exec_err};
+use sightline_types::extension::ExtensionType;
 
 use crate::PG_TYPE;
+use crate::error::to_datafusion;
 use crate::json::write_keys;
 use crate::numeric::{NUMERIC, keys};
 use crate::time::interval;
@@ -28,6 +30,7 @@ pub fn is_plain(field: &Field) -> bool {
     match field.data_type() {
         DataType::Interval(_) | DataType::Float32 | DataType::Float64 => false,
         DataType::List(item) => is_plain(item),
+        ty if ExtensionType::from_arrow(ty).is_some() => false,
         DataType::Struct(fields) => fields.iter().all(|f| is_plain(f)),
         other => *other != NUMERIC && !is_jsonb(field) && !is_char(field),
     }
@@ -73,6 +76,9 @@ pub fn comparable(array: &ArrayRef, field: &Field) -> Result<ArrayRef> {
             let values = comparable(&values, item)?;
             let item = Arc::new(Field::new("item", values.data_type().clone(), true));
             Arc::new(ListArray::try_new(item, offsets, values, list.nulls().cloned())?)
+        }
+        ty if let Some(ty) = ExtensionType::from_arrow(ty) => {
+            Arc::new(ty.comparison_keys(array).map_err(to_datafusion)?)
         }
         DataType::Struct(fields) => {
             let rows = array.as_struct();
@@ -125,6 +131,9 @@ fn jsonb(array: &ArrayRef) -> Result<ArrayRef> {
 /// # Errors
 /// As [`comparable`].
 pub fn ordered_bytes(array: &ArrayRef, field: &Field) -> Result<BinaryArray> {
+    if let Some(ty) = ExtensionType::from_arrow(array.data_type()) {
+        return ty.comparison_keys(array).map_err(to_datafusion);
+    }
     let values = comparable(array, field)?;
     let options = SortOptions { descending: false, nulls_first: false };
     let sort = SortField::new_with_options(values.data_type().clone(), options);

@@ -431,12 +431,19 @@ pub(crate) struct Function {
     /// One sentence.
     pub(crate) description: &'static str,
     fast_path: Option<FastPath>,
+    has_fallback: bool,
 }
 
 impl Function {
     /// A function whose answer hangs on its arguments only.
     pub(crate) const fn new(name: &'static str, description: &'static str, forms: &'static [Form]) -> Function {
-        Function { name, forms, volatility: Volatility::Immutable, description, fast_path: None }
+        Function { name, forms, volatility: Volatility::Immutable, description, fast_path: None, has_fallback: false }
+    }
+
+    /// The last form is chosen only if no other fits: PostgreSQL lacks it, and its calls must keep their meaning.
+    pub(crate) const fn with_fallback(mut self) -> Function {
+        self.has_fallback = true;
+        self
     }
 
     pub(crate) const fn with_fast_path(mut self, fast_path: FastPath) -> Function {
@@ -478,7 +485,9 @@ impl Function {
         Self: 'static,
     {
         let forms: &'static [Form] = self.forms;
-        let found = forms.iter().filter_map(|f| f.distance(given).map(|d| (d, f))).min_by_key(|(d, _)| *d);
+        let is_fallback = |n: usize| self.has_fallback && n == forms.len() - 1;
+        let fitting = forms.iter().enumerate().filter_map(|(n, f)| Some(((is_fallback(n), f.distance(given)?), f)));
+        let found = fitting.min_by_key(|(rank, _)| *rank);
         found.map(|(_, f)| f).ok_or_else(|| no_such_function(self.name, given))
     }
 }
@@ -513,6 +522,7 @@ pub(crate) fn shown(t: &DataType) -> String {
         DataType::Interval(_) | DataType::Duration(_) => "interval",
         DataType::Binary | DataType::BinaryView => "bytea",
         DataType::FixedSizeBinary(_) => "uuid",
+        t if let Some(ty) = sightline_types::extension::ExtensionType::from_arrow(t) => return ty.format_name(None),
         DataType::Null | DataType::Utf8 => "unknown",
         t if t.is_decimal() || *t == NUMERIC => "numeric",
         // However many dimensions it has, it is one type.

@@ -20,7 +20,7 @@ use sightline_storage::secret::Secret;
 
 use self::value::{
     MEMORY_MIN, address, auto_memory, boolean, duration, log_format, log_level, non_empty, number, parse_collector,
-    parse_lifetime, parse_origins, parse_percentage, parse_ranges, peer_address, size, tls_version,
+    parse_lifetime, parse_origins, parse_percentage, parse_public_url, parse_ranges, peer_address, size, tls_version,
 };
 use crate::tls::TlsVersion;
 
@@ -65,6 +65,8 @@ pub struct Config {
     pub hsts_max_age: Duration,
     /// Sites other than the server's own whose pages may send requests.
     pub http_origins: Vec<url::Origin>,
+    /// Where the recipients of messages reach the HTTP port.
+    pub public_url: Option<url::Url>,
     /// Proxies whose X-Forwarded-For and X-Forwarded-Proto count.
     pub trusted_proxies: Vec<IpNet>,
     /// The countries of addresses, for network policies.
@@ -103,6 +105,8 @@ pub struct Config {
     pub file_root_shared: bool,
     /// More fonts for charts.
     pub chart_font_dir: Option<PathBuf>,
+    /// None for the console that is embedded.
+    pub console_dir: Option<PathBuf>,
     /// Private ranges that channels and probes may reach.
     pub outbound_allow: Vec<IpNet>,
     /// None for one in the data directory.
@@ -323,6 +327,7 @@ impl Layers {
             require_tls: self.get("require_tls", boolean)?,
             hsts_max_age: self.get("hsts_max_age", duration)?,
             http_origins: self.get("http_origins", parse_origins)?,
+            public_url: self.get("public_url", parse_public_url)?,
             trusted_proxies: self.get("trusted_proxies", parse_ranges)?,
             geoip_file: self.get("geoip_file", |s| Some(non_empty(s).map(PathBuf::from)))?,
             network_policy_bypass: self.get("network_policy_bypass", parse_ranges)?,
@@ -350,6 +355,7 @@ impl Layers {
                 s.split(',').map(str::trim).filter(|s| !s.is_empty()).map(S3Url::parse).collect()
             })?,
             http_upload_max: self.get("http_upload_max", size)?,
+            console_dir: self.get("console_dir", |s| Some(non_empty(s).map(PathBuf::from)))?,
             chart_font_dir: self.get("chart_font_dir", |s| Some(non_empty(s).map(PathBuf::from)))?,
             file_root: self.get("file_root", |s| Some(non_empty(s).map(PathBuf::from)))?,
             file_root_shared: self.get("file_root_shared", boolean)?,
@@ -468,6 +474,7 @@ fn expected(key: &str) -> Option<&'static str> {
             "It takes ranges such as 10.0.0.0/8, with commas between them."
         }
         "http_origins" => "It takes origins such as https://app.example.com, with commas between them.",
+        "public_url" => "It takes a URL of http or https without a query, such as https://data.example.com.",
         "hsts_max_age" => "It takes a time such as 8760h; 0 is off.",
         "statement_timeout" | "queue_timeout" | "metrics_interval" | "usage_interval" => {
             "It takes a time such as 30s; 0 is off."

@@ -13,6 +13,7 @@ mod allocator;
 mod api;
 pub mod authenticate;
 pub mod cluster;
+mod console;
 mod flight;
 mod graphql;
 pub mod http;

@@ -3,6 +3,7 @@
 
 pub(crate) mod cluster;
 mod host;
+mod loaders;
 pub(crate) mod requests;
 
 use std::collections::BTreeMap;
@@ -132,6 +133,7 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
         write_backup_metrics(&mut page, database);
         write_audit_metrics(&mut page, database);
         write_live_metrics(&mut page, database, &names);
+        loaders::write_metrics(&mut page, database, &names);
         page.family("sightline_pushed_rows_total", "counter", "Pushed rows, by protocol and outcome.");
         for (protocol, outcome, count) in sightline_push::count_pushed_rows(database) {
             page.sample("sightline_pushed_rows_total", &[("protocol", protocol), ("outcome", outcome)], count);
@@ -215,6 +217,13 @@ fn write_live_metrics(page: &mut Page, database: &Database, names: &Names<'_>) {
     for (name, kind, help, value) in totals {
         page.single(name, kind, help, value.load(Ordering::Relaxed));
     }
+    let drawings = sightline_sql::chart::count_drawings();
+    page.single(
+        "sightline_chart_drawings_total",
+        "counter",
+        "Charts that were drawn, not taken from a cache.",
+        drawings,
+    );
     let counts = live.list().into_iter().fold(BTreeMap::<_, u64>::new(), |mut counts, query| {
         *counts.entry(query.session.tenant).or_default() += 1;
         counts

@@ -8,7 +8,7 @@
 //! 5. what runs by itself begins, and what a crash has left of it;
 //! 6. PostgreSQL clients are let in, `/ready` turns 200, and one line on standard output says so.
 
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 use std::net::SocketAddr;
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
@@ -136,7 +136,11 @@ pub async fn start(config: Config) -> Result<Node> {
     let pg_socket = bind(config.pg_listen, "pg_listen")?;
     let http_socket = bind(config.http_listen, "http_listen")?;
 
-    let shared = Arc::new(Shared { public_tenant_metrics: config.metrics_public_tenants, ..Shared::default() });
+    let shared = Arc::new(Shared {
+        public_tenant_metrics: config.metrics_public_tenants,
+        console_dir: config.console_dir.clone(),
+        ..Shared::default()
+    });
     let http_listener = listen(http_socket, "http_listen")?;
     let http_address = http_listener.local_addr()?;
     let flight_socket =
@@ -168,6 +172,7 @@ pub async fn start(config: Config) -> Result<Node> {
     let outbound = Outbound::allowing(&config.outbound_allow);
     network.install(&database);
     sightline_auth::oidc::install_transport(&database, Arc::new(outbound.clone()));
+    sightline_foreign::install_network(&database, Arc::new(outbound.clone()));
     shared.database.get_or_init(|| Arc::clone(&database));
 
     let prepared = tls::acceptor(&config).and_then(|tls| {
@@ -237,7 +242,8 @@ pub async fn start(config: Config) -> Result<Node> {
     let served = Arc::clone(&database);
     let pg = Service::start(|stop| serve_with(pg_listener, served, stop, options, relay, login_options));
     shared.readiness.set(Phase::Serving);
-    info!(%pg_address, %http_address, data_dir = %config.data_dir.display(), version = VERSION, "ready");
+    let console = format!("http://{http_address}{}", crate::console::PATH);
+    info!(%pg_address, %http_address, %console, data_dir = %config.data_dir.display(), version = VERSION, "ready");
     Ok(Node {
         pg_address,
         http_address,
@@ -533,6 +539,10 @@ fn cannot_listen(address: SocketAddr, key: &str, e: std::io::Error) -> Error {
 fn say_ready(node: &Node) -> Result<()> {
     let mut out = std::io::stdout().lock();
     writeln!(out, "{}", node.ready_line())?;
+    // Scripts expect exactly one line, and find the address in the log.
+    if out.is_terminal() {
+        writeln!(out, "console: http://{}{}", node.http_address, crate::console::PATH)?;
+    }
     out.flush()?;
     Ok(())
 }

@@ -28,8 +28,9 @@ pub mod catalog {
 pub mod chart {
     pub use sightline_chart::font::add_folder as add_fonts;
     pub use sightline_chart::spec::words::Format;
-    pub use sightline_chart::write::html::policy;
+    pub use sightline_chart::write::html::{PageAssets, policy};
     pub use sightline_context::chart_call::drawn as wrap_query;
+    pub use sightline_plan::chart::count_drawings;
     pub use sightline_session::chart::{Picture, Request};
     pub use sightline_watch::attachment::Attachment;
 
@@ -190,7 +191,7 @@ pub mod watch {
 
     pub mod outbox {
         pub use sightline_watch::outbox::{
-            Delivery, Failure, Next, Outcome, RecentSends, Recipients, load_recent_sends,
+            Delivery, Failure, Next, Outcome, RecentSends, Recipients, files, load_recent_sends,
         };
     }
 

@@ -16,6 +16,7 @@ pub use self::exports::*;
 const FEATURES: &[fn(&mut Registry)] = &[
     sightline_plan::register,
     sightline_system::register,
+    sightline_session::register,
     sightline_optimizer::register,
     sightline_operators::register,
     sightline_fragments::register,
@@ -28,6 +29,22 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_endpoints::register,
     sightline_push::register,
     sightline_config::register,
+    sightline_behaviour::register,
+    sightline_statistics::register,
+    sightline_series::register,
+    sightline_search::register,
+    sightline_geo::register,
+    sightline_datatypes::register,
+    sightline_routines::register,
+    sightline_models::register,
+    sightline_packs::register,
+    sightline_rules::register,
+    sightline_campaigns::register,
+    sightline_reports::register,
+    sightline_foreign::register,
+    sightline_sources::register,
+    sightline_subscriptions::register,
+    sightline_quality::register,
 ];
 
 fn install_features() {

@@ -2,7 +2,9 @@
 //! against a snapshot at `base` before it is proposed.
 
 use crate::audit::AuditBatch;
-use crate::cluster::{API_LEVEL, ClusterChange, DEFINITIONS_LEVEL, LEVEL, Premise, Tenure};
+use crate::cluster::{
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, LEVEL, Premise, SOURCES_LEVEL, Tenure,
+};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -21,6 +23,15 @@ use crate::table::{Deletes, PartDeletes, PartMeta};
 
 /// Internal tables from this OID on need [`API_LEVEL`].
 const FIRST_API_TABLE: TableId = TableId(15300);
+
+/// Internal tables from this OID on need [`ANALYSIS_LEVEL`].
+const FIRST_ANALYSIS_TABLE: TableId = TableId(15400);
+
+/// Internal tables from this OID on need [`CONSOLE_LEVEL`].
+const FIRST_CONSOLE_TABLE: TableId = TableId(15600);
+
+/// Internal tables from this OID on need [`SOURCES_LEVEL`].
+const FIRST_SOURCES_TABLE: TableId = TableId(15800);
 
 /// What is proposed: all of its operations happen, or none.
 #[derive(Clone, Debug)]
@@ -206,10 +217,61 @@ pub enum Op {
 }
 
 impl Op {
+    fn stores_extension_type(&self) -> bool {
+        use crate::catalog::{IndexKey, TypeBody};
+        match self {
+            Op::CreateTable(table) | Op::PutTable(table) => {
+                let mut keys = table.indexes.iter().flat_map(|index| &index.columns).map(|column| &column.key);
+                table.columns.iter().any(|column| column.ty.contains_extension())
+                    || keys.any(|key| matches!(key, IndexKey::Expression { ty, .. } if ty.contains_extension()))
+            }
+            Op::CreateView(view) | Op::PutView(view) => view.columns.iter().any(|(_, ty)| ty.contains_extension()),
+            Op::CreateType(def) | Op::PutType(def) => match &def.body {
+                TypeBody::Enum(_) => false,
+                TypeBody::Domain(domain) => domain.base.contains_extension(),
+                TypeBody::Composite(fields) => fields.iter().any(|(_, ty)| ty.contains_extension()),
+            },
+            _ => false,
+        }
+    }
+
     /// The feature level that a cluster needs for this operation.
     pub fn level(&self) -> u32 {
         match self {
+            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Report => SOURCES_LEVEL,
+            Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_SOURCES_TABLE => SOURCES_LEVEL,
+            Op::PutRecord(change) if change.key.kind > RecordKind::Task => SOURCES_LEVEL,
+            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Model => CONSOLE_LEVEL,
+            // An older node could not parse the template, and would reject the channel or send to nobody.
+            Op::CreateObject(object) | Op::PutObject(object) if object.is_for_campaigns() => CONSOLE_LEVEL,
+            Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_CONSOLE_TABLE => CONSOLE_LEVEL,
+            // An older node cannot parse the parameters or these clauses.
+            Op::CreateObject(object) | Op::PutObject(object)
+                if object.kind == ObjectKind::Dashboard
+                    && (object.clauses.starts_with(" (")
+                        || [" ON CLICK ", "REFRESH ON CHANGE"]
+                            .iter()
+                            .any(|clause| object.clauses.contains(clause))) =>
+            {
+                CONSOLE_LEVEL
+            }
+            // An older node would refuse to alter a segment that has the option.
+            Op::CreateObject(object) | Op::PutObject(object)
+                if object.kind == ObjectKind::Segment
+                    && object.clauses.lines().any(|line| line.starts_with("  WITH (") && line.contains("rule = '")) =>
+            {
+                CONSOLE_LEVEL
+            }
+            _ if self.stores_extension_type() => ANALYSIS_LEVEL,
             Op::PutDefinition(definition) => definition.level(),
+            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Endpoint => ANALYSIS_LEVEL,
+            // An older node would ignore the option, and compute frozen rows again.
+            Op::CreateObject(object) | Op::PutObject(object)
+                if object.kind == ObjectKind::MaterializedView && object.clauses.contains("freeze_after =") =>
+            {
+                ANALYSIS_LEVEL
+            }
+            Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_ANALYSIS_TABLE => ANALYSIS_LEVEL,
             Op::CreateObject(object) | Op::PutObject(object) if object.kind == ObjectKind::Endpoint => API_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_API_TABLE => API_LEVEL,
@@ -281,8 +343,13 @@ mod tests {
             |kind| Op::PutRecord(RecordChange { key: RecordKey::first(kind, ObjectId(0)), seen: 0, value: None });
         let table = |oid| Op::CreateTable(TableDef::new_internal(TableId(oid), "internal", [], 0));
         let old = [definition("quota"), object(ObjectKind::Chart), record(RecordKind::Backup), table(15240)];
-        let new = [definition("any other"), object(ObjectKind::Endpoint), record(RecordKind::Task), table(15300)];
+        let new = [definition("source"), object(ObjectKind::Endpoint), record(RecordKind::Task), table(15300)];
         assert_eq!(old.map(|op| op.level()), [3, 1, 3, 3]);
         assert_eq!(new.map(|op| op.level()), [4; 4]);
+        assert_eq!([definition("routine"), object(ObjectKind::Model), table(15400)].map(|op| op.level()), [5; 3]);
+        assert_eq!([definition("pack"), object(ObjectKind::Report), table(15600)].map(|op| op.level()), [6; 3]);
+        let newest = [definition("any other"), object(ObjectKind::Pipeline), table(15800)];
+        assert_eq!(newest.map(|op| op.level()), [7; 3]);
+        assert_eq!(record(RecordKind::Lineage).level(), 7);
     }
 }

@@ -35,7 +35,13 @@ pub(crate) const FORMAT_CLUSTER: u32 = 2;
 pub(crate) const FORMAT_DEFINITIONS: u32 = 3;
 /// The format with endpoints, tasks, webhook sources and stored settings.
 pub(crate) const FORMAT_API: u32 = 4;
-const FORMAT_VERSION: u32 = FORMAT_API;
+/// The format with declared partitions, user functions, models and more column types.
+pub(crate) const FORMAT_ANALYSIS: u32 = 5;
+/// The format with campaigns, consent, reports, segment rules and interactive dashboards.
+pub(crate) const FORMAT_CONSOLE: u32 = 6;
+/// The format with foreign servers, sources, pipelines, subscriptions and expectations.
+pub(crate) const FORMAT_SOURCES: u32 = 7;
+const FORMAT_VERSION: u32 = FORMAT_SOURCES;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 14] = [

@@ -27,11 +27,13 @@ pub enum RecordKind {
     Backup,
     /// The status of a request that runs in the background.
     Task,
+    /// The origins of a table's columns. It belongs to a table, and the last write wins, so that it never makes a load fail.
+    Lineage,
 }
 
 impl RecordKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [RecordKind; 8] = [
+    pub const ALL: [RecordKind; 9] = [
         RecordKind::State,
         RecordKind::Silence,
         RecordKind::Notification,
@@ -40,6 +42,7 @@ impl RecordKind {
         RecordKind::Audit,
         RecordKind::Backup,
         RecordKind::Task,
+        RecordKind::Lineage,
     ];
 }
 
@@ -52,6 +55,16 @@ pub struct RecordKey {
 }
 
 impl RecordKey {
+    /// The record with the position and counters of a pipeline, subscription or expectation.
+    pub fn of_progress(object: ObjectId) -> RecordKey {
+        RecordKey { kind: RecordKind::State, object, name: "progress".to_string() }
+    }
+
+    /// The record with the time of a subscription's restore, or of a campaign's until the campaign has adapted to it.
+    pub fn of_restore(object: ObjectId) -> RecordKey {
+        RecordKey { kind: RecordKind::State, object, name: "restored".to_string() }
+    }
+
     /// The key before all others of this kind and object, which is also that of a record that needs no name.
     pub fn first(kind: RecordKind, object: ObjectId) -> RecordKey {
         RecordKey { kind, object, name: String::new() }

@@ -18,7 +18,7 @@ use crate::jobs::Jobs;
 use crate::parts::Part;
 use crate::records::Records;
 use crate::rows::{Layout, to_wire};
-use crate::table::HotRows;
+use crate::table::{Deletes, HotRows};
 
 /// All rows of one table as of one index. Immutable; parts and batches are pinned while it lives.
 #[derive(Clone, Debug)]
@@ -177,6 +177,13 @@ impl TableSnapshot {
     /// How many rows have come to it, plus how many have gone: it grows with each change, and with nothing else.
     pub fn changes(&self) -> u64 {
         self.next_row + self.next_row.saturating_sub(self.rows())
+    }
+
+    /// Whether all these committed rows are at these positions and not deleted.
+    pub fn has_rows(&self, rows: &Deletes) -> bool {
+        let find = |path: &String| self.parts.binary_search_by(|part| part.meta.path.cmp(path));
+        self.rows.clone().delete(&rows.hot).is_ok()
+            && rows.parts.iter().all(|(path, rows)| find(path).is_ok_and(|at| self.parts[at].without(rows).is_some()))
     }
 
     /// Whether it shows changes of a transaction that has not committed.

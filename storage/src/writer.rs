@@ -8,7 +8,7 @@ pub(crate) mod intake;
 pub(crate) mod replicated;
 
 use crate::checkpoint::Checkpoints;
-use crate::cluster::{API_LEVEL, DEFINITIONS_LEVEL, Task};
+use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, SOURCES_LEVEL, Task};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,7 +19,9 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 use self::replicated::Pipeline;
 use crate::command::Outcome;
-use crate::directory::{Directory, FORMAT_API, FORMAT_DEFINITIONS, disk_full, spare_bytes};
+use crate::directory::{
+    Directory, FORMAT_ANALYSIS, FORMAT_API, FORMAT_CONSOLE, FORMAT_DEFINITIONS, FORMAT_SOURCES, disk_full, spare_bytes,
+};
 use crate::entry::{Draft, Entry, EntryBuilder};
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, META_GROUP};
@@ -229,8 +231,11 @@ impl Writer {
     fn raise_format(&mut self) {
         let level = self.store.group(META_GROUP).meta.cluster.level;
         let format = match level {
-            _ if self.published.identity.is_none() => FORMAT_API,
-            API_LEVEL.. => FORMAT_API,
+            _ if self.published.identity.is_none() => FORMAT_SOURCES,
+            SOURCES_LEVEL.. => FORMAT_SOURCES,
+            CONSOLE_LEVEL => FORMAT_CONSOLE,
+            ANALYSIS_LEVEL => FORMAT_ANALYSIS,
+            API_LEVEL => FORMAT_API,
             DEFINITIONS_LEVEL => FORMAT_DEFINITIONS,
             _ => return,
         };

@@ -40,14 +40,14 @@ class Server:
         self.environment = environment or {}
         self.start()
 
-    def start(self):
+    def start(self, http_port=0):
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         settings = {f"SIGHTLINE_{key.upper()}": str(value) for key, value in self.settings.items()}
         binary = os.environ["SIGHTLINE_IT_BINARY"]
-        ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", "127.0.0.1:0"]
+        ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", f"127.0.0.1:{http_port}"]
         arguments = ["serve", *ports, "--data-dir"] if Path(binary).name == "sightline" else ["--serve"]
-        if "flight_listen" in self.settings and arguments == ["--serve"]:
-            # Only the command line reports that port.
+        if ("flight_listen" in self.settings or http_port) and arguments == ["--serve"]:
+            # Only the command line reports that port, or takes one.
             arguments = ["--sightline", "serve", *ports, "--data-dir"]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(

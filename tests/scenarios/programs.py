@@ -14,7 +14,11 @@ PACKAGES = {
     "etcd": "etcd=3.4.16",
     "helm": "kubernetes-helm=4.2.0",
     "kube-apiserver": "kubernetes-server=1.34.3",
+    "mongod": "mongodb=8.3.7",
+    "mysqld": "mysql-server=9.6.0",
 }
+# The others are linked statically.
+NEED_LIBRARIES = {"mongod", "mysqld"}
 
 
 def run(*command, **options):
@@ -35,7 +39,9 @@ def find_program(name):
         client = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
         if client and not program.exists():
             shutil.rmtree(prefix, ignore_errors=True)
-            options = ["--yes", "--quiet", "--no-deps", "--override-channels", "--channel", "conda-forge"]
+            options = ["--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]
+            if name not in NEED_LIBRARIES:
+                options.append("--no-deps")
             run(client, "create", *options, "--prefix", prefix, PACKAGES[name], timeout=900)
     if found := shutil.which(program) or shutil.which(name):
         return found

@@ -301,6 +301,7 @@ class ClusterAuditTest(ClusterTest):
         cluster = self.enterContext(Cluster(3))
         cluster.run("CREATE TENANT IF NOT EXISTS shop WITH (default_roles = true)")
         cluster.run("CREATE TABLE IF NOT EXISTS t AS SELECT 1 AS n; GRANT INSERT ON t TO analyst", "shop")
+        cluster.balance()
         home = cluster.home("shop")
         with cluster.other(home).wire("shop", replica_lag=0, audit="read", audit_sync="on") as replica:
             replica.run("SELECT n FROM t")

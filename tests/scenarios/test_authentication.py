@@ -521,6 +521,7 @@ class EveryNode(Clients, ClusterTest):
         cluster = self.enterContext(Cluster(3, tls="on"))
         self.tenant, nodes = cluster.create_tenant("shop"), cluster.nodes
         cluster.run(SHOP, self.tenant)
+        cluster.balance()
         home = cluster.home(self.tenant)
         self.db = self.connect(cluster.other(home), "sightline", None)
         key_id, key = self.create_key("k FOR ROLE viewer WITH (scope = 'read')")

@@ -53,11 +53,14 @@ class Endpoints(ClusterTest):
         insert = "INSERT INTO log VALUES (1)"
         for reply in (client.run(create), client.run(insert, ASYNC), client.run(insert, key="a")):
             self.assertEqual(reply.refusal[:2], (409, "55000"))
-        self.assertEqual((cluster.run("TABLE log"), read_format(new)), ("", 3))
+        self.assertEqual(cluster.run("TABLE log"), "")
+        # A follower raises its format only when it applies the entry that raised the level.
+        wait_until(lambda: read_format(new) >= 3, "the format of level 3")
+        self.assertEqual(read_format(new), 3)
 
         old.terminate()
         old.environment = {}
         old.start()
-        wait_until(lambda: (read_format(old), read_format(new)) == (4, 4), "the new format")
+        wait_until(lambda: (read_format(old), read_format(new)) == (7, 7), "the new format")
         cluster.run(create.replace("CREATE", "CREATE OR REPLACE"))
         self.assertEqual(client.get("endpoints/one").data, [{"n": 1}])

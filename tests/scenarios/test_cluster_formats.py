@@ -43,8 +43,25 @@ class Formats(ClusterTest):
         self.assertEqual(node.command("cluster", "init")[0], -signal.SIGABRT, node.output())
         node.environment = {}
         self.cluster.start_first(node)
-        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], "4")
+        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], "7")
         self.check_on_new_nodes(RELEASED / "format-1")
+
+    def test_functions_models_and_partitions_reach_new_nodes(self):
+        node = self.unpack(RELEASED / "format-5/data.tar.gz")
+        self.cluster.start_first(node)
+        self.check_on_new_nodes(RELEASED / "format-5")
+
+    def test_campaigns_consent_and_reports_reach_new_nodes(self):
+        node = self.unpack(RELEASED / "format-6/data.tar.gz")
+        self.cluster.start_first(node)
+        self.check_on_new_nodes(RELEASED / "format-6")
+
+    def test_pipelines_expectations_and_subscriptions_reach_new_nodes(self):
+        node = self.unpack(RELEASED / "format-7/data.tar.gz")
+        self.cluster.start_first(node)
+        self.check_on_new_nodes(RELEASED / "format-7")
+        state = "SELECT state, position IS NOT NULL, table_name, v FROM sys.subscriptions, sys.subscription_tables, t"
+        self.assertEqual(self.cluster.run(state, "live"), "paused|t|public.t|b")
 
     def test_init_refuses_a_key_that_is_not_the_directorys(self):
         node = self.unpack(RELEASED / "format-1/data.tar.gz")

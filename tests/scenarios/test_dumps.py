@@ -61,6 +61,10 @@ CREATE TEMPLATE short LOCALE 'en' BODY 'it''s {{{{ alert }}}} \\ $$';
 CREATE CHART spending (p_least int DEFAULT 0)
   AS SELECT email, spent FROM customers WHERE spent > p_least VISUALISE DRAW bar;
 CREATE DASHBOARD board REFRESH EVERY '1 minute' WITH (title = 'Shop') AS ROW (spending WIDTH 8) HEIGHT 200;
+CREATE DASHBOARD drilled (p_least int DEFAULT (SELECT min(spent) FROM customers) - 1
+    OPTIONS (SELECT DISTINCT spent FROM customers) LABEL '至少') REFRESH ON CHANGE
+  AS ROW (spending ON CLICK SET p_least = y,
+          spending ON CLICK REPLACE WITH spending (p_least => y) ON CLICK OPEN DASHBOARD board (p_least => spent));
 CREATE ENDPOINT buyers (p_least int DEFAULT 0) COMMENT '买家' AS SELECT id FROM customers WHERE spent > p_least;
 CREATE ALERT outage MANUAL AS SELECT 1 AS one WHERE false;
 CREATE ALERT big CRON '0 9 * * *' KEYED BY (who) WHEN total > 1000 THEN CRITICAL

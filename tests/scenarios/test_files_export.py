@@ -156,7 +156,7 @@ class Export(Exchange):
             ("'w.parquet'", "(FORMAT parquet)"),
             ("'w.CSV'", "(FORMAT csv)"),
             ("'w.jsonl' (FORMAT csv)", "(FORMAT json)"),
-            ("'w.xlsx' (FORMAT csv)", "workbooks"),
+            ("'w.xlsx' (FORMAT csv)", "FORMAT xlsx"),
             ("'w.csv.gz' (FORMAT csv)", "compress"),
         ):
             self.db.run(f"COPY (SELECT 1) TO {target}")

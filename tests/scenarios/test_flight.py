@@ -307,7 +307,7 @@ class Logins(unittest.TestCase):
 class Relayed(ClusterTest):
     def test_through_a_node_that_is_not_the_home(self):
         cluster = self.enterContext(Cluster(flight_listen="127.0.0.1:0"))
-        cluster.wait_settled()
+        cluster.balance()
         with cluster.nodes[0].wire() as admin:
             admin.run("CREATE DATABASE acme")
         home = cluster.home("acme")
@@ -328,7 +328,9 @@ class Relayed(ClusterTest):
         reader = raw.open(raw.plan(ENDLESS))
         home.kill()
         with self.assertRaises(pa.ArrowException):
-            reader.read_all()
+            # Without storing the rows, which have no end if the home is still alive.
+            for _ in zip(range(10_000), reader, strict=False):
+                pass
 
         def count_rows():
             try:

@@ -490,7 +490,7 @@ class Stopping(unittest.TestCase):
 class Relayed(ClusterTest):
     def test_through_a_node_that_is_not_the_home(self):
         cluster = self.enterContext(Cluster())
-        cluster.wait_settled()
+        cluster.balance()
         for node, name in zip(cluster.nodes, ("a", "b", "acme"), strict=True):
             self.assertEqual(Api(node, name).post("/api/v1/tenants", {"name": name}).status, 201)
         home = cluster.home("acme")

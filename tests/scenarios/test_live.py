@@ -404,6 +404,17 @@ class Lifetime(unittest.TestCase):
         wait_for(lambda: read_metric(server, "sightline_websocket_connections") == 1)
         self.assertEqual(db.run("SELECT id FROM sys.live_queries"), str(count))
 
+    def test_a_client_may_vanish_while_rows_are_sent(self):
+        server = Server()
+        self.addCleanup(server.close)
+        for _ in range(5):
+            # Closing with unread rows resets the connection.
+            with ManualLive(server, "sightline") as live:
+                live.send("query", id=1, sql="SELECT n, repeat('x', 200) FROM generate_series(1, 1000000000) n")
+                self.assertEqual([live.receive()["type"] for _ in range(2)], ["columns", "rows"])
+        wait_for(lambda: read_metric(server, "sightline_websocket_connections") == 0)
+        self.assertNotIn("panic", server.log.read_text())
+
     def test_a_stop_cancels_queries_and_closes_sockets(self):
         server = Server()
         self.addCleanup(server.close)

@@ -188,7 +188,8 @@ class Enforcement(QuotaTest):
         sleeping = pool.submit(bob.error, "SELECT pg_sleep(600)")
         self.addCleanup(bob.raw.cancel)
         wait_for(lambda: self.used("concurrent_queries") == 1)
-        self.assert_refused(self.ann, "SELECT sum(n) FROM numbers", "concurrent_queries")
+        # A join, because a small query of one table may run without a slot.
+        self.assert_refused(self.ann, "SELECT sum(n) FROM numbers JOIN numbers b USING (n)", "concurrent_queries")
         bob.raw.cancel()
         self.assertRegex(sleeping.result(), "^57014")
 

@@ -15,7 +15,7 @@ SELECT * FROM create_hypertable('t', 'time', chunk_time_interval => interval '7 
 SELECT * FROM generate_series(start => 1, stop => 3)
 SELECT * FROM nosuch(a => 1)
 SELECT * FROM generate_series(*)
-SELECT * FROM t PIVOT (sum(i) FOR s IN ('x')) p
+SELECT * FROM t PIVOT (sum(b) FOR s IN ('x')) p
 SELECT * FROM JSON_TABLE('[]', '$[*]' COLUMNS (a int PATH '$.a')) x
 SELECT * FROM t CROSS APPLY generate_series(1, i) g
 SELECT s REGEXP 'a' FROM t
@@ -65,9 +65,9 @@ class Messages(ServerTest):
 
     def test_timescale_functions_name_their_replacement(self):
         for sql, hint in [
-            ("SELECT * FROM create_hypertable('t', 'time', chunk_time_interval => interval '7 days')", "PARTITION BY"),
-            ("SELECT create_hypertable('t', by_range('time'))", "PARTITION BY"),
-            ("SELECT public.add_retention_policy('t', drop_after => interval '1 day')", "retention = "),
+            ("SELECT * FROM set_chunk_time_interval('t', chunk_time_interval => interval '7 days')", "PARTITION BY"),
+            ("SELECT add_dimension('t', by_range('time'))", "PARTITION BY"),
+            ("SELECT public.drop_chunks('t', older_than => interval '1 day')", "retention = "),
         ]:
             self.assertRegex(self.db.error(sql), f"^42883 function .* does not exist .*{hint}")
 
@@ -87,6 +87,11 @@ class Messages(ServerTest):
 
 
 class Drivers(ServerTest):
+    def test_set_config_reaches_the_next_statement_of_a_message(self):
+        self.db.run("CREATE SCHEMA other; CREATE TABLE other.same AS SELECT 'x'; CREATE TABLE same AS SELECT 1")
+        self.assertEqual(self.db.run("SELECT set_config('search_path', 'other', true); SELECT * FROM same"), "x")
+        self.assertEqual(self.db.run("SELECT * FROM same"), "1")
+
     def test_columns_keep_their_origin(self):
         self.db.run("CREATE TABLE t (x int, id serial); CREATE TABLE u (id int); CREATE VIEW v AS SELECT id FROM t")
         names = dict(self.db.rows("SELECT oid, relname FROM pg_class"))

@@ -23,6 +23,8 @@ type Outcome<T> = Result<T, Box<dyn Error>>;
 
 /// No record needs longer; one that does is written wrongly. (PostgreSQL's own setting is part of what is recorded.)
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(20);
+/// Names the `bin` folder of another PostgreSQL, for scripts that need its extensions.
+const PROGRAMS_VARIABLE: &str = "SIGHTLINE_ORACLE_BIN";
 const BEGIN_OURS: &str = "sightline-only";
 const END_OURS: &str = "end sightline-only";
 
@@ -35,6 +37,10 @@ async fn main() -> Outcome<()> {
     let oracle = Oracle::start().await?;
     let mut records = 0;
     for (number, file) in files.iter().enumerate() {
+        if oracle.is_recorded_elsewhere(file)? {
+            println!("      skipped  {}: recorded from another major version", file.display());
+            continue;
+        }
         let count = oracle.record(number, file).await.map_err(|e| format!("{}: {e}", file.display()))?;
         println!("{:5} records  {}", count, file.display());
         records += count;
@@ -111,10 +117,16 @@ impl Oracle {
         let client = oracle.wait().await?;
         let full = client.parameters.get("server_version").cloned().unwrap_or_default();
         oracle.version = full.split(' ').next().unwrap_or_default().to_string();
-        if !oracle.version.starts_with("15.") {
+        if !oracle.version.starts_with("15.") && std::env::var_os(PROGRAMS_VARIABLE).is_none() {
             return Err(format!("PostgreSQL 15 is needed, this is {}", oracle.version).into());
         }
         Ok(oracle)
+    }
+
+    fn is_recorded_elsewhere(&self, file: &Path) -> Outcome<bool> {
+        let script = std::fs::read_to_string(file)?;
+        let version = script.strip_prefix("# recorded from PostgreSQL ");
+        Ok(version.is_some_and(|version| version.get(..2) != self.version.get(..2)))
     }
 
     fn data(&self) -> String {
@@ -160,7 +172,8 @@ fn root() -> bool {
 
 /// A program of Debian's PostgreSQL 15, as user postgres if we are root (it refuses to run as root).
 fn postgres_command(program: &str, arguments: &[&str]) -> Command {
-    let path = format!("/usr/lib/postgresql/15/bin/{program}");
+    let folder = std::env::var(PROGRAMS_VARIABLE).unwrap_or_else(|_| "/usr/lib/postgresql/15/bin".to_string());
+    let path = format!("{folder}/{program}");
     let mut command = if root() {
         let mut command = Command::new("runuser");
         command.args(["-u", "postgres", "--", &path]);

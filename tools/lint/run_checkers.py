@@ -13,6 +13,7 @@ from pathlib import Path
 
 CONFIG = Path(__file__).parent
 EXEMPT_LIST = Path("tools/lint-exempt.txt")
+CONSOLE = Path("clients/console")
 
 SUFFIXES = {
     "python": {".py", ".pyi"},
@@ -147,6 +148,12 @@ def run_tsc(files: list[Path], exempt: set[Path], tools: Path) -> bool:
     return passed
 
 
+def check_console_types() -> bool:
+    """The console is a project of its own, with its own packages and compiler options."""
+    installed = subprocess.run([CONSOLE / "build.sh", "--packages"], stdout=subprocess.DEVNULL, check=False)
+    return installed.returncode == 0 and run_command("tsc", "--strict", "--pretty", "false", "--project", CONSOLE)
+
+
 def main() -> int:
     tools = Path(sys.argv[1])
     exempt = read_exempt_list()
@@ -161,6 +168,8 @@ def main() -> int:
         ("mypy", sources["python"], lambda files: run_mypy(files, exempt, tools)),
         ("tsc", sources["node"], lambda files: run_tsc(files, exempt, tools)),
     ]
+    if console := [path for path in scripts["node"] if path.is_relative_to(CONSOLE / "src")]:
+        checks.append(("tsc, console", console, lambda _: check_console_types()))
     all_passed = True
     for name, files, check in checks:
         passed = not files or check(files)

@@ -17,7 +17,7 @@ STAND_IN = """\
 #include <stdio.h>
 int main(int count, char **arguments) { puts(VERSION); return cos(count) > 2; }
 """
-LICENSES = {"licenses/NotoSansCJK-OFL.txt", "licenses/PostgreSQL.txt", "licenses/rust-crates.txt"}
+LICENSES = {f"licenses/{name}.txt" for name in ("NotoSansCJK-OFL", "PostgreSQL", "npm-packages", "rust-crates")}
 DOCUMENTS = {"README.md", "LICENSE", "docs/settings.md", *LICENSES}
 
 

@@ -30,6 +30,7 @@ impl SqlState {
     pub const CHECK_VIOLATION: SqlState = SqlState::new("23514");
     pub const CONFIGURATION_LIMIT_EXCEEDED: SqlState = SqlState::new("53400");
     pub const CONNECTION_FAILURE: SqlState = SqlState::new("08006");
+    pub const UNABLE_TO_CONNECT: SqlState = SqlState::new("08001");
     pub const CONNECTION_DOES_NOT_EXIST: SqlState = SqlState::new("08003");
     pub const DATATYPE_MISMATCH: SqlState = SqlState::new("42804");
     pub const DATETIME_FIELD_OVERFLOW: SqlState = SqlState::new("22008");

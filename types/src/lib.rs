@@ -11,6 +11,7 @@ pub mod codec;
 pub mod column;
 pub mod encoding;
 pub mod error;
+pub mod extension;
 #[cfg(feature = "storage-errors")]
 pub mod foreign;
 pub mod function_error;
@@ -21,6 +22,7 @@ pub mod object_kind;
 pub mod password;
 pub mod privileges;
 pub mod random;
+pub mod routine;
 pub mod secret;
 pub mod sql_type;
 pub mod zone;

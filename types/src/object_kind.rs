@@ -14,7 +14,7 @@ pub enum ForeignKeyAction {
 }
 
 /// What an object is. Each kind has its own names in a schema.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ObjectKind {
     #[default]
     Schedule,
@@ -29,11 +29,17 @@ pub enum ObjectKind {
     Chart,
     Dashboard,
     Endpoint,
+    Model,
+    Campaign,
+    Report,
+    Pipeline,
+    Subscription,
+    Expectation,
 }
 
 impl ObjectKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [ObjectKind; 12] = {
+    pub const ALL: [ObjectKind; 18] = {
         use self::ObjectKind::*;
         [
             Schedule,
@@ -48,6 +54,12 @@ impl ObjectKind {
             Chart,
             Dashboard,
             Endpoint,
+            Model,
+            Campaign,
+            Report,
+            Pipeline,
+            Subscription,
+            Expectation,
         ]
     };
 
@@ -66,12 +78,30 @@ impl ObjectKind {
             ObjectKind::Chart => "chart",
             ObjectKind::Dashboard => "dashboard",
             ObjectKind::Endpoint => "endpoint",
+            ObjectKind::Model => "model",
+            ObjectKind::Campaign => "campaign",
+            ObjectKind::Report => "report",
+            ObjectKind::Pipeline => "pipeline",
+            ObjectKind::Subscription => "subscription",
+            ObjectKind::Expectation => "expectation",
         }
     }
 
     /// Whether it has a trigger, and runs.
     pub const fn runs(self) -> bool {
-        self.is_relation() || matches!(self, ObjectKind::Schedule | ObjectKind::Alert | ObjectKind::Probe)
+        self.is_refreshed()
+            || self.has_progress()
+            || matches!(self, ObjectKind::Schedule | ObjectKind::Alert | ObjectKind::Probe | ObjectKind::Campaign)
+    }
+
+    /// Whether a leaf crate runs it in batches, each of which commits with the object's record of progress.
+    pub const fn has_progress(self) -> bool {
+        matches!(self, ObjectKind::Pipeline | ObjectKind::Subscription | ObjectKind::Expectation)
+    }
+
+    /// Whether it stores the result of a query, which REFRESH and its trigger compute again.
+    pub const fn is_refreshed(self) -> bool {
+        self.is_relation() || matches!(self, ObjectKind::Model)
     }
 
     /// Whether it is a table as well.
@@ -81,7 +111,7 @@ impl ObjectKind {
 
     /// Whether its query takes parameters from its caller.
     pub const fn has_parameters(self) -> bool {
-        matches!(self, ObjectKind::Chart | ObjectKind::Endpoint)
+        matches!(self, ObjectKind::Chart | ObjectKind::Endpoint | ObjectKind::Report)
     }
 
     /// Which privileges there are on it.

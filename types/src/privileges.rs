@@ -114,7 +114,7 @@ pub enum Grantable {
     Function,
     /// A segment or materialized view.
     Refreshed,
-    /// A schedule, alert or probe.
+    /// A schedule, alert, probe or model.
     Job,
     /// A channel, template, secret or entity.
     Resource,

@@ -14,6 +14,7 @@ use arrow::datatypes::{DataType, Field, FieldRef, IntervalUnit, TimeUnit};
 
 pub use self::precise::{IntervalFields, Precise};
 pub use self::user::{CompositeType, DomainType, EnumType, TypeName};
+use crate::extension::ExtensionType;
 
 /// The key of the field metadata that holds a [`SqlType`]'s form by [`SqlType::encode`].
 pub const PG_TYPE: &str = "pg.type";
@@ -50,6 +51,8 @@ pub enum SqlType {
     Uuid,
     Json,
     Jsonb,
+    /// A type that a feature implements, with its `atttypmod` if it has one.
+    Extension(ExtensionType, Option<i32>),
     Array(Box<SqlType>),
     Enum(Arc<EnumType>),
     /// Of definitions and casts only: the values of a domain are those of its base everywhere else.
@@ -176,6 +179,7 @@ impl SqlType {
             SqlType::Interval => DataType::Interval(IntervalUnit::MonthDayNano),
             SqlType::Precise(p) => p.plain().arrow(),
             SqlType::Uuid => DataType::FixedSizeBinary(16),
+            SqlType::Extension(ty, _) => ty.arrow(),
             SqlType::Array(item) => DataType::List(Arc::new(item.field("item", true))),
             SqlType::Oid | SqlType::Reg(_) => DataType::UInt32,
             SqlType::Void => DataType::Null,
@@ -209,6 +213,9 @@ impl SqlType {
     /// Whether an array of this Arrow type can hold this type: metadata may survive a cast it does not describe.
     fn held_as(&self, held: &DataType) -> bool {
         let own = self.arrow();
+        if self.extension().is_some() || ExtensionType::from_arrow(held).is_some() {
+            return own == *held;
+        }
         let string = |t: &DataType| matches!(t, DataType::Utf8 | DataType::LargeUtf8 | DataType::Utf8View);
         own == *held
             || (string(&own) && string(held))
@@ -253,7 +260,9 @@ impl SqlType {
             | DataType::LargeListView(f) => SqlType::Array(Box::new(SqlType::of_field(f))),
             DataType::Dictionary(_, v) => SqlType::from_arrow(v),
             DataType::RunEndEncoded(_, v) => SqlType::of_field(v),
-            DataType::Struct(fields) => SqlType::record(fields),
+            DataType::Struct(fields) => {
+                ExtensionType::from_arrow(t).map_or_else(|| SqlType::record(fields), ExtensionType::sql)
+            }
             DataType::Map(_, _) | DataType::Union(_, _) => SqlType::Text,
         }
     }
@@ -287,6 +296,7 @@ impl SqlType {
             SqlType::Void => 2278,
             SqlType::Uuid => 2950,
             SqlType::Jsonb => 3802,
+            SqlType::Extension(ty, _) => ty.oid(),
             SqlType::Array(item) => item.array_oid(),
             SqlType::Enum(e) => e.id.oid,
             SqlType::Domain(d) => d.id.oid,
@@ -321,6 +331,7 @@ impl SqlType {
             SqlType::Reg(kind) => kind.known().2,
             SqlType::Uuid => 2951,
             SqlType::Jsonb => 3807,
+            SqlType::Extension(ty, _) => ty.array_oid(),
             SqlType::Array(_) => self.oid(),
             SqlType::Enum(e) => e.id.array,
             SqlType::Domain(d) => d.id.array,
@@ -356,7 +367,8 @@ impl SqlType {
             SqlType::Unknown,
             SqlType::Void,
         ];
-        for s in scalars.into_iter().chain(RegKind::ALL.map(SqlType::Reg)) {
+        let extensions = ExtensionType::all().map(ExtensionType::sql);
+        for s in scalars.into_iter().chain(RegKind::ALL.map(SqlType::Reg)).chain(extensions) {
             if s.oid() == oid {
                 return Some(s);
             }
@@ -375,6 +387,7 @@ impl SqlType {
             SqlType::Array(item) => item.typmod(),
             SqlType::Domain(d) => d.base.typmod(),
             SqlType::Precise(p) => p.typmod(),
+            SqlType::Extension(_, Some(modifier)) => *modifier,
             _ => -1,
         }
     }
@@ -390,6 +403,8 @@ impl SqlType {
             SqlType::BigInt | SqlType::Double | SqlType::Time | SqlType::Timestamp | SqlType::TimestampTz => 8,
             SqlType::Interval | SqlType::Uuid => 16,
             SqlType::Precise(p) => p.plain().typlen(),
+            SqlType::Extension(ExtensionType::TimeTz, _) => 12,
+            SqlType::Extension(ExtensionType::H3Index, _) => 8,
             SqlType::Name => 64,
             SqlType::Unknown => -2,
             _ => -1,
@@ -403,6 +418,9 @@ impl SqlType {
         }
         if text.starts_with('{') {
             return SqlType::parse_user(text);
+        }
+        if let Some((ty, modifier)) = ExtensionType::parse_name(text) {
+            return Some(SqlType::Extension(ty, modifier));
         }
         if let Some(precise) = Precise::parse(text) {
             return Some(SqlType::Precise(precise));
@@ -488,6 +506,7 @@ impl std::fmt::Display for SqlType {
             SqlType::Uuid => f.write_str("uuid"),
             SqlType::Json => f.write_str("json"),
             SqlType::Jsonb => f.write_str("jsonb"),
+            SqlType::Extension(ty, modifier) => f.write_str(&ty.format_name(*modifier)),
             SqlType::Array(item) => write!(f, "{item}[]"),
             SqlType::Enum(e) => e.id.fmt(f),
             SqlType::Domain(d) => d.id.fmt(f),

@@ -4,6 +4,7 @@
 mod categories;
 mod domain;
 mod measures;
+mod raw;
 
 use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, XEnd, Y};
 
@@ -35,6 +36,8 @@ pub(crate) struct Data {
     pub grids: Vec<Option<[Bins; 2]>>,
     /// What the numbers of categories stand for in channels that have no domain.
     pub labels: Vec<String>,
+    /// The raw value of each category of a channel, by its place.
+    raw_categories: Vec<(Channel, Vec<Option<String>>)>,
     pub x: Domain,
     pub y: Domain,
     pub y2: Domain,
@@ -192,6 +195,7 @@ impl Data {
             rows,
             grids,
             labels,
+            raw_categories: Vec::new(),
             x,
             y,
             y2,

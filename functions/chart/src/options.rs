@@ -15,7 +15,7 @@ use crate::time::Step;
 use crate::{Result, invalid};
 
 /// No text of a chart has room for more characters than this.
-const TEXT_CHARS_MAX: usize = 500;
+pub(crate) const TEXT_CHARS_MAX: usize = 500;
 /// Layers, annotations, and the items of a list.
 pub(crate) const PARTS_MAX: usize = 64;
 

@@ -112,7 +112,7 @@ fn legend(scene: &mut Scene, data: &Data, room: &mut Rect) {
             }
             (x, y) = (room.left, room.take_top(1.55 * theme.em));
         }
-        let tag = Tag { series: Some(n), key: true, tip: String::new() };
+        let tag = Tag { series: Some(n), key: true, ..Tag::default() };
         *match series.mark {
             Mark::Line | Mark::Step | Mark::Smooth => {
                 scene.path(Path::line([(x, y), (x + 15.0, y)]), Paint::line(series.color, 2.0).dashed(series.dash))

@@ -396,7 +396,9 @@ impl<'a> Plot<'a> {
     fn panel(&self, facet: usize) -> serde_json::Value {
         let (data, Rect { left, top, right, bottom }) = (self.data, self.area);
         let mut spots = Vec::new();
-        for (layer, rows) in data.layers().filter(|(layer, _)| layer.mark.is_line() && !data.flipped) {
+        for (n, (layer, rows)) in
+            data.layers().enumerate().filter(|(_, (layer, _))| layer.mark.is_line() && !data.flipped)
+        {
             let own =
                 rows.iter().filter(|row| !row[Y].is_nan() && (row[Facet].is_nan() || row[Facet] as usize == facet));
             let mut own =
@@ -405,9 +407,11 @@ impl<'a> Plot<'a> {
             let shares = layer.position == crate::spec::Position::Fill;
             let value =
                 |y| if shares { data.spec.y.unit.exact(y, data.locale) } else { data.axis_of(layer.right).exact(y) };
-            spots.extend(
-                own.into_iter().map(|(x, series, row)| json!([x, series, data.x.exact(row[X]), value(row[Y])])),
-            );
+            spots.extend(own.into_iter().map(|(x, series, row)| {
+                let raw = std::collections::BTreeMap::from_iter(data.list_raw_values(n, row));
+                let y = self.top_of(row[Y], layer.right).round() as i32;
+                json!([x, series, data.x.exact(row[X]), value(row[Y]), y, raw])
+            }));
         }
         let zooms = !data.x.is_discrete() && !data.flipped;
         let stops = zooms.then(|| Vec::from_iter((0..=64).map(|n| self.across.value(f64::from(n) / 64.0))));

@@ -214,6 +214,8 @@ pub(crate) struct Tag {
     /// It stands for its series in the legend.
     pub key: bool,
     pub tip: String,
+    /// What a click supplies: raw values by channel, or a table's `row` as JSON.
+    pub values: Vec<(&'static str, String)>,
 }
 
 /// See the module.

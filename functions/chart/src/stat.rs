@@ -105,6 +105,7 @@ pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
     let mut maker = Maker {
         data,
         layer: 0,
+        last_row: Row::NULL,
         geoms: Vec::new(),
         stacks: bars::Stacks::default(),
         warnings: Vec::new(),
@@ -148,6 +149,8 @@ pub(crate) fn geoms(data: &mut Data) -> Result<Vec<Geom>> {
 struct Maker<'a> {
     data: &'a Data,
     layer: usize,
+    /// The row of the last shape.
+    last_row: Row,
     geoms: Vec<Geom>,
     stacks: bars::Stacks,
     warnings: Vec<String>,
@@ -181,6 +184,7 @@ impl<'a> Maker<'a> {
     fn add(&mut self, row: &Row, shape: Shape, paint: Paint) -> &mut Geom {
         let (facet, tag) =
             ((!row[Facet].is_nan()).then_some(row[Facet] as usize), Tag { series: self.series(row), ..Tag::default() });
+        self.last_row = *row;
         self.geoms.push(Geom { shape, paint, label: String::new(), facet, right: self.layer().right, tag });
         self.geoms.last_mut().expect("one was pushed")
     }
@@ -190,6 +194,7 @@ impl<'a> Maker<'a> {
         if let Some(Geom { tag, .. }) = self.geoms.last_mut().filter(|_| self.data.spec.format == Format::Html) {
             let ((heading, values), name) = (what(), tag.series.map_or("", |n| &self.data.series[n].name));
             tag.tip = format!("{heading}\n{name}{}{values}", if name.is_empty() { "" } else { ": " });
+            tag.values = self.data.list_raw_values(self.layer, &self.last_row);
         }
     }
 

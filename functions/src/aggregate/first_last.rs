@@ -1,12 +1,13 @@
 //! TimescaleDB's `first(value, time)` and `last(value, time)`: the value of the row with the least or greatest time.
 //!
-//! Rows with a NULL time are skipped, and a NULL value is returned like any other. Both arguments may have any type, so each
-//! group stores them in Arrow's row format.
+//! Rows with a NULL time are skipped, and a NULL value is returned like any other. DuckDB's `arg_min` and `arg_max` skip those too.
+//! Both arguments may have any type, so each group stores them in Arrow's row format.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, LargeBinaryArray, UInt64Array, new_null_array};
+use arrow::buffer::NullBuffer;
 use arrow::compute::take;
 use arrow::datatypes::{DataType, Field, FieldRef};
 use arrow::row::{RowConverter, SortField};
@@ -26,13 +27,32 @@ pub fn first_by_time() -> Arc<AggregateUDF> {
 }
 
 fn create(wins: Ordering) -> Arc<AggregateUDF> {
-    Arc::new(AggregateUDF::new_from_impl(FirstLast { wins, signature: Signature::any(2, Volatility::Immutable) }))
+    Arc::new(define(wins, false))
+}
+
+/// `arg_min(value, key)`.
+pub fn arg_min() -> AggregateUDF {
+    define(Ordering::Less, true)
+}
+
+/// `arg_max(value, key)`.
+pub fn arg_max() -> AggregateUDF {
+    define(Ordering::Greater, true)
+}
+
+fn define(wins: Ordering, skips_null_values: bool) -> AggregateUDF {
+    AggregateUDF::new_from_impl(FirstLast {
+        wins,
+        skips_null_values,
+        signature: Signature::any(2, Volatility::Immutable),
+    })
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
 struct FirstLast {
     /// How a new time must compare with the stored one to replace it.
     wins: Ordering,
+    skips_null_values: bool,
     signature: Signature,
 }
 
@@ -41,6 +61,7 @@ impl FirstLast {
         let value_type = args.return_field.data_type().clone();
         Ok(Groups {
             wins: self.wins,
+            skips_null_values: self.skips_null_values,
             time_field: args.expr_fields[1].clone(),
             converter: RowConverter::new(vec![SortField::new(value_type.clone())])?,
             value_type,
@@ -52,7 +73,12 @@ impl FirstLast {
 
 impl AggregateUDFImpl for FirstLast {
     fn name(&self) -> &str {
-        if self.wins == Ordering::Less { "first" } else { "last" }
+        match (self.wins, self.skips_null_values) {
+            (Ordering::Less, false) => "first",
+            (Ordering::Less, true) => "arg_min",
+            (_, false) => "last",
+            (_, true) => "arg_max",
+        }
     }
 
     fn signature(&self) -> &Signature {
@@ -112,6 +138,7 @@ impl Winner {
 #[derive(Debug)]
 struct Groups {
     wins: Ordering,
+    skips_null_values: bool,
     time_field: FieldRef,
     value_type: DataType,
     converter: RowConverter,
@@ -121,10 +148,12 @@ struct Groups {
 
 impl Groups {
     /// Encodes times as bytes that sort in the same order. Rows that do not count become NULL.
-    fn encode_times(&self, times: &ArrayRef, filter: Option<&BooleanArray>) -> Result<LargeBinaryArray> {
+    fn encode_times(&self, args: &[ArrayRef], filter: Option<&BooleanArray>) -> Result<LargeBinaryArray> {
+        let times = &args[1];
         let keys = comparable(times, &self.time_field)?;
         let rows = RowConverter::new(vec![SortField::new(keys.data_type().clone())])?.convert_columns(&[keys])?;
-        let nulls = times.logical_nulls();
+        let null_values = self.skips_null_values.then(|| args[0].logical_nulls()).flatten();
+        let nulls = NullBuffer::union(times.logical_nulls().as_ref(), null_values.as_ref());
         let counts = |row| {
             nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row))
                 && filter.is_none_or(|filter| filter.is_valid(row) && filter.value(row))
@@ -190,7 +219,7 @@ impl GroupsAccumulator for Groups {
         filter: Option<&BooleanArray>,
         total: usize,
     ) -> Result<()> {
-        let times = self.encode_times(&args[1], filter)?;
+        let times = self.encode_times(args, filter)?;
         self.offer(&args[0], &times, groups, total)
     }
 
@@ -209,7 +238,7 @@ impl GroupsAccumulator for Groups {
     }
 
     fn convert_to_state(&self, args: &[ArrayRef], filter: Option<&BooleanArray>) -> Result<Vec<ArrayRef>> {
-        Ok(vec![args[0].clone(), Arc::new(self.encode_times(&args[1], filter)?)])
+        Ok(vec![args[0].clone(), Arc::new(self.encode_times(args, filter)?)])
     }
 
     fn size(&self) -> usize {

@@ -22,8 +22,9 @@ use datafusion_expr::AggregateUDF;
 
 pub use self::array_agg::array_agg_of_arrays;
 pub use self::extreme::extreme_of_floats;
-pub use self::first_last::first_by_time;
+pub use self::first_last::{arg_max, arg_min, first_by_time};
 pub use self::interval::interval_aggregate;
+pub use self::ordered_set::median;
 pub use self::single_value::single_value;
 pub use self::sum_in_order::sum_in_order;
 pub use self::sum_real::sum_real;

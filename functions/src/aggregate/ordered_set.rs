@@ -1,4 +1,4 @@
-//! `mode`, `percentile_disc`, `percentile_cont`: aggregates of the sorted rows of a group
+//! `mode`, `percentile_disc`, `percentile_cont` and `median`: aggregates of the sorted rows of a group
 //! (<https://www.postgresql.org/docs/15/functions-aggregate.html#FUNCTIONS-ORDEREDSET-TABLE>).
 
 use std::sync::Arc;
@@ -7,6 +7,7 @@ use arrow::array::{Array, ArrayRef, AsArray, Float64Array, Int64Array, UInt32Arr
 use arrow::compute::{SortColumn, cast, lexsort_to_indices, partition, take};
 use arrow::datatypes::{
     DataType, Field, FieldRef, Float64Type, Int64Type, IntervalMonthDayNano, IntervalMonthDayNanoType, IntervalUnit,
+    TimeUnit,
 };
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
@@ -26,8 +27,17 @@ pub(super) fn all() -> impl Iterator<Item = Arc<AggregateUDF>> {
     })
 }
 
+/// DuckDB's `median(value)`.
+pub fn median() -> AggregateUDF {
+    AggregateUDF::new_from_impl(OrderedSet {
+        kind: Kind::Median,
+        signature: Signature::user_defined(Volatility::Immutable),
+    })
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum Kind {
+    Median,
     Mode,
     Discrete,
     Continuous,
@@ -44,13 +54,18 @@ const INTERVAL: DataType = DataType::Interval(IntervalUnit::MonthDayNano);
 impl OrderedSet {
     /// The spec, and the fraction of a percentile.
     fn direct(&self) -> usize {
-        if self.kind == Kind::Mode { 1 } else { 2 }
+        match self.kind {
+            Kind::Median => 0,
+            Kind::Mode => 1,
+            Kind::Discrete | Kind::Continuous => 2,
+        }
     }
 }
 
 impl AggregateUDFImpl for OrderedSet {
     fn name(&self) -> &str {
         match self.kind {
+            Kind::Median => "median",
             Kind::Mode => "ordered_mode",
             Kind::Discrete => "ordered_percentile_disc",
             Kind::Continuous => "ordered_percentile_cont",
@@ -63,7 +78,7 @@ impl AggregateUDFImpl for OrderedSet {
 
     fn return_type(&self, given: &[DataType]) -> Result<DataType> {
         Ok(match (self.kind, self.wanted(given)?.as_slice()) {
-            (Kind::Mode, [_, value]) => value.clone(),
+            (Kind::Mode, [_, value]) | (Kind::Median, [value]) => value.clone(),
             (_, [_, fraction, value]) => with_base(fraction, value),
             _ => DataType::Null,
         })
@@ -72,8 +87,8 @@ impl AggregateUDFImpl for OrderedSet {
     /// One of the values is of their type, also where Arrow does not tell that.
     fn return_field(&self, given: &[FieldRef]) -> Result<FieldRef> {
         let ty = self.return_type(&given.iter().map(|f| f.data_type().clone()).collect::<Vec<_>>())?;
-        let chosen =
-            given.last().filter(|of| self.kind != Kind::Continuous && of.data_type().is_string() && ty.is_string());
+        let is_text = |of: &FieldRef| self.kind != Kind::Continuous && of.data_type().is_string() && ty.is_string();
+        let chosen = given.last().filter(|of| is_text(of) || self.kind == Kind::Median && *of.data_type() == ty);
         let metadata = chosen.map(|of| of.metadata().clone()).unwrap_or_default();
         Ok(Arc::new(Field::new(self.name(), ty, true).with_metadata(metadata)))
     }
@@ -85,11 +100,18 @@ impl AggregateUDFImpl for OrderedSet {
     fn accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
         let mut rows = Collected::new(args.expr_fields, self.direct())?;
         let ty = args.expr_fields[self.direct()].data_type();
-        let selects = self.kind != Kind::Mode && has_integer_key(ty);
+        let is_distinct = args.is_distinct;
+        let selects = self.kind != Kind::Mode && !is_distinct && has_integer_key(ty);
         if selects {
             rows = rows.with_row_overhead((size_of::<i64>() - ty.primitive_width().unwrap_or(0)) / 2);
         }
-        Ok(Box::new(Rows { kind: self.kind, rows, selects, result: args.return_field.data_type().clone() }))
+        Ok(Box::new(Rows {
+            kind: self.kind,
+            rows,
+            selects,
+            is_distinct,
+            result: args.return_field.data_type().clone(),
+        }))
     }
 
     fn state_fields(&self, args: StateFieldsArgs) -> Result<Vec<FieldRef>> {
@@ -104,6 +126,13 @@ impl OrderedSet {
         let plain = |t: &DataType| if *t == DataType::Utf8 { DataType::Utf8View } else { t.clone() };
         let number = |t: &DataType| t.is_numeric() || *t == NUMERIC;
         match (self.kind, given) {
+            (Kind::Median, [value]) => Ok(vec![match value {
+                value if number(value) || value.is_null() => DataType::Float64,
+                DataType::Date32 => DataType::Timestamp(TimeUnit::Microsecond, None),
+                DataType::Interval(_) => INTERVAL,
+                other => plain(other),
+            }]),
+            (Kind::Median, _) => Err(no_such_function(shown, given)),
             (Kind::Mode, [spec, value]) => Ok(vec![spec.clone(), plain(value)]),
             (Kind::Discrete | Kind::Continuous, [spec, fraction, value]) => {
                 let (of, _) = base(fraction);
@@ -135,6 +164,7 @@ struct Rows {
     rows: Collected,
     /// Whether the percentiles are selected from integer keys, without a sort.
     selects: bool,
+    is_distinct: bool,
     result: DataType,
 }
 
@@ -155,13 +185,20 @@ impl Accumulator for Rows {
         } else {
             let mut columns = without_nulls(self.rows.columns()?, 0)?;
             let keys = self.rows.keys(&columns)?.remove(0);
-            let order = lexsort_to_indices(&[SortColumn { values: keys.clone(), options }], None)?;
+            let mut order = lexsort_to_indices(&[SortColumn { values: keys.clone(), options }], None)?;
+            if self.is_distinct {
+                let runs = partition(&[take(&keys, &order, None)?])?.ranges();
+                order = UInt32Array::from_iter_values(runs.iter().map(|run| order.value(run.start)));
+            }
             let values = columns.remove(0);
             if self.kind == Kind::Mode {
                 return mode(&values, &keys, &order);
             }
             Ranked::Sorted { values, order }
         };
+        if self.kind == Kind::Median {
+            return ScalarValue::try_from_array(&find_middle(&mut ranked, &self.result)?, 0);
+        }
         let fractions = self.rows.direct[1].to_array()?;
         ScalarValue::try_from_array(&self.percentiles(&fractions, &mut ranked)?, 0)
     }
@@ -294,6 +331,23 @@ impl Rows {
                 values.pick(fractions, |fraction| ((fraction * count).ceil() - 1.0).max(0.0))
             }
         }
+    }
+}
+
+/// The median. Values of a type without a mean give the lesser of the two in the middle.
+fn find_middle(values: &mut Ranked, ty: &DataType) -> Result<ArrayRef> {
+    let (half, last) = (Float64Array::from(vec![0.5]), values.count() as f64 - 1.0);
+    match ty {
+        DataType::Float64 | DataType::Interval(_) => continuous(&half, values),
+        DataType::Timestamp(..) | DataType::Time64(_) => {
+            let mut pick = |rank: f64| -> Result<i64> {
+                Ok(cast(&values.pick(&half, |_| rank)?, &DataType::Int64)?.as_primitive::<Int64Type>().value(0))
+            };
+            let (low, high) = (pick((last / 2.0).floor())?, pick((last / 2.0).ceil())?);
+            let infinite = [low, high].into_iter().find(|time| matches!(*time, i64::MIN | i64::MAX));
+            Ok(cast(&Int64Array::from(vec![infinite.unwrap_or(low.midpoint(high))]), ty)?)
+        }
+        _ => values.pick(&half, |_| (last / 2.0).floor()),
     }
 }
 

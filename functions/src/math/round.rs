@@ -19,13 +19,15 @@ const PLACES: &[Type] = &[Type::Numeric, Type::Int4];
 
 pub(super) const ROUND: Function = Function::new(
     "round",
-    "Rounds to the nearest whole number, or a numeric to a number of decimal places.",
+    "Rounds to the nearest whole number, or to a number of decimal places with ties away from zero.",
     &[
         Form::new(&[Type::Float8], Type::Float8, |call| float(call, f64::round_ties_even)),
         Form::new(ONE, Type::Numeric, |call| one(call, |x| x.round(0))),
         Form::new(PLACES, Type::Numeric, |call| places(call, Numeric::round)),
+        Form::new(&[Type::Float8, Type::Int4], Type::Float8, round_floats),
     ],
 )
+.with_fallback()
 .with_fast_path(|args, _| round_decimals(args, Rounding::Nearest));
 pub(super) const TRUNC: Function = Function::new(
     "trunc",
@@ -62,6 +64,22 @@ const fn up(name: &'static str) -> Function {
 fn float(call: &Call, f: impl Fn(f64) -> f64) -> Result<ArrayRef> {
     let floats = call.primitive::<Float64Type>(0);
     Ok(Arc::new(Float64Array::new(map_values(floats.values(), f).into(), floats.nulls().cloned())))
+}
+
+/// `round(double precision, integer)`, as DuckDB computes it.
+fn round_floats(call: &Call) -> Result<ArrayRef> {
+    let round = |value: f64, places: i32| {
+        let factor = 10_f64.powf(f64::from(places).abs());
+        match if places < 0 { (value / factor).round() * factor } else { (value * factor).round() / factor } {
+            rounded if rounded.is_finite() => rounded,
+            // The factor or the scaled value has overflowed.
+            rounded if places < 0 && rounded.is_nan() && value.is_finite() => 0.0,
+            _ => value,
+        }
+    };
+    let (values, places) = (call.primitive::<Float64Type>(0), call.primitive::<Int32Type>(1));
+    let rounded = values.iter().zip(places.iter()).map(|(value, places)| Some(round(value?, places?)));
+    Ok(Arc::new(rounded.collect::<Float64Array>()))
 }
 
 /// Decimals to a constant number of places, at most as many as they have.

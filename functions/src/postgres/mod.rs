@@ -1,5 +1,6 @@
 //! PostgreSQL's formatting functions: values to text and back by a template.
 
+pub mod partition_hash;
 mod pg_column_size;
 mod pg_size_bytes;
 mod pg_size_pretty;
@@ -11,6 +12,7 @@ mod to_timestamp;
 use crate::udf::Function;
 
 pub(crate) const FUNCTIONS: &[Function] = &[
+    partition_hash::FUNCTION,
     pg_column_size::FUNCTION,
     pg_size_bytes::FUNCTION,
     pg_size_pretty::FUNCTION,

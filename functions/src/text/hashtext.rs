@@ -31,7 +31,7 @@ pub(super) const HASHTEXTEXTENDED: Function = Function::new(
 const START: u32 = 0x9e37_79b9_u32.wrapping_add(3_923_095);
 
 /// 64 bits, of which the lower 32 are the plain hash.
-fn hashed(bytes: &[u8], seed: u64) -> u64 {
+pub(crate) fn hashed(bytes: &[u8], seed: u64) -> u64 {
     let start = START.wrapping_add(bytes.len() as u32);
     let mut state = [start; 3];
     if seed != 0 {

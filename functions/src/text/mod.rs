@@ -11,7 +11,7 @@ mod encode;
 mod escape;
 mod format;
 mod hash;
-mod hashtext;
+pub(crate) mod hashtext;
 mod length;
 mod like_bytes;
 mod normalize;

@@ -44,7 +44,7 @@ pub(super) fn style(letter: u8) -> &'static Style {
         .map(|settings| {
             let [time_zone, date_style, interval_style, bytea_output, client_encoding] = settings.map(String::from);
             let format =
-                Format { time_zone, date_style, interval_style, bytea_output, client_encoding, extra_float_digits: 1 };
+                Format { time_zone, date_style, interval_style, bytea_output, client_encoding, ..Format::default() };
             Style { now_us: Some(1_700_000_000_000_000), ..Style::new(&format) }
         })
     });

@@ -2,15 +2,18 @@
 
 use std::collections::HashMap;
 
+use arrow::array::RecordBatch;
 use axum::body::Body;
 use axum::http::{Method, StatusCode, header};
 use axum::response::Response;
 use serde_json::json;
+use sightline_sql::answer::Column;
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, SqlState};
 
 use super::body::BodyReader;
 use super::call::Call;
+use super::encode::{JsonOptions, RowWriter, describe_columns};
 use super::envelope::{self, Failure, JSON, build_response};
 use super::json::Json;
 use super::list::Listing;
@@ -52,7 +55,10 @@ pub(super) fn routes() -> Vec<Route> {
         writes(insert, 201),
         changes(Route::api(Method::PATCH, ROWS, "updateRows", "Update rows", update_rows).json_body(row)),
         changes(Route::api(Method::DELETE, ROWS, "deleteRows", "Delete rows", delete_rows)),
-        upload::describe(load).any_query().response(200, "The rows are stored.", Some((JSON, reference("Result")))),
+        upload::describe(load)
+            .query("preview", boolean(), "Returns the detected columns and the first rows, and stores nothing.")
+            .any_query()
+            .response(200, "The rows are stored.", Some((JSON, reference("Result")))),
     ];
     routes.into_iter().map(|route| route.tag("Tables")).collect()
 }
@@ -237,7 +243,13 @@ async fn load_file(mut call: Call) -> Result<Response, Failure> {
     let uploads = &call.caller()?.open.uploads;
     let table = parse_table(&call)?.into_iter().map(String::from).collect();
     let content_type = call.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let upload = Upload::new(uploads, table, call.arguments.iter().cloned().collect(), content_type)?;
+    let mut options = call.arguments.iter().cloned().collect::<HashMap<_, _>>();
+    let is_preview = match options.remove("preview").as_deref() {
+        None | Some("false") => false,
+        Some("true") => true,
+        Some(_) => return Err(Failure::invalid("preview", "must be true or false")),
+    };
+    let upload = Upload::new(uploads, table, options, content_type)?;
     let reader = BodyReader::new(&call.headers, body, uploads.bytes_max())?;
     let (failed, mut failure) = tokio::sync::oneshot::channel();
     let chunks = futures::stream::try_unfold((reader, failed), |(mut reader, failed)| async move {
@@ -249,13 +261,36 @@ async fn load_file(mut call: Call) -> Result<Response, Failure> {
             }
         }
     });
-    let mut notices = Vec::new();
-    let loaded = Box::pin(upload.load(&mut session, Body::from_stream(chunks), &mut notices)).await;
-    let rows = loaded.map_err(|refusal| failure.try_recv().unwrap_or_else(|_| refusal.into()))?;
-    let notices =
-        if notices.is_empty() { String::new() } else { format!("\"notices\":{},", describe_notices(&notices)) };
-    let mut body =
-        format!("{{\"columns\":[],\"data\":[],\"command\":\"COPY\",\"row_count\":{rows},{notices}").into_bytes();
+    let (file, mut notices) = (Body::from_stream(chunks), Vec::new());
+    let mut explain = |refusal: upload::Refusal| failure.try_recv().unwrap_or_else(|_| refusal.into());
+    let mut body = if is_preview {
+        let (columns, batch) =
+            Box::pin(upload.preview(&mut session, file, &mut notices)).await.map_err(&mut explain)?;
+        write_preview(&session, &columns, batch.as_ref())?
+    } else {
+        let rows = Box::pin(upload.load(&mut session, file, &mut notices)).await.map_err(&mut explain)?;
+        format!("{{\"columns\":[],\"data\":[],\"command\":\"COPY\",\"row_count\":{rows},").into_bytes()
+    };
+    if !notices.is_empty() {
+        body.extend_from_slice(format!("\"notices\":{},", describe_notices(&notices)).as_bytes());
+    }
     envelope::close(&mut body, None);
     Ok(build_response(StatusCode::OK, JSON, body))
+}
+
+/// The beginning of an envelope. Numbers are strings, so that a browser shows all their digits.
+fn write_preview(session: &Session, columns: &[Column], batch: Option<&RecordBatch>) -> Result<Vec<u8>, Error> {
+    let options = JsonOptions { numbers_as_strings: true, ..JsonOptions::default() };
+    let writer = RowWriter::new(columns, options, session.settings().style());
+    let mut out = format!("{{\"columns\":{},\"data\":[", describe_columns(columns)).into_bytes();
+    let count = batch.map_or(0, RecordBatch::num_rows);
+    let cells = batch.map(|batch| writer.cells(batch)).transpose()?.unwrap_or_default();
+    for row in 0..count {
+        if row > 0 {
+            out.push(b',');
+        }
+        writer.write_row(&cells, row, &mut out);
+    }
+    out.extend_from_slice(format!("],\"command\":\"SELECT\",\"row_count\":{count},").as_bytes());
+    Ok(out)
 }

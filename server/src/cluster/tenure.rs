@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
+use futures::future::BoxFuture;
 use sightline_replication::TenureHooks;
 use sightline_sql::database::Database;
 use sightline_storage::cluster::Tenure;
@@ -20,18 +20,38 @@ impl Hooks {
     }
 }
 
-#[async_trait]
+// Not `#[async_trait]`: under its lifetime bounds rustc is very slow to prove that these futures are `Send`.
 impl TenureHooks for Hooks {
-    async fn open(&self, tenure: &Tenure) -> Result<()> {
-        self.database.open_tenure(tenure).await
+    fn open<'hooks, 'tenure, 'future>(&'hooks self, tenure: &'tenure Tenure) -> BoxFuture<'future, Result<()>>
+    where
+        'hooks: 'future,
+        'tenure: 'future,
+        Self: 'future,
+    {
+        open_tenure(self, tenure)
     }
 
-    async fn drain(&self, tenure: &Tenure) {
-        self.database.drain_group(tenure).await;
-        sightline_quotas::save_group(&self.database, tenure.group).await;
+    fn drain<'hooks, 'tenure, 'future>(&'hooks self, tenure: &'tenure Tenure) -> BoxFuture<'future, ()>
+    where
+        'hooks: 'future,
+        'tenure: 'future,
+        Self: 'future,
+    {
+        drain_tenure(self, tenure)
     }
 
     fn is_idle(&self, group: GroupId) -> bool {
         self.database.is_group_idle(group)
     }
+}
+
+fn open_tenure<'a>(hooks: &'a Hooks, tenure: &'a Tenure) -> BoxFuture<'a, Result<()>> {
+    Box::pin(hooks.database.open_tenure(tenure))
+}
+
+fn drain_tenure<'a>(hooks: &'a Hooks, tenure: &'a Tenure) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        hooks.database.drain_group(tenure).await;
+        sightline_quotas::save_group(&hooks.database, tenure.group).await;
+    })
 }

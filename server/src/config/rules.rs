@@ -92,6 +92,7 @@ static RULES: &[Rule] = &[
         .live()
         .bound(|c| (4..=262_143).contains(&c.max_connections), "It takes a number from 4 to 262143."),
     key!(metrics_interval).stored().live().bound(|c| is_interval(c.metrics_interval), INTERVAL_HINT),
+    key!(public_url).stored().live(),
     key!(queue_timeout).stored().live(),
     key!(session_lifetime).stored().live().bound(|c| LIFETIMES.contains(&c.session_lifetime), LIFETIME_HINT),
     key!(statement_timeout).stored().live(),

@@ -163,3 +163,13 @@ pub(super) fn memory_total(meminfo: &str) -> Option<u64> {
     let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
     kib.checked_mul(1024)
 }
+
+/// A URL that paths can be appended to, or none for an empty text.
+pub(super) fn parse_public_url(s: &str) -> Option<Option<url::Url>> {
+    if s.is_empty() {
+        return Some(None);
+    }
+    let url = url::Url::parse(s).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
+    let has_login = !url.username().is_empty() || url.password().is_some();
+    (!has_login && url.query().is_none() && url.fragment().is_none()).then_some(Some(url))
+}

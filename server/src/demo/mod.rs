@@ -69,6 +69,11 @@ impl Demo {
         self.folder.path()
     }
 
+    /// The address of the dashboard that the tour installs last.
+    pub fn shop_url(&self) -> String {
+        format!("http://{}/dashboards/{TENANT}/shop.live", self.node.http_address)
+    }
+
     /// Runs the tour in a new tenant, and writes each statement followed by its indented result.
     ///
     /// # Errors
@@ -104,13 +109,15 @@ impl Demo {
     async fn show(&self) -> Result<()> {
         let mut out = std::io::stdout();
         self.run_tour(&mut out).await?;
-        if !out.is_terminal() {
-            return Ok(());
-        }
         let Node { pg_address, http_address, .. } = &self.node;
+        if !out.is_terminal() {
+            writeln!(out, "The output is not a terminal, so the server stops now.")?;
+            return Ok(writeln!(out, "On a terminal it stays up, with the live shop at {}", self.shop_url())?);
+        }
         writeln!(out, "The server stays up until Ctrl-C, which also deletes its data.")?;
         writeln!(out, "  Connect any PostgreSQL client to postgres://{SUPERUSER}@{pg_address}/{TENANT}")?;
         writeln!(out, "  The chart is at http://{http_address}/charts/{TENANT}/by_page.png")?;
+        writeln!(out, "  The live shop is at {}", self.shop_url())?;
         std::future::pending().await
     }
 

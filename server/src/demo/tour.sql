@@ -43,3 +43,25 @@ VISUALISE page AS x, requests AS y DRAW bar LABEL title => 'Requests by page';
 
 SELECT page, count(*) AS requests FROM requests GROUP BY page
 VISUALISE page AS x, requests AS y DRAW bar LABEL title => 'Requests by page';
+
+-- Analysis: a funnel, cohorts and a forecast over twelve weeks of a shop, each from one statement
+CREATE TABLE visits AS
+SELECT id AS customer_id, DATE '2026-01-05' + day + step * interval '10 minutes' AS at, (ARRAY['view', 'cart', 'buy'])[step] AS kind
+FROM generate_series(1, 600) id, generate_series(0, 83) day, generate_series(1, 3) step
+WHERE day >= id % 70 AND step <= 1 + id % 7 / 3
+  AND (hashtext(id || ' ' || day) & 255) * (9 + day - id % 70) < (60 + day % 7 * 20) * 9;
+
+SELECT * FROM funnel((TABLE visits), entity => customer_id, time => at, event => kind,
+                     steps => ARRAY['view', 'cart', 'buy'], within => '1 hour')
+VISUALISE step AS x, entities AS y DRAW funnel LABEL title => 'From view to purchase';
+
+SELECT * FROM cohorts((TABLE visits), entity => customer_id, time => at, period => 'week')
+VISUALISE cohort AS y, period AS x, entities AS color DRAW cohort LABEL title => 'Customers who come back';
+
+SELECT * FROM forecast((SELECT at::date AS day, count(*) AS events FROM visits GROUP BY 1), time => day, value => events, horizon => 14)
+VISUALISE ts AS x, forecast AS y, lower_bound AS ymin, upper_bound AS ymax DRAW line LABEL title => 'Events in the next two weeks';
+
+-- Pack: a sample shop with a generator, dashboards, alerts, a recommender and HTTP endpoints, from one statement
+CALL sys.install_pack('ecommerce', schema => 'shop', history => '3 days', rate => 20);
+
+SELECT * FROM endpoint('shop.summary');

@@ -13,9 +13,9 @@ use arrow_flight::{
     Action, ActionType, Criteria, Empty, FlightData, FlightDescriptor, FlightEndpoint, FlightInfo, HandshakeRequest,
     HandshakeResponse, IpcMessage, PollInfo, PutResult, SchemaAsIpc, SchemaResult, Ticket,
 };
-use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use parking_lot::Mutex;
 use prost::Message;
@@ -185,7 +185,23 @@ fn refuse_method<T>() -> Reply<T> {
     Err(Failure::from(Error::unsupported("this method of Flight is not supported")).into())
 }
 
-#[async_trait]
+/// Expands to the signatures that `#[async_trait]` declares, with each body in an inner function. Under the lifetime bounds of
+/// those signatures rustc does not cache its proof that a session is `Send`, and repeating it takes minutes.
+macro_rules! methods {
+    ($(async fn $name:ident($call:ident, $request:ident: $input:ty) -> $output:ty $body:block)*) => {$(
+        fn $name<'call, 'future>(&'call self, request: Request<$input>) -> BoxFuture<'future, Reply<$output>>
+        where
+            'call: 'future,
+            Self: 'future,
+        {
+            fn start($call: &Call, $request: $input) -> BoxFuture<'_, Reply<$output>> {
+                Box::pin(async move { $body })
+            }
+            start(self, request.into_inner())
+        }
+    )*};
+}
+
 impl FlightService for Call {
     type HandshakeStream = Items<HandshakeResponse>;
     type ListFlightsStream = Items<FlightInfo>;
@@ -195,50 +211,52 @@ impl FlightService for Call {
     type DoActionStream = Items<arrow_flight::Result>;
     type ListActionsStream = Items<ActionType>;
 
-    async fn handshake(&self, _request: Request<Streaming<HandshakeRequest>>) -> Reply<Self::HandshakeStream> {
-        let mut response = list_items([HandshakeResponse::default()]);
-        if let Some(token) = self.token.as_ref().and_then(|token| token.parse().ok()) {
-            response.metadata_mut().insert("authorization", token);
+    methods! {
+        async fn handshake(call, _messages: Streaming<HandshakeRequest>) -> Items<HandshakeResponse> {
+            let mut response = list_items([HandshakeResponse::default()]);
+            if let Some(token) = call.token.as_ref().and_then(|token| token.parse().ok()) {
+                response.metadata_mut().insert("authorization", token);
+            }
+            Ok(response)
         }
-        Ok(response)
-    }
 
-    async fn get_flight_info(&self, request: Request<FlightDescriptor>) -> Reply<FlightInfo> {
-        Ok(Response::new(Box::pin(self.plan_flight(request.into_inner())).await?))
-    }
+        async fn get_flight_info(call, descriptor: FlightDescriptor) -> FlightInfo {
+            Ok(Response::new(Box::pin(call.plan_flight(descriptor)).await?))
+        }
 
-    async fn get_schema(&self, request: Request<FlightDescriptor>) -> Reply<SchemaResult> {
-        Ok(Response::new(Box::pin(self.describe_flight(request.into_inner())).await?))
-    }
+        async fn get_schema(call, descriptor: FlightDescriptor) -> SchemaResult {
+            Ok(Response::new(Box::pin(call.describe_flight(descriptor)).await?))
+        }
 
-    async fn do_get(&self, request: Request<Ticket>) -> Reply<DataStream> {
-        Ok(Response::new(Box::pin(self.read_flight(request.into_inner())).await?))
-    }
+        async fn do_get(call, ticket: Ticket) -> DataStream {
+            Ok(Response::new(Box::pin(call.read_flight(ticket)).await?))
+        }
 
-    async fn do_put(&self, request: Request<Streaming<FlightData>>) -> Reply<Self::DoPutStream> {
-        let app_metadata = Box::pin(self.write_flight(request.into_inner())).await?.into();
-        Ok(list_items([PutResult { app_metadata }]))
-    }
+        async fn do_put(call, messages: Streaming<FlightData>) -> Items<PutResult> {
+            let app_metadata = Box::pin(call.write_flight(messages)).await?.into();
+            Ok(list_items([PutResult { app_metadata }]))
+        }
 
-    async fn do_action(&self, request: Request<Action>) -> Reply<Self::DoActionStream> {
-        Ok(list_items(Box::pin(self.run_action(request.into_inner())).await?.map(arrow_flight::Result::new)))
-    }
+        async fn do_action(call, action: Action) -> Items<arrow_flight::Result> {
+            Ok(list_items(Box::pin(call.run_action(action)).await?.map(arrow_flight::Result::new)))
+        }
 
-    async fn list_actions(&self, _request: Request<Empty>) -> Reply<Self::ListActionsStream> {
-        let actions =
-            [(CREATE_PREPARED, "Prepares a statement."), (CLOSE_PREPARED, "Does nothing: no handle is stored.")];
-        Ok(list_items(actions.map(|(name, text)| ActionType { r#type: name.into(), description: text.into() })))
-    }
+        async fn list_actions(_call, _empty: Empty) -> Items<ActionType> {
+            let actions =
+                [(CREATE_PREPARED, "Prepares a statement."), (CLOSE_PREPARED, "Does nothing: no handle is stored.")];
+            Ok(list_items(actions.map(|(name, text)| ActionType { r#type: name.into(), description: text.into() })))
+        }
 
-    async fn list_flights(&self, _request: Request<Criteria>) -> Reply<Self::ListFlightsStream> {
-        refuse_method()
-    }
+        async fn list_flights(_call, _criteria: Criteria) -> Items<FlightInfo> {
+            refuse_method()
+        }
 
-    async fn poll_flight_info(&self, _request: Request<FlightDescriptor>) -> Reply<PollInfo> {
-        refuse_method()
-    }
+        async fn poll_flight_info(_call, _descriptor: FlightDescriptor) -> PollInfo {
+            refuse_method()
+        }
 
-    async fn do_exchange(&self, _request: Request<Streaming<FlightData>>) -> Reply<DataStream> {
-        refuse_method()
+        async fn do_exchange(_call, _messages: Streaming<FlightData>) -> DataStream {
+            refuse_method()
+        }
     }
 }

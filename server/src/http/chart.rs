@@ -11,6 +11,7 @@ use sightline_sql::chart::{Format, Picture, Request, policy};
 use sightline_storage::catalog::ObjectKind;
 
 use super::caller::Caller;
+use super::dashboard::load_assets;
 use super::error::refused;
 use super::router::Shared;
 
@@ -32,16 +33,20 @@ pub(super) async fn get(
     let drawn = async {
         let caller = Caller::new(&shared, peer, &tenant, &headers)?;
         let user = caller.authenticate_viewer(signature.as_ref().map(|(_, value)| value.as_str()), &request).await?;
-        caller.session(user).await?.draw(&request, caller.header(header::IF_NONE_MATCH).unwrap_or_default()).await
+        let known = caller.header(header::IF_NONE_MATCH).unwrap_or_default();
+        caller.session(user).await?.draw_with_assets(&request, known, load_assets()).await
     };
-    Box::pin(drawn).await.map_or_else(|e| refused(&e), |picture| answer(request.format, picture))
+    Box::pin(drawn).await.map_or_else(|e| refused(&e), |picture| answer(&request, picture))
 }
 
-fn answer(format: Format, Picture { bytes, etag, alt_text: _ }: Picture) -> Response {
+fn answer(request: &Request, Picture { bytes, etag, alt_text: _ }: Picture) -> Response {
+    let format = request.format;
+    let is_board = request.kind == ObjectKind::Dashboard && request.arguments.iter().all(|(name, _)| name != "panel");
+    let page_policy = if is_board { load_assets().policy() } else { policy() };
     let charset = if format.mime().starts_with("text/") { "; charset=utf-8" } else { "" };
     let own = [(header::CONTENT_TYPE, format!("{}{charset}", format.mime())), (header::ETAG, format!("\"{etag}\""))];
     let always = [
-        (header::CONTENT_SECURITY_POLICY, if format == Format::Html { policy() } else { PICTURE_POLICY }),
+        (header::CONTENT_SECURITY_POLICY, if format == Format::Html { page_policy } else { PICTURE_POLICY }),
         // Each look is asked for, since rights may have changed; and no proxy keeps one role's picture for another.
         (header::CACHE_CONTROL, "private, no-cache"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),

@@ -20,6 +20,7 @@ use crate::config::Config;
 
 const FORWARDED_FOR: &str = "x-forwarded-for";
 const FORWARDED_PROTO: &str = "x-forwarded-proto";
+const REQUESTED_WITH: &str = "x-requested-with";
 /// Any of these shows that a proxy has passed the request on.
 const PROXY_HEADERS: [&str; 6] = [FORWARDED_FOR, FORWARDED_PROTO, "x-forwarded-host", "x-real-ip", "forwarded", "via"];
 /// The scheme that the client used. It is a header so that it reaches the tenant's home; a client's own is overwritten.
@@ -45,10 +46,15 @@ pub(crate) async fn guard(
     next: Next,
 ) -> Response {
     let secure = edge.is_secure(remote, request.headers());
+    let is_from_script = request.headers().contains_key(REQUESTED_WITH);
     let mut response = match edge.admit(remote, secure, &mut request) {
         Ok(()) => next.run(request).await,
         Err(e) => api::refuse(request.uri().path(), e),
     };
+    // The challenge of basic authentication would make the browser open its own dialog over the page's login.
+    if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| is_from_script) {
+        *challenge = HeaderValue::from_static("Bearer realm=\"sightline\"");
+    }
     let mut add = |name: HeaderName, value: HeaderValue| {
         response.headers_mut().entry(name).or_insert(value);
     };
@@ -93,7 +99,7 @@ impl Edge {
         }
         request.headers_mut().insert(CLIENT_SCHEME, HeaderValue::from_static(if secure { "https" } else { "http" }));
         // The signature is the only credential of such a request, and it is meant for other sites.
-        if is_signed_address(request) {
+        if is_signed_address(request) || request.uri().path().starts_with("/unsubscribe/") {
             return Ok(());
         }
         self.check_origin(request.headers(), secure)?;
@@ -150,7 +156,8 @@ fn is_signed_address(request: &Request) -> bool {
         below_tenant.is_some_and(|(_, rest)| rest.starts_with("endpoints/"))
     };
     matches!(*request.method(), Method::GET | Method::HEAD)
-        && (["/charts/", "/dashboards/"].iter().any(|prefix| uri.path().starts_with(prefix)) || is_endpoint())
+        && (["/charts/", "/dashboards/", "/reports/"].iter().any(|prefix| uri.path().starts_with(prefix))
+            || is_endpoint())
         && url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes()).any(|(name, _)| name == SIGNATURE)
 }
 

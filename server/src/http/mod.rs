@@ -4,14 +4,17 @@ pub(crate) mod auth;
 pub mod caller;
 pub(crate) mod chart;
 mod cookie;
+mod dashboard;
 pub(crate) mod edge;
 pub(crate) mod error;
 pub mod health;
 pub(crate) mod listener;
 mod oidc;
 pub(crate) mod relay;
+mod report;
 pub mod router;
 pub(crate) mod routes;
+mod unsubscribe;
 pub mod upload;
 
 #[cfg(test)]

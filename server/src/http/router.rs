@@ -1,6 +1,7 @@
 //! The router, which is made from the list of routes, and the state that they share.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -38,6 +39,8 @@ pub struct Shared {
     pub relay: OnceLock<Arc<Relay>>,
     /// The setting `metrics_public_tenants`.
     pub public_tenant_metrics: bool,
+    /// Serves the console from here instead of the embedded files.
+    pub console_dir: Option<PathBuf>,
     pub live: Live,
 }
 
@@ -59,7 +62,7 @@ pub fn router(shared: Arc<Shared>) -> Router {
     let add = |router: Router<Arc<Shared>>, route: Route| router.route(route.path, route.into_service(&shared));
     api::list_routes()
         .into_iter()
-        .fold(Router::new(), add)
+        .fold(crate::console::routes(), add)
         .fallback(async |uri: Uri| not_found(&uri))
         .method_not_allowed_fallback(async |uri: Uri| {
             error(&uri, StatusCode::METHOD_NOT_ALLOWED, "the endpoint does not take this method")
@@ -103,7 +106,7 @@ fn not_found(uri: &Uri) -> Response {
     let message = match api::has_envelope(uri.path()) {
         true => "no such route; /api/v1/docs lists them",
         false => {
-            "no such endpoint; there are /health, /ready, /metrics, /charts/{tenant}/{name}.png, /dashboards/{tenant}/{name} and /api/v1/tables/{tenant}/{table}"
+            "no such endpoint; there are /console/, /health, /ready, /metrics, /charts/{tenant}/{name}.png, /dashboards/{tenant}/{name} and /api/v1/tables/{tenant}/{table}"
         }
     };
     error(uri, StatusCode::NOT_FOUND, message)

@@ -7,7 +7,7 @@ use axum::http::Method;
 use serde_json::json;
 
 use super::router::{Shared, serve_metrics};
-use super::{auth, chart, cookie, health, oidc, upload};
+use super::{auth, chart, cookie, health, oidc, report, unsubscribe, upload};
 use crate::api::envelope::JSON;
 use crate::api::route::Route;
 use crate::api::schema::{array, integer, open_object, string};
@@ -39,8 +39,10 @@ pub(crate) fn routes() -> Vec<Route> {
             "Draw a dashboard",
             chart::get,
         )),
+        report::route(),
     ];
     routes.extend(auth::routes().into_iter().chain(list_browser_routes()).map(|route| route.tag("Authentication")));
+    routes.extend(unsubscribe::list_routes());
     routes.extend(list_operation_routes().map(|route| route.tag("Operations").public()));
     routes
 }

@@ -8,13 +8,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use arrow::array::RecordBatch;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Path as Segments, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use serde_json::{Value as Json, json};
-use sightline_sql::answer::Notice;
+use sightline_sql::answer::{Column, Notice};
 use sightline_sql::meter::{Meter, Size};
 use sightline_sql::session::Session;
 use sightline_sql::statement::load::Load;
@@ -136,6 +137,7 @@ pub(crate) fn describe(route: Route) -> Route {
         .describe("All rows are stored, or none. Other query parameters are options of the format's read function.")
         .query("format", choice(&["csv", "ndjson", "json", "parquet", "xlsx"]), "Overrides the content type.")
         .query("create", boolean(), "Creates the table if it does not exist.")
+        .query("on_error", choice(&["stop", "ignore"]), "With ignore, rows with invalid values are skipped.")
         .query("ignore_unknown_columns", boolean(), "Skips the columns that the table lacks.");
     let types = ["text/csv", "application/x-ndjson", "application/json", "application/vnd.apache.parquet", XLSX];
     types
@@ -181,13 +183,7 @@ impl<'a> Upload<'a> {
         body: Body,
         notices: &mut Vec<Notice>,
     ) -> Result<u64, Refusal> {
-        let (ended, meter) = (session.end_token().clone(), session.meter().clone());
-        let spooled =
-            ended.run_until_cancelled(self.spool(body, &meter)).await.ok_or_else(|| session.end_error())??;
-        let Upload { table, format, options, .. } = self;
-        let load = Load { table, folder: spooled.0.clone(), file: BODY.to_string(), format, options };
-        // Notices of the login are not about the file.
-        session.take_notices();
+        let (load, spooled) = self.receive(session, body).await?;
         let rows = session.load(load).await;
         match &rows {
             Ok(rows) => session.count_statement(&format!("COPY {rows}")),
@@ -196,6 +192,29 @@ impl<'a> Upload<'a> {
         *notices = session.take_notices();
         drop(spooled);
         Ok(rows.map_err(|e| if notices.is_empty() { e } else { add_warnings(e, notices) })?)
+    }
+
+    /// Receives the file, and returns its detected columns and its first rows.
+    pub(crate) async fn preview(
+        self,
+        session: &mut Session,
+        body: Body,
+        notices: &mut Vec<Notice>,
+    ) -> Result<(Arc<[Column]>, Option<RecordBatch>), Refusal> {
+        let (load, _spooled) = self.receive(session, body).await?;
+        let preview = session.preview_load(load).await;
+        *notices = session.take_notices();
+        Ok(preview.map_err(|e| if notices.is_empty() { e } else { add_warnings(e, notices) })?)
+    }
+
+    async fn receive(self, session: &mut Session, body: Body) -> Result<(Load, Spooled), Refusal> {
+        let (ended, meter) = (session.end_token().clone(), session.meter().clone());
+        let spooled =
+            ended.run_until_cancelled(self.spool(body, &meter)).await.ok_or_else(|| session.end_error())??;
+        let Upload { table, format, options, .. } = self;
+        // Notices of the login are not about the file.
+        session.take_notices();
+        Ok((Load { table, folder: spooled.0.clone(), file: BODY.to_string(), format, options }, spooled))
     }
 
     /// The format of the body, and the encoding that it is said to have.

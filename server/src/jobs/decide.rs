@@ -59,7 +59,7 @@ pub(super) fn decide(seen: &Seen) -> Decided {
     let mut draft = Draft { job: seen.job.clone(), changed: BTreeMap::new() };
     take_up(seen, &mut draft);
     match &seen.def.trigger {
-        Trigger::After { parents, on } if !seen.def.kind.is_relation() => follow(seen, &mut draft, parents, *on),
+        Trigger::After { parents, on } if !seen.def.kind.is_refreshed() => follow(seen, &mut draft, parents, *on),
         _ => come_due(seen, &mut draft),
     }
     if change_due(seen, &draft.job).is_some_and(|at| at <= seen.now_us) {

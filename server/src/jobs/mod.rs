@@ -13,7 +13,9 @@
 //! [`Clock`]: sightline_storage::clock::Clock
 
 mod agenda;
+mod campaigns;
 mod decide;
+mod followers;
 pub mod outbox;
 mod rate_limit;
 mod reboot;
@@ -35,7 +37,7 @@ use sightline_storage::error::Result;
 use sightline_storage::failpoint;
 use sightline_storage::ids::{ObjectId, TenantId};
 use sightline_storage::jobs::{Cause, Decision, Run, RunStatus};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
@@ -60,6 +62,8 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
         sightline_sql::trigger::set_start_time(database.engine.clock().now_us());
     }
     let mut homes = database.engine.homes().subscribe();
+    let mut followers = JoinSet::new();
+    followers.spawn(followers::serve(Arc::clone(&database), stop.clone()));
     let mut scheduler = Scheduler::new(Arc::clone(&database), outbound);
     loop {
         let next = scheduler.tick().await;
@@ -78,6 +82,7 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
         }
     }
     scheduler.stop().await;
+    followers.join_next().await;
     Ok(())
 }
 

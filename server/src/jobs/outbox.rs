@@ -7,6 +7,7 @@ use std::time::Duration;
 use sightline_sql::database::Database;
 use sightline_sql::watch::outbox::{Delivery, Failure, Next, load_recent_sends};
 use sightline_sql::work::tenant_name;
+use sightline_storage::catalog::ObjectKind;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::error::{Result, SqlState};
 use sightline_storage::failpoint;
@@ -19,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::rate_limit::RateLimiter;
-use super::{LOOKS_EVERY, list_tenants_at_home, microseconds, run_within};
+use super::{LOOKS_EVERY, campaigns, list_tenants_at_home, microseconds, run_within};
 use crate::outbound::{Outbound, digest_address};
 
 /// After a failure that may pass, a channel rests so long at least before it tries anything, and at most whatever it is told.
@@ -33,6 +34,8 @@ const REST_MAX: Duration = Duration::from_secs(300);
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut channels) = (JoinSet::new(), HashMap::<_, (AbortHandle, Arc<Notify>)>::new());
     let limiter = Arc::new(RateLimiter::default());
+    let mut campaigns = JoinSet::new();
+    campaigns.spawn(campaigns::serve(database.clone(), outbound.clone(), limiter.clone(), stop.clone()));
     let mut homes = database.engine.homes().subscribe();
     // The term in which each tenant's stored rate limits were loaded.
     let mut loaded = HashMap::new();
@@ -44,7 +47,11 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
                 limiter.restore(load_recent_sends(&snapshot), database.engine.clock().now_us());
             }
             loaded.insert(snapshot.tenant, tenure.term);
-            for channel in snapshot.records.objects(RecordKind::Notification).map(|id| (snapshot.tenant, id)) {
+            // A campaign has a sender of its own.
+            let is_channel = |id: &_| snapshot.catalog.object(*id).is_none_or(|def| def.kind == ObjectKind::Channel);
+            for channel in
+                snapshot.records.objects(RecordKind::Notification).filter(is_channel).map(|id| (snapshot.tenant, id))
+            {
                 let (_, more) = channels.entry(channel).or_insert_with(|| {
                     let (more, tenure) = (Arc::new(Notify::new()), tenure.clone());
                     let task = drain(
@@ -55,7 +62,7 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
                         channel,
                         more.clone(),
                     );
-                    (tasks.spawn(async move { run_within(&tenure, task).await }), more)
+                    (tasks.spawn(async move { Box::pin(run_within(&tenure, task)).await }), more)
                 });
                 more.notify_one();
             }
@@ -72,6 +79,7 @@ pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: Cancellati
         }
     }
     tasks.shutdown().await;
+    campaigns.join_next().await;
     Ok(())
 }
 

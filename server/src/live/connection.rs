@@ -71,6 +71,8 @@ impl Connection {
             database: Arc::clone(shared.database.get().expect("a session is open")),
             tenant: identity.tenant,
             login: Arc::clone(session.credential()),
+            signature: client.signed_page.as_ref().map(|page| page.signature.clone()),
+            audiences: Arc::clone(&shared.live.audiences),
             counters: shared.statements.of(identity.tenant),
             outgoing: sender,
             closing: CancellationToken::new(),

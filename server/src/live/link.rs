@@ -17,7 +17,8 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::socket::{Disconnected, FAREWELL_TIMEOUT, Output};
+use super::shared::Audiences;
+use super::socket::{FAREWELL_TIMEOUT, Output};
 use crate::metrics::TenantStatements;
 
 /// A message on its way to the client.
@@ -38,6 +39,9 @@ pub(super) struct Link {
     pub database: Arc<Database>,
     pub tenant: TenantId,
     pub login: Arc<Login>,
+    /// The signature with which the socket has logged in. It must cover every run.
+    pub signature: Option<String>,
+    pub audiences: Arc<Audiences>,
     pub counters: Arc<TenantStatements>,
     pub outgoing: mpsc::Sender<Outgoing>,
     pub closing: CancellationToken,
@@ -113,7 +117,7 @@ impl Link {
                 biased;
                 written = timeout(limit, writing) => match written {
                     Ok(Ok(())) => {}
-                    Ok(Err(Disconnected)) => return self.close(None),
+                    Ok(Err(_)) => return self.close(None),
                     Err(_) => return self.close(Some(unresponsive())),
                 },
                 () = abandoned => return,

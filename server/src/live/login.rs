@@ -7,11 +7,13 @@ use std::sync::Arc;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::{Deserialize, Serialize};
+use sightline_sql::chart::Request;
 use sightline_sql::login::LoginAction;
 use sightline_sql::session::{Session, Startup};
+use sightline_storage::catalog::ObjectKind;
 use sightline_storage::error::{Error, Result, SqlState};
 
-use super::protocol::Auth;
+use super::protocol::{Auth, SignedPage};
 use crate::authenticate::visit::{Verified, refuse_token};
 use crate::http::caller::Caller;
 use crate::http::router::Shared;
@@ -23,20 +25,31 @@ pub(super) struct Client {
     pub tenant: String,
     /// Those of the handshake, where a session cookie has become a bearer token already.
     headers: Vec<(String, Vec<u8>)>,
+    #[serde(default)]
+    pub signed_page: Option<SignedPage>,
     settings: BTreeMap<String, String>,
 }
 
 impl Client {
     pub(super) fn new(peer: SocketAddr, tenant: String, headers: &HeaderMap) -> Client {
         let headers = headers.iter().map(|(name, value)| (name.to_string(), value.as_bytes().to_vec())).collect();
-        Client { peer, tenant, headers, settings: BTreeMap::new() }
+        Client { peer, tenant, headers, signed_page: None, settings: BTreeMap::new() }
     }
 
     /// A credential in the message replaces that of the handshake.
     ///
     /// # Errors
     /// 28000.
-    pub(super) fn present(&mut self, Auth { token, user, password, settings }: Auth) -> Result<()> {
+    pub(super) fn present(&mut self, Auth { token, user, password, signed_page, settings }: Auth) -> Result<()> {
+        if signed_page.is_some() {
+            // Row policies can read settings, and the holder of a signed URL cannot change any over HTTP either.
+            if token.is_some() || user.is_some() || password.is_some() || !settings.is_empty() {
+                let message = "\"auth\" with a signature takes no other credential and no settings";
+                return Err(Error::new(SqlState::INVALID_AUTHORIZATION, message));
+            }
+            self.signed_page = signed_page;
+            return Ok(());
+        }
         self.settings = settings;
         let authorization = match (token, user, password) {
             (None, None, None) => return Ok(()),
@@ -69,7 +82,13 @@ impl Client {
             headers.append(name, value);
         }
         let caller = Caller::new(shared, self.peer, &self.tenant, &headers)?.with_action(LoginAction::Login);
-        let verified = caller.authenticate().await?;
+        let verified = match &self.signed_page {
+            Some(SignedPage { signature, dashboard, params }) => {
+                let request = Request::new(ObjectKind::Dashboard, &format!("{dashboard}.html"), params.clone());
+                caller.authenticate_viewer(Some(signature), &request).await?
+            }
+            None => caller.authenticate().await?,
+        };
         headers.remove(header::AUTHORIZATION);
         headers.remove(header::COOKIE);
         let (shared, tenant, settings) = (Arc::clone(shared), self.tenant.clone(), self.settings.clone());
@@ -104,6 +123,14 @@ impl Sessions {
     /// # Errors
     /// 42501 if the credential is only for endpoints and charts.
     pub(super) fn check_sql(&self) -> Result<()> {
+        if self.verified.login.free_parameters.is_some() {
+            return Err(refuse_unsigned());
+        }
         self.caller()?.visit().check_sql(&self.verified)
     }
+}
+
+/// The error for a request that is not part of the signed page with which the socket has logged in.
+pub(super) fn refuse_unsigned() -> Error {
+    Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "a signature only allows subscriptions to its dashboard")
 }

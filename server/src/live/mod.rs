@@ -11,6 +11,7 @@ mod login;
 mod protocol;
 pub(crate) mod relay;
 mod results;
+mod shared;
 mod socket;
 mod source;
 mod subscriptions;
@@ -59,6 +60,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct Live {
     options: Mutex<Option<Options>>,
     logins: Arc<Semaphore>,
+    audiences: Arc<shared::Audiences>,
     stop: CancellationToken,
 }
 
@@ -71,7 +73,12 @@ struct Options {
 
 impl Default for Live {
     fn default() -> Live {
-        Live { options: Mutex::default(), logins: Arc::new(Semaphore::new(LOGINS_MAX)), stop: CancellationToken::new() }
+        Live {
+            options: Mutex::default(),
+            logins: Arc::new(Semaphore::new(LOGINS_MAX)),
+            audiences: Arc::default(),
+            stop: CancellationToken::new(),
+        }
     }
 }
 

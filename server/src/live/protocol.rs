@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sightline_sql::answer::Notice;
 use sightline_storage::error::{Error, SqlState};
@@ -53,7 +53,16 @@ pub(super) struct Auth {
     pub token: Option<String>,
     pub user: Option<String>,
     pub password: Option<String>,
+    pub signed_page: Option<SignedPage>,
     pub settings: BTreeMap<String, String>,
+}
+
+/// The parts of a dashboard's signed URL, as a credential.
+#[derive(Serialize, Deserialize)]
+pub(super) struct SignedPage {
+    pub signature: String,
+    pub dashboard: String,
+    pub params: Vec<(String, String)>,
 }
 
 pub(super) struct Subscribe {
@@ -62,6 +71,8 @@ pub(super) struct Subscribe {
     pub key: Vec<String>,
     pub options: JsonOptions,
     pub interval_ms: Option<i32>,
+    /// The picture may be one that another subscription has drawn.
+    pub is_shared: bool,
 }
 
 /// What a client subscribes to.
@@ -160,12 +171,22 @@ fn read_id(value: Option<&Json>) -> Result<Id, Failure> {
 }
 
 fn read_auth(message: Json) -> Result<Auth, Failure> {
-    let mut fields = Fields::new(message, "", &["type", "token", "user", "password", "settings"])?;
+    let known = ["type", "token", "user", "password", "signature", "dashboard", "params", "settings"];
+    let mut fields = Fields::new(message, "", &known)?;
+    let signed_page = match fields.take_text("signature")? {
+        Some(signature) => {
+            let params = fields.take_object("params")?.unwrap_or_default();
+            let params = params.into_iter().map(|(name, value)| (name, value.to_text())).collect();
+            Some(SignedPage { signature, dashboard: fields.require_text("dashboard")?, params })
+        }
+        None => None,
+    };
     let settings = fields.take_object("settings")?.unwrap_or_default();
     Ok(Auth {
         token: fields.take_text("token")?,
         user: fields.take_text("user")?,
         password: fields.take_text("password")?,
+        signed_page,
         settings: settings.into_iter().map(|(name, value)| (name, value.to_text())).collect(),
     })
 }
@@ -182,7 +203,7 @@ fn read_subscribe(id: Id, message: Json) -> Result<Subscribe, Failure> {
         let message = "a subscription needs exactly one of \"sql\", \"endpoint\", \"chart\" and \"dashboard\"";
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).into());
     };
-    let own: &[&str] = if matches!(kind, "sql" | "endpoint") { &["key", "numbers"] } else { &["format"] };
+    let own: &[&str] = if matches!(kind, "sql" | "endpoint") { &["key", "numbers"] } else { &["format", "shared"] };
     let mut fields = Fields::new(message, "", &[&["type", "id", kind, "params", "interval_ms"][..], own].concat())?;
     let name = fields.require_text(kind)?;
     let target = match kind {
@@ -206,6 +227,7 @@ fn read_subscribe(id: Id, message: Json) -> Result<Subscribe, Failure> {
         key,
         options: read_options(&mut fields)?,
         interval_ms: fields.take_integer("interval_ms")?,
+        is_shared: fields.take_bool("shared")?.unwrap_or_default(),
     })
 }
 

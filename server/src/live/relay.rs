@@ -17,7 +17,7 @@ use super::connection::Connection;
 use super::link::unresponsive;
 use super::login::Client;
 use super::protocol::{READY_PREFIX, Request, parse_request};
-use super::socket::{Disconnected, Socket};
+use super::socket::Socket;
 use super::{OpenSocket, shutdown};
 use crate::cluster::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, home_lost, response_lost};
 use crate::http::router::Shared;
@@ -133,7 +133,7 @@ fn wrap_stream(stream: PeerStream, silent: CancellationToken) -> Socket {
     let output = futures::sink::unfold(writer, |mut writer, message: Message| async move {
         // The input ends too, after whatever the other node has sent last.
         let _broken = write_frame(&mut writer, &encode_message(&message)).await;
-        Ok::<_, Disconnected>(writer)
+        Ok::<_, axum::Error>(writer)
     });
     Socket { input: input.fuse().take_until(silent.cancelled_owned()).boxed(), output: Box::pin(output) }
 }

@@ -18,11 +18,8 @@ const MESSAGES_PER_SECOND: f64 = 100.0;
 const MESSAGES_AT_ONCE: f64 = 500.0;
 
 pub(super) type Input = BoxStream<'static, Result<Message>>;
-pub(super) type Output = Pin<Box<dyn Sink<Message, Error = Disconnected> + Send>>;
-
-/// Nothing can be sent any more.
-#[derive(Debug)]
-pub(super) struct Disconnected;
+/// Any error means that the client is gone. It is not mapped, because `sink_map_err` panics at a second error.
+pub(super) type Output = Pin<Box<dyn Sink<Message, Error = axum::Error> + Send>>;
 
 pub(super) struct Socket {
     pub input: Input,
@@ -38,7 +35,7 @@ impl Socket {
             // Pings count too: the library buffers a pong for each, even if the client does not read.
             message => rate.count_message().map(|()| message),
         };
-        Socket { input: input.map(admit).boxed(), output: Box::pin(output.sink_map_err(|_| Disconnected)) }
+        Socket { input: input.map(admit).boxed(), output: Box::pin(output) }
     }
 
     /// Reports the reason, if there is one, and completes the closing handshake.
@@ -56,7 +53,7 @@ impl Socket {
             if code == Some(TOO_LARGE) {
                 std::future::pending::<()>().await;
             }
-            Ok::<(), Disconnected>(())
+            Ok::<(), axum::Error>(())
         };
         let _closed = timeout(FAREWELL_TIMEOUT, closing).await;
     }

@@ -4,12 +4,15 @@ use std::sync::Arc;
 
 use sightline_endpoints::Endpoint;
 use sightline_sql::answer::Answer;
+use sightline_sql::chart::pass::open_pass;
 use sightline_sql::chart::{Format, Request};
 use sightline_sql::parser::{Body, Statement};
 use sightline_sql::session::Session;
 use sightline_storage::catalog::ObjectKind;
 use sightline_storage::error::{Error, Result, SqlState};
 
+use super::link::Link;
+use super::login::refuse_unsigned;
 use super::protocol::{Id, Subscribe, Target};
 use super::results::{Delivered, RowOptions, Update, compare_picture, compare_rows};
 use crate::api::json::Json;
@@ -49,6 +52,20 @@ impl Source {
             Source::Endpoint { name, .. } => ("endpoint", name.clone()),
             Source::Picture(request) if request.kind == ObjectKind::Chart => ("chart", request.name.join(".")),
             Source::Picture(request) => ("dashboard", request.name.join(".")),
+        }
+    }
+
+    /// Checks that the socket's signature, if it has one, is still valid and covers this source.
+    ///
+    /// # Errors
+    /// 28000, 42501.
+    pub(super) fn check_signature(&self, link: &Link, session: &Session) -> Result<()> {
+        match (self, &link.signature) {
+            (_, None) => Ok(()),
+            (Source::Picture(request), Some(signature)) => {
+                open_pass(&link.database, &session.identity().tenant_name, signature, Some(request)).map(drop)
+            }
+            _ => Err(refuse_unsigned()),
         }
     }
 

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use sightline_quotas::{Exceeded, classify_error};
+use sightline_sql::chart::Request;
 use sightline_sql::live::{Inputs, LiveQueryEntry};
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -18,7 +19,8 @@ use tracing::info;
 
 use super::link::{Interrupt, Link, Outgoing, cancelled};
 use super::protocol::{Id, Subscribe, describe_error, write_error, write_notice};
-use super::results::{Delivered, Update};
+use super::results::{Delivered, Update, compare_picture};
+use super::shared::{Audience, Drawing};
 use super::source::Source;
 
 /// The shortest and the longest pause between two runs.
@@ -38,13 +40,18 @@ pub(super) enum Command {
 struct Subscription {
     id: Id,
     source: Source,
+    /// Set if it shares its drawings.
+    audience: Option<Arc<Audience>>,
+    /// The shared drawing that its last run has used.
+    drawing: Option<Arc<Drawing>>,
+    created_at: Instant,
     interval: Duration,
     interrupt: Arc<Interrupt>,
     entry: LiveQueryEntry,
     /// What the client has; none if it needs a whole result.
     delivered: Option<Delivered>,
     /// What the last run has read; none if it must run in any case.
-    inputs: Option<Inputs>,
+    inputs: Option<Arc<Inputs>>,
     not_before: Instant,
     /// When it runs without a commit, if at all.
     timer: Option<Instant>,
@@ -138,12 +145,19 @@ impl Worker {
             let message = format!("\"interval_ms\" must be between {least} and {most}");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
         }
-        let (id, source) = (request.id.clone(), Source::new(&self.session, request)?);
+        let (id, is_shared, source) = (request.id.clone(), request.is_shared, Source::new(&self.session, request)?);
+        let audience = match &source {
+            Source::Picture(request) if is_shared => Some(self.link.audiences.join(&self.session, request)),
+            _ => None,
+        };
         let (kind, query) = source.describe();
         self.subscriptions.push(Subscription {
             entry: self.session.list_live_query(id.to_string(), kind, &query),
             id,
             source,
+            audience,
+            drawing: None,
+            created_at: Instant::now(),
             interval,
             interrupt,
             delivered: None,
@@ -191,6 +205,10 @@ impl Worker {
         let is_timed = subscription.inputs.as_ref().is_some_and(|inputs| inputs.is_unstable);
         subscription.not_before = now + subscription.interval;
         subscription.timer = is_timed.then(|| now + subscription.interval.max(TIMER_MIN));
+        if let Some(drawing) = subscription.drawing.take() {
+            subscription.not_before = subscription.not_before.max(drawing.pause_until);
+            subscription.timer = drawing.expires_at;
+        }
         subscription.entry.count_run(now_us, is_timed, matches!(outcome, Ok(Some(_))));
         let was_paused = std::mem::replace(&mut subscription.is_paused, outcome.is_err());
         let (text, memory) = match outcome {
@@ -229,6 +247,11 @@ impl Worker {
 impl Subscription {
     async fn run(&mut self, link: &Link, session: &mut Session, number: u64) -> Result<Option<Update>> {
         self.inputs = None;
+        self.source.check_signature(link, session)?;
+        if let (Some(audience), Source::Picture(request)) = (self.audience.clone(), &self.source) {
+            let request = request.clone();
+            return Box::pin(self.run_shared(&audience, &request, link, session, number)).await;
+        }
         let run = session.begin_live_run(number).await?;
         let running = async {
             link.check_credential()?;
@@ -237,8 +260,51 @@ impl Subscription {
         };
         let outcome = self.interrupt.token.run_until_cancelled(running).await;
         let outcome = outcome.unwrap_or_else(|| Err(cancelled())).inspect_err(|e| session.count_error(e));
-        self.inputs = Some(session.end_live_run(run).await);
+        self.inputs = Some(Arc::new(session.end_live_run(run).await));
         outcome
+    }
+
+    /// Takes the audience's latest drawing, or replaces it if it is outdated and its pause is over.
+    async fn run_shared(
+        &mut self,
+        audience: &Audience,
+        request: &Request,
+        link: &Link,
+        session: &mut Session,
+        number: u64,
+    ) -> Result<Option<Update>> {
+        link.check_credential()?;
+        let token = self.interrupt.token.clone();
+        let mut latest = token.run_until_cancelled(audience.latest.lock()).await.ok_or_else(cancelled)?;
+        let (engine, now) = (&link.database.engine, Instant::now());
+        let is_outdated = match &*latest {
+            Some(drawing) => {
+                drawing.expires_at.is_some_and(|at| at <= now)
+                    || drawing.inputs.have_changed(&engine.meta(), &*engine.snapshot(link.tenant)?)
+            }
+            None => true,
+        };
+        let drawing = match latest.clone().filter(|drawing| !is_outdated || now < drawing.pause_until) {
+            Some(drawing) => drawing,
+            None => {
+                let run = session.begin_live_run(number).await?;
+                let outcome = token.run_until_cancelled(Box::pin(session.draw(request, ""))).await;
+                let outcome = outcome.unwrap_or_else(|| Err(cancelled())).inspect_err(|e| session.count_error(e));
+                let inputs = Arc::new(session.end_live_run(run).await);
+                self.inputs = Some(Arc::clone(&inputs));
+                let drawing = Arc::new(Drawing::new(session, outcome?, inputs, now)?);
+                *latest = Some(Arc::clone(&drawing)).filter(|drawing| !drawing.inputs.is_private);
+                drawing
+            }
+        };
+        drop(latest);
+        link.check_credential()?;
+        (self.inputs, self.drawing) = (Some(Arc::clone(&drawing.inputs)), Some(Arc::clone(&drawing)));
+        // A new subscriber waits for the next drawing: it may have seen newer rows already, or have lost its privilege.
+        if is_outdated && drawing.started_at < self.created_at {
+            return Ok(None);
+        }
+        compare_picture(session, &self.id, request.format, &drawing.picture, self.delivered.as_ref())
     }
 }
 

@@ -12,6 +12,9 @@ use super::{Outbound, failure, items, permanent};
 
 pub(super) async fn send(outbound: &Outbound, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
     let channel = &delivery.channel;
+    if items(channel, "recipients").is_empty() {
+        return Err(permanent("the channel has no recipients"));
+    }
     // Gateways count UTF-16 units.
     let length_max = channel.object.number("max_length").unwrap_or(usize::MAX);
     let message = shorten(delivery, move |message| join_subject(message).encode_utf16().count() <= length_max).await?;

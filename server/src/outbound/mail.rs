@@ -3,9 +3,10 @@
 use std::collections::HashSet;
 
 use lettre::Address;
-use lettre::message::header::ContentType;
-use lettre::message::{Attachment, Mailbox, MultiPart, SinglePart};
+use lettre::message::header::{ContentTransferEncoding, ContentType};
+use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
 use serde_json::json;
+use sightline_sql::watch::outbox::files::MailFile;
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::watch::template::{Message, render};
@@ -24,7 +25,8 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
     let channel = &delivery.channel;
     let (senders, recipients) = (parse_mailboxes(channel, "sender")?, parse_mailboxes(channel, "recipients")?);
     let [sender] = &senders[..] else { return Err(permanent("sender must be one email address")) };
-    let mail = compose(sender, &recipients, &delivery.message)?.formatted();
+    let mail = compose(sender, &recipients, &delivery.message, &delivery.files)?.formatted();
+    let mail = [write_unsubscribe_headers(&delivery.message).into_bytes(), mail].concat();
     let mut seen = HashSet::new();
     let addresses = recipients.into_iter().map(|to| to.email).filter(|to| seen.insert(to.clone())).collect::<Vec<_>>();
     let is_pending = |to: &&Address| !delivery.recipients.lock().is_finished(to.as_ref());
@@ -43,13 +45,24 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
     summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, ..failure })
 }
 
+/// The headers of RFC 8058. lettre would encode a URL that is too long to fold, and mail programs would not recognise it.
+fn write_unsubscribe_headers(message: &Message) -> String {
+    let write = |url| format!("List-Unsubscribe: <{url}>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n");
+    message.fields["unsubscribe_url"].as_str().map(write).unwrap_or_default()
+}
+
 fn parse_mailboxes(channel: &Endpoint, option: &str) -> Result<Vec<Mailbox>, Failure> {
     let invalid = |text: &str| permanent(format!("invalid address in {option}: {text}"));
     let all = channel.object.addresses(option).ok_or_else(|| invalid(channel.reveal(option).unwrap_or_default()))?;
     all.into_iter().map(|to| Ok(Mailbox::new(to.name, to.address.parse().map_err(|_| invalid(&to.address))?))).collect()
 }
 
-fn compose(sender: &Mailbox, recipients: &[Mailbox], message: &Message) -> Result<lettre::Message, Failure> {
+fn compose(
+    sender: &Mailbox,
+    recipients: &[Mailbox],
+    message: &Message,
+    files: &[MailFile],
+) -> Result<lettre::Message, Failure> {
     let mail = lettre::Message::builder()
         .from(sender.clone())
         .subject(&message.subject)
@@ -61,10 +74,29 @@ fn compose(sender: &Mailbox, recipients: &[Mailbox], message: &Message) -> Resul
     );
     let to = lettre::message::header::To::from(recipients.iter().cloned().collect::<lettre::message::Mailboxes>());
     let mail = mail.header(to).envelope(envelope.map_err(permanent)?);
+    // The page around an alert does not suit a mail to a customer.
+    if message.fields["kind"] == "campaign" {
+        let body = message.body.clone();
+        let part = if message.format == "html" { SinglePart::html(body) } else { SinglePart::plain(body) };
+        return mail.singlepart(part).map_err(permanent);
+    }
     let page = json!({"subject": message.subject, "text": message.text, "state": message.fields["state"]});
     let html =
         if message.format == "html" { message.body.clone() } else { render(PAGE, "html", &page).map_err(permanent)? };
-    mail.multipart(parts(message, html)?).map_err(permanent)
+    mail.multipart(attach_files(parts(message, html)?, files)?).map_err(permanent)
+}
+
+fn attach_files(body: MultiPart, files: &[MailFile]) -> Result<MultiPart, Failure> {
+    if files.is_empty() {
+        return Ok(body);
+    }
+    files.iter().try_fold(MultiPart::mixed().multipart(body), |mail, file| {
+        // Another encoding would change the line ends of a text file.
+        let bytes = Body::new_with_encoding(file.bytes.clone(), ContentTransferEncoding::Base64);
+        let bytes = bytes.map_err(|_| permanent("an attachment cannot be encoded"))?;
+        let kind = ContentType::parse(&file.mime).map_err(permanent)?;
+        Ok(mail.singlepart(Attachment::new(file.name.clone()).body(bytes, kind)))
+    })
 }
 
 /// With its chart behind the words of each part.

@@ -1,4 +1,4 @@
-//! Connections that the server opens for a tenant: notifications by HTTP and SMTP, probes, and requests to identity providers.
+//! Connections that the server opens for a tenant: notifications by HTTP and SMTP, probes, sources, and requests to identity providers.
 //! All go through the `guard`.
 
 mod chat;
@@ -13,6 +13,7 @@ mod response;
 mod shorten;
 mod slack;
 mod smtp;
+mod sources;
 mod webhook;
 
 use std::sync::Arc;

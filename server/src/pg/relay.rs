@@ -108,13 +108,17 @@ pub(super) async fn log_in(
     let mut from_home = Reader::new(from_home, &[]);
     let (mut sent, mut challenged) = (0, false);
     loop {
+        // Only the node that sent a challenge can check the proof, and it still does after a handover.
+        let is_proving = challenged && !login.authenticated;
+        let silent = relay.silence_token(home.node);
         let message = tokio::select! {
             biased;
             message = read_message(&mut from_home) => message,
-            () = relay.wait_for_loss(&home) => None,
+            () = silent.cancelled() => None,
+            () = relay.wait_for_loss(&home), if !is_proving => None,
         };
         let Some(message) = message.filter(|message| !is_home_gone(message)) else {
-            if challenged && !login.authenticated {
+            if is_proving {
                 let message = "the leader of the database changed during authentication";
                 return Err(Error::new(SqlState::CANNOT_CONNECT_NOW, message).hint("Connect again, to any node."));
             }

@@ -16,6 +16,9 @@ static TEMPLATES: LazyLock<Vec<(Vec<&str>, &str)>> = LazyLock::new(|| {
 
 /// The template that a path matches, and the segment in the place of `{tenant}`, still percent-encoded.
 pub(super) fn find_route(path: &str) -> (&'static str, Option<&str>) {
+    if path.starts_with(crate::console::PATH) {
+        return (crate::console::TEMPLATE, None);
+    }
     let segments = path.split('/').collect::<Vec<_>>();
     let fits = |(part, segment): (&&str, &&str)| part == segment || (part.starts_with('{') && !segment.is_empty());
     match TEMPLATES.iter().find(|(parts, _)| parts.len() == segments.len() && parts.iter().zip(&segments).all(fits)) {

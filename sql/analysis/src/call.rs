@@ -1,6 +1,8 @@
 //! Calls of functions, aggregates and window functions: which one is meant, and whether it may stand where it does
 //! (<https://www.postgresql.org/docs/15/sql-expressions.html#SQL-SYNTAX-AGGREGATES>).
 
+pub mod routine;
+
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
@@ -10,6 +12,7 @@ use datafusion::sql::sqlparser::ast::{
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_context::error::replacement_hint;
+use sightline_context::{feature_function, relation_call};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -49,7 +52,8 @@ static OWN: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let scalars = scalars.iter().flat_map(|f| f.aliases().iter().cloned().chain([f.name().to_string()]));
     let aggregates = aggregates.iter().flat_map(|f| f.aliases().iter().cloned().chain([f.name().to_string()]));
     let registered = sightline_context::registry::function_names().chain(sightline_functions::anomaly::names());
-    scalars.chain(aggregates).chain(registered.map(str::to_string)).collect()
+    let features = feature_function::list().iter().filter(|f| !f.is_relation()).flat_map(|f| f.list_names());
+    scalars.chain(aggregates).chain(registered.chain(features).map(str::to_string)).collect()
 });
 
 /// How a call was written.
@@ -65,10 +69,18 @@ struct Written {
 
 impl<'a> Analysis<'a> {
     pub(crate) fn function_call(&mut self, expr: &'a Expr, f: &'a ast::Function) -> Result<Ty> {
-        if let Some((function, _)) = sightline_context::chart_call::function(&f.name) {
-            return Err(sightline_context::chart_call::usage(function));
+        if let Some(ty) = self.analyse_routine_call(expr, f)? {
+            return Ok(ty);
         }
         let name = folded(&f.name);
+        let feature = feature_function::find(name.strip_prefix("pg_catalog.").unwrap_or(&name));
+        if let (Some((function, _)), None) = (sightline_context::chart_call::function(&f.name), feature) {
+            return Err(sightline_context::chart_call::usage(function));
+        }
+        if let (Some(function), None) = (relation_call::find_function(&f.name), feature) {
+            let message = format!("function {function} can only be called in FROM");
+            return Err(self.placed(relation_call::build_usage_error(function, message), f.name.span().start));
+        }
         if let Some(hint) = replacement_hint(&name) {
             let message = format!("function {name} does not exist");
             return Err(self.error(SqlState::UNDEFINED_FUNCTION, message, f.name.span().start).hint(hint));
@@ -117,6 +129,12 @@ impl<'a> Analysis<'a> {
             }
             // Their argument is a precision, a form, or an array for several arguments.
             "current_timestamp" | "current_time" | "localtimestamp" | "localtime" => return Ok(OPEN),
+            sightline_syntax::parser::clause::asof_join::MARK => return Ok(crate::types::BOOL),
+            // Macros expand to internal functions, which the text of a statement must not call.
+            _ if self.places.is_empty() && sightline_syntax::column_names::is_hidden(&name) => {
+                arguments.iter().try_for_each(|e| self.expression(e).map(drop))?;
+                return Ok(OPEN);
+            }
             // Of the extension uuid-ossp.
             "uuid_generate_v4" | "public.uuid_generate_v4" if arguments.is_empty() => return Ok(OPEN),
             "normalize" if arguments.len() == 2 => {
@@ -153,7 +171,9 @@ impl<'a> Analysis<'a> {
         let kinds = functions(name.strip_prefix("pg_catalog.").unwrap_or(&name));
         let own = OWN.contains(&name) && kinds.is_empty();
         let picks_by_time = matches!(name.as_str(), "first" | "last");
-        let collects = picks_by_time || f.over.is_some() || kinds.iter().any(|k| k.kind != Kind::Plain);
+        let feature = feature.filter(|feature| kinds.is_empty() && (feature.is_aggregate() || feature.is_window()));
+        let collects =
+            picks_by_time || feature.is_some() || f.over.is_some() || kinds.iter().any(|k| k.kind != Kind::Plain);
         let level = self.scopes.len() - 1;
         if collects {
             self.around.push(Around { scope: level, ..Around::default() });
@@ -183,6 +203,15 @@ impl<'a> Analysis<'a> {
                 None => self.aggregate_may_stand(expr, around.unwrap_or_default(), at)?,
             }
             return Ok(if value.ty == UNKNOWN { TEXT } else { value.ty });
+        }
+        if let Some(feature) = feature {
+            let (around, at) = (around.unwrap_or_default(), f.name.span().start);
+            match f.over {
+                Some(_) => self.window_may_stand(around, at)?,
+                None if feature.is_aggregate() => self.aggregate_may_stand(expr, around, at)?,
+                None => self.fits(&name, Kind::Window, Written::default(), values.len(), at)?,
+            }
+            return Ok(OPEN);
         }
         if own || strange || elsewhere(&f.name) {
             return Ok(OPEN);

@@ -7,9 +7,10 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, FunctionArg, Ident, JoinConstraint, Query, Select, SelectItem, TableAlias,
+    Expr, FunctionArg, Ident, JoinConstraint, ObjectName, Query, Select, SelectItem, Spanned, TableAlias,
 };
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
+use datafusion::sql::sqlparser::keywords::Keyword;
 use datafusion::sql::sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
 use sightline_context::catalog::qualified::replaced;
 use sightline_context::query::QueryContext;
@@ -20,6 +21,7 @@ use sightline_types::keywords::quote_ident;
 
 use crate::Analysis;
 use crate::scope::{Meant, Place, Table};
+use crate::star::names_column;
 
 /// A column of a table or view, and the name that it is to have.
 #[derive(Clone, Copy, Debug)]
@@ -130,7 +132,11 @@ impl ColumnUses {
 
     /// None if a `*` was made by the parser, and is not in the text.
     fn list_star_edits(&self) -> Option<Vec<(Span, String)>> {
-        let is_written = |span: &Span| self.tokens.iter().any(|t| t.span.end == span.end && t.token == Token::Mul);
+        let is_written = |span: &Span| {
+            self.tokens
+                .iter()
+                .any(|t| t.span.end == span.end && !matches!(&t.token, Token::Word(w) if w.keyword == Keyword::TABLE))
+        };
         self.stars.iter().map(|(span, list)| is_written(span).then(|| (*span, list.clone()))).collect()
     }
 
@@ -166,14 +172,23 @@ impl ColumnUses {
         table.oid == Some(self.relation)
     }
 
-    /// The columns of the relation as select items with their old names.
-    fn list_columns(&self, table: &Table, qualified: bool) -> String {
+    /// The end of the EXCLUDE list that has these names.
+    fn find_exclude_end(&self, excluded: &[ObjectName]) -> Option<Location> {
+        let (start, end) = (excluded.first()?.span().start, excluded.last()?.span().end);
+        let has_parentheses = self.tokens.get(self.find_token(start)?.checked_sub(1)?)?.token == Token::LParen;
+        let last = self.tokens.iter().position(|token| token.span.end == end)?;
+        Some(self.tokens.get(last + usize::from(has_parentheses))?.span.end)
+    }
+
+    /// The columns of a table as select items with their old names.
+    fn list_columns(&self, table: &Table, qualified: bool, excluded: &[ObjectName]) -> Vec<String> {
         let prefix = if qualified { format!("{}.", quote_ident(&table.name)) } else { String::new() };
-        let item = |name: &String| match *name == self.old && self.old != self.new {
+        let item = |name: &String| match self.is_of(table) && *name == self.old && self.old != self.new {
             true => format!("{prefix}{} AS {}", quote_column(&self.new), quote_ident(name)),
             false => format!("{prefix}{}", quote_column(name)),
         };
-        table.columns.iter().map(|column| item(&column.name)).collect::<Vec<_>>().join(", ")
+        let names = table.columns.iter().map(|column| &column.name);
+        names.filter(|column| !excluded.iter().any(|name| names_column(name, &table.name, column))).map(item).collect()
     }
 }
 
@@ -249,6 +264,7 @@ impl Analysis<'_> {
 
     /// A name in ORDER BY, GROUP BY or DISTINCT ON that means a result column. GROUP BY prefers an input column of that name.
     pub(crate) fn track_output(&mut self, name: &Ident, groups: bool) {
+        self.routines.outputs.insert(name.span.start);
         if let Some(uses) = self.column_uses.as_mut().filter(|uses| !groups || fold(name) != uses.new) {
             uses.resolved.insert(name.span.start);
         }
@@ -273,21 +289,22 @@ impl Analysis<'_> {
     }
 
     /// `*` of a query level, or of one of its tables.
-    pub(crate) fn track_star(&mut self, span: Span, level: usize, only: Option<usize>) {
+    pub(crate) fn track_star(&mut self, span: Span, excluded: &[ObjectName], level: usize, only: Option<usize>) {
         let Some(uses) = &mut self.column_uses else { return };
         let tables = &self.scopes[level].tables;
         let covered = tables.iter().enumerate().filter(|(n, table)| only.map_or(table.shows, |only| only == *n));
         let covered = covered.map(|(_, table)| table).collect::<Vec<_>>();
-        if covered.iter().any(|table| table.join || !table.qualifies) {
+        if covered.iter().any(|table| table.join || !table.qualifies || table.open && !excluded.is_empty()) {
             uses.uncertain |= tables.iter().any(|table| uses.is_of(table));
         } else if covered.iter().any(|table| uses.is_of(table)) {
             let qualified = only.is_some() || tables.len() > 1;
-            let list = |table: &&Table| match uses.is_of(table) {
-                true => uses.list_columns(table, qualified),
-                false => format!("{}.*", quote_ident(&table.name)),
+            let list = |table: &&Table| match uses.is_of(table) || !excluded.is_empty() {
+                true => uses.list_columns(table, qualified, excluded),
+                false => vec![format!("{}.*", quote_ident(&table.name))],
             };
-            let text = covered.iter().map(list).collect::<Vec<_>>().join(", ");
-            uses.stars.insert(span, text);
+            let text = covered.iter().flat_map(list).collect::<Vec<_>>().join(", ");
+            let end = uses.find_exclude_end(excluded).unwrap_or(span.end);
+            uses.stars.insert(Span::new(span.start, end), text);
         }
     }
 

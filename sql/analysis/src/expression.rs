@@ -1,8 +1,8 @@
 //! The type of each expression, and the faults in it (<https://www.postgresql.org/docs/15/sql-expressions.html>).
 
 use datafusion::sql::sqlparser::ast::{
-    self, AccessExpr, BinaryOperator, CaseWhen, DataType, Expr, Ident, Spanned as _, Subscript, UnaryOperator,
-    Value as Literal,
+    self, AccessExpr, BinaryOperator, CaseWhen, CastKind, DataType, Expr, Ident, Spanned as _, Subscript,
+    UnaryOperator, Value as Literal,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_functions::input::parse_text_styled;
@@ -115,7 +115,8 @@ impl<'a> Analysis<'a> {
             Expr::UnaryOp { op, expr: inner } => self.unary(*op, inner)?,
             Expr::Cast { kind, expr: inner, data_type, .. } => {
                 let place = |a: &Analysis<'a>| a.places.cast(kind, inner);
-                self.cast(inner, data_type, &place)?
+                let is_try = matches!(kind, CastKind::TryCast | CastKind::SafeCast);
+                self.cast(inner, data_type, is_try, &place)?
             }
             Expr::TypedString(typed) => self.typed(&typed.data_type, &typed.value)?,
             Expr::Interval(interval) => {
@@ -589,6 +590,7 @@ impl<'a> Analysis<'a> {
         &mut self,
         inner: &'a Expr,
         data_type: &'a DataType,
+        is_try: bool,
         place: &dyn Fn(&Analysis<'a>) -> Location,
     ) -> Result<Ty> {
         // The parser takes the cast of an ESCAPE for that of the whole LIKE.
@@ -598,8 +600,9 @@ impl<'a> Analysis<'a> {
         // A cast gives the elements of an ARRAY their type.
         if let Expr::Array(array) = inner
             && let DataType::Array(_) = data_type
+            && !is_try
         {
-            let wanted = sql_type(data_type).map_or(OPEN, |ty| of_sql(&ty));
+            let wanted = self.find_built_in_type(data_type).map_or(OPEN, |ty| of_sql(&ty));
             for item in &array.elem {
                 let item = self.expression(item)?;
                 if let Some(of) = element(wanted) {
@@ -609,7 +612,7 @@ impl<'a> Analysis<'a> {
             return Ok(wanted);
         }
         let value = self.expression(inner)?;
-        let ty = match sql_type(data_type) {
+        let ty = match self.find_built_in_type(data_type) {
             Ok(ty) => ty,
             // A modifier out of range. Whether there is such a type at all, others look at.
             Err(e) if e.code() == SqlState::INVALID_PARAMETER_VALUE => {
@@ -622,6 +625,10 @@ impl<'a> Analysis<'a> {
             }
         };
         let wanted = of_sql(&ty);
+        if value.ty == UNKNOWN && is_try {
+            self.give_parameter(inner, TEXT)?;
+            return Ok(wanted);
+        }
         if value.ty == UNKNOWN {
             self.give_parameter(inner, wanted)?;
             if let Some(text) = literal(inner) {
@@ -639,8 +646,17 @@ impl<'a> Analysis<'a> {
         Err(self.error(SqlState::CANNOT_COERCE, message, place(self)))
     }
 
+    /// Fails for a user's type, which may have the name of an extension type.
+    fn find_built_in_type(&self, data_type: &DataType) -> Result<SqlType> {
+        let ty = sql_type(data_type)?;
+        if ty.contains_extension() && sightline_context::user_types::sql_type_in(self.ctx, data_type)? != ty {
+            return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("type {ty} is not built in")));
+        }
+        Ok(ty)
+    }
+
     fn typed(&mut self, data_type: &DataType, value: &ast::ValueWithSpan) -> Result<Ty> {
-        let Ok(ty) = sql_type(data_type) else { return Ok(OPEN) };
+        let Ok(ty) = self.find_built_in_type(data_type) else { return Ok(OPEN) };
         let (Literal::SingleQuotedString(text) | Literal::EscapedStringLiteral(text)) = &value.value else {
             return Ok(of_sql(&ty));
         };

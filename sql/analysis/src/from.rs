@@ -9,9 +9,11 @@ use sightline_context::catalog::object_view;
 use sightline_context::chart_call;
 use sightline_context::error::replacement_hint;
 use sightline_context::query::Relation;
+use sightline_context::relation_call;
 use sightline_context::resolve::resolve_read;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
-use sightline_syntax::parser::clause::joins;
+use sightline_syntax::parser::clause::{asof_join, joins};
+use sightline_syntax::parser::describe;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -91,6 +93,7 @@ impl<'a> Analysis<'a> {
         }
         let end = self.scope().tables.len();
         self.track_join(start, constraint);
+        self.scope().merges_right |= !inner_or_left && !matches!(constraint, Some(JoinConstraint::On(_)));
         match constraint {
             Some(JoinConstraint::On(condition)) => {
                 let hidden = self.only(start..end);
@@ -102,6 +105,7 @@ impl<'a> Analysis<'a> {
                 let named = names
                     .iter()
                     .filter_map(|n| n.0.last().and_then(|p| p.as_ident()))
+                    .filter(|i| i.value != asof_join::MARK)
                     .map(|i| (fold(i), i.span.start))
                     .collect::<Vec<_>>();
                 // `USING (…) AS j`: the parser put the alias among the names.
@@ -303,6 +307,15 @@ impl<'a> Analysis<'a> {
                 let name = alias.as_ref().map_or_else(|| "unnest".to_string(), |a| fold(&a.name));
                 self.aliased(Table { columns, open: false, ..Named::unknown(name).table() }, alias.as_ref())
             }
+            TableFactor::Derived { subquery, alias: Some(alias), .. } if alias.name.value == describe::ALIAS => {
+                self.lateral(false, |a| a.query(subquery))?;
+                self.push(Named::unknown(String::new()).table());
+                Ok(())
+            }
+            TableFactor::Pivot { alias, .. } => {
+                let table = Table { qualifies: alias.is_some(), ..Named::unknown(String::new()).table() };
+                self.aliased(table, alias.as_ref())
+            }
             TableFactor::Derived { lateral, subquery, alias, .. } => {
                 if alias.is_none() {
                     let values = matches!(subquery.body.as_ref(), SetExpr::Values(_));
@@ -432,8 +445,14 @@ impl<'a> Analysis<'a> {
         alias: Option<&'a TableAlias>,
         ordinality: bool,
     ) -> Result<()> {
+        if let Some(table) = self.lateral(true, |a| a.analyse_routine_table(name, args, alias, ordinality))? {
+            return self.aliased(table, alias);
+        }
         if let Some((function, _)) = chart_call::function(name) {
             return self.chart(function, args, alias);
+        }
+        if let Some(function) = relation_call::find_function(name) {
+            return self.relation_function(function, args, alias);
         }
         let arguments = args
             .iter()
@@ -502,6 +521,23 @@ impl<'a> Analysis<'a> {
         let columns = object_view::chart_columns(function == chart_call::LINES);
         let columns = columns.iter().map(|(name, ty)| Column { name: (*name).to_string(), ty: of_sql(ty) }).collect();
         self.aliased(Table { columns, open: false, ..Named::unknown(function.to_string()).table() }, alias)
+    }
+
+    /// Checks the queries among the arguments. Only the planner knows the columns of the result.
+    fn relation_function(
+        &mut self,
+        function: &str,
+        args: &'a [FunctionArg],
+        alias: Option<&'a TableAlias>,
+    ) -> Result<()> {
+        for argument in args {
+            if let Some((_, Expr::Subquery(query))) = relation_call::split_argument(argument) {
+                self.lateral(true, |a| a.query(query))?;
+            }
+            self.track_chart_argument(argument);
+        }
+        let name = function.rsplit('.').next().unwrap_or(function);
+        self.aliased(Named::unknown(name.to_string()).table(), alias)
     }
 
     /// Gives a table its alias.

@@ -3,15 +3,18 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Spanned, Visitor,
+    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Select, SelectItem,
+    SelectItemQualifiedWildcardKind, Spanned, Visitor,
 };
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_syntax::parser::clause::grouping::{CUBE, EMPTY, ROLLUP, SETS};
 use sightline_syntax::walk;
+use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::Analysis;
 use crate::scope::Place;
+use crate::star::{list_excluded, name_column, names_column};
 
 /// An expression's text, its columns by what they mean. Two of the same text mean the same.
 pub(crate) type Meaning = String;
@@ -65,7 +68,7 @@ impl<'a> Analysis<'a> {
     /// 42803 at the first such column.
     pub(crate) fn grouped(
         &self,
-        select: Location,
+        select: &'a Select,
         exprs: &[&'a Expr],
         groups: &[&'a Expr],
         determined: &[usize],
@@ -101,10 +104,83 @@ impl<'a> Analysis<'a> {
     pub(crate) fn determined(&self, groups: &[&'a Expr]) -> Vec<usize> {
         let level = self.scopes.len() - 1;
         let grouped = groups.iter().filter_map(|g| self.meant.get(&address(bare(g)))).filter(|p| p.level == level);
-        let grouped = grouped.map(|p| (p.table, p.column)).collect::<Vec<_>>();
+        let grouped = grouped.map(|p| self.find_source(*p)).map(|p| (p.table, p.column)).collect::<Vec<_>>();
         let tables = self.scopes[level].tables.iter().enumerate();
         let whole = tables.filter(|(n, t)| !t.key.is_empty() && t.key.iter().all(|c| grouped.contains(&(*n, *c))));
         whole.map(|(n, _)| n).collect()
+    }
+
+    /// The column of a table that a column of a join with USING equals, or the column itself.
+    fn find_source(&self, place: Place) -> Place {
+        let scope = &self.scopes[place.level];
+        let table = &scope.tables[place.table];
+        if !table.join || table.qualifies {
+            return place;
+        }
+        let name = &table.columns[place.column].name;
+        let sides = scope.tables[..place.table].iter().enumerate().filter(|(_, side)| side.qualifies && !side.shows);
+        let mut sources = sides.filter_map(|(table, side)| {
+            Some(Place { table, column: side.columns.iter().position(|column| column.name == *name)?, ..place })
+        });
+        match (sources.next(), sources.next()) {
+            (Some(only), None) => only,
+            (Some(left), Some(_)) if !scope.merges_right => left,
+            _ => place,
+        }
+    }
+
+    /// Notes a column for GROUP BY if its table is one of `determined`.
+    fn add_if_dependent(&self, select: &Select, place: Place, determined: &[usize]) -> bool {
+        let is_dependent = determined.contains(&self.find_source(place).table);
+        if is_dependent {
+            let table = &self.scopes[place.level].tables[place.table];
+            let qualifier = table.qualifies.then_some(table.name.as_str());
+            self.add_dependent(select, name_column(qualifier, &table.columns[place.column].name));
+        }
+        is_dependent
+    }
+
+    fn add_dependent(&self, select: &Select, key: Expr) {
+        self.meanings.borrow_mut().dependent_columns.entry(std::ptr::from_ref(select).addr()).or_default().push(key);
+    }
+
+    /// Refuses a `*` with a column that is not grouped. Other select items pass.
+    pub(crate) fn check_star_is_grouped(
+        &self,
+        (select, star): (&Select, &SelectItem),
+        groups: &[&'a Expr],
+        determined: &[usize],
+    ) -> Result<()> {
+        let only = match star {
+            SelectItem::Wildcard(_) => None,
+            SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), _) => {
+                name.0.last().and_then(|part| part.as_ident()).map(fold)
+            }
+            _ => return Ok(()),
+        };
+        let level = self.scopes.len() - 1;
+        let keys = groups.iter().filter_map(|key| self.meant.get(&address(bare(key)))).collect::<Vec<_>>();
+        for (table, entry) in self.scopes[level].tables.iter().enumerate() {
+            if !only.as_ref().map_or(entry.shows, |name| entry.qualifies && *name == entry.name) {
+                continue;
+            }
+            for (column, c) in entry.columns.iter().enumerate() {
+                let place = Place { level, table, column };
+                let is_excluded = list_excluded(star).iter().any(|name| names_column(name, &entry.name, &c.name));
+                if is_excluded || keys.contains(&&place) || self.add_if_dependent(select, place, determined) {
+                    continue;
+                }
+                // The planner checks the columns of joins.
+                if entry.shows && !entry.join {
+                    let message = format!(
+                        "column \"{}.{}\" must appear in the GROUP BY clause or be used in an aggregate function",
+                        entry.name, c.name
+                    );
+                    return Err(self.error(SqlState::GROUPING_ERROR, message, star.span().start));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Whether an item of GROUP BY has a key in each of its sets.
@@ -131,8 +207,7 @@ impl<'a> Analysis<'a> {
 /// Walks through an expression, past what is grouped or aggregated.
 #[derive(Clone)]
 struct Search<'s, 'a> {
-    /// Where the query's SELECT stands.
-    select: Location,
+    select: &'a Select,
     analysis: &'s Analysis<'a>,
     level: usize,
     columns: &'s [Place],
@@ -164,7 +239,8 @@ impl Search<'_, '_> {
     /// Notes a value of the groups, if a subquery needs one of their aggregates.
     fn lend(&self, expr: &Expr) {
         if self.analysis.scopes[self.level].lends {
-            self.analysis.meanings.borrow_mut().of_groups.entry(self.select).or_default().push(expr.clone());
+            let at = self.select.select_token.0.span.start;
+            self.analysis.meanings.borrow_mut().of_groups.entry(at).or_default().push(expr.clone());
         }
     }
 
@@ -177,6 +253,14 @@ impl Search<'_, '_> {
             }
             _ => ControlFlow::Continue(()),
         }
+    }
+
+    /// Whether it is the whole row of a table whose primary key is grouped by.
+    fn is_dependent_row(&self, expr: &Expr) -> bool {
+        let Expr::Identifier(name) = expr else { return false };
+        let tables = &self.analysis.scopes[self.level].tables;
+        self.determined.iter().any(|table| tables[*table].name == fold(name))
+            && self.analysis.meanings.borrow().rows.contains(&name.span.start)
     }
 
     fn is_closed(&self, expr: &Expr) -> bool {
@@ -218,16 +302,19 @@ impl Visitor for Search<'_, '_> {
             self.inside += 1;
             return ControlFlow::Continue(());
         }
-        let Some(place) = self.analysis.meant.get(&address(expr)) else { return ControlFlow::Continue(()) };
+        let Some(place) = self.analysis.meant.get(&address(expr)) else {
+            if self.is_dependent_row(expr) {
+                self.analysis.add_dependent(self.select, expr.clone());
+            }
+            return ControlFlow::Continue(());
+        };
         if place.level == self.level {
             self.lend(expr);
         }
         if place.level != self.level || self.columns.contains(place) {
             return ControlFlow::Continue(());
         }
-        if self.queries == 0 && self.determined.contains(&place.table) {
-            let mut meanings = self.analysis.meanings.borrow_mut();
-            meanings.determined.insert(expr.span().start, vec![expr.clone()]);
+        if self.analysis.add_if_dependent(self.select, *place, self.determined) {
             return ControlFlow::Continue(());
         }
         let table = &self.analysis.scopes[place.level].tables[place.table];

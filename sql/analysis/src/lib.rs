@@ -30,6 +30,7 @@ mod place;
 pub mod printed;
 mod scope;
 mod select;
+mod star;
 mod typed;
 pub mod types;
 mod view;
@@ -52,12 +53,14 @@ use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+pub use self::call::routine;
 pub use self::column_use::{ColumnRename, ColumnUses};
 pub use self::expression::bare;
 use self::parameters::Parameters;
 use self::place::Places;
 pub use self::printed::{is_call, printed, printed_condition};
 use self::scope::{Place, Scope};
+pub use self::star::{list_excluded, needs_column_lists};
 pub use self::typed::{Typed, typed};
 pub use self::view::view;
 
@@ -149,6 +152,7 @@ struct Analysis<'a> {
     around: Vec<call::Around>,
     /// Only while the uses of one column are searched for.
     column_uses: Option<ColumnUses>,
+    routines: routine::RoutineState,
 }
 
 /// Refuses a query that PostgreSQL refuses. The answer is `declared` with the types that it gives the other parameters, as
@@ -192,9 +196,11 @@ pub struct ResolvedNames {
     pub natural: HashMap<Location, Vec<String>>,
     /// Names that stand for a column which a join merges, each with the place where its USING names that; nowhere, if it is NATURAL.
     pub merged: HashMap<Location, Location>,
-    /// The columns that GROUP BY need not name, since the primary key of their table is grouped by: by the place of what names
-    /// them, a column or a `*`.
-    pub determined: HashMap<Location, Vec<Expr>>,
+    /// The columns that GROUP BY need not name, since the primary key of their table is grouped by. The key is the address of
+    /// the SELECT, because the expansions of macros repeat positions.
+    pub dependent_columns: HashMap<usize, Vec<Expr>>,
+    /// The columns of each `*` in a SELECT with EXCLUDE or GROUP BY ALL, by the address of the item.
+    pub column_lists: HashMap<usize, Vec<Expr>>,
     /// Columns beside a `*` whose names no other column has.
     pub alone: HashSet<Location>,
     /// The types of literals that were written without one, as far as the planner would not find them out.
@@ -310,6 +316,7 @@ impl<'a> Analysis<'a> {
             typed: None,
             around: vec![],
             column_uses: None,
+            routines: routine::RoutineState::default(),
         }
     }
 

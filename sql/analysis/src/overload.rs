@@ -8,6 +8,8 @@ use std::sync::LazyLock;
 use crate::types::{ANY, Bound, OPEN, Ty, UNKNOWN, can_take, category, preferred};
 
 const FUNCTIONS: &str = include_str!("functions.tsv");
+/// Signatures that PostgreSQL lacks, in the format of `functions.tsv`.
+const OWN_FUNCTIONS: &str = "count_if\ta-20,0,0,16\nround of float\tf-701,0,0,701 23";
 const OPERATORS: &str = include_str!("operators.tsv");
 
 /// `pg_proc.prokind`.
@@ -85,13 +87,19 @@ fn by_name<T>(text: &'static str, parse: fn(&str) -> Option<T>) -> HashMap<&'sta
     text.lines().map(line).collect::<Option<_>>().expect("the tables of the analysis are checked by a test")
 }
 
-static BY_NAME: LazyLock<HashMap<&'static str, Vec<Function>>> = LazyLock::new(|| by_name(FUNCTIONS, function));
+static BY_NAME: LazyLock<HashMap<&'static str, Vec<Function>>> =
+    LazyLock::new(|| [FUNCTIONS, OWN_FUNCTIONS].into_iter().flat_map(|text| by_name(text, function)).collect());
 static OPERATORS_BY_NAME: LazyLock<HashMap<&'static str, Vec<Operator>>> =
     LazyLock::new(|| by_name(OPERATORS, operator));
 
 /// The functions of a name.
 pub fn functions(name: &str) -> &'static [Function] {
     BY_NAME.get(name).map_or(&[], Vec::as_slice)
+}
+
+/// Whether a function of this name has an argument of type `text`.
+pub fn takes_text(name: &str) -> bool {
+    functions(name).iter().any(|function| function.arguments.contains(&crate::types::TEXT))
 }
 
 /// What came of looking for one.
@@ -130,6 +138,8 @@ pub(crate) fn is_exact(name: &str, given: &[Ty]) -> bool {
 
 /// The function that a call with arguments of these types means.
 pub fn choose(name: &str, given: &[Ty]) -> Found<Chosen> {
+    // As an ordinary overload it would take `round(integer, integer)` away from numeric.
+    let name = if name == "round" && matches!(given, [700 | 701, _]) { "round of float" } else { name };
     let mut candidates = Vec::new();
     for function in functions(name) {
         let Some(types) = expanded(function, given.len()) else { continue };
@@ -220,7 +230,7 @@ pub fn choose_operator(name: &str, left: Option<Ty>, right: Ty) -> Found<(Vec<Ty
 }
 
 /// The one of several lists of types that arguments of given types mean.
-fn select(given: &[Ty], lists: &[Vec<Ty>]) -> Found<usize> {
+pub(crate) fn select(given: &[Ty], lists: &[Vec<Ty>]) -> Found<usize> {
     if let Some(exact) = lists.iter().position(|types| types == given) {
         return Found::One(exact);
     }

@@ -412,6 +412,9 @@ impl Printer {
             Kind::Plain(text) => text.clone(),
             Kind::Null => "NULL".to_string(),
             Kind::Const(text, true) => text.clone(),
+            Kind::Const(text, false) if node.ty == INTEGER && text.bytes().all(|byte| byte.is_ascii_digit()) => {
+                text.clone()
+            }
             Kind::Const(text, false) => format!("'{}'::{}", text.replace('\'', "''"), written(node.ty)),
             Kind::Call(name, args) => {
                 format!("{name}({})", args.iter().map(|a| self.node(a, false)).collect::<Vec<_>>().join(", "))

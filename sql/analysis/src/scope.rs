@@ -67,6 +67,8 @@ pub(crate) struct Scope {
     pub(crate) lends: bool,
     /// Its first table is that of an UPDATE or DELETE.
     pub(crate) changes: bool,
+    /// A RIGHT or FULL join merges columns, which then need not equal those of its left side.
+    pub(crate) merges_right: bool,
     /// The windows of its WINDOW clause.
     pub(crate) windows: Vec<String>,
 }
@@ -82,6 +84,7 @@ impl Scope {
             aggregates: false,
             lends: false,
             changes: false,
+            merges_right: false,
             windows: vec![],
         }
     }

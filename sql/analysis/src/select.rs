@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Cte, Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, Ident, LimitClause, ObjectName,
-    OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, SetOperator,
-    SetQuantifier, Spanned, UnaryOperator, Value as Literal, Values, With,
+    Cte, Distinct, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, GroupByExpr, LimitClause, NamedWindowExpr,
+    ObjectName, OrderByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr,
+    SetOperator, SetQuantifier, Spanned, UnaryOperator, Value as Literal, Values, With,
 };
 use datafusion::sql::sqlparser::tokenizer::{Location, Span};
 use sightline_syntax::column_names::{column_name, is_hidden};
@@ -21,6 +21,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::expression::{Value, literal};
 use crate::scope::{Column, Named, Scope, open_column};
+use crate::star::list_excluded;
 use crate::types::{self, JSON, OPEN, RECORD, TEXT, Ty, UNKNOWN, can_cast, common_type, of_sql, shown};
 use crate::{Analysis, Clause};
 
@@ -332,14 +333,21 @@ impl<'a> Analysis<'a> {
         if grouped {
             self.note_grouped(select);
         }
-        if grouped && known {
+        // The planner replaces ALL by the keys, and analyses the query again.
+        if grouped && known && !matches!(select.group_by, GroupByExpr::All(_)) {
             let listed = outputs.iter().filter_map(|o| o.expr);
             let sorted = sorted.iter().filter_map(|s| *s);
             let on = match &select.distinct {
                 Some(Distinct::On(exprs)) => exprs.as_slice(),
                 _ => &[],
             };
-            let exprs = listed.chain(sorted).chain(on).chain(&select.having).collect::<Vec<_>>();
+            let windows = select.named_window.iter().filter_map(|window| match &window.1 {
+                NamedWindowExpr::WindowSpec(spec) => Some(spec),
+                NamedWindowExpr::NamedWindow(_) => None,
+            });
+            let windows =
+                windows.flat_map(|spec| spec.partition_by.iter().chain(spec.order_by.iter().map(|key| &key.expr)));
+            let exprs = listed.chain(sorted).chain(on).chain(&select.having).chain(windows).collect::<Vec<_>>();
             let mut common = groups.clone();
             if has_sets(select)
                 && let GroupByExpr::Expressions(items, _) = &select.group_by
@@ -347,8 +355,10 @@ impl<'a> Analysis<'a> {
                 common.retain(|key| items.iter().any(|item| self.always_groups(item, key)));
             }
             let determined = self.determined(&common);
-            self.grouped(select.select_token.0.span.start, &exprs, &groups, &determined)?;
-            self.starred_are_grouped(select, &groups, &determined)?;
+            self.grouped(select, &exprs, &groups, &determined)?;
+            for star in &select.projection {
+                self.check_star_is_grouped((select, star), &groups, &determined)?;
+            }
         }
         Ok(known.then(|| outputs.into_iter().map(|o| Column { name: o.name, ty: o.ty }).collect()))
     }
@@ -364,13 +374,13 @@ impl<'a> Analysis<'a> {
                 SelectItem::ExprWithAlias { expr, alias } => (expr, Some(fold(alias))),
                 SelectItem::Wildcard(options) => {
                     self.note_star(None);
-                    self.track_star(options.wildcard_token.0.span, level, None);
+                    self.track_star(options.wildcard_token.0.span, list_excluded(item), level, None);
                     if self.scope().tables.is_empty() {
                         let at = item.span().start;
                         let message = "SELECT * with no tables specified is not valid";
                         return Err(self.error(SqlState::SYNTAX_ERROR, message, at));
                     }
-                    known &= self.add_starred(level, None, &mut outputs);
+                    known &= add_starred(self.expand_star((select, item), level, None)?, &mut outputs);
                     continue;
                 }
                 SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), options) => {
@@ -388,16 +398,21 @@ impl<'a> Analysis<'a> {
                         }
                     };
                     let (owner, number) = found?;
-                    self.track_star(Span::new(at, options.wildcard_token.0.span.end), owner, Some(number));
+                    self.track_star(
+                        Span::new(at, options.wildcard_token.0.span.end),
+                        list_excluded(item),
+                        owner,
+                        Some(number),
+                    );
+                    let columns = self.expand_star((select, item), owner, Some(number))?;
                     if owner < level
-                        && let Some(columns) = self.starred(owner, Some(number))
+                        && let Some(columns) = columns.clone()
                     {
                         // The target of a write has hidden columns, some with the stored values of masked ones.
                         let names = columns.into_iter().map(|c| c.name).filter(|name| !is_hidden(name)).collect();
                         self.meanings.borrow_mut().stars.insert(at, names);
                     }
-                    let level = owner;
-                    known &= self.add_starred(level, Some(number), &mut outputs);
+                    known &= add_starred(columns, &mut outputs);
                     continue;
                 }
                 _ => {
@@ -434,12 +449,6 @@ impl<'a> Analysis<'a> {
         let own = outputs.iter().filter(|o| names.get(o.name.as_str()) == Some(&1)).filter_map(|o| o.expr);
         let places = own.map(|e| e.span().start).filter(|at| at.line > 0);
         self.meanings.borrow_mut().alone.extend(places);
-    }
-
-    fn add_starred(&mut self, level: usize, only: Option<usize>, outputs: &mut Vec<Output<'a>>) -> bool {
-        let Some(columns) = self.starred(level, only) else { return false };
-        outputs.extend(columns.into_iter().map(|c| Output { name: c.name, expr: None, ty: c.ty }));
-        true
     }
 
     /// An item of ORDER BY, GROUP BY or DISTINCT ON: the number or name of a column of the select list, or an
@@ -497,6 +506,9 @@ impl<'a> Analysis<'a> {
                         return Err(self.error_at(SqlState::new("42P10"), message, plain));
                     }
                     let output = number.checked_sub(1).and_then(|n| outputs.get(n)).filter(|_| known);
+                    if let Some(output) = output.filter(|_| what == "GROUP BY") {
+                        self.may_be_key(output.ty, plain, what)?;
+                    }
                     return Ok(output.and_then(|o| o.expr));
                 }
                 Literal::Placeholder(_) => {}
@@ -663,7 +675,6 @@ impl<'a> Analysis<'a> {
     }
 
     fn window_specs(&mut self, select: &'a Select) -> Result<()> {
-        use datafusion::sql::sqlparser::ast::NamedWindowExpr;
         let mut specs = std::mem::take(&mut self.windows);
         specs.extend(select.named_window.iter().filter_map(|w| match &w.1 {
             NamedWindowExpr::WindowSpec(spec) => Some(spec),
@@ -732,48 +743,13 @@ impl<'a> Analysis<'a> {
         }
         Ok(())
     }
+}
 
-    /// The columns that a `*` stands for are grouped too.
-    fn starred_are_grouped(&self, select: &'a Select, groups: &[&'a Expr], determined: &[usize]) -> Result<()> {
-        let star =
-            select.projection.iter().find(|i| matches!(i, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)));
-        let Some(star) = star else { return Ok(()) };
-        let only = match star {
-            SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), _) => {
-                name.0.last().and_then(|p| p.as_ident()).map(fold)
-            }
-            _ => None,
-        };
-        let level = self.scopes.len() - 1;
-        let places = groups
-            .iter()
-            .filter_map(|g| self.meant.get(&(std::ptr::from_ref(*g) as usize)))
-            .filter(|p| p.level == level)
-            .collect::<Vec<_>>();
-        for (table, entry) in self.scopes[level].tables.iter().enumerate().filter(|(_, t)| t.shows && !t.join) {
-            if only.as_ref().is_some_and(|name| *name != entry.name) {
-                continue;
-            }
-            for (column, c) in entry.columns.iter().enumerate() {
-                if !entry.qualifies || places.iter().any(|p| p.table == table && p.column == column) {
-                    continue;
-                }
-                if determined.contains(&table) {
-                    let parts = [&entry.name, &c.name].map(|name| Ident::with_quote('"', name));
-                    let mut meanings = self.meanings.borrow_mut();
-                    let columns = meanings.determined.entry(star.span().start).or_default();
-                    columns.push(Expr::CompoundIdentifier(parts.to_vec()));
-                    continue;
-                }
-                let message = format!(
-                    "column \"{}.{}\" must appear in the GROUP BY clause or be used in an aggregate function",
-                    entry.name, c.name
-                );
-                return Err(self.error(SqlState::GROUPING_ERROR, message, star.span().start));
-            }
-        }
-        Ok(())
-    }
+/// False if the columns of the `*` are not known.
+fn add_starred(columns: Columns, outputs: &mut Vec<Output>) -> bool {
+    let Some(columns) = columns else { return false };
+    outputs.extend(columns.into_iter().map(|c| Output { name: c.name, expr: None, ty: c.ty }));
+    true
 }
 
 fn has_group_by(select: &Select) -> bool {

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use sightline_context::catalog::{type_array, type_category, type_element, type_shown};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 /// A type's OID.
@@ -68,7 +69,13 @@ static PATHS: LazyLock<HashMap<(Ty, Ty), Context>> = LazyLock::new(|| {
 /// The type of a column or cast; open for those that PostgreSQL does not come with.
 pub(crate) fn of_sql(ty: &SqlType) -> Ty {
     let oid = ty.oid();
-    if type_category(oid).is_some() { oid } else { OPEN }
+    let is_foreign = |ty: ExtensionType| !ty.is_in_core() && [ty.oid(), ty.array_oid()].contains(&oid);
+    if type_category(oid).is_some() && !ExtensionType::all().any(is_foreign) { oid } else { OPEN }
+}
+
+/// The type of a range's bounds.
+fn find_subtype(range: Ty) -> Option<Ty> {
+    Some(SqlType::from_oid(range)?.extension()?.range_subtype()?.oid())
 }
 
 /// As messages name it.
@@ -117,6 +124,9 @@ pub fn can_cast(from: Ty, to: Ty, context: Context) -> bool {
     if from == to || from == OPEN || to == OPEN || from == UNKNOWN {
         return true;
     }
+    if from == ExtensionType::Citext.oid() && to == TEXT {
+        return true;
+    }
     if let Some(needed) = PATHS.get(&(from, to)) {
         return context >= *needed;
     }
@@ -148,6 +158,8 @@ pub(crate) struct Bound {
     element: Option<Ty>,
     /// anycompatible.
     common: Option<Ty>,
+    /// anyrange.
+    range: Option<Ty>,
     /// Something is open.
     open: bool,
 }
@@ -183,7 +195,14 @@ impl Bound {
                 }
                 5077 | 5079 => compatible.push(*from),
                 5078 => compatible.push(element(*from)?),
-                3831 | 4537 | 5080 | 4538 => return None,
+                3831 => {
+                    let subtype = find_subtype(*from)?;
+                    if *bound.element.get_or_insert(subtype) != subtype {
+                        return None;
+                    }
+                    bound.range = Some(*from);
+                }
+                4537 | 5080 | 4538 => return None,
                 _ => {}
             }
         }
@@ -217,6 +236,7 @@ impl Bound {
             _ if self.open && is_polymorphic(declared) => OPEN,
             2283 | 2776 | 3500 => self.element.unwrap_or(OPEN),
             2277 => array(self.element),
+            3831 => self.range.unwrap_or(OPEN),
             5077 | 5079 => self.common.unwrap_or(TEXT),
             5078 => array(Some(self.common.unwrap_or(TEXT))),
             other if is_polymorphic(other) => OPEN,

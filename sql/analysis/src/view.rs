@@ -14,6 +14,7 @@ use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
 use sightline_storage::catalog::ViewDef;
+use sightline_syntax::parser::clause::asof_join;
 use sightline_syntax::parser::clause::grouping::{CUBE, ROLLUP, SETS};
 use sightline_syntax::words::fold;
 use sightline_types::keywords::quote_ident;
@@ -24,6 +25,10 @@ use crate::printed::{Shown, known};
 
 /// The view's query; `pretty` leaves out brackets that change nothing. None if something in it is not known here.
 pub fn view(ctx: &QueryContext, view: &ViewDef, pretty: bool) -> Option<String> {
+    // A routine could be taken for a built-in function of its name.
+    if view.depends_on.iter().any(|oid| sightline_context::routine::is_routine(&ctx.snapshot.catalog, *oid)) {
+        return None;
+    }
     let inside = ctx.of_view(view).ok()?;
     let mut query = sightline_syntax::parser::query(&view.query).ok()?;
     let names = view.columns.iter().map(|(name, _)| name.clone()).collect::<Vec<_>>();
@@ -141,7 +146,10 @@ impl Writer<'_> {
     }
 
     fn select(&self, select: &Select, names: &[String], order: Option<&OrderBy>) -> Option<String> {
-        let plain = select.qualify.is_none() && select.named_window.is_empty() && select.into.is_none();
+        let plain = !crate::needs_column_lists(select)
+            && select.qualify.is_none()
+            && select.named_window.is_empty()
+            && select.into.is_none();
         let distinct = match &select.distinct {
             None | Some(Distinct::All) => "",
             Some(Distinct::Distinct) => " DISTINCT",
@@ -287,6 +295,7 @@ impl Writer<'_> {
         };
         let right = self.factor(&join.relation, sources)?;
         let condition = match constraint {
+            JoinConstraint::On(condition) if condition.to_string().contains(asof_join::MARK) => return None,
             JoinConstraint::On(condition) => {
                 let text = self.shown(condition, sources, true)?.text;
                 if self.pretty { format!(" ON {text}") } else { format!(" ON ({text})") }

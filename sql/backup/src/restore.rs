@@ -181,7 +181,7 @@ pub(crate) fn warn_of_lost_secrets(secrets: &SecretImport) -> Option<Notice> {
 
 fn is_record_restored(key: &RecordKey, is_whole_server: bool) -> bool {
     match key.kind {
-        RecordKind::State | RecordKind::Silence => true,
+        RecordKind::State | RecordKind::Silence | RecordKind::Lineage => true,
         RecordKind::Notification | RecordKind::Login | RecordKind::Backup | RecordKind::Task => false,
         // The statements of closed months. A copy of a tenant must not be billed for the original's open month.
         RecordKind::Quota => key.name.starts_with("statement ") || (is_whole_server && key.name == "usage"),
@@ -229,7 +229,13 @@ fn list_adaptations(
             }
             secrets.reseal_object(&mut object)?;
         }
-        if object.kind.runs() && object.trigger != Trigger::Manual && object.paused.is_none() {
+        // The original may still be sending, or using its replication slot.
+        let is_marked = matches!(object.kind, ObjectKind::Campaign | ObjectKind::Subscription);
+        if is_marked {
+            let mark = snapshot.records.change(RecordKey::of_restore(object.id), Some(encode_value(&now_us)));
+            ops.push(Op::PutRecord(mark));
+        }
+        if (is_marked || object.kind.runs() && object.trigger != Trigger::Manual) && object.paused.is_none() {
             object.paused = Some(Paused { at: now_us, reason: Some(PAUSE_REASON.to_string()) });
         }
         ops.extend((object != **old).then_some(Op::PutObject(object)));

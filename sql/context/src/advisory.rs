@@ -1,10 +1,12 @@
 //! What the sessions of a tenant lock for each other (<https://www.postgresql.org/docs/15/explicit-locking.html>): numbers of
-//! `pg_advisory_lock`, as migration tools take them so that only one of them runs, and the tables and rows of LOCK TABLE and
-//! SELECT … FOR UPDATE (`lock`). Nobody who only reads waits for any of them.
+//! `pg_advisory_lock`, as migration tools take them so that only one of them runs, the tables of LOCK TABLE, and the
+//! [`rows`] that a transaction changes or locks. Nobody who only reads waits for any of them.
 //!
 //! They are kept in memory and go with their session; those of a transaction go with its end. A request waits behind
 //! those before it that exclude it, so that nobody starves. Whoever would wait for himself in the end, over however many
 //! others, is told so at once (40P01).
+
+pub mod rows;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
@@ -28,8 +30,10 @@ pub enum Key {
     Two(i32, i32),
     /// By its OID. Who changes the table in a block shares it.
     Table(u32),
-    /// Of the table with this OID, by the hash of its primary key.
+    /// The queue for one row or key of the table with this OID.
     Row(u32, u64),
+    /// Some [`rows`] of the table with this OID, by the ticket of their claim. Those who wait for the claim ask to share it.
+    Rows(u32, u64),
 }
 
 impl Key {
@@ -38,7 +42,7 @@ impl Key {
         match self {
             Key::One(n) => Some(((n >> 32) as u32, n as u32, 1)),
             Key::Two(a, b) => Some((a.cast_unsigned(), b.cast_unsigned(), 2)),
-            Key::Table(_) | Key::Row(..) => None,
+            Key::Table(_) | Key::Row(..) | Key::Rows(..) => None,
         }
     }
 
@@ -48,13 +52,14 @@ impl Key {
             Key::One(_) | Key::Two(..) => "advisory",
             Key::Table(_) => "relation",
             Key::Row(..) => "tuple",
+            Key::Rows(..) => "transactionid",
         }
     }
 
     /// The table that it is, or is in.
     pub fn table(self) -> Option<u32> {
         match self {
-            Key::Table(table) | Key::Row(table, _) => Some(table),
+            Key::Table(table) | Key::Row(table, _) | Key::Rows(table, _) => Some(table),
             Key::One(_) | Key::Two(..) => None,
         }
     }
@@ -111,6 +116,8 @@ pub struct Locks {
     state: Mutex<State>,
     /// How many are held: most statements have nothing to do with them.
     held: AtomicUsize,
+    /// How many unique keys are claimed.
+    keys: AtomicUsize,
 }
 
 #[derive(Debug, Default)]
@@ -125,6 +132,7 @@ struct State {
     held_by_tenant: HashMap<TenantId, usize>,
     /// How many rows of a table are locked.
     rows: HashMap<(TenantId, u32), usize>,
+    claims: rows::Claims,
 }
 
 /// What a session has taken.
@@ -274,6 +282,9 @@ impl State {
             }
         }
         self.held -= times;
+        if let (Key::Rows(table, ticket), false) = (request.key, request.shared) {
+            self.remove_claim((request.tenant, table), ticket);
+        }
         if let Some(held) = self.held_by_tenant.get_mut(&request.tenant) {
             *held -= times;
             if *held == 0 {
@@ -396,7 +407,7 @@ impl Locks {
         self.any() && self.state.lock().locks.get(&request.place()).is_some_and(blocked)
     }
 
-    /// How many rows of a table others have locked.
+    /// For how many rows of a table other sessions are first in the queue.
     pub fn rows_of_others(&self, tenant: TenantId, table: u32, pid: i32) -> usize {
         if !self.any() {
             return 0;
@@ -454,6 +465,7 @@ impl Locks {
         let mut state = self.state.lock();
         let done = work(&mut state);
         self.held.store(state.held, Ordering::Relaxed);
+        self.keys.store(state.claims.keys, Ordering::Relaxed);
         done
     }
 
@@ -520,7 +532,9 @@ impl fmt::Display for Request {
             (Some((class, object, kind)), _) => {
                 write!(f, "{mode} on advisory lock [{tenant},{class},{object},{kind}]")
             }
-            (None, Key::Row(table, _)) => write!(f, "{mode} on a row of relation {table} of database {tenant}"),
+            (None, Key::Row(table, _) | Key::Rows(table, _)) => {
+                write!(f, "{mode} on a row of relation {table} of database {tenant}")
+            }
             (None, key) => {
                 write!(f, "{mode} on relation {} of database {tenant}", key.table().unwrap_or_default())
             }

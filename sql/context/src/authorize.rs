@@ -20,6 +20,7 @@ use sightline_storage::catalog::{
 };
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, READ_SERVER_FILES, RoleId, WRITE_SERVER_FILES};
+use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::{Grantable, Privileges, denied, privilege};
 
 use self::privileges::{Object, has, has_columns, held, held_column};
@@ -141,6 +142,8 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
         Action::UseObject(o) if o.kind.grantable() == Grantable::Picture => {
             check(own(o.owner) || !held(identity, &Object::of(o)).0.is_empty(), || denied(o.kind.noun(), &o.name))
         }
+        // EXECUTE on a model permits predictions, not training.
+        Action::UseObject(o) if o.kind == ObjectKind::Model => authorize(identity, Action::ChangeObject(o)),
         Action::UseObject(o) => {
             // By a grant, and not for owning the database.
             let granted = held(&Identity { owner: false, ..identity.clone() }, &Object::of(o)).0;
@@ -155,7 +158,8 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
         }
         Action::SilenceAll => check(all, || not_owner("database", &identity.tenant_name)),
         Action::Insert(t) | Action::InsertColumns(t, _) | Action::Delete(t) | Action::Truncate(t)
-            if matches!(t.kind, TableKind::Segment | TableKind::MaterializedView) && !identity.refreshes =>
+            if t.kind.is_external()
+                || matches!(t.kind, TableKind::Segment | TableKind::MaterializedView) && !identity.refreshes =>
         {
             Err(unchangeable(t))
         }
@@ -249,8 +253,12 @@ fn speaks_for(identity: &Identity, role: RoleId) -> bool {
     identity.superuser || identity.roles.contains(&role) || (identity.owner && !role.is_operator())
 }
 
-/// 42809 for a change of what only its refresh changes.
+/// 42809 for a change of what only its refresh changes; 0A000 if the rows are in another system.
 pub fn unchangeable(table: &TableDef) -> Error {
+    if table.kind.is_external() {
+        return Error::unsupported(format!("cannot change {} \"{}\"", table.kind.noun(), table.name))
+            .detail("Its rows are in another system, which is only read.");
+    }
     let error =
         Error::new(SqlState::WRONG_OBJECT_TYPE, format!("cannot change {} \"{}\"", table.kind.noun(), table.name));
     if table.kind == TableKind::Segment { error.hint("Use ALTER SEGMENT … INCLUDE or EXCLUDE.") } else { error }
@@ -297,7 +305,7 @@ fn not_owner(kind: &str, name: &str) -> Error {
 
 /// The functions that make one. SQL that is stored does not find them: it runs as who reads the view or writes the row, and its
 /// author would get that role's pass.
-pub const ISSUERS: [&str; 4] = ["chart_token", "chart_url", "dashboard_url", "endpoint_url"];
+pub const ISSUERS: [&str; 5] = ["chart_token", "chart_url", "dashboard_url", "endpoint_url", "report_url"];
 
 #[cfg(test)]
 mod tests;

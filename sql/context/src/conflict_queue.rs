@@ -2,7 +2,8 @@
 //!
 //! Nothing is locked as long as nobody loses. A statement that lost a race, and whoever comes to the table while such a one
 //! waits, takes its turn: so each of many that change the same row is done in the end, without an error that the client
-//! would have to know about. Blocks take none, since they could wait for each other: their COMMIT fails with 40001.
+//! would have to know about. Blocks take none, since they could wait for each other. Most conflicts do not get this far:
+//! statements wait for [row locks](crate::advisory::rows) before they commit.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;

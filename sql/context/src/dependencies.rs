@@ -10,10 +10,12 @@ use sightline_syntax::words::fold;
 use crate::query::{QueryContext, Relation};
 use crate::registry;
 use crate::resolve::resolve_read;
+use crate::routine::{self, Lookup};
 
-/// The relations of users that a query names, by OID.
+/// The relations and routines of users that a query names, by OID.
 pub fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
     let mut oids = named_relations(ctx, query).into_iter().map(|(_, oid)| oid).collect::<Vec<_>>();
+    oids.extend(routine::list_calls(ctx, &Lookup::Session, query).into_iter().map(|(_, oid)| oid));
     // Planning tells what is wrong with them.
     oids.extend(registry::expand_macros(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
     oids.sort_unstable();
@@ -23,7 +25,7 @@ pub fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
 
 /// Where a query has the name of a relation of users, and its OID.
 pub fn named_relations(ctx: &QueryContext, query: &ast::Query) -> Vec<(Span, u32)> {
-    let mut named = Named { ctx, oids: Vec::new(), scopes: Vec::new() };
+    let mut named = Named { ctx, oids: Vec::new(), scopes: Vec::new(), is_call: false };
     let _: ControlFlow<()> = walk::tree(query, &mut named);
     named.oids
 }
@@ -33,6 +35,8 @@ struct Named<'a> {
     ctx: &'a QueryContext,
     oids: Vec<(Span, u32)>,
     scopes: Vec<With>,
+    /// The next name is that of a function, which a table may share.
+    is_call: bool,
 }
 
 /// The WITH queries of a query around the place: where each stands, and the names that are known by now.
@@ -65,7 +69,15 @@ impl Visitor for Named<'_> {
         ControlFlow::Continue(())
     }
 
+    fn pre_visit_table_factor(&mut self, factor: &ast::TableFactor) -> ControlFlow<()> {
+        self.is_call = matches!(factor, ast::TableFactor::Table { args: Some(_), .. });
+        ControlFlow::Continue(())
+    }
+
     fn pre_visit_relation(&mut self, name: &ast::ObjectName) -> ControlFlow<()> {
+        if std::mem::take(&mut self.is_call) {
+            return ControlFlow::Continue(());
+        }
         if let [ast::ObjectNamePart::Identifier(bare)] = name.0.as_slice() {
             let bare = fold(bare);
             if self.scopes.iter().any(|with| with.known.contains(&bare)) {

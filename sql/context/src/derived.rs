@@ -1,4 +1,4 @@
-//! Who may read what a segment, materialized view or alert has computed from protected tables.
+//! Who may read what a segment, materialized view, model or alert has computed from protected tables.
 //!
 //! Such an object runs as its owner, so its rows may hold what a row policy or mask hides from another role. The check is made
 //! at each read, since a policy may be newer than the rows.
@@ -61,23 +61,26 @@ fn find_protected_input<'a>(
         {
             return Some(table);
         }
+        pending.extend(catalog.find_parent(TableId(oid)).map(|parent| (parent.0, open)));
         if let Some(object) = catalog.object(ObjectId(oid)) {
             let open = open.below(ctx, object);
             pending.extend(object.reads.iter().map(|oid| (*oid, open)));
         } else if let Some(view) = catalog.view(ViewId(oid)) {
             pending.extend(view.depends_on.iter().map(|oid| (*oid, open)));
+        } else {
+            pending.extend(crate::routine::list_possible_reads(catalog, oid).into_iter().map(|oid| (oid, open)));
         }
     }
     None
 }
 
-/// Refuses the rows of a segment, materialized view or alert if they may hold what is hidden from one of the readers. Any other
+/// Refuses the rows of a segment, materialized view, model or alert if they may hold what is hidden from one of the readers. Any other
 /// OID passes.
 ///
 /// # Errors
 /// 42501.
 pub fn check_readable(ctx: &QueryContext, oid: u32, readers: &Readers) -> Result<()> {
-    let is_derived = |kind: ObjectKind| kind.is_relation() || kind == ObjectKind::Alert;
+    let is_derived = |kind: ObjectKind| kind.is_refreshed() || matches!(kind, ObjectKind::Alert | ObjectKind::Campaign);
     let found = may_protect(ctx).then(|| ctx.snapshot.catalog.object(ObjectId(oid))).flatten();
     let Some(def) = found.filter(|def| is_derived(def.kind)) else { return Ok(()) };
     let (mut filtered, mut masked) = (readers.list_filtered(), readers.list_masked());

@@ -287,12 +287,13 @@ fn undefined_function(name: &str) -> Error {
 /// What to use in place of a function of TimescaleDB.
 pub fn replacement_hint(function: &str) -> Option<&'static str> {
     Some(match function.strip_prefix("public.").unwrap_or(function) {
-        "create_hypertable" | "by_range" | "by_hash" | "add_dimension" | "set_chunk_time_interval" => {
+        "create_hypertable" | "add_retention_policy" | "remove_retention_policy" => {
+            "Call it in a query of its own, such as SELECT create_hypertable('metrics', 'time')."
+        }
+        "by_range" | "by_hash" | "add_dimension" | "set_chunk_time_interval" => {
             "Any table can hold a time series. To split it by time, use CREATE TABLE … PARTITION BY (day(time))."
         }
-        "add_retention_policy" | "remove_retention_policy" | "drop_chunks" => {
-            "Use ALTER TABLE … SET (retention = '30 days') on a table with PARTITION BY (day(time))."
-        }
+        "drop_chunks" => "Use ALTER TABLE … SET (retention = '30 days') on a table with PARTITION BY (day(time)).",
         "add_continuous_aggregate_policy" | "refresh_continuous_aggregate" => {
             "Use CREATE MATERIALIZED VIEW … REFRESH INCREMENTAL EVERY '1 minute'."
         }

@@ -16,12 +16,14 @@ use crate::database::SessionInfo;
 pub struct InputRecorder {
     is_recording: AtomicBool,
     is_unstable: AtomicBool,
+    is_private: AtomicBool,
     tables: Mutex<BTreeSet<TableId>>,
 }
 
 impl InputRecorder {
     pub fn start(&self) {
         self.is_unstable.store(false, Ordering::Relaxed);
+        self.is_private.store(false, Ordering::Relaxed);
         self.is_recording.store(true, Ordering::Relaxed);
     }
 
@@ -40,6 +42,16 @@ impl InputRecorder {
         self.is_unstable.store(true, Ordering::Relaxed);
     }
 
+    /// Forgets the unstable inputs so far, so that they alone cause no further run.
+    pub fn clear_unstable(&self) {
+        self.is_unstable.store(false, Ordering::Relaxed);
+    }
+
+    /// Notes an input that may differ between sessions with the same role, claims and settings, such as the client's address.
+    pub fn mark_private(&self) {
+        self.is_private.store(true, Ordering::Relaxed);
+    }
+
     /// Stops recording. `meta` and `snapshot` must be from before the run, so that a commit during it counts as a change.
     pub fn finish(&self, meta: &Arc<MetaCatalog>, snapshot: &TenantSnapshot) -> Inputs {
         self.is_recording.store(false, Ordering::Relaxed);
@@ -49,6 +61,7 @@ impl InputRecorder {
             catalog: Arc::downgrade(&snapshot.catalog),
             tables: tables.into_iter().map(|table| (table, count_changes(snapshot, table))).collect(),
             is_unstable: self.is_unstable.load(Ordering::Relaxed),
+            is_private: self.is_private.load(Ordering::Relaxed),
         }
     }
 }
@@ -61,6 +74,8 @@ pub struct Inputs {
     tables: Vec<(TableId, Option<u64>)>,
     /// The result can change without a commit.
     pub is_unstable: bool,
+    /// The result must not be shared with another session.
+    pub is_private: bool,
 }
 
 impl Inputs {

@@ -113,6 +113,8 @@ pub struct Login {
     /// The client's own address, also if the connection is relayed.
     pub address: Option<IpAddr>,
     pub user_agent: Option<String>,
+    /// Set for a signed URL: the parameters that its viewer may choose.
+    pub free_parameters: Option<Vec<String>>,
 }
 
 impl Login {

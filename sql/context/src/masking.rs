@@ -7,6 +7,7 @@ use std::sync::Arc;
 use datafusion::logical_expr::ScalarUDF;
 use serde::{Deserialize, Serialize};
 use sightline_storage::catalog::{TableDef, TenantCatalog};
+use sightline_syntax::parser::object::literal;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::ColumnId;
 use sightline_types::privileges::privilege;
@@ -84,6 +85,18 @@ pub struct ColumnRule {
 impl ColumnRule {
     pub fn is_protected(&self) -> bool {
         self.mask.is_some() || self.class >= DataClass::Confidential
+    }
+
+    /// The list of `ALTER COLUMN … SET (…)` that sets its attributes; none if all have their defaults.
+    pub fn write_attributes(&self) -> Option<String> {
+        let attributes = [
+            ("class", (self.class != DataClass::default()).then(|| self.class.name().to_string())),
+            ("pii", self.pii.clone()),
+            ("filterable", self.filterable.map(|filterable| filterable.to_string())),
+            ("display_name", self.display_name.clone()),
+        ];
+        let given = attributes.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}", literal(&value?))));
+        given.reduce(|list, next| format!("{list}, {next}"))
     }
 }
 

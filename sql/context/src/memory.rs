@@ -236,6 +236,14 @@ impl StatementMemory {
         self.queries.clone()
     }
 
+    /// Checks `temp_file_limit` for temporary files that a library writes by itself.
+    ///
+    /// # Errors
+    /// 53400.
+    pub fn check_temporary_bytes(&self, bytes: u64) -> sightline_types::error::Result<()> {
+        spill::check_statement_limit(&self.queries.usage, bytes)
+    }
+
     /// What a sort keeps for merging its files, in bytes.
     pub fn sort_reserve(&self) -> usize {
         let limit = self.queries.usage.owner.statement_limit.unwrap_or(u64::MAX);

@@ -4,6 +4,7 @@ pub mod chart;
 pub mod endpoint;
 pub mod mailbox;
 pub mod options;
+pub mod report;
 
 use std::sync::Arc;
 
@@ -86,7 +87,13 @@ impl Object {
 
     /// The query that it is made of. That of a static segment has its columns, and no rows.
     pub fn query(&self, catalog: &TenantCatalog) -> Result<Option<String>> {
+        if let (Some(table), Some(condition)) = (&self.clauses.data.table, &self.clauses.data.check) {
+            let Some(table) = catalog.table(TableId(table.oid)) else { return Ok(None) };
+            let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
+            return Ok(Some(format!("SELECT 1 FROM {}.{} WHERE ({condition}\n)", ident(schema), ident(&table.name))));
+        }
         let predicate = match &self.clauses.source {
+            Some(Source::Blocks(_)) => return Ok(None),
             Some(_) if self.def.kind.has_parameters() => return Ok(Some(self.unbound()?.to_string())),
             Some(Source::Query(query)) => return Ok(Some(query.clone())),
             Some(Source::Where(predicate)) => predicate,

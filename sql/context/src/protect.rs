@@ -34,6 +34,17 @@ impl Readers {
         Readers { reader: reader.clone(), chart_owner: None, callers: Vec::new(), viewers: Vec::new() }
     }
 
+    /// The readers inside a function. It runs as the role of the session or of the chart, even if a view calls it.
+    #[must_use]
+    pub fn enter_function(&self, ctx: &QueryContext) -> Readers {
+        let mut inner = self.clone();
+        inner.reader = self.chart_owner.as_ref().unwrap_or(&ctx.identity).clone();
+        if inner.reader.role != self.reader.role {
+            inner.viewers.push(self.reader.clone());
+        }
+        inner
+    }
+
     /// The readers of the relations inside a view, or inside a chart that is planned as one.
     ///
     /// # Errors

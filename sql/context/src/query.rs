@@ -1,7 +1,10 @@
 //! The context of one statement, and what a name in FROM can refer to.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::task::{Context, Poll, Wake, Waker};
+use std::thread::{self, Thread};
 use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
@@ -78,9 +81,7 @@ impl QueryContext {
     /// # Errors
     /// Those of the work; 57014, 57P01.
     pub fn wait_for<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
-        #[expect(clippy::disallowed_methods, reason = "the thread's other tasks are moved away first")]
-        let wait = || futures::executor::block_on(Box::pin(self.limits.race(work)));
-        run_blocking(true, wait)?
+        run_blocking(true, || block_on(Box::pin(self.limits.race(work))))?
     }
 
     /// Answers a question about the current state of any tenant, which this node need not hold.
@@ -298,6 +299,31 @@ impl QueryContext {
     /// Whether planning takes a while: the statement's text is long, or those of its views are.
     pub fn is_long(&self) -> bool {
         self.long || self.view_bytes.load(Ordering::Relaxed) > LONG_BYTES
+    }
+}
+
+/// Polls a future on this thread until it is ready. Unlike `futures::executor::block_on` it can be nested, which a query
+/// inside a function needs: its planning waits for table samples.
+fn block_on<T>(mut work: Pin<Box<impl Future<Output = T>>>) -> T {
+    /// Each call has its own flag, because a nested call may consume the thread's unpark token.
+    struct Wakeup(Thread, AtomicBool);
+
+    impl Wake for Wakeup {
+        fn wake(self: Arc<Self>) {
+            self.1.store(true, Ordering::Release);
+            self.0.unpark();
+        }
+    }
+
+    let wakeup = Arc::new(Wakeup(thread::current(), AtomicBool::new(false)));
+    let waker = Waker::from(wakeup.clone());
+    loop {
+        if let Poll::Ready(output) = work.as_mut().poll(&mut Context::from_waker(&waker)) {
+            return output;
+        }
+        while !wakeup.1.swap(false, Ordering::Acquire) {
+            thread::park();
+        }
     }
 }
 

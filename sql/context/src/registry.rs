@@ -13,8 +13,10 @@ use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::{Expr, ScalarUDF};
 use datafusion::optimizer::OptimizerRule;
 use datafusion::physical_optimizer::PhysicalOptimizerRule;
+use sightline_passes::overload::{self, Overload};
 use sightline_syntax::words::fold;
 use sightline_types::error::Result;
+use sightline_types::extension::{Codec, install_codecs};
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast;
 
@@ -51,13 +53,20 @@ impl Registry {
 
 /// Installs the registry that `features` fill, in their order. Only the first call in a process has an effect.
 pub fn install(features: &[fn(&mut Registry)]) {
-    INSTALLED.get_or_init(|| {
+    let registry = INSTALLED.get_or_init(|| {
         sightline_types::column::Column::set_catalog_type_lookup(crate::catalog::reported_type);
         let mut registry = Registry::default();
         features.iter().for_each(|register| register(&mut registry));
         registry
     });
+    // The crates that read these are below this one.
+    install_codecs(registry.entries());
+    overload::install(registry.entries());
 }
+
+impl ExtensionPoint for Codec {}
+
+impl ExtensionPoint for Overload {}
 
 /// The installed entries of one extension point.
 ///
@@ -183,7 +192,8 @@ impl ExtensionPoint for NodeState {}
 /// The names of all registered functions and macros.
 pub fn function_names() -> impl Iterator<Item = &'static str> {
     let functions = entries::<FunctionFamily>().iter().flat_map(|family| &family.names);
-    functions.chain(entries::<SqlMacros>().iter().flat_map(|macros| macros.names)).copied()
+    let overloads = entries::<Overload>().iter().filter(|overload| overload.is_scalar_function()).map(Overload::name);
+    functions.chain(entries::<SqlMacros>().iter().flat_map(|macros| macros.names)).copied().chain(overloads)
 }
 
 /// The registered function of this name, bound to the statement.

@@ -125,11 +125,8 @@ pub fn draw(ctx: &QueryContext, id: SequenceId, count: usize) -> Result<Vec<i64>
             place.draw(&def, missing, wanted, u64::MAX, &mut runs)?;
             runs
         } else {
-            // Others may draw meanwhile; what the session caches is its own all the same.
-            drop(drawn);
-            let runs = ctx.database.sequences.draw(ctx, &def, missing, wanted)?;
-            drawn = ctx.drawn.inner.lock();
-            runs
+            // The session stays locked: otherwise parallel partitions could record their draws out of order, for `currval`.
+            ctx.database.sequences.draw(ctx, &def, missing, wanted)?
         };
         for run in &mut runs {
             let left = count - numbers.len();

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use sightline_types::codec::{Format, Style};
+use sightline_types::codec::{DEFAULT_TEXT_SEARCH_CONFIG, Format, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
 use sightline_types::zone::Zone;
@@ -491,6 +491,11 @@ impl Settings {
             extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
             bytea_output: text("bytea_output"),
             client_encoding: text("client_encoding"),
+            text_search_config: match self.get("default_text_search_config") {
+                // A style is cloned for each statement, which allocates nothing for the default.
+                None | Some(DEFAULT_TEXT_SEARCH_CONFIG) => DEFAULT_TEXT_SEARCH_CONFIG.into(),
+                Some(name) => name.to_string().into(),
+            },
         }
     }
 

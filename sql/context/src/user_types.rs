@@ -104,9 +104,14 @@ impl Resolver<'_> {
     fn resolve(&mut self, ty: &mut DataType) {
         match ty {
             DataType::Array(ArrayElemTypeDef::SquareBracket(item, _)) => self.resolve(item),
-            DataType::Custom(name, _) if sql_type(&DataType::Custom(name.clone(), Vec::new())).is_err() => {
+            DataType::Custom(name, _) => {
+                let built_in = sql_type(&DataType::Custom(name.clone(), Vec::new())).ok();
+                if built_in.as_ref().is_some_and(|ty| !ty.contains_extension()) {
+                    return;
+                }
                 let Ok(name_parts) = name_parts(name) else { return };
-                if let Some(found) = self.found(&name_parts) {
+                // A user's type hides an extension type, but the row type of a relation does not.
+                if let Some(found) = self.found(&name_parts).filter(|found| built_in.is_none() || !found.is_of_rows()) {
                     *ty = encode_type_name(&found);
                 }
             }

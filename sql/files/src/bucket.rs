@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::StreamExt;
 use glob::Pattern;
 use object_store::path::Path as ObjectPath;
-use object_store::{GetOptions, GetRange, ObjectStore, ObjectStoreExt};
+use object_store::{GetOptions, GetRange, ObjectMeta, ObjectStore, ObjectStoreExt};
 use parking_lot::Mutex;
 use sightline_context::s3_files::{S3Files, SCHEME};
 use sightline_context::session_handle::SessionHandle;
@@ -21,6 +21,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::foreign::s3_failure::{Fault, Kind};
 use tokio::runtime::Handle;
 
+use crate::feed::Cancellation;
 use crate::glob::{NAMES_MAX, OPTIONS, too_many};
 
 /// Bytes fetched at a time.
@@ -37,14 +38,26 @@ pub(crate) fn is_remote(name: &str) -> bool {
 #[derive(Clone, Debug)]
 pub(crate) struct Remote {
     files: Arc<S3Files>,
-    limits: SessionHandle,
+    stop: Stop,
     runtime: Handle,
 }
 
+/// What ends a wait for the store.
+#[derive(Clone, Debug)]
+pub(crate) enum Stop {
+    Statement(SessionHandle),
+    Reader(Cancellation),
+}
+
 impl Remote {
-    /// For a statement with these limits. None outside of a runtime.
-    pub(crate) fn new(files: Arc<S3Files>, limits: SessionHandle) -> Option<Remote> {
-        Some(Remote { files, limits, runtime: Handle::try_current().ok()? })
+    /// None outside of a runtime.
+    pub(crate) fn new(files: Arc<S3Files>, stop: Stop) -> Option<Remote> {
+        Some(Remote { files, stop, runtime: Handle::try_current().ok()? })
+    }
+
+    /// Checks that a name is below `s3_files`, without a request.
+    pub(crate) fn check_name(&self, name: &str) -> Result<()> {
+        self.files.find(name).map(drop)
     }
 
     /// Opens an object to read it. It waits for the store.
@@ -78,26 +91,31 @@ impl Remote {
 
     /// The objects that a pattern stands for. It waits for the store.
     pub(crate) fn matching(&self, pattern: &str) -> Result<Vec<String>> {
+        Ok(self.list_objects(pattern)?.into_iter().map(|(name, _)| name).collect())
+    }
+
+    /// As [`matching`](Remote::matching), with the size, time and tag of each object.
+    pub(crate) fn list_objects(&self, pattern: &str) -> Result<Vec<(String, ObjectMeta)>> {
         let (objects, key) = self.files.find(pattern)?;
         let wrong = |e: glob::PatternError| {
             Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid pattern \"{pattern}\": {}", e.msg))
         };
         let whole = Pattern::new(&key).map_err(wrong)?;
         let parts = key.split('/').collect::<Vec<_>>();
-        let fixed = parts.iter().position(|p| p.contains(['*', '?', '['])).unwrap_or(0);
+        let fixed = parts.iter().position(|p| p.contains(['*', '?', '['])).unwrap_or(parts.len() - 1);
         let folder = parts[..fixed].join("/");
         let listing = async move {
             let prefix = if folder.is_empty() { None } else { Some(ObjectPath::parse(folder)?) };
             let mut listed = objects.list(prefix.as_ref());
             let (mut seen, mut found) = (0, Vec::new());
             while let Some(object) = listed.next().await {
-                let location = object?.location;
+                let object = object?;
                 seen += 1;
                 if seen > NAMES_MAX {
                     return Ok(None);
                 }
-                if whole.matches_with(location.as_ref(), OPTIONS) {
-                    found.push(location.to_string());
+                if whole.matches_with(object.location.as_ref(), OPTIONS) {
+                    found.push(object);
                 }
             }
             Ok(Some(found))
@@ -105,7 +123,7 @@ impl Remote {
         let found = self.wait(listing)?.map_err(|e| cannot(pattern, "list", "reading", &e))?;
         let found = found.ok_or_else(|| too_many(NAMES_MAX))?;
         let bucket = &pattern[..pattern.len() - key.len()];
-        Ok(found.into_iter().map(|key| format!("{bucket}{key}")).collect())
+        Ok(found.into_iter().map(|object| (format!("{bucket}{}", object.location), object)).collect())
     }
 
     /// Starts work on the runtime.
@@ -123,7 +141,10 @@ impl Remote {
         let wait = || loop {
             match pending.receiver.lock().recv_timeout(LOOK) {
                 Ok(done) => return Ok(done),
-                Err(RecvTimeoutError::Timeout) => self.limits.check()?,
+                Err(RecvTimeoutError::Timeout) => match &self.stop {
+                    Stop::Statement(limits) => limits.check()?,
+                    Stop::Reader(cancellation) => cancellation.check()?,
+                },
                 Err(RecvTimeoutError::Disconnected) => return Err(Error::internal("a request to S3 ended early")),
             }
         };

@@ -30,6 +30,8 @@ pub(crate) struct Text {
     pub(crate) reliable: bool,
     /// `gzip`, `zstd` or none.
     pub(crate) compression: Option<&'static str>,
+    /// The length of the byte order mark.
+    pub(crate) mark: usize,
 }
 
 /// The encoding that a user names.
@@ -60,6 +62,19 @@ pub(crate) fn encoding(label: &str) -> Result<&'static Encoding> {
 /// # Errors
 /// 22P04 for a packed file that is damaged, 22021 if the encoding cannot be told; 58030.
 pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -> Result<Text> {
+    decode_text(file, name, named, &|start, whole| crate::encoding::guess(start, whole, name))
+}
+
+/// Returns the encoding of a file from its start and whether that is all of it, and whether the result is reliable.
+pub(crate) type Guess<'a> = &'a dyn Fn(&[u8], bool) -> Result<(&'static Encoding, bool)>;
+
+/// As [`text`], with the caller's rule for a file whose encoding is neither named nor marked.
+pub(crate) fn decode_text(
+    file: Opened,
+    name: &str,
+    named: Option<&'static Encoding>,
+    guess: Guess<'_>,
+) -> Result<Text> {
     let (mut reader, compression) = unpacked(file, name)?;
     let mut start = Vec::new();
     reader.by_ref().take(LOOK_BYTES as u64).read_to_end(&mut start).map_err(crate::chunks::cannot_read)?;
@@ -68,7 +83,7 @@ pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -
         (Some((found, mark)), None) => ((found, true), mark),
         (Some((found, mark)), Some(named)) if found == named => ((named, true), mark),
         (_, Some(named)) => ((named, true), 0),
-        (None, None) => (crate::encoding::guess(&start, whole, name)?, 0),
+        (None, None) => (guess(&start, whole)?, 0),
     };
     let mut from = Cursor::new(start);
     from.set_position(mark as u64);
@@ -89,7 +104,7 @@ pub(crate) fn text(file: Opened, name: &str, named: Option<&'static Encoding>) -
             ended: false,
         })
     };
-    Ok(Text { reader, encoding, reliable, compression })
+    Ok(Text { reader, encoding, reliable, compression, mark })
 }
 
 /// The bytes of a file, unpacked.

@@ -15,6 +15,7 @@ use crate::detect::{FileColumn, warn_of_totals};
 use crate::evidence::{Format, columns_option, is_missing_marker, is_number_type};
 use crate::moment::{Moment, format_duration};
 use crate::row::{Cell, Kind, Row, abbreviate};
+use crate::skipped::SkippedRows;
 use crate::source::{Options, Source};
 use crate::table::ReadContext;
 use crate::{number, warning};
@@ -45,8 +46,9 @@ enum Change {
     Rounded,
 }
 
-struct ColumnConverter {
+pub(crate) struct ColumnConverter {
     name: String,
+    ty: SqlType,
     /// `None` if this file lacks the column.
     field: Option<usize>,
     family: Family,
@@ -59,7 +61,7 @@ struct ColumnConverter {
 }
 
 impl ColumnConverter {
-    fn new(column: &FileColumn, field: Option<usize>, options: &Options) -> ColumnConverter {
+    pub(crate) fn new(column: &FileColumn, field: Option<usize>, options: &Options) -> ColumnConverter {
         let ty = column.ty.base().plain();
         let family = match &ty {
             SqlType::SmallInt | SqlType::Integer | SqlType::BigInt => Family::Integer,
@@ -77,6 +79,7 @@ impl ColumnConverter {
         format.order = options.locale.order_option.or(format.order);
         ColumnConverter {
             name: column.name.clone(),
+            ty: column.ty.clone(),
             field,
             family,
             format,
@@ -89,26 +92,48 @@ impl ColumnConverter {
     }
 
     fn append(&mut self, cell: Cell<'_>, options: &Options, style: &Style) -> Result<Option<Change>> {
+        self.convert(cell, options, |builder, text| match text {
+            Some(text) => builder.append_text(text, style),
+            None => {
+                builder.append_null();
+                Ok(())
+            }
+        })
+    }
+
+    /// Appends a cell to `out` in PostgreSQL's input syntax. Returns false for NULL.
+    pub(crate) fn write_input(&mut self, cell: Cell<'_>, options: &Options, out: &mut String) -> Result<bool> {
+        let mut is_value = false;
+        self.convert(cell, options, |_, text| {
+            is_value = text.is_some();
+            out.push_str(text.unwrap_or_default());
+            Ok(())
+        })?;
+        Ok(is_value)
+    }
+
+    /// Passes a cell to `put` in PostgreSQL's input syntax.
+    fn convert(
+        &mut self,
+        cell: Cell<'_>,
+        options: &Options,
+        put: impl FnOnce(&mut ColumnBuilder, Option<&str>) -> Result<()>,
+    ) -> Result<Option<Change>> {
         if self.family == Family::Text {
             let text = if options.trim { cell.text.trim() } else { cell.text };
-            if options.is_null(Cell { text, ..cell }) {
-                self.builder.append_null();
-                return Ok(None);
-            }
-            return self.builder.append_text(text, style).map(|()| None);
+            let is_null = options.is_null(Cell { text, ..cell });
+            return put(&mut self.builder, (!is_null).then_some(text)).map(|()| None);
         }
         let text = cell.text.trim();
         if text.is_empty() || options.is_null_text(cell) {
-            self.builder.append_null();
-            return Ok(None);
+            return put(&mut self.builder, None).map(|()| None);
         }
         // A `numeric` with a precision cannot hold NaN.
         let nan = self.family == Family::Fractional
             && number::is_nan(text)
             && !matches!(self.rule.ty, SqlType::Numeric(Some(_)));
         if !nan && self.family != Family::Json && is_missing_marker(text) {
-            self.builder.append_null();
-            return Ok(Some(Change::MarkerToNull));
+            return put(&mut self.builder, None).map(|()| Some(Change::MarkerToNull));
         }
         let mut change = nan.then_some(Change::NotANumber);
         let (input, faithful) = match self.family {
@@ -156,7 +181,7 @@ impl ColumnConverter {
             Family::Word => (text, self.rule.keeps(text)),
             Family::Text | Family::Json | Family::Array => (cell.text, true),
         };
-        self.builder.append_text(input, style)?;
+        put(&mut self.builder, Some(input))?;
         if self.inferred && !faithful {
             let message = format!(
                 "type {}, found from the values before, would change \"{}\"",
@@ -247,6 +272,9 @@ pub(crate) struct Converter<'a> {
     first_short_row: Option<Error>,
     /// The line of the previous row if it looked like a row of totals.
     totals_line: Option<u64>,
+    /// If invalid rows are skipped, each row is tried on these first, because a builder cannot take a value back.
+    trials: Vec<ColumnConverter>,
+    skipped: SkippedRows,
 }
 
 impl<'a> Converter<'a> {
@@ -274,13 +302,19 @@ impl<'a> Converter<'a> {
             has_short_rows: false,
             first_short_row: None,
             totals_line: None,
+            trials: columns.iter().filter(|_| source.options.skips_invalid).map(converter).collect(),
+            skipped: SkippedRows::default(),
         }
     }
 
     /// Adds a row, and returns a batch when one is full.
     pub(crate) fn push(&mut self, row: &Row) -> Result<Option<RecordBatch>> {
-        self.check_shape(row)?;
         let source = self.source;
+        if !source.options.skips_invalid {
+            self.check_shape(row)?;
+        } else if !self.try_row(row) {
+            return Ok(None);
+        }
         let place = || format!("{}, {} {}", source.label, source.unit(), row.line);
         self.totals_line = (source.may_have_totals() && row.has_totals_label()).then_some(row.line);
         for column in &mut self.columns {
@@ -314,6 +348,28 @@ impl<'a> Converter<'a> {
         if self.rows < BATCH_ROWS && self.bytes < BATCH_BYTES { Ok(None) } else { self.take_batch().map(Some) }
     }
 
+    /// Returns whether the row is valid, and reports it otherwise.
+    fn try_row(&mut self, row: &Row) -> bool {
+        let source = self.source;
+        if let Err(error) = self.check_shape(row) {
+            self.skipped.add(self.context, source.unit(), row, None, &error);
+            return false;
+        }
+        let failure = self.trials.iter_mut().find_map(|column| {
+            let cell = column.field.map_or(Cell { text: "", kind: Kind::Null }, |field| row.cell(field));
+            column.append(cell, &source.options, &self.style).err().map(|error| (column.name.clone(), error))
+        });
+        let Some((column, error)) = failure else { return true };
+        self.skipped.add(self.context, source.unit(), row, Some(&column), &error);
+        self.has_short_rows &= self.first_short_row.take().is_none();
+        self.clear_trials();
+        false
+    }
+
+    fn clear_trials(&mut self) {
+        self.trials.iter_mut().for_each(|column| column.builder = ColumnBuilder::new(&column.ty));
+    }
+
     fn check_shape(&mut self, row: &Row) -> Result<()> {
         let source = self.source;
         let malformed = |message: String| {
@@ -322,14 +378,14 @@ impl<'a> Converter<'a> {
             let place = format!("{}, {} {}: \"{line}\"", source.label, source.unit(), row.line);
             Error::new(SqlState::BAD_COPY_FILE_FORMAT, message).context(place)
         };
-        if self.margins.iter().copied().chain(self.width..row.len()).any(|field| !row.cell(field).is_blank()) {
-            return Err(malformed("extra data after last expected column".into()));
-        }
         if let Some(short) = self.first_short_row.take() {
             let message = format!("{} has rows with too few fields; their last columns are NULL", source.label);
             let notice =
                 warning(message, "Set null_padding => true to confirm this, or null_padding => false to reject them.");
             self.context.warn(notice.detail(format!("First seen in {}.", short.get_context().unwrap_or_default())));
+        }
+        if self.margins.iter().copied().chain(self.width..row.len()).any(|field| !row.cell(field).is_blank()) {
+            return Err(malformed("extra data after last expected column".into()));
         }
         let short = row.len() < self.width && self.width > 1 && source.dialect().is_some();
         if short && source.options.null_padding != Some(true) && !std::mem::replace(&mut self.has_short_rows, true) {
@@ -340,6 +396,7 @@ impl<'a> Converter<'a> {
                  out the last rows.",
             );
             if source.options.null_padding == Some(false) {
+                self.has_short_rows = false;
                 return Err(error);
             }
             self.first_short_row = Some(error);
@@ -355,6 +412,7 @@ impl<'a> Converter<'a> {
         if let Some(line) = self.totals_line {
             self.context.warn(warn_of_totals(line, &self.source.label));
         }
+        self.skipped.report_count(self.context);
         if self.rows == 0 { Ok(None) } else { self.take_batch().map(Some) }
     }
 
@@ -362,6 +420,7 @@ impl<'a> Converter<'a> {
         let columns = self.columns.iter_mut().map(|column| column.builder.finish()).collect::<Result<_>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(self.rows));
         (self.rows, self.bytes) = (0, 0);
+        self.clear_trials();
         Ok(RecordBatch::try_new_with_options(self.schema.clone(), columns, &options)?)
     }
 }

@@ -18,7 +18,7 @@ const BLOCK_BYTES: usize = 256 << 10;
 /// The rows from which the dialect is detected.
 const DIALECT_ROWS: usize = 500;
 /// DOS programs end a text file with Ctrl-Z.
-const END_OF_FILE: u8 = 0x1a;
+pub(crate) const END_OF_FILE: u8 = 0x1a;
 /// The quote of a dialect without quoting. Valid text does not contain it.
 pub(crate) const NO_QUOTE: u8 = 0;
 
@@ -30,8 +30,8 @@ pub(crate) struct Dialect {
     pub(crate) quote: u8,
     escape: u8,
     /// Spaces around unquoted fields are padding.
-    padded: bool,
-    skip_lines: u64,
+    pub(crate) padded: bool,
+    pub(crate) skip_lines: u64,
 }
 
 /// Reads rows until `visit` declines. Unless the input is `complete`, an unfinished last row is ignored.
@@ -107,7 +107,7 @@ fn first_line(data: &[u8]) -> String {
     abbreviate(&String::from_utf8_lossy(&data[..end]))
 }
 
-fn trim_padding(row: &mut Row) {
+pub(crate) fn trim_padding(row: &mut Row) {
     for (start, end, _) in row.spans.iter_mut().filter(|span| span.2 == Kind::Plain) {
         *end = *start + row.text[*start..*end].trim_end_matches(' ').len();
         *start = *end - row.text[*start..*end].trim_start_matches(' ').len();
@@ -115,7 +115,7 @@ fn trim_padding(row: &mut Row) {
 }
 
 /// Given the position of a line break, returns the end of the line and the start of the next, or `None` if more input is needed.
-fn find_line_end(data: &[u8], at: Option<usize>, last: bool) -> Option<(usize, usize)> {
+pub(crate) fn find_line_end(data: &[u8], at: Option<usize>, last: bool) -> Option<(usize, usize)> {
     let Some(at) = at else { return last.then_some((data.len(), data.len())) };
     match (data[at], data.get(at + 1)) {
         (b'\r', Some(b'\n')) => Some((at, at + 2)),
@@ -126,7 +126,7 @@ fn find_line_end(data: &[u8], at: Option<usize>, last: bool) -> Option<(usize, u
 
 impl Dialect {
     /// Splits the first record of `data`. Returns its length and its number of lines, or `None` if more input is needed.
-    fn split(
+    pub(crate) fn split(
         &self,
         data: &[u8],
         last: bool,

@@ -495,6 +495,11 @@ impl Evidence {
         }
     }
 
+    /// Whether the sample leaves the decimal separator open.
+    pub(crate) fn has_ambiguous_numbers(&self) -> bool {
+        self.separator().1
+    }
+
     /// The first date that cannot be read in the column's order.
     fn unreadable_date(&self) -> Option<&Example> {
         match self.order() {

@@ -45,7 +45,7 @@ impl Root {
         Ok(all)
     }
 
-    fn matching(&self, pattern: &str) -> Result<Vec<String>> {
+    pub(crate) fn matching(&self, pattern: &str) -> Result<Vec<String>> {
         let plain = self.inside(pattern)?;
         let plain = plain.to_string_lossy();
         let wrong = |e: glob::PatternError| {

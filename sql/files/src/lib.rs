@@ -9,7 +9,7 @@
 //! A call in FROM ([`call`]) is a relation ([`table`]) of one or more files ([`source`]). [`csv`], [`json`] and [`xlsx`] read
 //! rows of text cells ([`row`]). From a sample of them, [`detect`] finds the header ([`layout`]) and the types ([`evidence`]),
 //! and [`convert`] builds the batches. [`parquet`] has types of its own. An [`upload`] takes the same path into a table.
-//! [`export`] encodes Parquet and JSON for COPY TO.
+//! [`export`] encodes Parquet and JSON for COPY TO. [`feed`] lists and reads files piece by piece, for sources.
 
 mod bucket;
 mod bytes;
@@ -21,6 +21,7 @@ mod detect;
 mod encoding;
 mod evidence;
 mod export;
+pub mod feed;
 mod glob;
 mod json;
 mod layout;
@@ -31,6 +32,7 @@ mod parquet;
 mod preview;
 mod root;
 mod row;
+mod skipped;
 mod source;
 mod table;
 mod upload;

@@ -55,7 +55,7 @@ pub(crate) fn map_leaves(
 
 /// Reads the footer. Returns the file's own schema, and metadata that avoids two losses of the Arrow reader: it drops the months
 /// of an INTERVAL, so those are read as bytes, and it reads INT96 as nanoseconds, which overflow after the year 2262.
-fn load_metadata(file: &Opened) -> ParquetResult<(Arc<SchemaDescriptor>, ArrowReaderMetadata)> {
+pub(crate) fn load_metadata(file: &Opened) -> ParquetResult<(Arc<SchemaDescriptor>, ArrowReaderMetadata)> {
     let stored = ParquetMetaDataReader::new().parse_and_finish(file)?;
     let head = stored.file_metadata();
     let schema = head.schema_descr_ptr();
@@ -190,8 +190,7 @@ pub(crate) fn read(
     if wanted.last().is_some_and(|last| *last >= metadata.schema().fields().len()) {
         return Err(broken(&ParquetError::General("its columns changed while it was read".into())));
     }
-    let writer = metadata.metadata().file_metadata().created_by().unwrap_or_default();
-    let infinities = writer.starts_with("DuckDB") || writer.starts_with(WRITER);
+    let infinities = stores_infinities(&metadata);
     let builder = ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata);
     let mask = ProjectionMask::roots(builder.parquet_schema(), wanted.iter().copied());
     let reader = builder.with_projection(mask).with_batch_size(BATCH_ROWS).build().map_err(|e| broken(&e))?;
@@ -218,6 +217,12 @@ pub(crate) fn read(
     Ok(())
 }
 
+/// Whether the writer of a file is known to store infinite timestamps as extreme values.
+pub(crate) fn stores_infinities(metadata: &ArrowReaderMetadata) -> bool {
+    let writer = metadata.metadata().file_metadata().created_by().unwrap_or_default();
+    writer.starts_with("DuckDB") || writer.starts_with(WRITER)
+}
+
 /// Converts an array with the output function of one type and the input function of another.
 pub(crate) fn cast_by_text(array: &ArrayRef, from: &SqlType, to: &SqlType, style: &Style) -> Result<ArrayRef> {
     let (cells, mut builder, mut text) = (Cells::new(array, from)?, ColumnBuilder::new(to), Vec::new());
@@ -237,7 +242,7 @@ pub(crate) fn cast_by_text(array: &ArrayRef, from: &SqlType, to: &SqlType, style
 ///
 /// # Errors
 /// 22021 for text with a zero byte; 22008 and 22003 for values outside the type's range.
-fn decode(from: &ArrayRef, ty: &SqlType, infinities: bool, style: &Style) -> Result<ArrayRef> {
+pub(crate) fn decode(from: &ArrayRef, ty: &SqlType, infinities: bool, style: &Style) -> Result<ArrayRef> {
     if has_zero_byte(from) {
         let text = "invalid byte sequence for encoding \"UTF8\": 0x00";
         return Err(Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, text));
@@ -338,7 +343,7 @@ fn has_zero_byte(column: &ArrayRef) -> bool {
     }
 }
 
-fn broken(name: &str, e: &ParquetError) -> Error {
+pub(crate) fn broken(name: &str, e: &ParquetError) -> Error {
     let text = e.to_string();
     Error::new(SqlState::BAD_COPY_FILE_FORMAT, format!("file \"{name}\" is no valid Parquet file"))
         .detail(format!("{}.", text.lines().next().unwrap_or_default()))

@@ -19,7 +19,7 @@ use sightline_context::query::QueryContext;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::Opened;
-use crate::bucket::{ObjectTarget, Remote, is_remote};
+use crate::bucket::{ObjectTarget, Remote, Stop, is_remote};
 
 /// Only regular files are read: a pipe would not wait for its other end, since it is opened without blocking.
 const READ: OFlags = OFlags::RDONLY.union(OFlags::NONBLOCK).union(OFlags::CLOEXEC);
@@ -44,8 +44,12 @@ impl Root {
 
     /// What a statement may name.
     pub fn of(ctx: &QueryContext) -> Root {
+        Root::with_buckets(ctx, Stop::Statement(ctx.limits.clone()))
+    }
+
+    pub(crate) fn with_buckets(ctx: &QueryContext, stop: Stop) -> Root {
         let options = &ctx.database.options;
-        let remote = Remote::new(options.s3_files.clone(), ctx.limits.clone());
+        let remote = Remote::new(options.s3_files.clone(), stop);
         Root { remote, ..Root::new(options.file_root.as_deref()) }
     }
 
@@ -72,7 +76,7 @@ impl Root {
         self.open_local(name).map(Opened::Local)
     }
 
-    fn open_local(&self, name: &str) -> Result<File> {
+    pub(crate) fn open_local(&self, name: &str) -> Result<File> {
         let fault = |e: Errno| cannot_open(name, "reading", e);
         let path = self.inside(name)?;
         let folder = self.folder()?;

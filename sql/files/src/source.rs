@@ -43,6 +43,8 @@ pub(crate) struct Options {
     pub(crate) sample_bytes: usize,
     /// The columns of the table that receives the file, if there is one.
     pub(crate) expected: Vec<String>,
+    /// Whether a row that cannot be converted is left out, instead of failing the read.
+    pub(crate) skips_invalid: bool,
 }
 
 impl Options {
@@ -76,6 +78,7 @@ impl Options {
             locale: Locale { separator_option, order_option, ..Locale::default() },
             sample_bytes,
             expected: Vec::new(),
+            skips_invalid: false,
         })
     }
 

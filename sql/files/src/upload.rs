@@ -34,13 +34,23 @@ impl Upload {
         folder: PathBuf,
         file: &str,
         format: &str,
-        options: Vec<(String, String)>,
+        mut options: Vec<(String, String)>,
         expected: Vec<String>,
     ) -> Result<Upload> {
         let root = Root::new(Some(&folder));
+        let on_error = options.iter().position(|(key, _)| key == "on_error").map(|at| options.remove(at).1);
+        let skips_invalid = match on_error.as_deref() {
+            None | Some("stop") => false,
+            Some("ignore") => true,
+            Some(_) => {
+                let message = "parameter \"on_error\" takes stop or ignore";
+                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+            }
+        };
         let call = Call::of_format(format, file, options)?;
         let mut options = Options::new(&call, 1)?;
         options.expected = expected;
+        options.skips_invalid = skips_invalid;
         let source = Source::detect(&root, file, &call, &options)?;
         Ok(Upload { root, call, source, loaded: Vec::new() })
     }

@@ -94,6 +94,10 @@ async fn plan_text(
     // Whatever reads the session or the system catalog holds a reference to the context.
     let needs_session = || Arc::strong_count(ctx) > 1;
     let (query, cache) = (find_query(statement)?, PlanCache::of(statement));
+    // A worker could find other values for a PIVOT, and so plan other columns.
+    if sightline_plan::check_fixed_columns(query).is_err() {
+        return Ok(None);
+    }
     let declared = types.iter().cloned().map(Some).collect::<Vec<_>>();
     // A cached plan is optimised before its parameters are known, so a first plan must be made in that way too.
     cache.expect_again();

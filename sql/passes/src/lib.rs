@@ -7,6 +7,7 @@ pub mod inspect;
 pub mod interrupt;
 pub mod lower;
 pub mod optimize;
+pub mod overload;
 pub mod planner_bypass;
 pub mod traverse;
 pub mod walk;

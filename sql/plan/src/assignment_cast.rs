@@ -167,6 +167,7 @@ pub fn assignable(from: &SqlType, to: &SqlType) -> bool {
         (T::Array(from), T::Array(to)) => assignable(from, to),
         (T::Json, T::Jsonb) | (T::Jsonb, T::Json) | (T::Interval, T::Time) | (T::Time, T::Interval) => true,
         (T::Timestamp | T::TimestampTz, T::Time) => true,
+        (T::Extension(..), _) | (_, T::Extension(..)) => sightline_passes::overload::can_assign(from, to),
         _ => from == to || (number(from) && number(to)) || (time(from) && time(to)),
     }
 }

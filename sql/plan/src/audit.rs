@@ -11,10 +11,11 @@ use sightline_context::query::QueryContext;
 use sightline_passes::walk::WalkNested;
 use sightline_scan::table::Table;
 use sightline_types::error::Result;
-use sightline_types::ids::HIDDEN_SCHEMA;
+use sightline_types::ids::{HIDDEN_SCHEMA, TableId};
 
 use crate::protect::barrier::Barrier;
 use crate::relation::as_of::PastTable;
+use crate::relation::external::ExternalTable;
 use crate::subquery::materialized_cte;
 
 /// Plans inside functions are not visited; they are reported when they run.
@@ -33,11 +34,16 @@ pub(crate) async fn report_scans(ctx: &QueryContext, plan: &LogicalPlan) -> Resu
     record_reads(ctx, &scans, policies).await
 }
 
-fn add_scan(ctx: &QueryContext, scan: &TableScan, scans: &mut Scans) {
-    let Ok(provider) = source_as_provider(&scan.source) else { return };
+/// The stored or external table that a scan reads.
+pub fn find_scanned_table(scan: &TableScan) -> Option<TableId> {
+    let provider = source_as_provider(&scan.source).ok()?;
     let current = provider.downcast_ref::<Table>().map(|table| table.snapshot().def.id);
     let id = current.or_else(|| provider.downcast_ref::<PastTable>().map(PastTable::table_id));
-    let table = id.and_then(|id| ctx.snapshot.tables.get(&id)).map(|table| &table.def);
+    id.or_else(|| provider.downcast_ref::<ExternalTable>().map(|external| external.table.id))
+}
+
+fn add_scan(ctx: &QueryContext, scan: &TableScan, scans: &mut Scans) {
+    let table = find_scanned_table(scan).and_then(|id| ctx.snapshot.tables.get(&id)).map(|table| &table.def);
     let Some(table) = table.filter(|table| table.schema != HIDDEN_SCHEMA) else { return };
     let projected = scan.projected_schema.fields().iter().map(|field| field.name());
     let filtered = scan.filters.iter().flat_map(|filter| filter.column_refs()).map(|column| &column.name);

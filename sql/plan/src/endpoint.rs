@@ -75,6 +75,7 @@ pub(crate) fn resolve_call(
     authorize(reader, Action::UseObject(&endpoint.def))?;
     // An argument becomes a part of the owner's query, so it must name no column and no relation.
     for (_, value) in arguments.iter().filter(|(_, value)| chart_call::constant(value).is_none()) {
+        sightline_context::routine::refuse_calls(ctx, value)?;
         plan_expr(ctx, value, &DFSchema::empty())?;
     }
     Ok((as_view(&endpoint.def), endpoint.bound(arguments, false)?))

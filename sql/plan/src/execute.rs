@@ -145,6 +145,8 @@ pub(crate) fn choose_parallelism(ctx: &QueryContext, plan: &LogicalPlan) -> Para
     match ctx.settings.get("force_parallel_mode") {
         Some("regress") => Parallelism::Regress,
         Some("on") => Parallelism::Parallel,
+        // No session can set this value. The server forces it where rows must stay in order.
+        Some("serial") => Parallelism::Serial,
         _ if is_small(ctx, plan, &PlannerRuntime::of(&ctx.database).state(&ctx.settings).state) => Parallelism::Serial,
         _ => Parallelism::Parallel,
     }

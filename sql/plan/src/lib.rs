@@ -31,7 +31,9 @@ mod provider;
 mod query_queue;
 pub mod refine;
 pub mod relation;
+pub mod relation_function;
 mod rewrite;
+pub mod routine;
 pub mod runtime;
 mod subquery;
 mod window;
@@ -50,6 +52,7 @@ use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan};
 use datafusion::sql::planner::{ParserOptions, PlannerContext, SqlToRel};
 use datafusion::sql::sqlparser::ast;
 use sightline_analysis::ResolvedNames;
+use sightline_analysis::overload::takes_text;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::error::from_datafusion;
 use sightline_context::protect::Readers;
@@ -57,10 +60,11 @@ use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, FunctionFamily, NodeState, Registry};
 use sightline_context::user_types;
 use sightline_passes::coerce::{common_type, result_types};
+use sightline_passes::overload::planner::mark_calls;
 use sightline_passes::planner_bypass;
 use sightline_passes::walk::{Walk, WalkNested};
-use sightline_storage::catalog::ViewDef;
 use sightline_storage::catalog::table::COLUMNS_MAX;
+use sightline_storage::catalog::{ObjectDef, ViewDef};
 use sightline_syntax::{column_names, walk};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
@@ -68,13 +72,17 @@ use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::sql_type::SqlType;
 
 pub use self::assignment_cast::{assignable, assignment_cast, compile, evaluate, unassignable};
+pub use self::audit::find_scanned_table;
 pub use self::cache::plans::{PlanCache, has_time};
 pub use self::datatype::domains::{DomainChecks, VALUE, column_default};
 pub use self::error_position::attach_position;
 pub use self::execute::{conform, explain, run};
 use self::function::{advisory_lock, sequences, sleep};
 use self::relation::join_using;
+pub use self::rewrite::casts::TRY_CAST_PREFIX;
 pub use self::rewrite::from_functions::table_alias;
+pub use self::rewrite::pivot::check_fixed_columns;
+pub use self::rewrite::shorthands::list_group_positions;
 pub use self::runtime::PlannerRuntime;
 use self::subquery::materialized_cte;
 pub use self::subquery::materialized_cte::{SharedQuery, shared_plans};
@@ -111,13 +119,54 @@ pub fn plan_query(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Optio
     interrupt::run_planning(ctx, || plan_here(ctx, query, declared))
 }
 
+/// Plans a query of a stored object as if the session had called the object: it reads as the owner, and the row policies and
+/// masks of the session's role apply too. The caller checks that the role may use the object.
+///
+/// # Errors
+/// As for [`plan_query`].
+pub fn plan_object_query(ctx: &Arc<QueryContext>, def: &ObjectDef, query: ast::Query) -> Result<Planned> {
+    interrupt::run_planning(ctx, || {
+        let view = chart::named::as_view(def);
+        let plan = plan_stored(ctx, &view, query, Vec::new(), &NameScope::session(ctx).enter(ctx, &view, 1)?, None)?;
+        finish_plan(ctx, endpoint::name_columns(plan)?, 0, |_| None)
+    })
+}
+
+/// Plans a query with the names of a view so that all its subqueries stay visible. The plan cannot run.
+///
+/// # Errors
+/// As for [`plan_query`].
+pub fn plan_for_inspection(
+    ctx: &Arc<QueryContext>,
+    view: &ViewDef,
+    query: ast::Query,
+    parameters: &[SqlType],
+) -> Result<LogicalPlan> {
+    let scope = NameScope { search_path: view.search_path.clone(), is_inspected: true, ..NameScope::session(ctx) };
+    let parameters = parameters.iter().map(|ty| Some(ty.field_ref(""))).collect();
+    interrupt::run_planning(ctx, || plan_stored(ctx, view, query, parameters, &scope, None))
+}
+
+/// Wraps a plan that the server has built itself, and whose access it has checked.
+///
+/// # Errors
+/// Those of resolving its types.
+pub fn plan_internal(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Result<Planned> {
+    finish_plan(ctx, plan, 0, |_| None)
+}
+
 fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<SqlType>]) -> Result<Planned> {
     if ctx.limits.0.inputs.is_recording() && has_time(query) {
         ctx.limits.0.inputs.mark_unstable();
     }
     let mut query = query.clone();
     let path = ctx.relation_path();
+    routine::bind_calls(ctx, &mut query, declared)?;
     registry::expand_macros(ctx, &path, &mut query)?;
+    if rewrite::shorthands::has_shorthands(&query) || relation::external::names_source(ctx, &query) {
+        rewrite::shorthands::expand_shorthands(ctx, &mut query, declared)?;
+    }
+    routine::lower_calls(ctx, &path, &mut query)?;
     user_types::resolve(ctx, &path, &mut query);
     let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
         true => sightline_analysis::meanings(ctx, &query, declared),
@@ -226,6 +275,9 @@ struct NameScope {
     readers: Readers,
     /// The tables whose policies enclose the query.
     expanding: Vec<TableId>,
+    callers: routine::CallStack,
+    /// The plan is only inspected, and never runs.
+    is_inspected: bool,
 }
 
 impl NameScope {
@@ -235,19 +287,29 @@ impl NameScope {
             search_path: ctx.relation_path(),
             readers: Readers::new(&ctx.identity),
             expanding: Vec::new(),
+            callers: routine::CallStack::default(),
+            is_inspected: false,
         }
     }
 
     /// The scope inside a view or chart that is named in this one.
     fn enter(&self, ctx: &QueryContext, view: &ViewDef, depth: usize) -> Result<NameScope> {
         let (readers, expanding) = (self.readers.enter(ctx, view)?, self.expanding.clone());
-        Ok(NameScope { depth, search_path: view.search_path.clone(), readers, expanding })
+        Ok(NameScope {
+            depth,
+            search_path: view.search_path.clone(),
+            readers,
+            expanding,
+            callers: self.callers.clone(),
+            is_inspected: self.is_inspected,
+        })
     }
 
     fn provider<'a>(&'a self, ctx: &'a Arc<QueryContext>, state: &'a SessionState) -> provider::Provider<'a> {
-        let NameScope { depth, search_path, readers, expanding: _ } = self;
+        let NameScope { depth, search_path, readers, expanding: _, callers: _, is_inspected: _ } = self;
         let charts = Arc::new(chart::Charts { ctx: ctx.clone(), depth: *depth });
-        let own = [charts as _, Arc::new(endpoint::EndpointPlanner) as _];
+        let calls = Arc::new(relation_function::CallPlanner::new(ctx, self));
+        let own = [charts as _, Arc::new(endpoint::EndpointPlanner) as _, calls as _];
         provider::Provider {
             relation_planners: state.relation_planners().iter().cloned().chain(own).collect(),
             ctx,
@@ -257,6 +319,7 @@ impl NameScope {
             readers,
             scope: self,
             base: Cell::new(None),
+            routines: routine::PlannedFunctions::default(),
             parameters: Vec::new(),
         }
     }
@@ -270,23 +333,27 @@ fn to_plan(
     base: Option<provider::Base>,
 ) -> Result<LogicalPlan> {
     let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
-    let provider = provider::Provider {
+    let mut provider = provider::Provider {
         parameters: parameters.clone(),
         base: Cell::new(base),
         ..reading.provider(ctx, &ready.state)
     };
+    routine::plan_calls(&mut provider, &query)?;
     let planner = SqlToRel::new_with_options(&provider, parser_options());
     let mut context = PlannerContext::new().with_prepare_param_data_types(parameters);
     let asked = join_using::asked(&query);
-    let statement = ast::Statement::Query(Box::new(planner_bypass::marked(query)));
+    let mut query = planner_bypass::marked(query);
+    mark_calls(&mut query, takes_text);
+    let statement = ast::Statement::Query(Box::new(query));
     let plan = planner.sql_statement_to_plan_with_context(statement, &mut context).map_err(from_datafusion)?;
     join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
     let plan = materialized_cte::resolved(plan, &ctx.limits, &|plan| {
         join_using::unambiguous(&plan, &asked).map_err(from_datafusion)?;
         let parameters = !plan.get_parameter_names().map_err(from_datafusion)?.is_empty();
-        analyzed(ctx, pipeline::apply_pg_semantics(ctx, plan)?, parameters)
+        let plan = pipeline::apply_pg_semantics(ctx, plan, reading.is_inspected)?;
+        if reading.is_inspected { Ok(plan) } else { analyzed(ctx, plan, parameters) }
     });
-    pipeline::apply_pg_semantics(ctx, plan.map_err(from_datafusion)?)
+    pipeline::apply_pg_semantics(ctx, plan.map_err(from_datafusion)?, reading.is_inspected)
 }
 
 /// Whether the tenant has types of its own, for which a plan is looked through.
@@ -334,7 +401,14 @@ fn plan_stored(
         ctx.timed.store(true, Ordering::Relaxed);
         ctx.limits.0.inputs.mark_unstable();
     }
+    routine::bind_stored_calls(ctx, view, &mut query)?;
     registry::expand_macros(ctx, &view.search_path, &mut query)?;
+    if rewrite::shorthands::has_shorthands(&query) || relation::external::names_source(ctx, &query) {
+        // The view's context has all privileges, so it must not read rows.
+        check_fixed_columns(&query)?;
+        rewrite::shorthands::expand_shorthands(&Arc::new(ctx.of_view(view)?), &mut query, &[])?;
+    }
+    routine::lower_calls(ctx, &view.search_path, &mut query)?;
     user_types::resolve(ctx, &view.search_path, &mut query);
     let meanings = match rewrite::needs_meanings(&query, || ctx.has_keys()) {
         true => sightline_analysis::meanings(&Arc::new(ctx.of_view(view)?), &query, &[]),
@@ -383,12 +457,14 @@ fn output_columns(ctx: &QueryContext, plan: &LogicalPlan, fresh: &LogicalPlan) -
         .collect()
 }
 
-/// Plans one expression over the columns of `schema`, e.g. a DEFAULT (empty schema) or a CHECK.
+/// Plans one expression over the columns of `schema`, e.g. a DEFAULT (empty schema) or a CHECK. It finds a user's function only
+/// by its qualified name.
 ///
 /// # Errors
 /// As [`plan_query`]; 0A000 for a subquery, 42803 for an aggregate.
 pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -> Result<Expr> {
     let mut expr = expr.clone();
+    let _level = routine::lower_expr_calls(ctx, &mut expr, schema)?;
     user_types::resolve(ctx, &ctx.relation_path(), &mut expr);
     rewrite::rewrite_expr(&mut expr).check()?;
     let mut subquery = false;
@@ -402,8 +478,10 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
     let ready = PlannerRuntime::of(&ctx.database).state(&ctx.settings);
     // Defaults and checks are stored SQL, as views are.
     let scope = NameScope { depth: 1, ..NameScope::session(ctx) };
-    let provider = scope.provider(ctx, &ready.state);
+    let mut provider = scope.provider(ctx, &ready.state);
+    routine::plan_calls(&mut provider, &expr)?;
     let planner = SqlToRel::new_with_options(&provider, parser_options());
+    mark_calls(&mut expr, takes_text);
     let planned = planner.sql_to_expr(expr, schema, &mut PlannerContext::new()).map_err(from_datafusion)?;
     let planned = pipeline::apply_pg_semantics_to_expr(ctx, planned, schema)?;
     let mut aggregate = false;
@@ -422,6 +500,8 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(PlannerRuntime::new));
     protect::barrier::register(registry);
+    function::aggregates::register(registry);
+    relation_function::register(registry);
     registry.add(FunctionFamily {
         argument_type: |name, _| sleep::argument(name),
         ..FunctionFamily::new(sleep::NAMES, sleep::function)

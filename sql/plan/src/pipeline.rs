@@ -16,7 +16,8 @@ use sightline_passes::datatype::{bpchar, comparison_keys, enums, intervals, json
 use sightline_passes::lower::{
     deferred_aggregates, distinct_on, grouping_sets, long_unions, set_operations, subquery_order,
 };
-use sightline_passes::workaround::unnest_dependencies;
+use sightline_passes::overload::coerce::{coerce_extension_types, coerce_extension_types_in};
+use sightline_passes::workaround::{group_dependencies, unnest_dependencies};
 use tracing::trace;
 
 use crate::datatype::{reg_types, row_values};
@@ -35,11 +36,17 @@ struct Pass {
     /// The same step for a lone expression, if it concerns expressions.
     expr: Option<ExprRule>,
     applies: fn(&QueryContext) -> bool,
+    /// It moves subqueries into functions, where no visitor of the plan finds them.
+    hides_subqueries: bool,
 }
 
 impl Pass {
     const fn new(name: &'static str, plan: PlanRule) -> Pass {
-        Pass { name, plan, expr: None, applies: |_| true }
+        Pass { name, plan, expr: None, applies: |_| true, hides_subqueries: false }
+    }
+
+    const fn hiding_subqueries(self) -> Pass {
+        Pass { hides_subqueries: true, ..self }
     }
 
     const fn with_expr(self, expr: ExprRule) -> Pass {
@@ -55,8 +62,10 @@ const PASSES: &[Pass] = &[
     // Runs first, since no other pass sees a deferred aggregate.
     Pass::new("restore_aggregates", |_, plan| deferred_aggregates::restore_aggregates(plan)),
     Pass::new("expand_protected_tables", protect::expand_protected_tables).only_if(may_protect),
+    Pass::new("expand_partitions", crate::relation::partition::expand_partitions).only_if(may_protect),
     Pass::new("flatten_unions", |_, plan| long_unions::flatten_unions(plan)),
     Pass::new("merge_using_columns", |_, plan| join_using::merge_using_columns(plan)),
+    Pass::new("apply_feature_passes", |_, plan| apply_feature_passes(plan)),
     Pass::new("project_grouping_sets", |_, plan| grouping_sets::project_grouping_sets(plan)),
     Pass::new("project_distinct_on", |_, plan| distinct_on::project_distinct_on(plan)),
     Pass::new("inherit_subquery_order", |_, plan| subquery_order::inherit_subquery_order(plan)),
@@ -65,6 +74,8 @@ const PASSES: &[Pass] = &[
     Pass::new("resolve_enums", |_, plan| enums::resolve_enums(plan).and_then(element_types::annotate_element_types))
         .with_expr(|_, expr, schema| enums::resolve_enums_in(expr, schema))
         .only_if(has_types),
+    Pass::new("coerce_extension_types", |_, plan| coerce_extension_types(plan))
+        .with_expr(|_, expr, schema| coerce_extension_types_in(expr, schema)),
     Pass::new("check_common_types", |_, plan| common_type::check(&plan).map(|()| plan))
         .with_expr(|_, expr, schema| common_type::check_in(&expr, schema).map(|()| expr)),
     // Runs after the enum pass, which must see literals while they are still untyped.
@@ -85,20 +96,31 @@ const PASSES: &[Pass] = &[
     Pass::new("add_comparison_keys", |_, plan| comparison_keys::add_comparison_keys(plan))
         .with_expr(|_, expr, schema| comparison_keys::add_comparison_keys_in(expr, schema)),
     Pass::new("lower_window_frames", |ctx, plan| window::lower_window_frames(plan, ctx)),
+    // Runs once comparisons have their types and keys.
+    Pass::new("lower_asof_joins", |_, plan| crate::relation::asof_join::lower_asof_joins(plan)),
     Pass::new("draw_sequences_after_sorts", |_, plan| sequences::draw_sequences_after_sorts(plan)),
+    Pass::new("clear_group_dependencies", |_, plan| group_dependencies::clear_group_dependencies(plan)),
     // Runs before subqueries become functions, which hides their plans, and again because LATERAL adds unnests.
     Pass::new("clear_unnest_dependencies", |_, plan| unnest_dependencies::clear_unnest_dependencies(plan)),
-    Pass::new("lower_lateral_joins", |ctx, plan| lateral::rewrite(ctx, plan).map_err(to_datafusion)),
+    Pass::new("lower_lateral_joins", |ctx, plan| lateral::rewrite(ctx, plan).map_err(to_datafusion))
+        .hiding_subqueries(),
     Pass::new("clear_unnest_dependencies", |_, plan| unnest_dependencies::clear_unnest_dependencies(plan)),
-    Pass::new("lower_correlated_subqueries", |ctx, plan| correlated::rewrite(ctx, plan).map_err(to_datafusion)),
+    Pass::new("lower_correlated_subqueries", |ctx, plan| correlated::rewrite(ctx, plan).map_err(to_datafusion))
+        .hiding_subqueries(),
 ];
+
+fn apply_feature_passes(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let passes = sightline_context::registry::entries::<crate::refine::FeaturePass>();
+    passes.iter().try_fold(plan, |plan, pass| (pass.0)(plan))
+}
 
 /// Runs all passes over a plan that comes from DataFusion's SQL planner.
 pub(crate) fn apply_pg_semantics(
     ctx: &Arc<QueryContext>,
     mut plan: LogicalPlan,
+    is_inspected: bool,
 ) -> sightline_types::error::Result<LogicalPlan> {
-    for pass in PASSES.iter().filter(|pass| (pass.applies)(ctx)) {
+    for pass in PASSES.iter().filter(|pass| (pass.applies)(ctx) && !(is_inspected && pass.hides_subqueries)) {
         ctx.limits.check()?;
         plan = (pass.plan)(ctx, plan).map_err(from_datafusion)?;
         trace!(pass = pass.name, "ran");

@@ -61,6 +61,7 @@ pub(crate) struct Provider<'a> {
     pub parameters: Vec<Option<FieldRef>>,
     /// Those of `state`, and those that need the statement.
     pub relation_planners: Vec<Arc<dyn RelationPlanner>>,
+    pub routines: crate::routine::PlannedFunctions,
 }
 
 impl Provider<'_> {
@@ -88,6 +89,9 @@ impl Provider<'_> {
         };
         if resolve::list_commands(name.table()).is_some() {
             sightline_context::derived::check_readable(self.ctx, oid, self.readers)?;
+            if let Relation::Table(table) = &relation {
+                sightline_context::partition::check_readable(self.ctx, table, self.readers)?;
+            }
         }
         Ok(relation)
     }
@@ -125,6 +129,7 @@ impl Provider<'_> {
         // Such a function may read any state of the node.
         if self.ctx.limits.0.inputs.is_recording() && !session_values::is_of_session(name) {
             self.ctx.limits.0.inputs.mark_unstable();
+            self.ctx.limits.0.inputs.mark_private();
         }
         Some(function)
     }
@@ -173,7 +178,7 @@ impl ContextProvider for Provider<'_> {
         }
         let relation = self.relation(&name).map_err(to_df)?;
         match &relation {
-            Relation::Table(def) => self.ctx.limits.0.inputs.add_table(def.id),
+            Relation::Table(def) => self.ctx.limits.0.inputs.add_table(self.ctx.snapshot.catalog.find_root(def.id)),
             Relation::Sequence(_) | Relation::System(..) => self.ctx.limits.0.inputs.mark_unstable(),
             Relation::View(_) => {}
         }
@@ -182,6 +187,10 @@ impl ContextProvider for Provider<'_> {
             false => unreadable(&self.readers.reader, &relation),
         };
         match relation {
+            // ALTER TABLE checks and rewrites the stored rows, of which there are none.
+            Relation::Table(def) if def.kind.is_external() && resolve::list_commands(name.table()).is_some() => {
+                crate::relation::external::open_table(self.ctx, self.scope, &def, refused)
+            }
             Relation::Table(def)
                 if !sightline_context::catalog::provider::is_populated(self.ctx, &def)
                     && !resolve::is_ours(name.table()) =>
@@ -194,20 +203,26 @@ impl ContextProvider for Provider<'_> {
                     return plan_err!("table {} has no snapshot", def.name);
                 };
                 let tenant = self.ctx.identity.tenant;
-                let table = self.ctx.database.table(snapshot.clone(), tenant, &self.ctx.memory);
+                let root = Some(self.ctx.snapshot.catalog.find_root(def.id)).filter(|root| *root != def.id);
+                let root = root.and_then(|root| self.ctx.snapshot.tables.get(&root));
+                let table = self.ctx.database.table(root.unwrap_or(snapshot).clone(), tenant, &self.ctx.memory);
                 // Asked for with the places of its rows.
                 let places = def.columns.len() > snapshot.def.columns.len();
                 let table = if places { table.with_places() } else { table };
                 let protection = resolve::list_commands(name.table()).map_or(Ok(None), |commands| {
                     Protection::find(self.ctx, self.scope, &snapshot.def, &commands, &refused)
                 });
-                Ok(match protection.map_err(to_df)? {
+                let select_rows = |refused: Vec<ColumnId>| match root {
+                    Some(_) => crate::relation::partition::wrap(&snapshot.def, refused, provider_as_source(table)),
+                    None => Ok(provider_as_source(if refused.is_empty() { table } else { table.without(refused) })),
+                };
+                match protection.map_err(to_df)? {
                     Some(mut protection) => {
                         protection.is_target = places;
-                        Arc::new(protection).wrap(provider_as_source(table))
+                        Ok(Arc::new(protection).wrap(select_rows(Vec::new())?))
                     }
-                    None => provider_as_source(if refused.is_empty() { table } else { table.without(refused) }),
-                })
+                    None => select_rows(refused),
+                }
             }
             Relation::View(view) => {
                 let plan = guarded(self.view(&view).map_err(to_df)?, &view, &refused)?;
@@ -263,6 +278,7 @@ impl ContextProvider for Provider<'_> {
             return None;
         }
         transaction_time::session_function(self.ctx, name)
+            .or_else(|| self.routines.find_scalar(name))
             .or_else(|| enum_functions::find(name))
             .or_else(|| domains::function(self.ctx, name))
             .or_else(|| sightline_passes::coerce::recursive_cte_types::function(name))
@@ -273,6 +289,7 @@ impl ContextProvider for Provider<'_> {
             .or_else(|| crate::datatype::subscript_assignment::function(name))
             .or_else(|| self.bind_function(name))
             .or_else(|| self.state.scalar_functions().get(name).cloned())
+            .or_else(|| sightline_passes::overload::find_placeholder(name))
             .inspect(|function| {
                 if function.signature().volatility == Volatility::Volatile {
                     self.ctx.limits.0.inputs.mark_unstable();
@@ -285,6 +302,9 @@ impl ContextProvider for Provider<'_> {
     }
 
     fn get_aggregate_meta(&self, name: &str) -> Option<Arc<AggregateUDF>> {
+        if let Some(aggregate) = self.routines.find_aggregate(name) {
+            return Some(aggregate);
+        }
         let found =
             self.state.aggregate_functions().get(name).cloned().map(sightline_passes::datatype::intervals::widened);
         if crate::has_types(self.ctx) { found.map(sightline_passes::datatype::enums::keeping) } else { found }

@@ -1,4 +1,4 @@
-//! Extension points for rewrites that run at each execution, between the logical optimizer and physical planning.
+//! Extension points for the plan rewrites of features, and for the planning of their logical nodes.
 
 use std::sync::Arc;
 
@@ -14,7 +14,12 @@ use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
 use sightline_types::error::Result;
 
-/// Two rewrites of an optimised plan. No logical rule runs on their results.
+/// Rewrites a plan from the SQL planner before its types are resolved. It sees the plan of a view a second time, inside its reader.
+pub struct FeaturePass(pub fn(LogicalPlan) -> datafusion::common::Result<LogicalPlan>);
+
+impl ExtensionPoint for FeaturePass {}
+
+/// Two rewrites of an optimised plan, which run at each execution. No logical rule runs on their results.
 pub struct PlanRefinement {
     /// What does not depend on the data, so that it can be cached. It leaves a plan that it has prepared unchanged.
     pub prepare: Rewrite,

@@ -16,6 +16,7 @@ use datafusion::prelude::SessionConfig;
 use parking_lot::Mutex;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
+use sightline_context::feature_function::{self, Implementation};
 use sightline_context::memory::{Owner, StatementMemory};
 use sightline_context::registry::{self, OptimizerRules, PhysicalRule};
 use sightline_context::settings::Settings;
@@ -232,6 +233,7 @@ impl PlannerRuntime {
             .with_physical_optimizer_rules(interrupt::wrap_physical_rules(physical));
         let planners = [
             Arc::new(sightline_passes::planner_bypass::Connectives) as _,
+            Arc::new(sightline_passes::overload::planner::OverloadPlanner(settings.format())) as _,
             Arc::new(Records) as _,
             Arc::new(JsonOperators) as _,
             Arc::new(Arrays) as _,
@@ -255,6 +257,7 @@ impl PlannerRuntime {
         context.register_udf(sightline_passes::lower::set_operations::with_ties_function());
         sightline_passes::coerce::unknown_literals::marks().into_iter().for_each(|mark| context.register_udf(mark));
         context.register_udf(crate::window::mark_function());
+        context.register_udf(crate::relation::asof_join::mark_function());
         for function in sightline_passes::datatype::json::functions(&settings.format()) {
             context.register_udf(function);
         }
@@ -264,6 +267,14 @@ impl PlannerRuntime {
         }
         sightline_passes::datatype::numeric::wrapped(&context);
         sightline_passes::datatype::numeric::aggregates(&context);
+        for function in feature_function::list() {
+            match &function.implementation {
+                Implementation::Scalar(scalar) => context.register_udf(scalar.as_ref().clone()),
+                Implementation::Aggregate(aggregate) => context.register_udaf(aggregate.as_ref().clone()),
+                Implementation::Window(window) => context.register_udwf(window.as_ref().clone()),
+                Implementation::Relation | Implementation::External => {}
+            }
+        }
         let state = context.state();
         let config = state.config().clone();
         let task = Task { session: state.session_id().to_string(), last: Mutex::new(config.clone()), config };

@@ -23,6 +23,9 @@ pub use self::batch::Reject;
 pub use self::line::Precision;
 pub use self::metrics::count_pushed_rows;
 pub use self::payload::{BODY_BYTES_MAX, Compression, Payload, is_too_large};
+pub use self::source::is_webhook_source;
+pub use self::source::statement::{authorize_change, run_source_statement};
+pub use self::source::system::list_source_rows;
 pub use self::statement::{Outcome, write_lines, write_samples};
 pub use self::webhook::Webhook;
 

@@ -108,6 +108,6 @@ pub(crate) async fn alter_table(
     text: String,
     actions: Vec<AlterAction>,
 ) -> Result<()> {
-    let alter = AlterTable { name: name.clone(), if_exists: false, actions };
+    let alter = AlterTable { name: name.clone(), if_exists: false, only: false, actions };
     session.run_nested(build_statement(text, Body::AlterTable(Box::new(alter)))).await.map(drop)
 }

@@ -28,6 +28,7 @@ mod reader;
 mod source;
 mod statistics;
 pub mod table;
+mod text_index;
 pub mod zones;
 
 use std::sync::Arc;
@@ -72,6 +73,7 @@ pub use self::places::{Place, Places};
 use self::reader::CountedReaders;
 use self::source::{Contents, HybridSource};
 use self::statistics::{PartZones, RowWidth, Summaries};
+use self::text_index::TextConditions;
 use self::zones::{Pruner, ZoneCache};
 
 /// Decode cost (see [`hot_cost`]) from which a scan is worth more than one partition.
@@ -214,7 +216,10 @@ fn source(request: &Request<'_>, contents: Contents, nan: bool, state: &dyn Sess
         ParquetSource::new(schema).with_table_parquet_options(options).with_parquet_file_reader_factory(reader);
     let def = &request.snapshot.def;
     let decoded = request.columns.map(|cache| DecodedParts::new(def.clone(), cache.clone()));
-    Arc::new(HybridSource::new(parquet, contents, decoded, request.meter.cloned()))
+    let searches = request.predicate.as_ref().and_then(|predicate| TextConditions::extract(def, predicate));
+    Arc::new(
+        HybridSource::new(parquet, contents, decoded, request.meter.cloned()).with_searches(searches.map(Arc::new)),
+    )
 }
 
 /// For each column whether the query may want its statistics: those of the others are not worth computing.

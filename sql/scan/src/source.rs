@@ -18,7 +18,7 @@ use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_expr::projection::ProjectionExprs;
 use datafusion::physical_expr::{EquivalenceProperties, LexOrdering, PhysicalExpr, PhysicalSortExpr};
 use datafusion::physical_plan::filter_pushdown::FilterPushdownPropagation;
-use datafusion::physical_plan::metrics::ExecutionPlanMetricsSet;
+use datafusion::physical_plan::metrics::{ExecutionPlanMetricsSet, MetricBuilder};
 use datafusion::physical_plan::{DisplayFormatType, ExecutionPlan, SortOrderPushdownResult};
 use datafusion_datasource::morsel::{MorselPlan, MorselPlanner, Morselizer};
 use object_store::ObjectStore;
@@ -30,6 +30,7 @@ use crate::filter::{needs_guard, split_conjuncts};
 use crate::fused::{BatchFilter, MorselAdapter, OutputFilter, adapt_morsels};
 use crate::memory::{First, HotExtension, MemoryScan, Rows};
 use crate::meter::{LeaseRenewal, ParquetMeter, ReadMeter};
+use crate::text_index::{TextConditions, skip_row_groups};
 use crate::{Place, SPLIT_COST_MIN, choice, places};
 
 /// A scan decodes a part into the cache only if at most one row in so many is deleted.
@@ -49,6 +50,7 @@ pub(crate) struct HybridSource {
     output_filter: Option<Arc<OutputFilter>>,
     batch_size: usize,
     meter: Option<Arc<dyn ReadMeter>>,
+    searches: Option<Arc<TextConditions>>,
 }
 
 /// What EXPLAIN tells of a scan.
@@ -76,7 +78,13 @@ impl HybridSource {
             output_filter: None,
             batch_size: 0,
             meter,
+            searches: None,
         }
+    }
+
+    /// This source with conditions for text search indexes.
+    pub(crate) fn with_searches(self, searches: Option<Arc<TextConditions>>) -> HybridSource {
+        HybridSource { searches, ..self }
     }
 
     /// The configuration and source of a plan that is the scan of a table, and not a wrapper around one.
@@ -124,6 +132,7 @@ impl HybridSource {
         }
         self.metrics().clone_inner().iter().for_each(|metric| inner.metrics().register(metric.clone()));
         HybridSource::new(inner, self.contents, self.decoded.as_ref().map(DecodedParts::undecided), self.meter.clone())
+            .with_searches(self.searches.clone())
     }
 
     /// Whether the scan would decode all of a part's needed columns anyway, so that it may as well store them in the cache.
@@ -188,6 +197,7 @@ impl FileSource for HybridSource {
             source: self.clone(),
             is_limited: config.limit.is_some(),
             readers: Arc::new(readers),
+            partition,
         }))
     }
 
@@ -299,11 +309,12 @@ impl FileSource for HybridSource {
     }
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct HybridMorselizer {
     source: HybridSource,
     is_limited: bool,
     readers: Arc<FileReaders>,
+    partition: usize,
 }
 
 impl Morselizer for HybridMorselizer {
@@ -311,6 +322,33 @@ impl Morselizer for HybridMorselizer {
         if let Some(hot) = file.extension::<HotExtension>() {
             return Ok(self.readers.plan_memory(Rows::Hot(hot.0.clone()), &file));
         }
+        match &self.source.searches {
+            Some(searches) => {
+                Ok(Box::new(SearchPlanner { morselizer: self.clone(), searches: searches.clone(), file }))
+            }
+            None => self.plan_part(file),
+        }
+    }
+}
+
+impl HybridMorselizer {
+    /// Plans a part without the row groups that a text search index rules out.
+    async fn plan_search(&self, searches: &TextConditions, file: PartitionedFile) -> Result<Box<dyn MorselPlanner>> {
+        let groups = file.extension::<PartExtension>().map_or(0, |part| part.0.meta.row_groups.len());
+        let Some(readers) = self.source.readers().filter(|_| groups > 0) else { return self.plan_part(file) };
+        let mut reader = readers.create_reader(self.partition, file.clone(), None, self.source.metrics())?;
+        let skipped = searches.find_skippable(reader.as_mut()).await?;
+        // With little to skip the column cache is faster. All shares of a part come to the same decision.
+        if skipped.len() * 2 < groups {
+            return self.plan_part(file);
+        }
+        if file.range.as_ref().is_none_or(|share| share.start == 0) {
+            MetricBuilder::new(self.source.metrics()).global_counter("row_groups_pruned_gin").add(skipped.len());
+        }
+        self.readers.plan_part(None, skip_row_groups(file, groups, &skipped))
+    }
+
+    fn plan_part(&self, file: PartitionedFile) -> Result<Box<dyn MorselPlanner>> {
         let Some(decoded) = &self.source.decoded else { return self.readers.plan_part(None, file) };
         match decoded.find(&file, self.readers.memory.need(), || !self.is_limited && self.source.reads_whole(&file)) {
             Lookup::Ready(part) => self.readers.plan_part(part, file),
@@ -363,5 +401,20 @@ impl MorselPlanner for LoadPlanner {
     fn plan(self: Box<Self>) -> Result<Option<MorselPlan>> {
         let LoadPlanner { loading, file, readers } = *self;
         Ok(Some(MorselPlan::new().with_pending_planner(async move { readers.plan_part(loading.await, file) })))
+    }
+}
+
+/// Waits for a part's filters of lexemes.
+#[derive(Debug)]
+struct SearchPlanner {
+    morselizer: HybridMorselizer,
+    searches: Arc<TextConditions>,
+    file: PartitionedFile,
+}
+
+impl MorselPlanner for SearchPlanner {
+    fn plan(self: Box<Self>) -> Result<Option<MorselPlan>> {
+        let SearchPlanner { morselizer, searches, file } = *self;
+        Ok(Some(MorselPlan::new().with_pending_planner(async move { morselizer.plan_search(&searches, file).await })))
     }
 }

@@ -1,14 +1,17 @@
 //! The extension points of sessions: statements about objects, and what runs before a change or a commit.
 
-use sightline_storage::catalog::TenantCatalog;
+use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_storage::command::Op;
-use sightline_syntax::parser::Body;
 use sightline_syntax::parser::restore::RestoreStatement;
+use sightline_syntax::parser::{Body, copy};
 use std::sync::Arc;
 
+use datafusion::sql::sqlparser::ast;
 use futures::future::BoxFuture;
+use sightline_context::answer::RowStream;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_plan::Planned;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::object::ObjectStatement;
 use sightline_types::column::Column;
@@ -61,6 +64,17 @@ impl FeatureStatements {
 
 impl ExtensionPoint for FeatureStatements {}
 
+/// Encodes the rows of `COPY … TO` in a format of a feature.
+pub struct CopyEncoder {
+    pub format: &'static str,
+    pub encode: EncodeRows,
+}
+
+/// Takes the statement, its columns and rows. Returns batches of two columns: a chunk of the file, and the rows to count for it.
+pub type EncodeRows = fn(&Arc<QueryContext>, &copy::Copy, Arc<[Column]>, RowStream) -> Result<RowStream>;
+
+impl ExtensionPoint for CopyEncoder {}
+
 /// May refuse a change of relations. It gets their OIDs and a context that already shows the change.
 pub struct RelationChangeCheck(pub fn(&QueryContext, &[u32]) -> Result<()>);
 
@@ -80,6 +94,13 @@ impl ExtensionPoint for AfterCatalogChange {}
 pub struct StaticSegmentCommit(pub for<'a> fn(&'a QueryContext, &'a mut Transaction) -> BoxFuture<'a, Result<()>>);
 
 impl ExtensionPoint for StaticSegmentCommit {}
+
+/// Returns operations that record from which columns a query fills a table. It gets the positions of the columns that are filled.
+pub struct LineageTracer(pub TraceLineage);
+
+pub type TraceLineage = fn(&Arc<QueryContext>, &TableDef, &[usize], &ast::Query, &Planned) -> Vec<Op>;
+
+impl ExtensionPoint for LineageTracer {}
 
 /// Restores what a dump holds beyond PostgreSQL's objects.
 pub struct DumpRestore {
@@ -106,6 +127,20 @@ pub enum Interception {
 /// Runs every [`RelationChangeCheck`].
 pub(crate) fn check_relation_change(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
     registry::entries::<RelationChangeCheck>().iter().try_for_each(|check| (check.0)(ctx, oids))
+}
+
+/// Runs every [`LineageTracer`].
+pub(crate) fn trace_lineage(
+    ctx: &Arc<QueryContext>,
+    table: &TableDef,
+    targets: &[usize],
+    query: &ast::Query,
+    planned: &Planned,
+) -> Vec<Op> {
+    registry::entries::<LineageTracer>()
+        .iter()
+        .flat_map(|tracer| (tracer.0)(ctx, table, targets, query, planned))
+        .collect()
 }
 
 /// Runs every [`StaticSegmentCommit`].

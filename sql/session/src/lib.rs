@@ -3,7 +3,16 @@
 
 pub mod answer;
 pub mod chart;
+pub mod dead_letters;
 pub mod exec;
 pub mod hooks;
 pub mod session;
 pub mod statement;
+
+use sightline_context::registry::{NodeState, Registry};
+
+/// Registers the cache of partition trees, and the statements that stand for TimescaleDB's functions.
+pub fn register(registry: &mut Registry) {
+    registry.add(NodeState::new(|_| Ok(exec::write::route::TreeCache::default())));
+    registry.add(statement::table::hypertable::STATEMENTS);
+}

@@ -10,7 +10,7 @@
 //!    stream, a change becomes operations kept in the [`transaction`]. Cancel and `statement_timeout` stop it until here.
 //! 5. A transaction of one statement ends at once: its operations are proposed as one command, and when that returns they
 //!    are durable. If somebody else changed what they were worked out for, the statement runs again from step 3.
-//! 6. In a block, they wait for COMMIT; there a lost race is 40001.
+//! 6. In a block, they wait for COMMIT, and [`row_locks`] keep other writers from the same rows. A race lost anyway is 40001.
 //! 7. The answer goes to the wire layer: rows still to be computed as they are read, or a command tag.
 
 pub(crate) mod audit;
@@ -30,10 +30,12 @@ mod notify;
 pub mod portal;
 mod prepare;
 mod replica;
+pub(crate) mod row_locks;
 pub(crate) mod scan;
 mod sequences;
 pub(crate) mod spans;
 mod speculation;
+pub mod subscribed;
 mod tally;
 pub mod temporary;
 pub mod transaction;
@@ -573,6 +575,11 @@ impl Session {
             self.notices.truncate(notices);
         }
         Err(serialization_failure())
+    }
+
+    /// The roots and constraints of the partitions that the running statement has dropped.
+    pub(crate) fn take_dropped_partitions(&mut self) -> Vec<(TableId, String)> {
+        self.transaction.as_mut().map(|t| std::mem::take(&mut t.dropped_partitions)).unwrap_or_default()
     }
 
     /// Lets go the snapshot of a statement that has no more use for it.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use sightline_context::catalog::{pg_proc, relation};
+use sightline_context::feature_function::{self, FeatureFunction};
 use sightline_context::registry::{self, FunctionFamily, SqlMacros, SystemRelation};
 use sightline_types::ids::FIRST_USER_OID;
 
@@ -67,11 +68,20 @@ fn functions_page_is_fresh() {
     let in_sys = registry::entries::<FunctionFamily>().iter().filter(|family| family.in_sys);
     let macros = registry::entries::<SqlMacros>().iter().flat_map(|macros| macros.names);
     let own = in_sys.flat_map(|family| &family.names).chain(macros).copied();
+    let documented_features = feature_function::list().iter().filter(|function| function.documentation.is_some());
+    listed.extend(documented_features.flat_map(FeatureFunction::list_names));
     page += "\n## Functions of Sightline's features\n\nThese are described in [Alerts](alerts.md), \
              [Schedules](schedules.md), [Segments](segments.md), [Dashboards](dashboards.md),\n\
              [Masks](masking.md), [Quotas](quotas.md), [Authentication](authentication.md) and [Audit log](audit.md).\n\
              See also [`chart`](charts.md), and [the functions that read files](files.md).\n\n";
     page += &list_names(own.chain(sightline_functions::anomaly::names()), &mut listed);
+
+    page += &describe_features("Functions that take a query", FeatureFunction::is_relation);
+    page += &describe_features("Aggregates for analysis", FeatureFunction::is_aggregate);
+    page += &describe_features("Window functions for analysis", FeatureFunction::is_window);
+    page += &describe_features("Scalar functions of features", |function| {
+        function.kind() == "f" && !function.is_relation()
+    });
 
     page += "\n## Scalar functions\n\n| Forms | Description |\n|---|---|\n";
     let mut documented = sightline_functions::documentation();
@@ -91,6 +101,17 @@ fn functions_page_is_fresh() {
         page += &format!("| {} | {} |\n", forms.join("<br>"), same_name[0].description.replace('|', "\\|"));
     }
 
+    page += "\n## Functions of extension types\n\nSee [Types](types.md), [Places](places.md) and [Search](search.md) for \
+             examples.\n\n| Forms | Description |\n|---|---|\n";
+    let overloads = registry::entries::<sightline_passes::overload::Overload>();
+    let mut described = Vec::from_iter(overloads.iter().filter(|overload| !overload.description().is_empty()));
+    described.sort_by_key(|overload| (overload.name(), overload.description()));
+    for same in described.chunk_by(|a, b| (a.name(), a.description()) == (b.name(), b.description())) {
+        listed.extend(same.iter().filter(|overload| overload.is_scalar_function()).map(|overload| overload.name()));
+        let forms = Vec::from_iter(same.iter().map(|overload| format!("`{}`", overload.signature()))).join("<br>");
+        page += &format!("| {} | {} |\n", forms.replace('|', "\\|"), same[0].description().replace('|', "\\|"));
+    }
+
     let callable = pg_proc::callable();
     for (kind, heading) in [("a", "Aggregate functions"), ("w", "Window functions"), ("f", "Other functions")] {
         let of_kind = pg_proc::all().iter().filter(|function| callable.get(function.name.as_ref()) == Some(&kind));
@@ -99,6 +120,21 @@ fn functions_page_is_fresh() {
         page += &format!("\n## {heading}\n\n{}", list_names(names, &mut listed));
     }
     check_page("functions.md", &page);
+}
+
+/// A section with a table of some functions of features, and their examples.
+fn describe_features(heading: &str, is_included: fn(&FeatureFunction) -> bool) -> String {
+    let included = feature_function::list().iter().filter(|function| is_included(function));
+    let mut entries =
+        Vec::from_iter(included.filter_map(|function| Some((&function.name, function.documentation.as_ref()?))));
+    entries.sort_by_key(|(name, _)| *name);
+    let (mut rows, mut examples) = (String::new(), String::new());
+    for (_, entry) in entries {
+        let forms = Vec::from_iter(entry.syntax.lines().map(|form| format!("`{form}`"))).join("<br>");
+        rows += &format!("| {} | {} |\n", forms.replace('|', "\\|"), entry.description.replace('|', "\\|"));
+        examples += &format!("{};\n", entry.example.trim_end_matches(';'));
+    }
+    format!("\n## {heading}\n\n| Forms | Description |\n|---|---|\n{rows}\n```sql\n{examples}```\n")
 }
 
 /// Whether users can and should call it. The analysis refuses the functions that only DataFusion has.

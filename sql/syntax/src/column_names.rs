@@ -66,7 +66,7 @@ fn figure(expr: &Expr) -> Named {
         Expr::Nested(inner) | Expr::Collate { expr: inner, .. } => figure(inner),
         Expr::Function(f) => f.name.0.last().and_then(|p| p.as_ident()).map_or(Named::None, |i| {
             let name = fold(i);
-            Named::Strong(name)
+            strong(unhide(&name))
         }),
         Expr::Cast { expr, data_type, .. } => match figure(expr) {
             Named::Strong(name) => Named::Strong(name),

@@ -17,6 +17,7 @@ pub mod copy;
 pub mod cursor;
 pub mod definition;
 mod depth;
+pub mod describe;
 mod dialect;
 pub mod extension;
 pub mod feature;
@@ -35,7 +36,9 @@ pub mod marks;
 pub mod merge;
 pub mod notify;
 pub mod object;
+mod operators;
 pub mod overriding;
+pub mod partition;
 pub mod plan_slot;
 pub mod plpgsql;
 pub mod restore;
@@ -367,6 +370,7 @@ fn parse_one(text: &str, offset: usize) -> Result<Statement> {
     let mut long_names = Vec::new();
     let mut body = match insert::of_many(text, offset) {
         Some(insert) => Body::Insert(insert),
+        None if let Some(body) = feature::routine::parse_text(text, offset)? => body,
         None => with_parser_noting(text, offset, &mut long_names, long_lists::pack_lists, |p| body(p, text, offset))?,
     };
     key::find_places(&mut body, text);
@@ -397,11 +401,12 @@ fn with_parser_noting<T>(
     })?;
     depth::check(&tokens)?;
     long_names.extend(tokens.iter_mut().filter_map(|token| cut_long_name(&mut token.token)));
+    let tokens = describe::expand_subqueries(clause::pivot::respell(tokens), text);
     let tokens = as_of::plain(visualise::plain(tokens, text, offset)?);
     if let Some(fault) = grammar::check(&tokens) {
         return Err(grammar_error(&fault, &tokens, text, offset));
     }
-    let tokens = overriding::plain(calls::plain_calls(spelling::respelled(tokens)));
+    let tokens = overriding::plain(calls::plain_calls(spelling::respelled(clause::asof_join::mark_joins(tokens))));
     let tokens = lock::plain(conflict::plain(sequence::plain(subscripts::plain(tokens))));
     let empty =
         |t: &&TokenWithSpan| matches!(&t.token, Token::Word(w) if w.quote_style.is_some() && w.value.is_empty());
@@ -553,6 +558,9 @@ fn query_or_write(p: &mut Parser) -> Result<Body, ParserError> {
     let mut query = tokens::query(p)?;
     if !chain::writes(query.with.as_ref()) {
         return Ok(match of_query(query, p)? {
+            Body::Query(query) if let Some(call) = feature::hypertable::find_call(&query) => {
+                Body::Feature(Arc::new(call))
+            }
             Body::Query(query) => function::of_query(query),
             other => other,
         });

@@ -192,6 +192,10 @@ fn aggregates(select: &Select) -> bool {
                         | "bool_and"
                         | "bool_or"
                         | "every"
+                        | "arg_max"
+                        | "arg_min"
+                        | "count_if"
+                        | "median"
                         | "first"
                         | "last"
                 );

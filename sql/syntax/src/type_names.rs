@@ -1,6 +1,7 @@
 //! Types as written in SQL, to [`SqlType`] and to DataFusion's fields.
 
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::{IntervalFields, Precise, RegKind, SqlType};
 use sqlparser::ast::{
     self, ArrayElemTypeDef, CharacterLength, DataType, ExactNumberInfo, Ident, ObjectName, ObjectNamePart,
@@ -34,6 +35,9 @@ pub fn sql_type(ty: &DataType) -> Result<SqlType> {
         T::Bytea => SqlType::Bytea,
         T::Date => SqlType::Date,
         T::Time(p, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => precise(SqlType::Time, *p, Precise::Time),
+        T::Time(p, _) => SqlType::Extension(ExtensionType::TimeTz, p.map(|p| p.min(6) as i32)),
+        T::TsVector => ExtensionType::TsVector.sql(),
+        T::TsQuery => ExtensionType::TsQuery.sql(),
         T::Timestamp(p, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
             precise(SqlType::Timestamp, *p, Precise::Timestamp)
         }
@@ -173,6 +177,12 @@ fn custom(name: &ObjectName, modifiers: &[String]) -> Result<SqlType> {
     if parts.len() > 1 && parts[0] == "pg_catalog" {
         parts.remove(0);
     }
+    // A dump names the schema into which its extension was installed.
+    if let [_, name] = parts.as_slice()
+        && let Some(ty) = ExtensionType::from_name(name).filter(|ty| !ty.is_in_core())
+    {
+        return read_extension(ty, modifiers);
+    }
     let quoted = name.0.last().and_then(|p| p.as_ident()).is_some_and(|i| i.quote_style.is_some());
     let [name] = parts.as_slice() else { return Err(unknown(&parts.join("."))) };
     Ok(match name.as_str() {
@@ -200,6 +210,7 @@ fn custom(name: &ObjectName, modifiers: &[String]) -> Result<SqlType> {
         "oid" | "xid" | "cid" => SqlType::Oid,
         "name" => SqlType::Name,
         reg if let Some(kind) = RegKind::named(reg) => SqlType::Reg(kind),
+        name if let Some(ty) = ExtensionType::from_name(name) => read_extension(ty, modifiers)?,
         other => match other.strip_prefix('_') {
             // `pg_type.typname` of an array.
             Some(item) if !item.starts_with('_') => {
@@ -209,6 +220,17 @@ fn custom(name: &ObjectName, modifiers: &[String]) -> Result<SqlType> {
             _ => return Err(unknown(other)),
         },
     })
+}
+
+fn read_extension(ty: ExtensionType, modifiers: &[String]) -> Result<SqlType> {
+    if modifiers.is_empty() {
+        return Ok(ty.sql());
+    }
+    let Some(modifier) = &ty.codec()?.modifier else {
+        let message = format!("type modifier is not allowed for type \"{}\"", ty.name());
+        return Err(Error::new(SqlState::SYNTAX_ERROR, message));
+    };
+    Ok(SqlType::Extension(ty, Some((modifier.parse)(modifiers)?)))
 }
 
 /// `pg_type.typname`, which is not the name that `format_type` shows.
@@ -228,6 +250,7 @@ pub fn type_name(ty: &SqlType) -> String {
         SqlType::TimestampTz => "timestamptz".to_string(),
         SqlType::Precise(precise) => type_name(&precise.plain()),
         SqlType::InternalChar => "char".to_string(),
+        SqlType::Extension(ty, _) => ty.name().to_string(),
         SqlType::Array(item) => format!("_{}", type_name(element(item))),
         other => other.user().map_or_else(|| other.to_string(), |id| id.name.clone()),
     }

@@ -22,10 +22,11 @@ pub(crate) fn definition(ctx: &QueryContext, table: &TableDef, index: &IndexDef,
         let schema = objects::schema_name(ctx, table.schema.0).unwrap_or_default();
         format!("{}.{}", quote_ident(schema), quote_ident(&table.name))
     };
+    let only = if sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id) { "ONLY " } else { "" };
     let unique = if index.unique { "UNIQUE " } else { "" };
     let keys = index.columns.iter().map(|c| format!("{}{}", key(table, c, pretty), order(table, index, c)));
     let mut text = format!(
-        "CREATE {unique}INDEX {} ON {of} USING {} ({})",
+        "CREATE {unique}INDEX {} ON {only}{of} USING {} ({})",
         quote_ident(&index.name),
         index.method,
         keys.collect::<Vec<_>>().join(", ")
@@ -71,14 +72,14 @@ fn key(table: &TableDef, column: &IndexColumn, pretty: bool) -> String {
 }
 
 /// Whether the expression looks like a function's call, which stands without brackets.
-fn is_call(table: &TableDef, sql: &str) -> bool {
+pub(crate) fn is_call(table: &TableDef, sql: &str) -> bool {
     let Ok(expr) = parser::parse_expr(sql) else { return false };
     sightline_analysis::is_call(&expr, &names_and_types(table)).unwrap_or(matches!(expr, ast::Expr::Function(_)))
 }
 
 /// An expression over a table as PostgreSQL prints it; if it cannot be told, as it was written, in brackets if it is more than
 /// a name or a call.
-pub(crate) fn expression(table: &TableDef, sql: &str, pretty: bool) -> String {
+pub fn expression(table: &TableDef, sql: &str, pretty: bool) -> String {
     let parsed = parser::parse_expr(sql);
     if let Some(text) = parsed.as_ref().ok().and_then(|e| printed(e, &names_and_types(table), pretty)) {
         return text;

@@ -13,7 +13,9 @@ pub mod functions;
 mod indexdef;
 mod information_schema;
 mod lookup;
+pub mod partition;
 pub mod pg_catalog;
+pub mod routines;
 mod sys;
 
 use std::sync::Arc;
@@ -23,6 +25,7 @@ use sightline_context::live::LiveQueries;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{NodeState, PostgresSchema, Registry};
 
+pub use self::indexdef::expression as print_expression;
 pub use self::indexdef::keys as index_keys;
 pub use self::lookup::{Lookup, reads_only_catalog};
 

@@ -35,7 +35,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
         address(ctx, ObjectKind::Chart, args)
     })
     .required(1),
-    Function::new("dashboard_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+    Function::new("dashboard_url", &[Arg::Text, Arg::Text, Arg::Texts], returns::text, |ctx, args| {
         address(ctx, ObjectKind::Dashboard, args)
     })
     .required(1),
@@ -46,7 +46,12 @@ pub(crate) const FUNCTIONS: &[Function] = &[
 ];
 
 fn address(ctx: &QueryContext, kind: ObjectKind, args: &[Value]) -> Result<Value> {
-    Ok(token::address(ctx, kind, args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text))?.into())
+    let free = match args.get(2) {
+        Some(Value::List(names)) => names.iter().map(|name| name.text().unwrap_or_default().to_string()).collect(),
+        _ => Vec::new(),
+    };
+    let (wanted, length) = (args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text));
+    Ok(token::sign_address(ctx, kind, wanted, length, &free)?.into())
 }
 
 /// The objects of a kind and a name.

@@ -36,7 +36,7 @@ use crate::{pg_cron, segment_bitmap};
 /// A function, the words that its statement begins with, the most arguments that it takes, and what it answers.
 type Twin = (&'static str, &'static str, usize, DataType);
 
-static FUNCTIONS: [Twin; 21] = [
+static FUNCTIONS: [Twin; 24] = [
     ("run_schedule", "EXECUTE SCHEDULE", 2, DataType::Int64),
     ("pause_schedule", "PAUSE SCHEDULE", 1, DataType::Boolean),
     ("resume_schedule", "RESUME SCHEDULE", 1, DataType::Boolean),
@@ -47,6 +47,9 @@ static FUNCTIONS: [Twin; 21] = [
     ("unack_alert", "UNACKNOWLEDGE ALERT", 2, DataType::Int64),
     ("silence_alert", "SILENCE ALERT", 4, DataType::Boolean),
     ("unsilence_alert", "UNSILENCE ALERT", 2, DataType::Int64),
+    ("run_campaign", "EXECUTE CAMPAIGN", 1, DataType::Int64),
+    ("pause_campaign", "PAUSE CAMPAIGN", 1, DataType::Boolean),
+    ("resume_campaign", "RESUME CAMPAIGN", 1, DataType::Boolean),
     ("run_probe", "EXECUTE PROBE", 1, DataType::Int64),
     ("test_channel", "EXECUTE CHANNEL", 2, DataType::Boolean),
     ("refresh_segment", "REFRESH SEGMENT", 1, DataType::Boolean),

@@ -5,15 +5,19 @@
 
 pub mod alert;
 pub mod attachment;
+pub mod campaign;
 mod catalog_functions;
 mod dump;
 mod functions;
 mod macros;
 mod markup;
+pub mod model;
 pub mod outbox;
 mod pg_cron;
 mod record;
 mod refresh;
+pub mod rule;
+pub mod runner;
 pub mod samples;
 pub mod secret;
 mod segment_bitmap;
@@ -57,6 +61,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand });
     registry.add(NodeState::new(|_| Ok(refresh::progress::Refreshes::default())));
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
+    registry.add(NodeState::new(|_| Ok(runner::Lags::default())));
 }
 
 /// Forgets the in-memory state of these tenants, which is outdated once another node has been their home.

@@ -77,8 +77,10 @@ pub(crate) fn map_row_strings(fields: &mut Json, change: &mut impl FnMut(&mut St
             _ => {}
         }
     }
-    visit(&mut fields["group"], change);
-    for instance in fields["instances"].as_array_mut().into_iter().flatten() {
+    for name in ["group", "entity", "traits", "entity_key", "to"] {
+        fields.get_mut(name).into_iter().for_each(|value| visit(value, change));
+    }
+    for instance in fields.get_mut("instances").and_then(Json::as_array_mut).into_iter().flatten() {
         visit(&mut instance["labels"], change);
         visit(&mut instance["values"], change);
     }

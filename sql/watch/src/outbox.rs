@@ -5,6 +5,8 @@
 //! a crash between the two sends it again, with the same id and the same words: at least once. Notifications of one alert and group
 //! keep their order; those of others do not wait for them.
 
+mod direct;
+pub mod files;
 mod recipients;
 mod retired;
 
@@ -38,6 +40,8 @@ use crate::secret::Endpoint;
 use crate::template::{Excerpt, Message, Wording, language};
 use crate::work::tenant_name;
 
+pub use self::direct::update_channel_status;
+use self::files::{MailFile, ReportMailer};
 pub use self::recipients::{Outcome, Recipients};
 use self::retired::{RETIRED, RetiredChannel};
 
@@ -70,6 +74,9 @@ pub(crate) struct Notification {
     /// In place of the usual one.
     pub(crate) subject: Option<String>,
     pub(crate) figure: Option<Figure>,
+    /// The runs of reports that are attached.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) files: Vec<String>,
     /// The time of the evaluation, and the zone that times are shown in.
     pub(crate) at: i64,
     pub(crate) zone: String,
@@ -151,9 +158,11 @@ pub struct Delivery {
     pub wording: Wording,
     /// The tenure that recorded the attempt.
     pub tenure: Tenure,
+    pub files: Vec<MailFile>,
     tenant: TenantId,
     key: RecordKey,
     figure: Option<Figure>,
+    runs: Vec<String>,
 }
 
 /// Why an attempt has failed.
@@ -409,6 +418,17 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
         if let (true, Some(mut delivery)) =
             (try_ops(database, Some(&tenure), &snapshot, outbox.finish()?).await?, delivery)
         {
+            if !delivery.runs.is_empty() {
+                match (ReportMailer::find()?.load)(database, tenant, &delivery.runs).await {
+                    Ok(files) => delivery.files = files,
+                    // A mail never goes without its reports.
+                    Err(error) => {
+                        let failure = Failure { error: error.message().to_string(), ..Failure::default() };
+                        record_delivery(database, &delivery, &Err(failure)).await?;
+                        continue;
+                    }
+                }
+            }
             Box::pin(illustrate(database, &mut delivery)).await;
             return Ok(Next::Send(Box::new(delivery)));
         }
@@ -488,6 +508,8 @@ fn attempt_of(
                 recent: Mutex::default(),
                 wording,
                 figure: notification.figure,
+                runs: notification.files,
+                files: Vec::new(),
                 tenure: tenure.clone(),
                 tenant,
             }));

@@ -5,10 +5,12 @@ mod alert;
 mod chart;
 mod command;
 mod control;
+mod dashboard;
 mod define;
 mod graph;
 mod options;
 mod relation;
+mod report;
 pub(crate) mod restore;
 mod shown;
 mod stale_names;
@@ -37,7 +39,10 @@ pub(crate) use self::options::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP};
 pub(crate) use self::relation::{primary_key, version_static_segments};
 pub(crate) use self::shown::{definition, trigger_shown};
 pub(crate) use self::stale_names::warn_of_stale_names;
+use crate::campaign::{CampaignRunner, DRY_RUN_COLUMNS};
+use crate::model::ModelTrainer;
 use crate::refresh::Asked;
+use crate::runner::ObjectRunner;
 
 pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
     let (ctx, kind, tag) = (session.context()?, statement.kind, statement.command());
@@ -111,9 +116,25 @@ pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> R
                 control::pause(session, &ctx, &def, *pause)?;
             }
         }
+        Verb::Execute { name, options } if kind == ObjectKind::Campaign => {
+            let campaign = used(name)?;
+            let allowed = authorize(&ctx.identity, Action::UseObject(&campaign.def))?;
+            let run = match (CampaignRunner::find()?.execute)(session, allowed, &campaign, options)? {
+                true => control::execute(session, &ctx, &campaign.def, &[])?,
+                false => Value::Null,
+            };
+            return rows(statement, vec![vec![run]]);
+        }
+        Verb::DryRun { name, limit } if kind == ObjectKind::Campaign => {
+            return rows(statement, (CampaignRunner::find()?.dry_run)(session, &used(name)?, *limit).await?);
+        }
         Verb::Execute { name, options } => {
-            let begin = if kind == ObjectKind::Channel { control::test } else { control::execute };
-            return rows(statement, vec![vec![begin(session, &ctx, &*find(&ctx, kind, name)?, options)?]]);
+            let def = find(&ctx, kind, name)?;
+            let id = match kind {
+                ObjectKind::Channel => Box::pin(control::test(session, &ctx, &def, options)).await?,
+                _ => control::execute(session, &ctx, &def, options)?,
+            };
+            return rows(statement, vec![vec![id]]);
         }
         Verb::DryRun { name, limit } => return rows(statement, alert::dry_run(&ctx, &used(name)?, *limit).await?),
         Verb::Refresh { name, with_data: false, .. } => relation::empty(session, &ctx, &*find(&ctx, kind, name)?)?,
@@ -161,6 +182,7 @@ pub(crate) fn columns(statement: &ObjectStatement) -> Option<Arc<[Column]>> {
     let columns = match (&statement.verb, statement.kind) {
         (Verb::Execute { .. }, ObjectKind::Channel) => vec![("notification_id", Text)],
         (Verb::Execute { .. }, _) => vec![("run_id", BigInt)],
+        (Verb::DryRun { .. }, ObjectKind::Campaign) => DRY_RUN_COLUMNS.to_vec(),
         (Verb::DryRun { .. }, _) => vec![
             ("labels", Jsonb),
             ("values", Jsonb),
@@ -212,16 +234,30 @@ async fn alter(
         AlterObject::Schema(name) => RenameTo::Schema(name.clone()),
         AlterObject::Owner(role) => RenameTo::Owner(role.clone()),
         AlterObject::Enable(enable) => return control::pause(session, ctx, old, !enable),
+        AlterObject::Restart(at) => return control::restart(session, allowed, &object, at.as_deref()),
         AlterObject::Override { include, query } => {
             return relation::overrule(session, allowed, &object, *include, query).await;
         }
-        AlterObject::Set(new) => return define::define(session, allowed, def, clauses.with(*new.clone()), true).await,
+        AlterObject::Set(new) => {
+            // A new rule replaces the query.
+            if def.kind == ObjectKind::Segment && new.options.iter().any(|(key, _)| key == crate::rule::OPTION) {
+                clauses.source = None;
+            }
+            return define::define(session, allowed, def, clauses.with(*new.clone()), true).await;
+        }
         AlterObject::ResetClause(words) => {
             clauses.reset(words);
             return define::define(session, allowed, def, clauses, true).await;
         }
         AlterObject::ResetOptions(keys) => {
-            keys.iter().try_for_each(|key| object.check_option_name(key, &options::names(def.kind)))?;
+            let mut names = options::names(def.kind);
+            if def.kind == ObjectKind::Model {
+                names.extend((ModelTrainer::find()?.list_options)(&object)?);
+            }
+            if def.kind.has_progress() {
+                names.extend(ObjectRunner::find(def.kind)?.options);
+            }
+            keys.iter().try_for_each(|key| object.check_option_name(key, &names))?;
             clauses.options.retain(|(key, _)| !keys.contains(key));
             options::reset(&mut def.options, keys);
             return define::define(session, allowed, def, clauses, true).await;

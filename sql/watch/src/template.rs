@@ -33,7 +33,7 @@ const ENGLISH: &str = include_str!("templates/en.j2");
 const CHINESE: &str = include_str!("templates/zh.j2");
 
 /// A notification in words.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Message {
     /// The same in each attempt.
     pub id: String,
@@ -69,6 +69,33 @@ pub(crate) fn check(source: &str) -> Result<()> {
 /// 22023 for whatever goes wrong in it.
 pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
     with_deep_stack(|| rendered(source, format, fields, None))?
+}
+
+/// Renders the subject and the body of a template for each set of fields. Blocks while the templates run.
+///
+/// # Errors
+/// XX000 without a thread. Each message has its own 22023.
+pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<Result<(String, String)>>> {
+    let render_one = |(template, fields): &(&Clauses, Json)| {
+        let format = template.format.as_deref().unwrap_or("text");
+        let markup = Markup::of(channel_type, format);
+        let subject = rendered(template.subject.as_deref().unwrap_or_default(), "text", fields, markup)?;
+        let body = rendered(template.body.as_deref().unwrap_or_default(), format, fields, markup)?;
+        Ok((subject.replace(['\r', '\n'], " "), body))
+    };
+    with_deep_stack(|| all.iter().map(render_one).collect())
+}
+
+/// As [`render`] for plain text, with the filters and the formatter that `configure` adds.
+///
+/// # Errors
+/// 22023 for whatever goes wrong in it.
+pub fn render_with(source: &str, fields: &Json, configure: impl FnOnce(&mut Environment<'_>) + Send) -> Result<String> {
+    with_deep_stack(|| {
+        let mut environment = Environment::new();
+        configure(&mut environment);
+        run_template(environment, source, "text", fields)
+    })?
 }
 
 fn with_deep_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T> {
@@ -113,7 +140,10 @@ fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -
         Some(markup) => escape_output(&mut environment, source, fields, markup),
         None => {}
     }
-    let fields = escaped_fields.as_ref().unwrap_or(fields);
+    run_template(environment, source, format, escaped_fields.as_ref().unwrap_or(fields))
+}
+
+fn run_template<'a>(mut environment: Environment<'a>, source: &'a str, format: &str, fields: &Json) -> Result<String> {
     // The only value that can be changed, and so be made to hold itself, which is printed for ever.
     environment.remove_global("namespace");
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
@@ -132,7 +162,7 @@ fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -
 }
 
 /// All that is needed to word a notification, so that it can be worded again in a shorter form.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Wording {
     fields: Json,
     chinese: bool,
@@ -220,7 +250,7 @@ impl Wording {
 }
 
 /// The template of that name in this locale, else in its language, else without a locale, else any. None if it is gone with its alert.
-fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<Object>> {
+pub fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<Object>> {
     let Some(named) = catalog.object(ObjectId(oid)) else { return Ok(None) };
     let all = catalog.objects_named(ObjectKind::Template, named.schema, &named.name);
     let far = |own: &str| (!own.eq_ignore_ascii_case(locale), language(own) != language(locale), !own.is_empty());
@@ -231,7 +261,7 @@ fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<O
         .transpose()
 }
 
-pub(crate) fn language(locale: &str) -> String {
+pub fn language(locale: &str) -> String {
     locale.split(['-', '_']).next().unwrap_or_default().to_ascii_lowercase()
 }
 

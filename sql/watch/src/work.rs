@@ -33,6 +33,7 @@ use sightline_types::object_kind::ObjectKind;
 
 use crate::alert;
 use crate::alert::observe::Observed;
+use crate::campaign::CampaignRunner;
 use crate::refresh::{Asked, refresh};
 use crate::statement::{condition_query, runs_alone};
 use crate::trigger::Times;
@@ -95,7 +96,7 @@ impl Lease {
 }
 
 impl Work {
-    fn settings(&self) -> Vec<(String, String)> {
+    pub(crate) fn settings(&self) -> Vec<(String, String)> {
         let mut settings = vec![
             ("search_path".to_string(), Settings::list(&self.def.search_path)),
             ("TimeZone".to_string(), self.def.time_zone.clone()),
@@ -140,6 +141,9 @@ pub async fn run_work(database: &Arc<Database>, work: &Work) -> Result<Worked> {
 }
 
 async fn attempt(database: &Arc<Database>, work: &Work) -> Result<Worked> {
+    if work.def.kind.has_progress() {
+        return Box::pin(crate::runner::run_once(database, work.find_tenure(database)?, work)).await;
+    }
     let mut session = Session::open_internal(database, work.tenant, work.def.owner, work.settings())?;
     // Terms only grow, so the session is in the same tenure.
     work.find_tenure(database)?;
@@ -218,7 +222,11 @@ async fn together(
     let mut end = work.lease.ends(RunStatus::Succeeded, 0);
     if work.def.kind == ObjectKind::Alert {
         Box::pin(evaluate(session, work, &mut end, events)).await?;
-    } else if work.def.kind.is_relation() {
+    } else if work.def.kind == ObjectKind::Campaign {
+        let ctx = session.context()?;
+        let ops = (CampaignRunner::find()?.start_run)(&ctx, &Object::by_oid(&ctx.snapshot.catalog, work.def.id.0)?)?;
+        session.transaction().push(ops, 0, None)?;
+    } else if work.def.kind.is_refreshed() {
         session.admit_work(Weight::Query).await?;
         session.take_turn(work.def.table()).await?;
         // As it is defined now: its record and its rows may be of a newer definition than the run.

@@ -15,6 +15,7 @@ use arrow::row::{OwnedRow, RowConverter, SortField};
 use crate::catalog::TableDef;
 use crate::ids::Index;
 use crate::parts::Part;
+use crate::table::lexeme_filter::indexed_columns;
 use crate::table::part::PART_ROWS_MAX;
 
 /// How many neighbours of a size make one part.
@@ -87,8 +88,8 @@ fn partition(def: &TableDef, mut parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Gr
     groups.extend(joined(dead, terms));
     if terms.asked.is_some() {
         let (loose, full): (Vec<_>, Vec<_>) =
-            live.into_iter().partition(|p| lacks_rows(p, terms) || !is_full(p, terms));
-        groups.extend(packed(loose, terms));
+            live.into_iter().partition(|p| is_outdated(def, p, terms) || !is_full(p, terms));
+        groups.extend(packed(def, loose, terms));
         groups.extend(overlapping(def, &full, OVERLAP_MAX_THOROUGH));
         return groups;
     }
@@ -111,9 +112,10 @@ fn weight(part: &Part) -> u64 {
     (u128::from(raw_bytes(part)) * u128::from(rows) / u128::from(part.meta.rows.max(1))) as u64
 }
 
-/// Rows of it were deleted before somebody asked.
-fn lacks_rows(part: &Part, terms: &Terms) -> bool {
-    part.deleted_rows() > 0 && terms.asked.is_some_and(|asked| asked.contains(&part.meta.path))
+/// Whether a part that existed when OPTIMIZE began has deleted rows, or may be older than a text search index.
+fn is_outdated(def: &TableDef, part: &Part, terms: &Terms) -> bool {
+    let may_lack_filters = part.meta.table_version < def.version && indexed_columns(def).next().is_some();
+    (part.deleted_rows() > 0 || may_lack_filters) && terms.asked.is_some_and(|asked| asked.contains(&part.meta.path))
 }
 
 /// Merging it with others would gain little.
@@ -155,8 +157,8 @@ fn grows(parts: &[Arc<Part>]) -> bool {
     weights.clone().max().unwrap_or_default() * 2 <= weights.sum()
 }
 
-/// All parts in as few as possible; one that stands alone and lacks no row stays.
-fn packed(parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Group> {
+/// All parts in as few as possible; one that stands alone and is up to date stays.
+fn packed(def: &TableDef, parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Group> {
     let mut packs: Vec<(u64, u64, Vec<Arc<Part>>)> = Vec::new();
     for part in parts {
         let (bytes, rows) = (weight(&part), part.rows());
@@ -168,7 +170,7 @@ fn packed(parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Group> {
             _ => packs.push((bytes, rows, vec![part])),
         }
     }
-    let worth = |parts: &Vec<Arc<Part>>| parts.len() > 1 || parts.iter().any(|p| lacks_rows(p, terms));
+    let worth = |parts: &Vec<Arc<Part>>| parts.len() > 1 || parts.iter().any(|p| is_outdated(def, p, terms));
     let packs = packs.into_iter().map(|(_, _, parts)| parts).filter(worth);
     let why = |parts: &[Arc<Part>]| if parts.len() > 1 { Why::Small } else { Why::Deleted };
     packs.map(|parts| Group { why: why(&parts), parts }).collect()

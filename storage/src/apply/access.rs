@@ -32,6 +32,7 @@ impl Stage<'_> {
             || catalog.object(ObjectId(oid)).is_some()
             || catalog.user_type(TypeId(oid)).is_some()
             || catalog.schema(SchemaId(oid)).is_some()
+            || catalog.definitions.get_by_id(oid).is_some()
     }
 
     fn set_access(&mut self, def: AccessDef) {

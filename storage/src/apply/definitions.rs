@@ -39,9 +39,8 @@ impl Stage<'_> {
     }
 
     pub(super) fn drop_definition(&mut self, id: u32) -> Result<(), Reject> {
-        if self.catalog().definitions.get_by_id(id).is_none() {
-            return stale();
-        }
+        let Some(definition) = self.catalog().definitions.get_by_id(id) else { return stale() };
+        self.check_no_dependents(id, &format!("{} {}", definition.kind, definition.name))?;
         self.remove_definition(id);
         Ok(())
     }
@@ -55,5 +54,6 @@ impl Stage<'_> {
     fn remove_definition(&mut self, id: u32) {
         self.delete(Kind::Definition, id);
         self.catalog_mut().definitions.remove(id);
+        self.remove_attached(id);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use prost::Message;
 
 use super::stage::{Reject, Stage, mistake, stale};
@@ -10,11 +11,11 @@ use crate::error::SqlState;
 use crate::format::job::{JobMessage, RunMessage};
 use crate::format::object::ObjectMessage;
 use crate::format::record::RecordMessage;
-use crate::ids::{HIDDEN_SCHEMA, ObjectId};
+use crate::ids::{HIDDEN_SCHEMA, ObjectId, TableId};
 use crate::jobs::{CHECKS_KEPT, Decision, Job, RUNS_KEPT, Run, RunEnd, RunStatus};
 use crate::kv::key::{self, Kind};
 use crate::kv::{Effect, Family};
-use crate::records::{Record, RecordChange, RecordKind};
+use crate::records::{Record, RecordChange, RecordKey, RecordKind};
 
 impl Stage<'_> {
     pub(super) fn create_object(&mut self, def: &ObjectDef) -> Result<(), Reject> {
@@ -29,7 +30,15 @@ impl Stage<'_> {
         self.check_object(def)?;
         self.access_moves(def.id.0, old.owner, def.owner);
         self.insert_object(def.clone());
-        Ok(())
+        if def.kind.has_progress() { self.fence_batches(def.id) } else { Ok(()) }
+    }
+
+    /// Raises the version of an object's progress, so that a batch that began under the old definition cannot commit.
+    fn fence_batches(&mut self, id: ObjectId) -> Result<(), Reject> {
+        let (records, key) = (self.records.as_ref().unwrap_or(&self.base.records), RecordKey::of_progress(id));
+        let value = records.get(&key).map(|record| record.value.clone()).unwrap_or_else(|| Bytes::from_static(b"{}"));
+        let change = records.change(key, Some(value));
+        self.put_record(&change)
     }
 
     /// A segment or materialized view is called and owned as its table is.
@@ -84,9 +93,13 @@ impl Stage<'_> {
 
     pub(super) fn put_record(&mut self, change: &RecordChange) -> Result<(), Reject> {
         let RecordChange { key, seen, value } = change;
-        let gone = key.object != ObjectId(0) && self.catalog().object(key.object).is_none();
+        let is_lineage = key.kind == RecordKind::Lineage;
+        let gone = match is_lineage {
+            true => self.table(TableId(key.object.0)).is_none(),
+            false => key.object != ObjectId(0) && self.catalog().object(key.object).is_none(),
+        };
         let records = self.records.get_or_insert_with(|| self.base.records.clone());
-        if gone || records.get(key).map_or(0, |record| record.version) != *seen {
+        if gone || !is_lineage && records.get(key).map_or(0, |record| record.version) != *seen {
             return stale();
         }
         let stored = key::record(self.base.group, self.base.tenant, key);
@@ -96,6 +109,15 @@ impl Stage<'_> {
         } else {
             records.0.remove(key);
             self.effects.push(Effect::Delete(Family::State, stored));
+        }
+        Ok(())
+    }
+
+    /// Removes the lineage of a table that is about to be dropped.
+    pub(super) fn drop_lineage(&mut self, table: TableId) -> Result<(), Reject> {
+        let records = self.records.as_ref().unwrap_or(&self.base.records).clone();
+        for (key, _) in records.of(RecordKind::Lineage, ObjectId(table.0)) {
+            self.put_record(&records.change(key.clone(), None))?;
         }
         Ok(())
     }

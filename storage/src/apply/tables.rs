@@ -8,7 +8,6 @@ use roaring::{RoaringBitmap, RoaringTreemap};
 
 use super::stage::{Piece, Reject, Stage, mistake, moved, stale};
 use crate::catalog::TableDef;
-use crate::catalog::TableKind;
 use crate::catalog::access::Grantable;
 use crate::command::Outcome;
 use crate::entry::AppendRef;
@@ -77,6 +76,7 @@ impl Stage<'_> {
         let Some(table) = self.table(id) else { return stale() };
         let (def, parts) = (table.def.clone(), table.parts.clone());
         self.check_no_dependents(def.id.0, &format!("table {}", def.name))?;
+        self.drop_lineage(def.id)?;
         self.drop_referring(def.id, None);
         self.catalog_mut().tables.remove(&(def.schema, def.name.clone()));
         self.delete_table(def.id);
@@ -84,7 +84,7 @@ impl Stage<'_> {
         self.drop_owned_sequences(def.id, |_| true)?;
         self.forget_rows(def.id, &parts);
         self.set_table(def.id, None);
-        if def.kind == TableKind::Ordinary { Ok(()) } else { self.drop_object(ObjectId(def.id.0)) }
+        if def.kind.is_materialized() { self.drop_object(ObjectId(def.id.0)) } else { Ok(()) }
     }
 
     pub(super) fn append(&mut self, append: &AppendRef) -> Result<(), Reject> {

@@ -226,7 +226,7 @@ impl TenantCatalog {
     }
 
     /// The access list of an object that this role makes now; none for the usual one.
-    pub(crate) fn acl_of_new(&self, owner: RoleId, schema: Option<SchemaId>, kind: Grantable) -> Option<Acl> {
+    pub fn acl_of_new(&self, owner: RoleId, schema: Option<SchemaId>, kind: Grantable) -> Option<Acl> {
         let of = |schema| {
             let def = self.default_access(&DefaultFor { owner, schema, kind });
             def.and_then(|def| def.acl.clone())

@@ -10,7 +10,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use crate::cluster::{API_LEVEL, DEFINITIONS_LEVEL};
+use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, SOURCES_LEVEL};
+
+/// The kind that makes its subject a partition. Its name is the OID of the parent.
+pub const PARTITION_KIND: &str = "partition bound";
 
 /// The kinds that a server of feature level 3 knows. Any other kind needs a higher level, so none can be forgotten.
 const LEVEL_3_KINDS: [&str; 19] = [
@@ -35,6 +38,15 @@ const LEVEL_3_KINDS: [&str; 19] = [
     "view security",
 ];
 
+/// The kinds that level 4 adds.
+const LEVEL_4_KINDS: [&str; 2] = ["source", "system settings"];
+
+/// The kinds that level 5 adds.
+const LEVEL_5_KINDS: [&str; 4] = [PARTITION_KIND, "partition key", "routine", "wasm module"];
+
+/// The kinds that level 6 adds.
+const LEVEL_6_KINDS: [&str; 1] = ["pack"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -42,7 +54,7 @@ pub struct Definition {
     pub id: u32,
     /// What messages call it, such as `masking policy`. It is stored, so it never changes.
     pub kind: String,
-    /// The OID of the relation, object, type, schema, role or tenant that it is dropped with; 0 for none.
+    /// The OID of the relation, object, type, schema, definition, role or tenant that it is dropped with; 0 for none.
     pub subject: u32,
     /// Empty if a subject has at most one of the kind.
     pub name: String,
@@ -58,7 +70,13 @@ impl Definition {
 
     /// The feature level that a cluster needs to store it.
     pub(crate) fn level(&self) -> u32 {
-        if LEVEL_3_KINDS.contains(&self.kind.as_str()) { DEFINITIONS_LEVEL } else { API_LEVEL }
+        match self.kind.as_str() {
+            kind if LEVEL_3_KINDS.contains(&kind) => DEFINITIONS_LEVEL,
+            kind if LEVEL_4_KINDS.contains(&kind) => API_LEVEL,
+            kind if LEVEL_5_KINDS.contains(&kind) => ANALYSIS_LEVEL,
+            kind if LEVEL_6_KINDS.contains(&kind) => CONSOLE_LEVEL,
+            _ => SOURCES_LEVEL,
+        }
     }
 }
 
@@ -106,6 +124,18 @@ impl Definitions {
     pub fn list_subject<'a>(&'a self, kind: &str, subject: u32) -> impl Iterator<Item = &'a Arc<Definition>> + use<'a> {
         let from = self.by_kind.get(kind).into_iter().flat_map(move |all| all.range((subject, String::new())..));
         from.map(|(_, definition)| definition).take_while(move |definition| definition.subject == subject)
+    }
+
+    /// Those of one kind and subject whose names start with `prefix`, by name.
+    pub fn list_prefixed<'a>(
+        &'a self,
+        kind: &str,
+        subject: u32,
+        prefix: &'a str,
+    ) -> impl Iterator<Item = &'a Arc<Definition>> + use<'a> {
+        let from = self.by_kind.get(kind).into_iter().flat_map(move |all| all.range((subject, prefix.to_owned())..));
+        let definitions = from.map(|(_, definition)| definition);
+        definitions.take_while(move |definition| definition.subject == subject && definition.name.starts_with(prefix))
     }
 
     /// The OIDs of all that are dropped with `subject`.

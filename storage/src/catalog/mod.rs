@@ -37,6 +37,9 @@ pub use view::ViewDef;
 
 use crate::ids::{HIDDEN_SCHEMA, IndexId, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 
+/// The purpose of the hidden table with an entity's consent log.
+pub const CONSENTS: &str = "consents";
+
 /// What the meta group holds.
 #[derive(Clone, Debug, Default)]
 pub struct MetaCatalog {
@@ -167,9 +170,10 @@ impl TenantCatalog {
     /// The tables whose commits make an object due, those behind views included; none if commits do not.
     pub fn watched_by(&self, def: &ObjectDef) -> Vec<TableId> {
         let mut left = match &def.trigger {
+            _ if def.is_follower() => return Vec::new(),
             Trigger::Change { of, every: _ } => if of.is_empty() { &def.reads } else { of }.clone(),
             // Such an object follows what its parents publish, not their runs.
-            Trigger::After { parents, on: _ } if def.kind.is_relation() => parents.iter().map(|p| p.0).collect(),
+            Trigger::After { parents, on: _ } if def.kind.is_refreshed() => parents.iter().map(|p| p.0).collect(),
             _ => return Vec::new(),
         };
         let (mut seen, mut tables) = (BTreeSet::new(), Vec::new());
@@ -177,10 +181,37 @@ impl TenantCatalog {
             match self.view(ViewId(oid)) {
                 _ if !seen.insert(oid) => {}
                 Some(view) => left.extend(&view.depends_on),
-                None => tables.push(TableId(oid)),
+                None => tables.push(
+                    self.model_table(ObjectId(oid))
+                        .or_else(|| self.consent_table(ObjectId(oid)))
+                        .map_or(self.find_root(TableId(oid)), |table| table.id),
+                ),
             }
         }
         tables
+    }
+
+    /// The hidden table with the parameters of a model; none for any other OID.
+    pub fn model_table(&self, id: ObjectId) -> Option<&Arc<TableDef>> {
+        let model = self.object(id).filter(|def| def.kind == ObjectKind::Model)?;
+        self.hidden_table(&model.hidden_name(model.kind.noun()))
+    }
+
+    /// The hidden table with the consent log of an entity, once it has one.
+    fn consent_table(&self, id: ObjectId) -> Option<&Arc<TableDef>> {
+        let entity = self.object(id).filter(|def| def.kind == ObjectKind::Entity)?;
+        self.hidden_table(&entity.hidden_name(CONSENTS))
+    }
+
+    /// The table of which one is a partition.
+    pub fn find_parent(&self, table: TableId) -> Option<TableId> {
+        let bound = self.definitions.list_subject(definition::PARTITION_KIND, table.0).next()?;
+        bound.name.parse().ok().map(TableId)
+    }
+
+    /// The table that stores the rows of one: itself, unless it is a partition.
+    pub fn find_root(&self, table: TableId) -> TableId {
+        std::iter::successors(Some(table), |table| self.find_parent(*table)).last().unwrap_or(table)
     }
 
     /// The hidden table of this name.

@@ -47,6 +47,27 @@ impl ObjectDef {
         parents.chain([&self.named, &self.reads, self.trigger.changes_of()].into_iter().flatten().copied())
     }
 
+    /// Whether it is a template or channel with a clause or option that exists only for campaigns.
+    pub(crate) fn is_for_campaigns(&self) -> bool {
+        let text = self.clauses.trim_start();
+        let needs_recipients = || ["TYPE email", "TYPE sms", "TYPE whatsapp"].iter().any(|ty| text.starts_with(ty));
+        match self.kind {
+            ObjectKind::Template => text.starts_with("FOR CAMPAIGN"),
+            ObjectKind::Channel => {
+                text.contains("idempotent =") || needs_recipients() && !text.contains("recipients =")
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether it follows its source continuously, instead of having runs: a subscription, or a pipeline with a plain ON CHANGE.
+    pub fn is_follower(&self) -> bool {
+        match self.kind {
+            ObjectKind::Pipeline => matches!(&self.trigger, Trigger::Change { of, every: None } if of.is_empty()),
+            kind => kind == ObjectKind::Subscription,
+        }
+    }
+
     /// The table with the rows of a segment or materialized view.
     pub fn table(&self) -> TableId {
         TableId(self.id.0)

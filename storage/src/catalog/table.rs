@@ -52,6 +52,10 @@ pub enum TableKind {
     Segment,
     /// INSERT, COPY and DELETE, each of which makes a version.
     StaticSegment,
+    /// Nobody: they are in another database.
+    Foreign,
+    /// Nobody: they are in a topic, an API or files.
+    Source,
 }
 
 impl TableKind {
@@ -61,7 +65,19 @@ impl TableKind {
             TableKind::Ordinary => "table",
             TableKind::MaterializedView => "materialized view",
             TableKind::Segment | TableKind::StaticSegment => "segment",
+            TableKind::Foreign => "foreign table",
+            TableKind::Source => "source",
         }
+    }
+
+    /// Whether its rows are in another system.
+    pub const fn is_external(self) -> bool {
+        matches!(self, TableKind::Foreign | TableKind::Source)
+    }
+
+    /// Whether it is an object as well: a materialized view or segment.
+    pub const fn is_materialized(self) -> bool {
+        matches!(self, TableKind::MaterializedView | TableKind::Segment | TableKind::StaticSegment)
     }
 }
 

@@ -27,13 +27,22 @@ use crate::ids::{DATA_GROUPS, GroupId};
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`] has reached it.
-pub const LEVEL: u32 = 4;
+pub const LEVEL: u32 = 7;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
 
 /// The level of endpoints, tasks, webhook sources and stored settings.
 pub const API_LEVEL: u32 = 4;
+
+/// The level of declared partitions, user functions, models, and the types for networks, ranges, text search, vectors and places.
+pub const ANALYSIS_LEVEL: u32 = 5;
+
+/// The level of campaigns, consent, reports, segment rules and interactive dashboards.
+pub const CONSOLE_LEVEL: u32 = 6;
+
+/// The level of foreign servers, sources, pipelines, subscriptions and expectations.
+pub const SOURCES_LEVEL: u32 = 7;
 
 /// How many nodes hold a data group in a cluster that [spreads](ClusterDef::can_spread) them.
 pub const REPLICAS: usize = 3;

@@ -336,7 +336,7 @@ async fn a_foreign_a_newer_and_a_damaged_directory_are_refused() {
     node.engine = None;
     let format = node.dir.path().join("FORMAT");
     let ours = std::fs::read_to_string(&format).unwrap();
-    std::fs::write(&format, ours.replace('4', "5")).unwrap();
+    std::fs::write(&format, ours.replace(|c: char| c.is_ascii_digit(), "99")).unwrap();
     let e = open(node.dir.path()).await.unwrap_err();
     assert_eq!(e.code(), SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "{e}");
     std::fs::write(&format, ours).unwrap();

@@ -14,8 +14,14 @@ use crate::kv::damaged;
 use crate::secret::Secret;
 use crate::types::SqlType;
 
-const TABLE_KINDS: [TableKind; 4] =
-    [TableKind::Ordinary, TableKind::MaterializedView, TableKind::Segment, TableKind::StaticSegment];
+const TABLE_KINDS: [TableKind; 6] = [
+    TableKind::Ordinary,
+    TableKind::MaterializedView,
+    TableKind::Segment,
+    TableKind::StaticSegment,
+    TableKind::Foreign,
+    TableKind::Source,
+];
 
 pub(super) fn sql_type(text: &str) -> Result<SqlType> {
     SqlType::parse(text).ok_or_else(|| damaged(&format!("the type \"{text}\" of a stored definition")))

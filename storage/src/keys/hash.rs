@@ -6,6 +6,7 @@ use arrow::datatypes::{
     Int32Type, Int64Type, IntervalMonthDayNanoType, Time64MicrosecondType, TimestampMicrosecondType, UInt32Type, i256,
 };
 use sightline_numeric::bytes;
+use sightline_types::extension::{ExtensionType, fold_case, stored_bytes};
 
 use crate::catalog::{IndexDef, IndexKey, TableDef};
 use crate::error::{Error, Result};
@@ -95,6 +96,12 @@ fn has_blanks(ty: &SqlType) -> Option<bool> {
         | SqlType::Precise(_)
         | SqlType::Uuid
         | SqlType::Enum(_) => Some(false),
+        // Only their codecs know which values are equal.
+        SqlType::Extension(
+            ExtensionType::NumRange | ExtensionType::TsVector | ExtensionType::TsQuery | ExtensionType::Vector,
+            _,
+        ) => None,
+        SqlType::Extension(..) => Some(false),
         SqlType::Json
         | SqlType::Jsonb
         | SqlType::Array(_)
@@ -140,8 +147,23 @@ fn values(column: &ArrayRef, blanks: bool) -> Result<Vec<u64>> {
         DataType::FixedSizeBinary(_) => rows(column, |row| hash_bytes(column.as_fixed_size_binary().value(row))),
         // No other type than numeric is held so.
         DataType::LargeBinary => rows(column, |row| hash_bytes(bytes::key(column.as_binary::<i64>().value(row)))),
+        other if let Some(ty) = ExtensionType::from_arrow(other) => hash_extension(ty, column),
         other => return Err(Error::internal(format!("keys of Arrow type {other} have no hash"))),
     })
+}
+
+/// Hashes the stored bytes; those of a `citext` in lower case.
+fn hash_extension(ty: ExtensionType, column: &ArrayRef) -> Vec<u64> {
+    let (values, mut folded) = (stored_bytes(column), Vec::new());
+    let hash = |value: Option<&[u8]>| {
+        if ty != ExtensionType::Citext {
+            return hash_bytes(value.unwrap_or_default());
+        }
+        folded.clear();
+        fold_case(value.unwrap_or_default(), &mut folded);
+        hash_bytes(&folded)
+    };
+    values.iter().map(hash).collect()
 }
 
 fn each<T: ArrowPrimitiveType>(column: &ArrayRef, hash: impl Fn(T::Native) -> u64) -> Vec<u64> {

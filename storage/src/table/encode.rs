@@ -21,6 +21,7 @@ use parquet::schema::types::ColumnPath;
 use tokio::sync::mpsc;
 
 use super::ColumnStats;
+use super::lexeme_filter::{FilterWriter, INDEXED_GROUP_ROWS, indexed_columns};
 use super::memory::used_by_rows;
 use super::sort::Run;
 use super::stats::{StatsBuilder, has_order};
@@ -111,6 +112,7 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
     let properties = properties(def, &sample, run.rows(), row_group, *dense)?;
     let mut writer = ArrowWriter::try_new(Sink::new(sender), schema.clone(), Some(properties))?;
     let mut stats = StatsBuilder::new(def);
+    let mut filters = indexed_columns(def).map(FilterWriter::new).collect::<Vec<_>>();
     let mut raw_bytes = 0;
     for batch in run.batches() {
         if cancel.load(Ordering::Relaxed) {
@@ -124,16 +126,20 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
         let step = if pace.is_some() { PACED_ROWS } else { usize::MAX };
         for first in (0..rows).step_by(step) {
             pace.iter().for_each(|pace| pace.spend(bytes / rows.div_ceil(step) as u64));
-            writer.write(&batch.slice(first, step.min(rows - first)))?;
+            let slice = batch.slice(first, step.min(rows - first));
+            writer.write(&slice)?;
+            filters.iter_mut().try_for_each(|filter| filter.add(&slice, &mut writer))?;
         }
         let held = writer.memory_size() as u64;
         if let Some(hold) = &mut hold {
-            hold.resize(held + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2));
+            let lexemes = filters.iter().map(FilterWriter::memory_size).sum::<usize>() as u64;
+            hold.resize(held + lexemes + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2));
         }
         if held > row_group * ROW_GROUP_SLACK {
             writer.flush()?;
         }
     }
+    filters.into_iter().try_for_each(|filter| filter.finish(&mut writer))?;
     let metadata = writer.finish()?;
     let (size, crc32) = writer.inner_mut().end()?;
     let row_groups = metadata.row_groups().iter().map(|g| g.num_rows().unsigned_abs()).collect();
@@ -262,9 +268,10 @@ fn properties(
 ) -> Result<WriterProperties> {
     let compression = if dense { Compression::ZSTD(ZstdLevel::try_new(1)?) } else { Compression::LZ4_RAW };
     let key = |k: &str, v: String| KeyValue::new(k.to_string(), v);
+    let group_rows = if indexed_columns(def).next().is_some() { INDEXED_GROUP_ROWS } else { ROW_GROUP_ROWS };
     let mut properties = WriterProperties::builder()
         .set_compression(compression)
-        .set_max_row_group_row_count(Some(ROW_GROUP_ROWS))
+        .set_max_row_group_row_count(Some(group_rows))
         .set_max_row_group_bytes(Some(row_group as usize))
         .set_data_page_row_count_limit(PAGE_ROWS)
         .set_statistics_enabled(EnabledStatistics::Page)

@@ -9,6 +9,7 @@ pub mod delete;
 pub(crate) mod encode;
 pub mod hot;
 pub(crate) mod leftover;
+pub mod lexeme_filter;
 pub mod memory;
 pub(crate) mod merge;
 pub mod part;

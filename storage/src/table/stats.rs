@@ -87,7 +87,10 @@ impl StatsBuilder {
 pub(crate) fn has_order(ty: &SqlType) -> bool {
     use SqlType as T;
     // To a `bpchar` 'a' and 'a ' are one value; in a `character(n)` all have the same length.
-    !matches!(ty.base().plain(), T::Json | T::Jsonb | T::Array(_) | T::Interval | T::Void | T::Char(None))
+    !matches!(
+        ty.base().plain(),
+        T::Json | T::Jsonb | T::Array(_) | T::Interval | T::Void | T::Char(None) | T::Extension(..)
+    )
 }
 
 impl Bounds {

@@ -16,7 +16,7 @@ use crate::wire::single;
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("changes::a_counter_that_all_count_up", counter));
-    trials.push(trial("changes::the_first_block_to_commit_wins", blocks));
+    trials.push(trial("changes::the_second_block_waits_for_the_first", blocks));
     trials.push(trial("changes::a_flush_in_between_is_nobodys_fault", flush_between));
     trials.push(trial("changes::kill_while_changing", kill_while_changing));
     trials.push(trial("changes::death_at_failpoints", death_at_failpoints));
@@ -67,6 +67,19 @@ async fn counter() -> Outcome {
     Ok(())
 }
 
+/// Commits a block once another session of its tenant waits for a lock. Returns the SQLSTATE of an error.
+pub(crate) async fn commit_once_awaited(client: &mut Client) -> Outcome<String> {
+    let waiting = "SELECT count(*) FROM pg_locks JOIN pg_database d ON d.oid = database \
+                   WHERE datname = current_database() AND NOT granted";
+    for _ in 0..1000 {
+        if single(client, waiting).await? != "0" {
+            return code(client, "COMMIT").await;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    Err("no session waits".into())
+}
+
 async fn blocks() -> Outcome {
     let server = server::shared()?;
     let mut a = server.tenant("changes_blocks").await?;
@@ -82,12 +95,23 @@ async fn blocks() -> Outcome {
             ensure_eq!(code(&mut a, &begin).await?, "", "BEGIN");
             ensure_eq!(code(&mut b, &begin).await?, "", "BEGIN");
             ensure_eq!(code(&mut a, first).await?, "", "{first}");
-            ensure_eq!(code(&mut b, second).await?, "", "{second}");
+            let state = "SELECT sum(n) || ' ' || count(*) FROM t";
+            let after_first = single(&mut a, state).await?;
+            let (waited, committed) = tokio::join!(code(&mut b, second), commit_once_awaited(&mut a));
+            ensure_eq!(committed?, "", "{first}, {second}");
+            if isolation == "REPEATABLE READ" {
+                ensure_eq!(waited?, "40001", "{first}, {second}");
+                ensure_eq!(code(&mut b, "ROLLBACK").await?, "", "ROLLBACK");
+                ensure_eq!(single(&mut a, state).await?, after_first, "{first}, {second}: nothing is half done");
+                continue;
+            }
+            ensure_eq!(waited?, "", "{first}, {second}");
             ensure_eq!(code(&mut b, "COMMIT").await?, "", "{first}, {second}");
-            let after = single(&mut b, "SELECT sum(n) || ' ' || count(*) FROM t").await?;
-            ensure_eq!(code(&mut a, "COMMIT").await?, "40001", "{first}, {second}");
-            let now = single(&mut a, "SELECT sum(n) || ' ' || count(*) FROM t").await?;
-            ensure_eq!(now, after, "{first}, {second}: nothing is half done");
+            let concurrent = single(&mut a, state).await?;
+            for sql in ["TRUNCATE t", "INSERT INTO t VALUES (1, 10), (2, 20)", *first, *second] {
+                ensure_eq!(code(&mut a, sql).await?, "", "{sql}");
+            }
+            ensure_eq!(concurrent, single(&mut a, state).await?, "{first}, {second}: as one after the other");
         }
     }
     // Other rows of the same table are no conflict.

@@ -17,8 +17,9 @@ async fn show_each_step() -> Outcome {
     let output = String::from_utf8(output)?;
     // Only results are indented, so these do not match the echoed statements.
     let results = output.lines().filter(|line| line.starts_with("    ")).collect::<Vec<_>>().join("\n");
-    for wanted in ["INSERT 0 200000", "/结算", "customer 100", "succeeded", "firing", "critical", "Requests by page"]
-    {
+    let basics = ["INSERT 0 200000", "/结算", "customer 100", "succeeded", "firing", "critical", "Requests by page"];
+    let analysis = ["From view to purchase", "Customers who come back", "Events in the next two weeks", "active_users"];
+    for wanted in basics.into_iter().chain(analysis) {
         ensure!(results.contains(wanted), "{wanted:?} is not among the results:\n{output}");
     }
     Client::connect(demo.node().pg_address.port(), USER, "demo").await?;

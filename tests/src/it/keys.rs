@@ -108,29 +108,41 @@ async fn same() -> Outcome {
     Ok(())
 }
 
-/// Who has said what to do about a key that is there, or has changed rows as well, is to try again instead.
+/// An INSERT waits for the block that has brought its key, and then finds the key taken.
 async fn blocks() -> Outcome {
     let server = server::shared()?;
     let mut a = server.tenant("keys_blocks").await?;
     let mut b = Client::connect(server.port, USER, "keys_blocks").await?;
     let table = "CREATE TABLE t (id integer PRIMARY KEY, n integer); INSERT INTO t VALUES (0, 0)";
     ensure_eq!(code(&mut a, table).await?, "", "CREATE TABLE");
+    for (key, sql) in [
+        (1, "INSERT INTO t VALUES (7, 1), (1, 1)"),
+        (2, "INSERT INTO t VALUES (2, 1) ON CONFLICT (id) DO UPDATE SET n = t.n + 1"),
+        (3, "UPDATE t SET n = 1 WHERE id = 0; INSERT INTO t VALUES (3, 1)"),
+    ] {
+        ensure_eq!(code(&mut a, &format!("BEGIN; {sql}")).await?, "", "{sql}");
+        let insert = format!("INSERT INTO t VALUES ({key}, 2)");
+        let (second, first) = tokio::join!(code(&mut b, &insert), crate::changes::commit_once_awaited(&mut a));
+        ensure_eq!((first?, second?), (String::new(), "23505".to_string()), "{sql}");
+        ensure_eq!(single(&mut a, &format!("SELECT n FROM t WHERE id = {key}")).await?, "1", "{sql}");
+    }
+    // COPY does not wait, so the block learns at COMMIT. It is to try again if it would have done something else about the key.
     let taken = "23505 duplicate key value violates unique constraint \"t_pkey\"";
     let lost = "40001 could not serialize access due to concurrent update";
     for (key, sql, told) in [
-        (1, "INSERT INTO t VALUES (7, 1), (1, 1)", taken),
-        (2, "INSERT INTO t VALUES (2, 1) ON CONFLICT (id) DO UPDATE SET n = t.n + 1", lost),
-        (3, "UPDATE t SET n = 1 WHERE id = 0; INSERT INTO t VALUES (3, 1)", lost),
+        (11, "INSERT INTO t VALUES (17, 1), (11, 1)", taken),
+        (12, "INSERT INTO t VALUES (12, 1) ON CONFLICT (id) DO UPDATE SET n = t.n + 1", lost),
+        (13, "UPDATE t SET n = 5 WHERE id = 0; INSERT INTO t VALUES (13, 1)", lost),
     ] {
         ensure_eq!(code(&mut a, &format!("BEGIN; {sql}")).await?, "", "{sql}");
-        ensure_eq!(code(&mut b, &format!("INSERT INTO t VALUES ({key}, 2)")).await?, "", "{sql}");
+        copy_in(&mut b, "COPY t FROM STDIN", &[format!("{key}\t2\n").as_bytes()]).await?;
         let said = match a.simple("COMMIT").await?.pop() {
             Some(Answer::Error(fields)) => format!("{} {}", fields.code(), fields.message()),
             other => format!("{other:?}"),
         };
         ensure_eq!(said, told, "{sql}");
         let left = single(&mut a, "SELECT count(*) || ' ' || sum(n) FROM t").await?;
-        ensure_eq!(left, format!("{} {}", key + 1, 2 * key), "{sql}: nothing of it is there");
+        ensure_eq!(left, format!("{} {}", key - 5, 2 * key - 15), "{sql}: nothing of it is there");
     }
     Ok(())
 }

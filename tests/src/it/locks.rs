@@ -169,7 +169,7 @@ async fn waiting() -> Outcome {
     Ok(())
 }
 
-/// Who changes a row without a word, and was on his way before it was locked, makes the other's COMMIT fail.
+/// FOR UPDATE waits for a block that has changed the row without locking it first.
 async fn unlocked() -> Outcome {
     let server = server::shared()?;
     let mut a = server.tenant("locks_unlocked").await?;
@@ -177,12 +177,11 @@ async fn unlocked() -> Outcome {
     a.simple("CREATE TABLE t (id integer PRIMARY KEY, n integer); INSERT INTO t VALUES (1, 1)").await?;
     b.simple("BEGIN; UPDATE t SET n = n + 100 WHERE id = 1").await?;
     a.simple("BEGIN").await?;
-    ensure_eq!(single(&mut a, "SELECT n FROM t WHERE id = 1 FOR UPDATE").await?, "1", "the row");
-    ensure_eq!(code(&mut b, "COMMIT").await?, "", "the first to commit");
-    let changed = code(&mut a, "UPDATE t SET n = 2 WHERE id = 1").await?;
-    let committed = code(&mut a, "COMMIT").await?;
-    ensure!(changed == "40001" || committed == "40001", "UPDATE {changed:?}, COMMIT {committed:?}");
-    ensure_eq!(single(&mut a, "SELECT n FROM t").await?, "101", "nothing is lost");
+    let (answer, mut a) = waits(a, "SELECT n FROM t WHERE id = 1 FOR UPDATE", &mut b, "COMMIT").await?;
+    ensure_eq!(answer, "[[Some(\"101\")]]", "the changed row");
+    ensure_eq!(code(&mut a, "UPDATE t SET n = 102 WHERE id = 1").await?, "", "UPDATE");
+    ensure_eq!(code(&mut a, "COMMIT").await?, "", "COMMIT");
+    ensure_eq!(single(&mut a, "SELECT n FROM t").await?, "102", "nothing is lost");
     Ok(())
 }
 

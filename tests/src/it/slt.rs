@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::StreamExt;
+use futures::future::BoxFuture;
 use libtest_mimic::Trial;
 use sightline_server::jobs::Scheduler;
 use sightline_sql::answer::{Answer, Column, RowStream};
@@ -223,20 +224,37 @@ impl Local {
     }
 }
 
-#[async_trait]
+// Not `#[async_trait]`: under its lifetime bounds rustc takes minutes to prove that a session is `Send`.
 impl AsyncDB for Local {
     type Error = Fault;
     type ColumnType = DefaultColumnType;
 
-    async fn run(&mut self, sql: &str) -> Result<DBOutput<DefaultColumnType>, Fault> {
-        Ok(self.answer(sql).await?)
+    fn run<'db, 'sql, 'future>(&'db mut self, sql: &'sql str) -> BoxFuture<'future, StatementResult>
+    where
+        'db: 'future,
+        'sql: 'future,
+        Self: 'future,
+    {
+        start_statement(self, sql)
     }
 
-    async fn shutdown(&mut self) {}
+    fn shutdown<'db, 'future>(&'db mut self) -> BoxFuture<'future, ()>
+    where
+        'db: 'future,
+        Self: 'future,
+    {
+        Box::pin(std::future::ready(()))
+    }
 
     fn engine_name(&self) -> &str {
         "sightline"
     }
+}
+
+type StatementResult = Result<DBOutput<DefaultColumnType>, Fault>;
+
+fn start_statement<'a>(local: &'a mut Local, sql: &'a str) -> BoxFuture<'a, StatementResult> {
+    Box::pin(async move { Ok(local.answer(sql).await?) })
 }
 
 async fn read_rows(columns: &[Column], mut rows: RowStream, style: &Style) -> Result<Vec<Vec<String>>, Error> {

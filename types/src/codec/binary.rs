@@ -37,6 +37,7 @@ impl Cells {
             }
             Values::Interval(a) => write_interval(a.value(row), out),
             Values::Uuid(a) => out.extend_from_slice(a.value(row)),
+            Values::Extension(a, codec) => (codec.send)(a.value(row), out),
             Values::List(offsets, items) => {
                 write_list(offsets[row] as usize..offsets[row + 1] as usize, items, out);
             }

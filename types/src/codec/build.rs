@@ -18,6 +18,7 @@ use super::datetime::{PG_EPOCH_DAYS, PG_EPOCH_US};
 use super::record::RecordBuilder;
 use super::{INCORRECT_BINARY, Style, datetime_input, float, interval_input, json, numeric, precise, scalar};
 use crate::error::{Error, Result, SqlState};
+use crate::extension::{Codec, ExtensionType};
 use crate::sql_type::{EnumType, SqlType};
 
 /// For how many cells a column has room from the beginning, unless it is said.
@@ -52,6 +53,7 @@ enum Builder {
     TimestampTz(TimestampMicrosecondBuilder),
     Interval(IntervalMonthDayNanoBuilder),
     Uuid(FixedSizeBinaryBuilder),
+    Extension(Box<ExtensionBuilder>),
     List(Box<ListBuilder>),
     Record(Box<RecordBuilder>),
     /// Only counts.
@@ -64,6 +66,24 @@ struct ListBuilder {
     nulls: NullBufferBuilder,
     /// Elements so far.
     length: i32,
+}
+
+struct ExtensionBuilder {
+    ty: ExtensionType,
+    modifier: Option<i32>,
+    values: BinaryBuilder,
+    /// The value that is being read.
+    buffer: Vec<u8>,
+}
+
+impl ExtensionBuilder {
+    fn append(&mut self, read: impl FnOnce(&Codec, &mut Vec<u8>) -> Result<()>) -> Result<()> {
+        self.buffer.clear();
+        read(self.ty.codec()?, &mut self.buffer)?;
+        self.ty.apply_modifier(&mut self.buffer, self.modifier)?;
+        self.values.append_value(&self.buffer);
+        Ok(())
+    }
 }
 
 /// The labels of an enum, to be looked up.
@@ -134,6 +154,12 @@ impl ColumnBuilder {
             })),
             (SqlType::Enum(of), _) => Builder::Enum(Int32Builder::with_capacity(rows), Labels::new(of)),
             (SqlType::Composite(of), _) => Builder::Record(Box::new(RecordBuilder::new(of))),
+            (SqlType::Extension(ty, modifier), _) => Builder::Extension(Box::new(ExtensionBuilder {
+                ty: *ty,
+                modifier: *modifier,
+                values: BinaryBuilder::with_capacity(rows, 0),
+                buffer: Vec::new(),
+            })),
             (_, DataType::Boolean) => Builder::Bool(BooleanBuilder::with_capacity(rows)),
             (_, DataType::Int16) => Builder::Int16(Int16Builder::with_capacity(rows)),
             (_, DataType::Int32) => Builder::Int32(Int32Builder::with_capacity(rows)),
@@ -181,6 +207,7 @@ impl ColumnBuilder {
             Builder::Timestamp(b) | Builder::TimestampTz(b) => b.append_null(),
             Builder::Interval(b) => b.append_null(),
             Builder::Uuid(b) => b.append_null(),
+            Builder::Extension(b) => b.values.append_null(),
             Builder::List(b) => b.close(false),
             Builder::Record(b) => b.append_null(),
             Builder::Void(n) => *n += 1,
@@ -220,6 +247,7 @@ impl ColumnBuilder {
                 b.append_value(precise::interval(&self.ty, read));
             }
             Builder::Uuid(b) => b.append_value(scalar::parse_uuid(text)?)?,
+            Builder::Extension(b) => b.append(|codec, out| (codec.parse)(text, style, out))?,
             Builder::List(b) => b.append_text(text, style)?,
             Builder::Record(b) => b.append_text(text, style)?,
             Builder::Void(n) => *n += 1,
@@ -277,6 +305,7 @@ impl ColumnBuilder {
             }
             Builder::Interval(b) => b.append_value(precise::interval(ty, from_pg_interval(fixed(data)?)?)),
             Builder::Uuid(b) => b.append_value(fixed::<16>(data)?)?,
+            Builder::Extension(b) => b.append(|codec, out| (codec.receive)(data, out))?,
             Builder::List(b) => b.append_binary(data)?,
             Builder::Record(b) => b.append_binary(data)?,
             Builder::Void(n) => *n += 1,
@@ -311,6 +340,7 @@ impl ColumnBuilder {
             Builder::Timestamp(b) | Builder::TimestampTz(b) => finished(b),
             Builder::Interval(b) => finished(b),
             Builder::Uuid(b) => Arc::new(b.finish()),
+            Builder::Extension(b) => b.ty.wrap(b.values.finish()),
             Builder::List(b) => b.finish(&self.ty)?,
             Builder::Record(b) => b.finish(&self.ty)?,
             Builder::Void(n) => Arc::new(NullArray::new(std::mem::take(n))),

@@ -12,6 +12,7 @@ use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field};
 
 use crate::error::Result;
+use crate::extension::{Codec, ExtensionType, stored_bytes};
 use crate::sql_type::{EnumType, SqlType};
 
 /// A column of a batch with the PostgreSQL type it is shown as.
@@ -45,6 +46,7 @@ pub(super) enum Values {
     TimestampTz(TimestampMicrosecondArray),
     Interval(IntervalMonthDayNanoArray),
     Uuid(FixedSizeBinaryArray),
+    Extension(BinaryArray, &'static Codec),
     List(OffsetBuffer<i32>, Box<Cells>),
     /// Shown as its label.
     Enum(Int32Array, Arc<EnumType>),
@@ -114,6 +116,9 @@ impl Values {
         use arrow::datatypes::*;
         if let (SqlType::Enum(of), DataType::Int32) = (ty, array.data_type()) {
             return Ok(Values::Enum(array.as_primitive::<Int32Type>().clone(), of.clone()));
+        }
+        if let Some(ty) = ExtensionType::from_arrow(array.data_type()) {
+            return Ok(Values::Extension(stored_bytes(array), ty.codec()?));
         }
         Ok(match array.data_type() {
             DataType::Boolean => Values::Bool(array.as_boolean().clone()),

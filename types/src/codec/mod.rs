@@ -24,6 +24,8 @@ pub mod round_trip;
 pub mod scalar;
 pub mod system;
 mod text;
+pub mod tsquery;
+pub mod tsvector;
 
 use std::borrow::Cow;
 
@@ -37,6 +39,9 @@ use crate::zone::Zone;
 /// What is said of bytes that are more than the value has.
 pub const INCORRECT_BINARY: &str = "incorrect binary data format";
 
+/// The default of `default_text_search_config`.
+pub const DEFAULT_TEXT_SEARCH_CONFIG: &str = "pg_catalog.english";
+
 /// Output settings of a session, as SET takes them.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Format {
@@ -46,6 +51,7 @@ pub struct Format {
     pub extra_float_digits: i32,
     pub bytea_output: String,
     pub client_encoding: String,
+    pub text_search_config: Cow<'static, str>,
 }
 
 impl Default for Format {
@@ -57,6 +63,7 @@ impl Default for Format {
             extra_float_digits: 1,
             bytea_output: "hex".into(),
             client_encoding: "UTF8".into(),
+            text_search_config: DEFAULT_TEXT_SEARCH_CONFIG.into(),
         }
     }
 }
@@ -100,6 +107,8 @@ pub struct Style {
     pub now_us: Option<i64>,
     /// The client's; all but the edge of the wire has UTF-8.
     pub encoding: Encoding,
+    /// `default_text_search_config`.
+    pub text_search_config: Cow<'static, str>,
 }
 
 impl Style {
@@ -128,6 +137,7 @@ impl Style {
             extra_float_digits: format.extra_float_digits,
             bytea_hex: !format.bytea_output.eq_ignore_ascii_case("escape"),
             now_us: None,
+            text_search_config: format.text_search_config.clone(),
             encoding: match Encoding::named(&format.client_encoding) {
                 Named::There(encoding) => encoding,
                 Named::Missing | Named::Unknown => Encoding::UTF8,
@@ -165,6 +175,7 @@ pub fn from_encoding(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>> {
 pub fn is_text(ty: &SqlType) -> bool {
     use crate::sql_type::SqlType as T;
     matches!(ty.base(), T::Text | T::Varchar(_) | T::Char(_) | T::Name | T::Json | T::Jsonb | T::Enum(_) | T::Unknown)
+        || ty.extension() == Some(crate::extension::ExtensionType::Citext)
 }
 
 /// Which of these columns have a binary form that is a text in the client's encoding.

@@ -31,6 +31,7 @@ impl Cells {
             Values::TimestampTz(a) => datetime::write_timestamp(out, a.value(row), true, style),
             Values::Interval(a) => interval::write(out, a.value(row), style.interval),
             Values::Uuid(a) => scalar::write_uuid(out, a.value(row)),
+            Values::Extension(a, codec) => (codec.format)(a.value(row), style, out),
             Values::List(offsets, items) => {
                 write_list(offsets[row] as usize..offsets[row + 1] as usize, items, style, out)
             }

@@ -37,6 +37,7 @@ pub(super) struct Rule {
 
 struct Category {
     label: String,
+    raw: Option<String>,
     value: f64,
     total: f64,
 }
@@ -60,6 +61,7 @@ impl Data {
             self.rows[n].iter_mut().for_each(|row| row[channel] = places[row[channel] as usize]);
             self.rows[n].retain(|row| rule.rest == Rest::Other || row[channel] < kept as f64);
         }
+        self.raw_categories.push((channels[0], order.iter().map(|n| found[*n].raw.clone()).collect()));
         let mut labels = Vec::from_iter(order.into_iter().map(|n| found[n].label.clone()));
         if kept < count {
             self.report_rest(channels[0], kept, count, rule.rest);
@@ -104,7 +106,7 @@ impl Data {
         let (mut found, mut numbers) = (Vec::new(), HashMap::new());
         let mut number = |found: &mut Vec<Category>, label: &String, value: f64| {
             *numbers.entry(label.clone()).or_insert_with(|| {
-                found.push(Category { label: label.clone(), value, total: 0.0 });
+                found.push(Category { label: label.clone(), raw: None, value, total: 0.0 });
                 found.len() - 1
             })
         };
@@ -121,10 +123,15 @@ impl Data {
             let labels = Vec::from_iter(
                 values.iter().map(move |value| if value.is_nan() { null.to_string() } else { read(*value) }),
             );
+            let mut raws = Vec::from_iter(values.iter().map(|value| self.write_raw(kind?, *value)));
             let mut known = vec![None; values.len()];
             for row in &mut self.rows[n] {
                 let at = values.partition_point(|value| value.total_cmp(&row[channel]).is_lt());
-                let own = *known[at].get_or_insert_with(|| number(&mut found, &labels[at], values[at]));
+                let own = *known[at].get_or_insert_with(|| {
+                    let own = number(&mut found, &labels[at], values[at]);
+                    found[own].raw = raws[at].take();
+                    own
+                });
                 let amount = row[mark.value()];
                 let counts = amount.is_nan() || !matches!(Thinning::of(mark), Thinning::Sum | Thinning::M4);
                 let total = &mut found[own].total;

@@ -50,7 +50,7 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
             continue;
         }
         match rows.binary_search_by_key(&day, day_of).map(|at| &rows[at]) {
-            Ok(row) => scene.rect(square, Paint::fill(data.shade(row[Y]))).tip = data.tip(row),
+            Ok(row) => *scene.rect(square, Paint::fill(data.shade(row[Y]))) = data.describe_mark(row),
             Err(_) => _ = scene.rect(square.inset(0.5), Paint::line(theme.grid, 1.0)),
         }
         if day == first || calendar.local(us).day() == 1 {

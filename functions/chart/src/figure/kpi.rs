@@ -54,7 +54,7 @@ pub(crate) fn cards(data: &Data, facet: usize) -> Vec<Card> {
                 _ => unit.short(last[Y], data.locale),
             },
             change: before.map_or_else(String::new, |(value, when)| {
-                format!("{} {}{when}", change(data, value, last[Y]), data.locale.pick("vs ", "较"))
+                format!("{} {}{when}", change(data, value, last[Y]), data.locale.pick("vs ", "对比 "))
             }),
             trend: run.iter().filter(|row| run.len() > 2 && !row[X].is_nan()).map(|row| (row[X], row[Y])).collect(),
             color,

@@ -9,7 +9,7 @@ pub(crate) mod table;
 use sightline_types::chart_words::Channel;
 
 use crate::data::Data;
-use crate::scene::{Rect, Scene};
+use crate::scene::{Rect, Scene, Tag};
 use crate::sketch::Row;
 use crate::spec::Mark;
 
@@ -35,8 +35,9 @@ impl Data {
         self.rows[layer].iter().filter(is_in).copied().collect()
     }
 
-    /// What a page tells of a row.
-    fn tip(&self, row: &Row) -> String {
-        format!("{}\n{}", self.x.exact(row[Channel::X]), self.y.exact(row[Channel::Y]))
+    /// The tooltip and the raw values of a row's mark.
+    fn describe_mark(&self, row: &Row) -> Tag {
+        let tip = format!("{}\n{}", self.x.exact(row[Channel::X]), self.y.exact(row[Channel::Y]));
+        Tag { tip, values: self.list_raw_values(0, row), ..Tag::default() }
     }
 }

@@ -47,7 +47,7 @@ pub(super) fn pie(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
         let inward = outer.then('L', &<[f64; 2]>::from(at(from + 3.0 * third, hole)));
         let slice = [2.0, 1.0, 0.0].iter().fold(inward, |path, n| arc(path, from + n * third, hole, false)).closed();
         let color = if data.other_x == Some(row[X]) { theme.other } else { theme.color(n) };
-        scene.path(slice.clone(), Paint::fill(color).dashed(theme.dash(n))).tip = data.tip(row);
+        *scene.path(slice.clone(), Paint::fill(color).dashed(theme.dash(n))) = data.describe_mark(row);
         if rows.len() > 1 {
             scene.path(slice, Paint::line(theme.ground, 1.5));
         }
@@ -104,7 +104,7 @@ pub(super) fn funnel(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
     let pen = |color, anchor| Pen::new(theme.em, color, anchor);
     for (n, row) in rows.iter().enumerate() {
         let (own, value, y) = (bar(n), data.y.exact(row[Y]), bar(n).middle().1);
-        scene.rect(own, Paint::fill(color)).tip = data.tip(row);
+        *scene.rect(own, Paint::fill(color)) = data.describe_mark(row);
         scene.text_within((cell.left + names, y), &data.x.short(row[X]), names, pen(theme.text, Anchor::End));
         scene.text((cell.right, y), &share(row, &rows[0]), pen(theme.text, Anchor::End));
         match font::width(&value, theme.em) + 8.0 < own.width() {
@@ -138,7 +138,8 @@ pub(super) fn treemap(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) 
             let paler = if data.series.len() == 1 { 0.6 * (1.0 - (row[Y] / most).sqrt()) } else { 0.0 };
             let (color, tile) = (data.series[row[Color] as usize].color.mixed(theme.ground, paler), tile.inset(0.5));
             let tag = scene.rect(tile, Paint::fill(color));
-            (tag.series, tag.tip) = (Some(row[Color] as usize), data.tip(row));
+            *tag = data.describe_mark(row);
+            tag.series = Some(row[Color] as usize);
             let mut inside = tile.inset(4.0);
             let (name, high) = (data.x.short(row[X]), inside.height() > 3.0 * LINE * theme.em);
             let lines = if high {

@@ -56,8 +56,9 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, rows: &[Row], cell: Rect) {
         used[to].1 += high;
     }
     for (n, Node { column, amount, rect }) in nodes.into_iter().enumerate().filter(|(_, node)| node.amount > 0.0) {
-        scene.path(Path::rect(rect), Paint::fill(theme.color(n % count))).tip =
-            format!("{}\n{}", name(n), data.y.exact(amount));
+        let (tag, mut row) = (scene.path(Path::rect(rect), Paint::fill(theme.color(n % count))), Row::NULL);
+        row[X] = (n % count) as f64;
+        (tag.tip, tag.values) = (format!("{}\n{}", name(n), data.y.exact(amount)), data.list_raw_values(0, &row));
         let (x, anchor) =
             if column == last { (rect.left - 5.0, Anchor::End) } else { (rect.right + 5.0, Anchor::Start) };
         let (text, room) =

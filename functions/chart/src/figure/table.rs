@@ -95,6 +95,12 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
         }
         left += bar;
     }
+    if scene.panels.is_some() {
+        for (row, values) in list_raw_rows(data, facet, shown).into_iter().enumerate() {
+            let area = Rect::sized((cell.left, y(row + 1) - step / 2.0), cell.width(), step);
+            scene.rect(area, Paint::fill(theme.color(0)).faded(0.0)).values = vec![("row", values)];
+        }
+    }
     if more.is_some() || widths.len() < columns.len() {
         scene.text((cell.left, y(shown + 1)), &more.unwrap_or_default(), pen(theme.muted, Anchor::Start));
         if let hidden @ 1.. = columns.len() - widths.len() {
@@ -104,6 +110,17 @@ pub(super) fn draw(scene: &mut Scene, data: &Data, facet: usize, cell: Rect) {
         }
         scene.warnings.push(format!("the table has room for only {shown} rows and {} columns", widths.len()));
     }
+}
+
+/// The first rows as JSON objects of raw values, for the transparent rectangles that receive clicks.
+fn list_raw_rows(data: &Data, facet: usize, count: usize) -> Vec<String> {
+    let mut objects = vec![serde_json::Map::new(); count];
+    for (n, field) in data.spec.layers.iter().enumerate().filter_map(|(n, layer)| Some((n, layer.field(Y)?))) {
+        for (object, row) in objects.iter_mut().zip(data.of_facet(n, facet)) {
+            object.extend(data.write_raw(field.kind, row[Y]).map(|value| (field.name.clone(), value.into())));
+        }
+    }
+    objects.into_iter().map(|object| serde_json::Value::Object(object).to_string()).collect()
 }
 
 /// Of as many columns as have room; the widest texts are cut first, numbers and dates never.

@@ -63,6 +63,16 @@ fn advance(c: char) -> Option<f64> {
     fonts().faces.iter().find_map(of)
 }
 
+/// The files of the fonts, in the order in which a character is looked for.
+pub(crate) fn list_files() -> impl Iterator<Item = &'static [u8]> {
+    fonts().faces.iter().map(|face| face.raw_face().data)
+}
+
+/// The position in [`list_files`] of the first font that has a character, and its glyph there.
+pub(crate) fn find_glyph(c: char) -> Option<(usize, u16)> {
+    fonts().faces.iter().enumerate().find_map(|(n, face)| Some((n, face.glyph_index(c)?.0)))
+}
+
 pub(crate) fn covers(c: char) -> bool {
     advance(c).is_some()
 }

@@ -95,6 +95,8 @@ impl Maker<'_> {
             }
             self.add(&run[0], Shape::Bar((end - half, 0.0), (end + half, level)), self.fill(&run[0], 1.0)).label =
                 data.y.short(level);
+            // The total stands for no single row.
+            self.last_row = Row::NULL;
             self.tell(|| (data.x.exact(end), data.y.exact(level)));
         }
     }

@@ -232,7 +232,7 @@ pub(super) fn add_past(data: &mut Data) {
     if let [run] = Vec::from_iter(data.runs(0))[..]
         && let Some(before) = earlier(data, run).filter(|_| data.spec.subtitle.is_empty())
     {
-        let (last, versus) = (run[run.len() - 1][Y], data.locale.pick("vs ", "较"));
+        let (last, versus) = (run[run.len() - 1][Y], data.locale.pick("vs ", "对比 "));
         data.spec.subtitle = format!("{}  {} {versus}{name}", data.y.short(last), change(data, before[Y], last));
     }
     let own = |series: &Series| Series {

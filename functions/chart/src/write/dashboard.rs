@@ -1,5 +1,6 @@
 //! Rows of charts as one page, one picture, or the pages of a PDF.
 
+use super::html::PageAssets;
 use super::{Escaped, html, pdf, pixels, svg};
 use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
 use crate::spec::{Format, Locale, Spec};
@@ -40,7 +41,7 @@ pub fn of_panels(format: Format) -> Result<Format> {
 pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec<u8>> {
     let height = TITLE_HEIGHT + GAP + rows.iter().map(|row| height(row)).sum::<f64>();
     match spec.format {
-        Format::Html => Ok(page(spec, rows, refresh_s).into()),
+        Format::Html => Ok(write_page(spec, rows, refresh_s, "", PageAssets::standard()).into()),
         Format::Pdf => pdf::pdf(&sheets(spec, rows)),
         Format::Svg => Ok(sheet(spec, rows, height, "").into()),
         Format::Png => Spec { height, ..spec.clone() }
@@ -57,8 +58,15 @@ fn height(row: &[Panel]) -> f64 {
     largest(row.iter().map(|panel| panel.height)) + GAP
 }
 
-fn page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> String {
-    let (theme, mut body, mut numbers) = (Theme::of(spec), format!("<h1>{}</h1>", Escaped(&spec.title)), 0..);
+/// An element that carries a dashboard's description, which is JSON for the page's script.
+pub fn write_description(description: &str) -> String {
+    format!(r#"<template data-dashboard="{}"></template>"#, Escaped(description))
+}
+
+/// The dashboard as HTML. The panels are in [`Format::Html`].
+pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description: &str, assets: &PageAssets) -> String {
+    let (theme, mut numbers) = (Theme::of(spec), 0..);
+    let mut body = format!("{}<main><h1>{}</h1>", write_description(description), Escaped(&spec.title));
     for row in rows {
         body += r#"<div class="row">"#;
         for (panel, n) in row.iter().zip(&mut numbers) {
@@ -74,7 +82,7 @@ fn page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> String {
         body += "</div>\n";
     }
     let usual = if spec.title.contains(font::is_ideograph) { Locale::Zh } else { Locale::En };
-    html::page(&spec.title, &theme, spec.locale.unwrap_or(usual), &body)
+    html::page(&spec.title, &theme, spec.locale.unwrap_or(usual), &(body + "</main>"), assets)
 }
 
 /// As many rows to a page as fit; a row that is higher than a page has a longer one.

@@ -2,6 +2,7 @@
 
 pub mod dashboard;
 pub mod html;
+pub mod paged;
 pub(crate) mod pdf;
 pub(crate) mod pixels;
 pub(crate) mod rows;
@@ -14,10 +15,11 @@ use resvg::usvg;
 use sightline_types::function_error::FunctionError;
 
 pub use self::html::policy;
+pub use self::rows::csv_text;
 use crate::{Result, font};
 
 /// A text inside of XML or HTML, between tags or in quotes.
-struct Escaped<'a>(&'a str);
+pub struct Escaped<'a>(pub &'a str);
 
 impl Display for Escaped<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,11 +1,11 @@
 // Each section holds a picture that the server has drawn. Nothing is drawn here: for another width, another range or newer
 // rows the page's own address is asked again, and the picture is exchanged.
-"use strict";
 const served = /^https?:$/.test(location.protocol) && /\/(charts|dashboards)\//.test(location.pathname);
-const word = (en, zh) => (document.documentElement.lang === "en" ? en : zh);
+export const word = (en, zh) => (document.documentElement.lang.startsWith("zh") ? zh : en);
 const add = (parent, tag, properties) => parent.appendChild(Object.assign(document.createElement(tag), properties));
 
-class View {
+export class View {
+  served = served; // it can be drawn again
   hidden = new Set(); // series that were switched off
   range = null; // of x, while it is zoomed
   brush = null; // where a drag has begun
@@ -29,8 +29,12 @@ class View {
     section.onpointercancel = section.onblur = () => this.clear();
     section.ondblclick = () => this.zoom(null);
     section.onkeydown = (event) => this.key(event);
+  }
+
+  watch() {
+    const section = this.section;
     this.adopt();
-    if (!served) return;
+    if (!this.served) return;
     new ResizeObserver(() => {
       clearTimeout(this.resizing);
       if (Math.abs(this.scale() - 1) > 0.05) this.resizing = setTimeout(() => this.load(), 100);
@@ -94,7 +98,7 @@ class View {
     this.move(event);
     const place = this.place(event);
     if (event.target.dataset.key) this.toggle(event.target.dataset.key);
-    else if (served && place.panel?.stops && event.button === 0) this.brush = place;
+    else if (this.served && place.panel?.stops && event.button === 0) this.brush = place;
   }
 
   release(event) {
@@ -110,7 +114,7 @@ class View {
     if (step) this.walk(step * (event.shiftKey ? 10 : 1));
     else if (event.key === "Escape") this.zoom(null);
     else if (this.chart.series[event.key - 1]) this.toggle(event.key - 1);
-    else if (event.key === "+" && served && panel?.stops) {
+    else if (event.key === "+" && this.served && panel?.stops) {
       const [quarter, x] = [(panel.area[2] - panel.area[0]) / 4, this.cursor.hidden ? (panel.area[0] + panel.area[2]) / 2 : this.x];
       this.zoom(panel, x - quarter, x + quarter);
     } else return;
@@ -204,5 +208,3 @@ class View {
     }
   }
 }
-
-document.querySelectorAll("section").forEach((section) => new View(section));

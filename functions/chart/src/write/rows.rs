@@ -12,8 +12,11 @@ use crate::time::Step;
 pub(crate) fn json(chart: &Chart) -> String {
     let ((names, rows), data) = (table(&chart.data), &chart.data);
     let object = |row: Vec<Value>| Value::Object(Map::from_iter(names.iter().cloned().zip(row))).to_string();
-    let about =
+    let mut about =
         json!({"spec": data.spec.json(), "alt_text": chart.alt_text, "warnings": chart.warnings(), "rows": data.read});
+    if let Some(layer) = data.spec.layers.first().filter(|layer| matches!(layer.mark, Mark::Bar | Mark::Area)) {
+        about["position"] = layer.position.name().into();
+    }
     format!("{{\"data\":[{}],{}\n", Vec::from_iter(rows.into_iter().map(object)).join(","), &about.to_string()[1..])
 }
 
@@ -29,7 +32,7 @@ pub(crate) fn csv(data: &Data) -> String {
 }
 
 /// A text as a CSV cell. An apostrophe stops a spreadsheet from running it as a formula.
-fn csv_text(text: &str) -> String {
+pub fn csv_text(text: &str) -> String {
     // Numbers on a discrete axis arrive as labels, with a typographic minus sign.
     let is_number = |digits: &&str| digits.starts_with(|c: char| c.is_ascii_digit()) && digits.parse::<f64>().is_ok();
     if let Some(digits) = text.strip_prefix(['-', '−']).filter(is_number) {

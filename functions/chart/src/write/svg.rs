@@ -57,10 +57,11 @@ fn placed(rect: &Rect) -> String {
     format!(r#"x="{:.1}" y="{:.1}" width="{:.1}" height="{:.1}""#, rect.left, rect.top, rect.width(), rect.height())
 }
 
-fn attributes(Tag { series, key, tip }: &Tag) -> String {
+fn attributes(Tag { series, key, tip, values }: &Tag) -> String {
     let series = series.map(|n| format!(r#" data-{}="{n}""#, if *key { "key" } else { "series" }));
     let tip = (!tip.is_empty()).then(|| format!(r#" data-tip="{}""#, Escaped(tip)));
-    series.into_iter().chain(tip).collect()
+    let values = values.iter().map(|(name, value)| format!(r#" data-{name}="{}""#, Escaped(value)));
+    series.into_iter().chain(tip).chain(values).collect()
 }
 
 /// Ends the element of a path; answers the pattern that it needs.

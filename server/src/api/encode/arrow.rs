@@ -95,7 +95,7 @@ fn convert_array(array: &ArrayRef, ty: &SqlType, style: &Style) -> Result<ArrayR
         return Ok(Arc::new(ListArray::try_new(field, offsets, values, list.nulls().cloned())?));
     }
     let target = match (ty, ty.arrow()) {
-        (SqlType::Enum(_) | SqlType::Reg(_) | SqlType::Uuid | SqlType::Void, _)
+        (SqlType::Enum(_) | SqlType::Reg(_) | SqlType::Uuid | SqlType::Extension(..) | SqlType::Void, _)
         | (SqlType::Array(_) | SqlType::Composite(_), _)
         | (_, DataType::LargeBinary) => return format_array(array, ty, style),
         (_, DataType::Utf8View) => DataType::Utf8,

@@ -143,7 +143,7 @@ fn parse_parameter(n: usize, value: Json) -> Result<Parameter, Failure> {
         true => Some("NULL".to_string()),
         false => fields.take("default").map(|value| literal(&value.to_text())),
     };
-    Ok(Parameter { name, ty, default })
+    Ok(Parameter { name, ty, default, ..Parameter::default() })
 }
 
 fn parse_type(text: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 //! (<https://www.postgresql.org/docs/15/ddl-priv.html>).
 
 use sightline_storage::catalog::access::{Acl, list_of};
-use sightline_storage::catalog::{ObjectDef, SchemaDef, SequenceDef, TableDef, TableKind, TypeDef, ViewDef};
+use sightline_storage::catalog::{ObjectDef, SchemaDef, SequenceDef, TableDef, TypeDef, ViewDef};
 use sightline_types::ids::{ColumnId, RoleId};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::{Grantable, Privileges};
@@ -26,7 +26,7 @@ pub struct Object<'a> {
 impl<'a> Object<'a> {
     /// A table.
     pub fn table(t: &'a TableDef) -> Object<'a> {
-        let kind = if t.kind == TableKind::Ordinary { Grantable::Table } else { Grantable::Refreshed };
+        let kind = if t.kind.is_materialized() { Grantable::Refreshed } else { Grantable::Table };
         Object { kind, oid: t.id.0, owner: t.owner, name: &t.name, noun: t.kind.noun() }
     }
 

@@ -29,7 +29,7 @@ pub fn default(ctx: &QueryContext, column: &ColumnDef) -> Option<String> {
 }
 
 /// A DEFAULT of a column or a domain.
-pub(super) fn shown(ctx: &QueryContext, written: &str, ty: &SqlType) -> String {
+pub fn shown(ctx: &QueryContext, written: &str, ty: &SqlType) -> String {
     super::qualified::types(ctx, &[], &reference::shown(ctx, &expression(written, ty)))
 }
 
@@ -51,6 +51,9 @@ pub fn generated(column: &ColumnDef) -> Option<String> {
 }
 
 fn expression(written: &str, ty: &SqlType) -> String {
+    let own_cast =
+        written.rsplit_once("::").filter(|(text, cast)| is_string(text) && cast.eq_ignore_ascii_case(&name(ty)));
+    let written = own_cast.map_or(written, |(text, _)| text);
     if is_string(written) {
         return bare(written.trim_matches('\'').trim(), ty).unwrap_or_else(|| format!("{written}::{}", name(ty)));
     }

@@ -40,11 +40,13 @@ pub const NOTIFICATIONS: History =
 pub const SEGMENTS: History =
     History { name: "segment_history", object: Some("segment_id"), kept: Some(("committed_at", 400)) };
 pub const PROBES: History = History { name: "probe_results", object: Some("probe_id"), kept: Some(("at", 30)) };
+pub const EXPECTATIONS: History =
+    History { name: "expectation_results", object: Some("expectation_id"), kept: Some(("at", 90)) };
 pub const METRICS: History = History { name: "metrics", object: None, kept: Some(("at", 7)) };
 pub const DEFINITIONS: History = History { name: "object_definitions", object: Some("object_id"), kept: None };
 /// Each segment has a table of its own for it, which goes with it.
 pub const OVERRIDES: History = History { name: "segment_overrides", object: Some("segment_id"), kept: None };
-const ALL: [History; 7] = [ALERTS, NOTIFICATIONS, SEGMENTS, PROBES, METRICS, DEFINITIONS, OVERRIDES];
+const ALL: [History; 8] = [ALERTS, NOTIFICATIONS, SEGMENTS, PROBES, EXPECTATIONS, METRICS, DEFINITIONS, OVERRIDES];
 
 /// Those that objects of a kind write to.
 pub fn of_kind(kind: ObjectKind) -> impl Iterator<Item = History> {
@@ -53,6 +55,7 @@ pub fn of_kind(kind: ObjectKind) -> impl Iterator<Item = History> {
         (ObjectKind::Channel, NOTIFICATIONS),
         (ObjectKind::Segment, SEGMENTS),
         (ObjectKind::Probe, PROBES),
+        (ObjectKind::Expectation, EXPECTATIONS),
     ];
     own.into_iter().filter(move |(of, _)| *of == kind).map(|(_, history)| history).chain([DEFINITIONS])
 }

@@ -1,6 +1,7 @@
 //! The column names and operator classes of indexes.
 
 use sightline_storage::catalog::{IndexDef, IndexKey, TableDef};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 /// A type as comparisons see it: without domain and precision.
@@ -51,6 +52,8 @@ pub enum For {
     Enum,
     Record,
     Name,
+    Range,
+    Extension(ExtensionType),
     /// Without classes, as json.
     None,
 }
@@ -78,12 +81,20 @@ pub fn kind(ty: &SqlType) -> For {
         SqlType::Enum(_) => For::Enum,
         SqlType::Composite(_) => For::Record,
         SqlType::Name => For::Name,
+        SqlType::Extension(ty, _) if ty.range_subtype().is_some() => For::Range,
+        SqlType::Extension(ExtensionType::Cidr, _) => For::Extension(ExtensionType::Inet),
+        SqlType::Extension(ty, _) => For::Extension(ty),
         _ => For::None,
     }
 }
 
 /// The default class of a type is named for it: `int4_ops`.
-pub const CLASSES: [(&str, For); 23] = [
+pub const CLASSES: [(&str, For); 28] = [
+    ("tsvector_ops", For::Extension(ExtensionType::TsVector)),
+    ("inet_ops", For::Extension(ExtensionType::Inet)),
+    ("timetz_ops", For::Extension(ExtensionType::TimeTz)),
+    ("citext_ops", For::Extension(ExtensionType::Citext)),
+    ("range_ops", For::Range),
     ("name_ops", For::Name),
     ("bool_ops", For::Bool),
     ("int2_ops", For::Int2),

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use arrow::array::RecordBatch;
 use datafusion::catalog::TableProvider;
 use datafusion::common::Result as PlanResult;
 use datafusion::datasource::{ViewTable, provider_as_source};
@@ -39,10 +40,15 @@ impl InternalTable {
     /// # Errors
     /// XX000 if a row lacks a value.
     pub fn append(&self, snapshot: &TenantSnapshot, rows: Vec<Vec<Value>>, now_us: i64) -> Result<Vec<Op>> {
-        let (table, columns) = (TableId(self.oid), (self.columns)());
-        let rows = batch(columns.iter().map(|(name, ty)| (*name, ty)), rows)?;
+        let rows = batch((self.columns)().iter().map(|(name, ty)| (*name, ty)), rows)?;
+        Ok(self.append_batch(snapshot, rows, now_us))
+    }
+
+    /// As [`append`](InternalTable::append), for rows that are a batch already.
+    pub fn append_batch(&self, snapshot: &TenantSnapshot, rows: RecordBatch, now_us: i64) -> Vec<Op> {
+        let table = TableId(self.oid);
         let create = (!snapshot.tables.contains_key(&table)).then(|| Op::CreateTable(self.define(now_us)));
-        Ok(create.into_iter().chain([Op::Append { table, version: 1, rows }]).collect())
+        create.into_iter().chain([Op::Append { table, version: 1, rows }]).collect()
     }
 
     /// A scan of all rows; none before the first is appended.

@@ -43,7 +43,12 @@ pub enum Object<'a> {
 impl Object<'_> {
     /// Whether it is a segment or materialized view, whose `relkind` is `m`.
     pub fn is_materialized(&self) -> bool {
-        matches!(self, Object::Table(t) if t.kind != sightline_storage::catalog::TableKind::Ordinary)
+        matches!(self, Object::Table(t) if t.kind.is_materialized())
+    }
+
+    /// Whether its `relkind` is `f`.
+    pub fn is_foreign(&self) -> bool {
+        matches!(self, Object::Table(t) if t.kind == sightline_storage::catalog::TableKind::Foreign)
     }
 
     pub fn oid(&self) -> u32 {

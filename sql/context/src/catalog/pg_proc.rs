@@ -15,12 +15,14 @@ use super::objects::derived_oid;
 use super::pg_type;
 use super::relation::{INFORMATION_SCHEMA_OID, Relation};
 use super::rows::{Rows, Value};
+use crate::feature_function::{self, FeatureFunction};
 use crate::query::QueryContext;
 
 const FUNCTIONS: &str = include_str!("data/functions.tsv");
 /// `pg_type.oid` of `"any"` and `anyelement`: all that is known of the types of functions PostgreSQL has not.
 const ANY: u32 = 2276;
 const ANYELEMENT: u32 = 2283;
+const RECORD: u32 = 2249;
 /// `pg_language.oid` of what is built in, of C and of SQL.
 const INTERNAL: u32 = 12;
 const C: u32 = 13;
@@ -275,6 +277,9 @@ pub fn callable() -> BTreeMap<String, &'static str> {
     }
     let session = ["clock_timestamp", "transaction_timestamp", "statement_timestamp", "generate_series"];
     names.extend(crate::registry::function_names().chain(session).map(|n| (n.to_string(), "f")));
+    for f in feature_function::list().iter().filter(|f| f.documentation.is_some() && !f.name.contains('.')) {
+        names.extend(f.list_names().map(|name| (name.to_string(), f.kind())));
+    }
     names
 }
 
@@ -298,7 +303,18 @@ static ALL: LazyLock<Vec<Function>> = LazyLock::new(|| {
     let mut pure = sightline_functions::register_all();
     pure.retain(|f| f.signature().volatility == datafusion::logical_expr::Volatility::Immutable);
     let own = callable.into_iter().map(|(name, kind)| Function::own(name, kind));
-    all.extend(own.map(|f| if pure.iter().any(|p| p.name() == f.name) { Function { volatile: "i", ..f } } else { f }));
+    all.extend(own.map(|f| {
+        let is_pure = f.name == "count_if"
+            || pure.iter().any(|p| p.name() == f.name)
+            || feature_function::find(&f.name).is_some_and(FeatureFunction::is_immutable)
+            || crate::registry::entries::<sightline_passes::overload::Overload>()
+                .iter()
+                .any(|overload| overload.name() == f.name && overload.is_immutable());
+        if feature_function::list().iter().any(|known| known.is_relation() && known.name == f.name) {
+            return Function { set: true, result: RECORD, rows: 1000.0, ..f };
+        }
+        if is_pure { Function { volatile: "i", ..f } } else { f }
+    }));
     all
 });
 

@@ -138,6 +138,7 @@ pub fn format(oid: u32, typmod: Option<i32>) -> Option<String> {
         (Some(SqlType::Char(_)), None) => if typmod.is_some() { "bpchar" } else { "character" }.to_string(),
         (Some(SqlType::Varchar(_)), Some(n)) => format!("character varying({n})"),
         (Some(SqlType::Numeric(_)), Some(m)) => format!("numeric({},{})", (m >> 16) & 0xffff, scale(m)),
+        (Some(SqlType::Extension(ty, _)), _) => ty.format_name(typmod.filter(|m| *m >= 0)),
         (Some(known), _) => match typmod.and_then(|m| Precise::of_typmod(&known, m)) {
             Some(precise) => precise.to_string(),
             None => known.to_string(),
@@ -188,7 +189,6 @@ fn scale(modifier: i32) -> i32 {
 /// The names of SQL for types that we only list.
 fn spelled(name: &'static str) -> &'static str {
     match name {
-        "timetz" => "time with time zone",
         "varbit" => "bit varying",
         "any" => "\"any\"",
         other => other,

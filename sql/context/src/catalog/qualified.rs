@@ -14,6 +14,7 @@ use sqlparser::tokenizer::{Span, Token, Tokenizer};
 use super::{names, objects, pg_type};
 use crate::dependencies::named_relations;
 use crate::query::QueryContext;
+use crate::routine::{Lookup, Routine, list_calls};
 
 /// The text with the users' types that it casts to. They are looked for in `path`, then in `public`, then anywhere.
 pub fn types(ctx: &QueryContext, path: &[String], text: &str) -> String {
@@ -57,10 +58,13 @@ fn cast_to(text: &str) -> Vec<(Span, String)> {
     found
 }
 
-/// The query of a view as it was written, with its relations and types.
+/// The query of a view as it was written, with its relations, routines and types.
 pub fn query(ctx: &QueryContext, view: &ViewDef) -> String {
     let (Ok(query), Ok(own)) = (parser::query(&view.query), ctx.of_view(view)) else { return view.query.clone() };
     let shown = named_relations(&own, &query).into_iter().map(|(span, oid)| (span, names::regclass_out(ctx, oid)));
+    let calls = list_calls(&own, &Lookup::Recorded(view.depends_on.clone()), &query).into_iter();
+    let name_call = |(span, oid)| Some((span, Routine::get(&ctx.snapshot.catalog, oid).ok()?.format_name(ctx)));
+    let shown = shown.chain(calls.filter_map(name_call));
     let text = types(ctx, &view.search_path, &replaced(&view.query, shown.collect()));
     if !renames(view, &query.body) {
         return text;

@@ -140,8 +140,10 @@ fn type_by_name(name: &str) -> SqlType {
 
 static ALL: LazyLock<Vec<Relation>> = LazyLock::new(|| {
     let postgres = POSTGRES.lines().map(|line| {
-        let find_schema = |name: &str| registry::entries::<PostgresSchema>().iter().find(|schema| schema.name == name);
-        Relation::parse(line, |schema, name| (find_schema(schema)?.find_builder)(name))
+        Relation::parse(line, |schema, name| {
+            let builders = registry::entries::<PostgresSchema>().iter().filter(|entry| entry.name == schema);
+            builders.filter_map(|entry| (entry.find_builder)(name)).next_back()
+        })
     });
     let own =
         registry::entries::<SystemRelation>().iter().map(|own| Relation::parse(own.shape, |_, _| Some(own.build)));

@@ -59,6 +59,9 @@ pub fn function_as_operator(name: &str) -> Option<&'static str> {
 
 /// Names and defaults of a function's parameters, if they have names; of several forms those of the longest.
 pub fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
+    if name == "dashboard_url" {
+        return Some(vec![("dashboard", None), ("valid_for", Some("'7 days'")), ("free", None)]);
+    }
     if name == "cron_alter_job" {
         let optional = ["schedule", "command", "database", "username", "active"].map(|name| (name, Some("NULL")));
         return Some([("job_id", None)].into_iter().chain(optional).collect());
@@ -209,6 +212,9 @@ pub fn regoperator_out(oid: u32) -> String {
     }
 }
 
+/// The OID of the one text search configuration that PostgreSQL lacks.
+const CHINESE_CONFIG: u32 = 15480;
+
 /// Objects that are the same in every database and have a `reg*` type.
 #[derive(Clone, Copy, Debug)]
 pub enum Fixed {
@@ -228,7 +234,9 @@ impl Fixed {
 
     /// OIDs and names.
     fn all(self) -> impl Iterator<Item = (u32, &'static str)> {
-        fixed::lines(self.relation()).filter_map(|mut fields| Some((fields.next()?.parse().ok()?, fields.next()?)))
+        let lines = fixed::lines(self.relation());
+        let own = matches!(self, Fixed::Config).then_some((CHINESE_CONFIG, "chinese"));
+        lines.filter_map(|mut fields| Some((fields.next()?.parse().ok()?, fields.next()?))).chain(own)
     }
 
     /// The OID of what a text names.

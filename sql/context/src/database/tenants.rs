@@ -133,7 +133,19 @@ pub fn list_owned(catalog: &TenantCatalog, role: RoleId) -> Vec<u32> {
     let sequences = catalog.sequences.values().filter(|s| s.owner == role).map(|s| s.id.0);
     let types = catalog.types.values().filter(|t| t.owner == role).map(|t| t.id.0);
     let objects = catalog.objects.values().filter(|s| !s.kind.is_relation() && s.owner == role).map(|s| s.id.0);
-    schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(objects).collect()
+    let routines = crate::routine::Routine::list(catalog).unwrap_or_default().into_iter();
+    let routines = routines.filter(|routine| routine.owner == role.0).map(|routine| routine.id);
+    let servers = crate::external::Server::list(catalog).unwrap_or_default().into_iter();
+    let servers = servers.filter(|server| server.owner == role.0).map(|server| server.id);
+    schemas
+        .chain(tables)
+        .chain(views)
+        .chain(sequences)
+        .chain(types)
+        .chain(objects)
+        .chain(routines)
+        .chain(servers)
+        .collect()
 }
 
 fn count_dependents(catalog: &TenantCatalog, role: RoleId) -> usize {
@@ -152,5 +164,6 @@ fn is_empty(catalog: &TenantCatalog) -> bool {
     schemas_in_use.all(|schema| is_temporary(&schema.name))
         && catalog.schemas.keys().all(|schema| schema == "public" || is_temporary(schema))
         && catalog.objects.is_empty()
+        && !crate::routine::has_routines(catalog)
         && catalog.roles.is_empty()
 }

@@ -136,6 +136,17 @@ impl SpillFile for Spilled {
     }
 }
 
+/// Whether a statement may have so many bytes beside its spill files.
+pub(super) fn check_statement_limit(usage: &Usage, bytes: u64) -> Result<(), Error> {
+    match usage.owner.spill_limit.filter(|limit| usage.spilled() + bytes > *limit) {
+        Some(limit) => {
+            let message = format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
+            Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, message))
+        }
+        None => Ok(()),
+    }
+}
+
 /// Appends to a file.
 struct Writer {
     inner: Arc<Inner>,
@@ -147,12 +158,7 @@ impl Writer {
     /// Counts bytes that are about to be written.
     fn count(&mut self, bytes: u64) -> Result<(), Error> {
         let Inner { space, usage, bytes: own, .. } = self.inner.as_ref();
-        if let Some(limit) = usage.owner.spill_limit
-            && usage.spilled() + bytes > limit
-        {
-            let message = format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
-            return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, message));
-        }
+        check_statement_limit(usage, bytes)?;
         if space.held() + bytes > SPILL_LIMIT {
             let message = format!("temporary files of all statements exceed {}", shown(SPILL_LIMIT));
             return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, message)

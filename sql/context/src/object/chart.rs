@@ -14,7 +14,7 @@ use super::{Object, endpoint};
 use crate::chart_call;
 
 impl Object {
-    /// Those of a chart or endpoint.
+    /// Those of a chart, dashboard or endpoint.
     pub fn parameters(&self) -> &[Parameter] {
         self.clauses.parameters.as_deref().unwrap_or_default()
     }
@@ -29,7 +29,7 @@ impl Object {
     pub fn bound(&self, mut arguments: Vec<(String, Expr)>, lines: bool) -> Result<Query> {
         self.check_arguments(&Vec::from_iter(arguments.iter().map(|(name, _)| name.as_str())))?;
         let (parameters, mut values) = (self.parameters(), Vec::new());
-        for Parameter { name, ty, default } in parameters {
+        for Parameter { name, ty, default, .. } in parameters {
             let given = arguments.extract_if(.., |(given, _)| given == name).last().map(|(_, value)| Ok(value));
             let value = given.unwrap_or_else(|| parser::parse_expr(default.as_deref().unwrap_or_default()));
             values.push(cast_argument(value?, ty)?);
@@ -57,6 +57,17 @@ impl Object {
         if is_chart { chart_call::drawn(&query, "*", lines, arguments) } else { Ok(query) }
     }
 
+    /// The OPTIONS query of a dashboard's parameter. `values` has the dashboard's parameters in order; missing ones are NULL.
+    pub fn bind_options(&self, text: &str, values: &[Option<String>]) -> Result<Query> {
+        let bind = |(n, parameter): (usize, &Parameter)| {
+            let value = values.get(n).and_then(Option::as_deref);
+            (parameter.name.clone(), value.map_or_else(|| Expr::value(Value::Null), chart_call::text))
+        };
+        let mut object = self.clone();
+        object.clauses.source = Some(Source::Query(text.to_string()));
+        object.bound(self.parameters().iter().enumerate().map(bind).collect(), false)
+    }
+
     /// Checks the names of a call's arguments.
     ///
     /// # Errors
@@ -78,6 +89,11 @@ impl Object {
         let message = format!("{} \"{}\" {problem}", self.def.kind.noun(), self.def.name);
         Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).hint(format!("{subject} takes ({known}).")))
     }
+}
+
+/// The query that returns a parameter's default as text; none if it has no default.
+pub fn write_default_query(parameter: &Parameter) -> Option<String> {
+    Some(format!("SELECT CAST(CAST(({}\n) AS {}\n) AS text)", parameter.default.as_ref()?, parameter.ty))
 }
 
 /// Casts a value to the type that `ty` names.

@@ -83,11 +83,14 @@ pub fn refuse_stored_call() -> Error {
     Error::unsupported("a stored query cannot call an endpoint").hint("Put the shared query in a view.")
 }
 
-/// Refuses a stored query that reads these objects, if one of them is an endpoint.
+/// Refuses a stored query that reads these objects, if one of them is an endpoint or a report.
 ///
 /// # Errors
 /// 0A000.
 pub fn check_stored_reads(catalog: &TenantCatalog, reads: &[u32]) -> Result<()> {
+    if reads.iter().any(|oid| catalog.object(ObjectId(*oid)).is_some_and(|def| def.kind == ObjectKind::Report)) {
+        return Err(super::report::refuse_stored_call());
+    }
     let is_endpoint = |oid: &u32| catalog.object(ObjectId(*oid)).is_some_and(|def| def.kind == ObjectKind::Endpoint);
     if reads.iter().any(is_endpoint) { Err(refuse_stored_call()) } else { Ok(()) }
 }

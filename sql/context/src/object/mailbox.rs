@@ -8,7 +8,7 @@ pub struct Mailbox {
 }
 
 /// Parses `a@x, "Doe, Jane" <b@x>`. Semicolons also separate, as in mail programs. None if it is invalid or empty.
-pub(super) fn parse_mailboxes(list: &str) -> Option<Vec<Mailbox>> {
+pub fn parse_mailboxes(list: &str) -> Option<Vec<Mailbox>> {
     let (mut quoted, mut escaped) = (false, false);
     let items = list.split(|c| {
         let separates = !quoted && matches!(c, ',' | ';');

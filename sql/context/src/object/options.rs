@@ -61,16 +61,42 @@ const ALERT: &[Known] = &[
     ("outage_tolerance", Takes::Duration, Is("1 hour")),
 ];
 const FULL_REFRESH: Known = ("full_refresh_every", Takes::Duration, Is("1 day"));
-const SEGMENT: &[Known] =
-    &[("history", Takes::Duration, Is("30 days")), ("max_change", Takes::Share, Nothing), FULL_REFRESH, POLICIES];
-const VIEW: &[Known] = &[("late_window", Takes::Duration, Nothing), FULL_REFRESH, POLICIES];
+const SEGMENT: &[Known] = &[
+    ("history", Takes::Duration, Is("30 days")),
+    ("max_change", Takes::Share, Nothing),
+    ("rule", Takes::Text, Nothing),
+    FULL_REFRESH,
+    POLICIES,
+];
+const VIEW: &[Known] =
+    &[("freeze_after", Takes::Duration, Nothing), ("late_window", Takes::Duration, Nothing), FULL_REFRESH, POLICIES];
 const DASHBOARD: &[Known] = &[
     POLICIES,
     ("title", Takes::Text, Nothing),
     ("theme", Takes::OneOf(&["light", "dark", "print", "report"]), Nothing),
     ("locale", Takes::OneOf(&["en", "zh", "zh-CN"]), Nothing),
 ];
+const REPORT: &[Known] = &[
+    POLICIES,
+    ("title", Takes::Text, Nothing),
+    ("page", Takes::OneOf(&["A3", "A4", "A5", "letter", "legal"]), Is("A4")),
+    ("orientation", Takes::OneOf(&["portrait", "landscape"]), Is("portrait")),
+    ("locale", Takes::OneOf(&["en", "zh", "zh-CN"]), Nothing),
+];
 
+const CAMPAIGN: &[Known] = &[
+    POLICIES,
+    ("holdout", Takes::Share, Is("0")),
+    ("purpose", Takes::Text, Is("marketing")),
+    ("consent", Takes::OneOf(&["opt_in", "opt_out"]), Is("opt_in")),
+    ("include_existing", SWITCH, Is("false")),
+    ("include_definition_changes", SWITCH, Is("false")),
+    ("on_exit", Takes::OneOf(&["continue", "cancel"]), Is("continue")),
+    ("confirm_above", Takes::Count(u32::MAX), Is("10000")),
+    ("dead_letter_after", Takes::Count(1000), Is("10")),
+    ("check_interval", Takes::Duration, Is("1 minute")),
+    ("concurrency", Takes::Count(64), Is("8")),
+];
 const CHANNEL: &[Known] = &[
     ("locale", Takes::Text, Is("en")),
     ("rate_limit", Takes::Rate, Nothing),
@@ -87,13 +113,16 @@ const URL: Known = ("url", Takes::Url, Needed);
 const AUTHORIZATION: Known = ("authorization", Takes::Secret, Nothing);
 const EXPECTED: Known = ("expect_text", Takes::Text, Nothing);
 const RETRIED: Known = ("retry_text", Takes::Text, Nothing);
+/// The receiver ignores a repeated `Idempotency-Key`, so a campaign may repeat a message that may have arrived.
+const IDEMPOTENT: Known = ("idempotent", SWITCH, Is("false"));
 const GATEWAY: &[Known] = &[
+    IDEMPOTENT,
     EXPECTED,
     RETRIED,
     ("max_length", Takes::Count(1_000_000), Is("1600")),
     URL,
     AUTHORIZATION,
-    ("recipients", Takes::Text, Needed),
+    ("recipients", Takes::Text, Nothing),
     ("content_type", Takes::Text, Is("application/json")),
     ("request", Takes::Template, Is(r#"{"to": {{ to | tojson }}, "text": {{ text | tojson }}}"#)),
 ];
@@ -110,7 +139,7 @@ const CHANNELS: &[(&str, &[Known])] = &[
             ("password", Takes::Secret, Nothing),
             ("helo", Takes::HostName, Nothing),
             ("sender", Takes::Address, Needed),
-            ("recipients", Takes::Addresses, Needed),
+            ("recipients", Takes::Addresses, Nothing),
             ("charts", SWITCH, Is("true")),
         ],
     ),
@@ -122,6 +151,7 @@ const CHANNELS: &[(&str, &[Known])] = &[
             SIGNED,
             EXPECTED,
             RETRIED,
+            IDEMPOTENT,
             ("payload", Takes::OneOf(&["sightline", "alertmanager"]), Is("sightline")),
             ("stateful", SWITCH, Is("true")),
         ],
@@ -161,7 +191,7 @@ const PROBES: &[(&str, &[Known])] = &[
 ];
 
 impl Object {
-    /// The TYPE of a channel or probe.
+    /// The TYPE of a channel, probe or model.
     pub fn of_type(&self) -> &str {
         self.clauses.of_type.as_deref().unwrap_or_default()
     }
@@ -269,14 +299,20 @@ impl Object {
             ObjectKind::Alert => ALERT,
             ObjectKind::Segment => SEGMENT,
             ObjectKind::MaterializedView => VIEW,
+            ObjectKind::Campaign => CAMPAIGN,
             ObjectKind::Channel => CHANNEL,
+            ObjectKind::Report => REPORT,
             ObjectKind::Schedule
             | ObjectKind::Probe
             | ObjectKind::Entity
             | ObjectKind::Template
             | ObjectKind::Secret => &[],
             ObjectKind::Chart | ObjectKind::Endpoint => &[POLICIES],
+            // The crate that trains models knows their other options.
+            ObjectKind::Model => &[POLICIES],
             ObjectKind::Dashboard => DASHBOARD,
+            // The crates that run them know their options.
+            ObjectKind::Pipeline | ObjectKind::Subscription | ObjectKind::Expectation => &[],
         };
         self.types().iter().filter(|(name, _)| *name == self.of_type()).flat_map(|(_, known)| *known).chain(of_kind)
     }

@@ -128,6 +128,7 @@ impl Predicate {
                 || catalog.view(ViewId(*oid)).is_some()
                 || catalog.object(ObjectId(*oid)).is_some()
                 || catalog.sequence(SequenceId(*oid)).is_some()
+                || crate::routine::is_routine(catalog, *oid)
         };
         if self.reads.iter().all(exists) {
             return Ok(());

@@ -67,6 +67,13 @@ pub(super) static SETTINGS: &[Setting] = &[
         LOCALE,
         "Sets the display format for date and time values.",
     )),
+    user(
+        "default_text_search_config",
+        Kind::Text,
+        sightline_types::codec::DEFAULT_TEXT_SEARCH_CONFIG,
+        LOCALE,
+        "Sets default text search configuration.",
+    ),
     reported(user(
         "default_transaction_read_only",
         Kind::Bool,

@@ -143,7 +143,8 @@ impl ParquetEncoder {
         let values = || arrays().map(|array| if list { list_values(array) } else { array.clone() });
         let storage = match (&ty, ty.arrow()) {
             (SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Composite(_), _) => Some(Storage::Json),
-            (SqlType::Enum(_) | SqlType::Reg(_) | SqlType::Void, _) | (_, DataType::Utf8View) => Some(Storage::Text),
+            (SqlType::Enum(_) | SqlType::Reg(_) | SqlType::Extension(..) | SqlType::Void, _)
+            | (_, DataType::Utf8View) => Some(Storage::Text),
             (SqlType::Uuid, _) => Some(Storage::Uuid),
             (SqlType::Interval, arrow) => {
                 let values = values().map(|array| cast(&array, &arrow)).collect::<std::result::Result<Vec<_>, _>>()?;

@@ -27,6 +27,7 @@ use sightline_functions::error::to_datafusion;
 use sightline_functions::{check_batch, input};
 use sightline_types::codec::{self, Format, Style};
 use sightline_types::error::{Error, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 use super::element_types::{elementwise, item_field};
@@ -170,6 +171,15 @@ fn cast_expr(expr: Expr, field: FieldRef, schema: &DFSchema, format: &Format) ->
     let from = expr.get_type(schema)?;
     let to = field.data_type();
     let ty = SqlType::of_field(&field);
+    let expr = if ExtensionType::from_arrow(&from).is_some() || ty.extension().is_some() {
+        let plan_cast = |expr: Expr, field: FieldRef| cast_expr(expr, field, schema, format).map(|cast| cast.data);
+        match crate::overload::cast::plan_extension_cast(expr, &field, schema, format, &plan_cast)? {
+            Ok(cast) => return Ok(Transformed::yes(cast)),
+            Err(expr) => expr,
+        }
+    } else {
+        expr
+    };
     if matches!(ty, SqlType::Json | SqlType::Jsonb)
         && let Some(text) = untyped_text(&expr)
     {
@@ -386,7 +396,7 @@ fn text_in(ty: SqlType, format: &Format) -> Body {
 }
 
 /// Writes each value as PostgreSQL's output function of the type does.
-fn text_out(ty: SqlType, format: &Format) -> Body {
+pub(crate) fn text_out(ty: SqlType, format: &Format) -> Body {
     if ty == SqlType::Boolean {
         return Arc::new(|arrays| {
             let text = |v: bool| if v { "true" } else { "false" };

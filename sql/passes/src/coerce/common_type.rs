@@ -17,6 +17,7 @@ use datafusion::scalar::ScalarValue;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::NUMERIC;
 use sightline_types::error::{Error, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 use crate::datatype::numeric::{as_numeric, is_exact};
@@ -95,7 +96,9 @@ fn known_type<'a>(exprs: impl Iterator<Item = &'a Expr>, schema: &DFSchema) -> O
 fn compared_type(expr: &Expr, schema: &DFSchema) -> Option<DataType> {
     let (_, field) = (!is_open(expr)).then(|| expr.to_field(schema).ok()).flatten()?;
     let own = matches!(kind(field.data_type()), Some(Kind::Boolean | Kind::Uuid | Kind::List | Kind::Interval));
-    (own && field.metadata().is_empty()).then(|| field.data_type().clone())
+    // DataFusion would read a literal beside a timestamp in nanoseconds, which end in the year 2262.
+    let is_timestamp = matches!(field.data_type(), DataType::Timestamp(..));
+    (is_timestamp || own && field.metadata().is_empty()).then(|| field.data_type().clone())
 }
 
 /// The parameters without a type that stand among values of a type, by number from 0, and that type.
@@ -164,7 +167,9 @@ fn expr_resolved(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
             }
         }
         Expr::Between(Between { expr, low, high, .. }) => {
-            if let Some(ty) = compared_type(expr, schema) {
+            // Each bound is compared by itself, so a literal does not take the type of the other bound.
+            let is_separate = |ty: &DataType| ty.is_floating() || *ty == DataType::Date32;
+            if let Some(ty) = compared_type(expr, schema).or_else(|| expr.get_type(schema).ok().filter(is_separate)) {
                 changed |= give(low, &ty);
                 changed |= give(high, &ty);
             }
@@ -249,6 +254,7 @@ enum Kind {
     Uuid,
     Bytes,
     List,
+    Extension(ExtensionType),
 }
 
 /// None for what goes with everything: NULL, and what PostgreSQL has not got.
@@ -265,7 +271,7 @@ fn kind(ty: &DataType) -> Option<Kind> {
         DataType::Dictionary(_, value) => return kind(value),
         DataType::LargeBinary => Kind::Number,
         ty if ty.is_numeric() => Kind::Number,
-        _ => return None,
+        ty => Kind::Extension(ExtensionType::from_arrow(ty)?),
     })
 }
 

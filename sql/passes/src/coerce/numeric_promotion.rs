@@ -14,7 +14,7 @@ use datafusion::scalar::ScalarValue;
 use sightline_functions::aggregate::{array_agg_of_arrays, sum_real};
 use sightline_types::sql_type::SqlType;
 
-use crate::datatype::numeric;
+use crate::datatype::{datetime_comparisons, numeric};
 use crate::inline_udf::Kernel;
 use crate::traverse::over_expressions;
 use crate::walk::{Walk, WalkNested};
@@ -51,7 +51,7 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Expr> {
             Expr::Case(case) => united(case, schema)?,
             other => real(other, schema),
         };
-        let e = numeric::expression(e, schema)?;
+        let e = numeric::expression(datetime_comparisons::unify_operands(e, schema)?, schema)?;
         Ok(Transformed::yes(numeric::rewrite_subquery(e, schema)?))
     });
     done.map(|t| t.data)

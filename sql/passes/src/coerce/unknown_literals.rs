@@ -105,6 +105,7 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
                 SqlType::Reg(_) => literal,
                 SqlType::Numeric(_) => cast_to(literal, &SqlType::Numeric(None)),
                 SqlType::Char(_) => cast_to(literal, &SqlType::Char(None)),
+                SqlType::Extension(ty, _) => cast_to(literal, &ty.sql()),
                 ty if is_text(&ty) => cast_to(literal, &SqlType::Text),
                 ty => cast_to(literal, &ty),
             };
@@ -222,14 +223,14 @@ impl ScalarUDFImpl for Mark {
 
 /// What an argument of a function of arrays is: an array, an element, or neither.
 #[derive(Clone, Copy, PartialEq)]
-enum Role {
+pub(crate) enum Role {
     Array,
     Element,
     Other,
 }
 
 /// What the arguments of a function are, as far as literals among them need a type that Arrow does not tell.
-fn roles(name: &str) -> &'static [Role] {
+pub(crate) fn roles(name: &str) -> &'static [Role] {
     use Role::{Array, Element, Other};
     match name {
         "array_append" | "array_remove" | "array_positions" => &[Array, Element],

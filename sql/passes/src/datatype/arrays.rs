@@ -118,12 +118,13 @@ impl ExprPlanner for Arrays {
         Ok(PlannerResult::Planned(planned))
     }
 
-    fn plan_array_literal(&self, exprs: Vec<Expr>, schema: &DFSchema) -> Result<PlannerResult<Vec<Expr>>> {
+    fn plan_array_literal(&self, mut exprs: Vec<Expr>, schema: &DFSchema) -> Result<PlannerResult<Vec<Expr>>> {
         if exprs.is_empty() {
             let error = Error::new(SqlState::new("42P18"), "cannot determine type of empty array")
                 .hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].");
             return Err(to_datafusion(error));
         }
+        crate::overload::coerce::unify(&mut exprs, schema);
         if let Some(planned) = super::enums::array(&exprs, schema)? {
             return Ok(PlannerResult::Planned(planned));
         }

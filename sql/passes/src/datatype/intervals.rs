@@ -316,6 +316,11 @@ fn key(expr: Expr, field: &FieldRef) -> Result<Expr> {
     }
 }
 
+/// The extension type of a field, if its stored bytes are its comparison key.
+fn find_self_keyed(field: &Field) -> Option<sightline_types::extension::ExtensionType> {
+    SqlType::of_field(field).extension().filter(|ty| ty.codec().is_ok_and(|codec| codec.key.is_none()))
+}
+
 /// Groups by what compares the values, and shows of each group the first.
 fn grouped(aggregate: Aggregate) -> Result<LogicalPlan> {
     let schema = aggregate.input.schema().clone();
@@ -325,7 +330,9 @@ fn grouped(aggregate: Aggregate) -> Result<LogicalPlan> {
         if by_key(&field) {
             let bare = expr.clone().unalias();
             keys.insert(expr.clone(), key(bare.clone(), &field)?.alias(format!("__key_{n}")));
-            firsts.push((n, first_value(unsaid(bare, &field), vec![]).alias(format!("__first_{n}"))));
+            if find_self_keyed(&field).is_none() {
+                firsts.push((n, first_value(unsaid(bare, &field), vec![]).alias(format!("__first_{n}"))));
+            }
         }
     }
     if keys.is_empty() {
@@ -348,6 +355,14 @@ fn grouped(aggregate: Aggregate) -> Result<LogicalPlan> {
             if ty == SqlType::Jsonb || comparison_keys::needed(field) {
                 value = said(value, &ty);
             }
+        } else if let Some(ty) =
+            find_self_keyed(field).filter(|_| inner.schema.field(n).data_type() != field.data_type())
+        {
+            let wrap = move |keys: &[arrow::array::ArrayRef]| -> Result<arrow::array::ArrayRef> {
+                Ok(ty.wrap(arrow::array::as_generic_binary_array::<i32>(&keys[0]).clone()))
+            };
+            let name = format!("{} of key", ty.name());
+            value = crate::inline_udf::Kernel::call(&name, field.clone(), vec![value], Arc::new(wrap));
         }
         exprs.push(value.alias_qualified(qualifier.cloned(), field.name()));
     }

@@ -19,6 +19,7 @@ impl TypePlanner for PgTypePlanner {
             Ok(t @ SqlType::Oid) => Ok(Some(Arc::new(t.field("oid", true)))),
             // A cast to a nameless field without metadata would keep that of what is cast: `json::text` would be `json`.
             Ok(t @ SqlType::Text) => Ok(Some(Arc::new(t.field("text", true)))),
+            Ok(t @ SqlType::Extension(ty, _)) => Ok(Some(Arc::new(t.field(ty.name(), true)))),
             Ok(t) => Ok(Some(Arc::new(t.field("", true)))),
             Err(e) => Err(sightline_functions::error::to_datafusion(e)),
         }

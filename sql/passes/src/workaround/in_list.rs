@@ -4,14 +4,15 @@
 //! - Examples: `2 IN (3, CASE WHEN b THEN 1 ELSE k END, 5, 6)`; `i IN (1, 2) AND i IN (3, 4)`, which becomes false
 //!   even when `i` is NULL.
 //! - Remedy: turn non-constant items into separate comparisons, and hide one of two lists in an identity function.
+//!   Before filters are pushed down, take type metadata out of their lists, and NULLs out of NOT IN.
 //! - Removal test: `tests/slt/select/optimizer.slt`, the `IN` records under "Expressions." and "Lists in other words."
 //! - Upstream: <https://github.com/apache/datafusion/issues/24246> covers the lost NULL of merged lists, with a fix in
 //!   <https://github.com/apache/datafusion/pull/24258>. For non-constant items, no upstream issue is known.
 
-use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
+use datafusion::common::{Result, ScalarValue};
 use datafusion::logical_expr::expr::InList;
-use datafusion::logical_expr::{BinaryExpr, Expr, Operator, binary_expr};
+use datafusion::logical_expr::{BinaryExpr, Expr, Operator, binary_expr, lit};
 use sightline_functions::error::to_datafusion;
 use sightline_syntax::parser::too_deep;
 use sightline_types::sql_type::SqlType;
@@ -48,6 +49,28 @@ pub(crate) fn apart(mut both: BinaryExpr) -> Transformed<Expr> {
         *both.right = Kernel::same(SqlType::Boolean.field_ref(""), std::mem::take(&mut *both.right));
     }
     Transformed::new_transformed(Expr::BinaryExpr(both), cut)
+}
+
+/// Filter pushdown can bring two lists together after [`apart`] has run. They merge correctly only if equal items look alike and
+/// NOT IN has no NULL.
+pub(super) fn normalize_items(expr: Expr) -> Transformed<Expr> {
+    let Expr::InList(mut list) = expr else { return Transformed::no(expr) };
+    let mut is_changed = false;
+    for item in &mut list.list {
+        if let Expr::Literal(_, metadata) = item {
+            is_changed |= metadata.take().is_some();
+        }
+    }
+    let count = list.list.len();
+    if list.negated {
+        list.list.retain(|item| !item.as_literal().is_some_and(ScalarValue::is_null));
+    }
+    let unknown = lit(ScalarValue::Boolean(None));
+    match list.list.len() {
+        left if left == count => Transformed::new_transformed(Expr::InList(list), is_changed),
+        0 => Transformed::yes(unknown),
+        _ => Transformed::yes(Expr::InList(list).and(unknown)),
+    }
 }
 
 /// What is looked for in a list, or in what becomes one; and whether that is denied.

@@ -11,6 +11,7 @@
 
 mod blocking_subquery;
 mod filter_pushdown;
+pub mod group_dependencies;
 pub(crate) mod in_list;
 mod sort_barrier;
 pub mod unnest_dependencies;
@@ -401,11 +402,17 @@ fn balance_filter(mut plan: LogicalPlan) -> LogicalPlan {
 
 /// Equalities of one column that are not the same expression are taken for a contradiction, also `a = 2 AND 2 = a`.
 fn written_alike(plan: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    if !matches!(plan, LogicalPlan::Filter(_)) {
-        return Ok(Transformed::no(plan));
+    match plan {
+        LogicalPlan::Filter(_) => {}
+        LogicalPlan::Join(mut join) => {
+            let normalize = |filter: Expr| filter.transform_up(|e| Ok(in_list::normalize_items(e))).data();
+            join.filter = join.filter.map(normalize).transpose()?;
+            return Ok(Transformed::no(LogicalPlan::Join(join)));
+        }
+        _ => return Ok(Transformed::no(plan)),
     }
     let alike = |expr: Expr| {
-        let Expr::BinaryExpr(BinaryExpr { left, op, right }) = &expr else { return Ok(Transformed::no(expr)) };
+        let Expr::BinaryExpr(BinaryExpr { left, op, right }) = &expr else { return Ok(in_list::normalize_items(expr)) };
         let (column, op, value) = match (left.as_ref(), op.swap().filter(|_| compares(*op)), right.as_ref()) {
             (Expr::Literal(value, _), Some(swapped), column @ Expr::Column(_)) => (column, swapped, value),
             (column @ Expr::Column(_), Some(_), Expr::Literal(value, _)) => (column, *op, value),

@@ -67,7 +67,8 @@ pub fn clear_unnest_dependencies(plan: LogicalPlan) -> Result<LogicalPlan> {
         let done = matches!(&node, LogicalPlan::Projection(projection) if projection.expr.iter().any(is_repeated));
         let changed = node.map_children(|child| match child {
             LogicalPlan::Unnest(unnest) if !done && !believed(&unnest).is_empty() => {
-                covered(unnest).map(Transformed::yes)
+                let sources = believed(&unnest);
+                hide_dependencies(LogicalPlan::Unnest(unnest), &sources).map(Transformed::yes)
             }
             other => Ok(Transformed::no(other)),
         })?;
@@ -77,9 +78,9 @@ pub fn clear_unnest_dependencies(plan: LogicalPlan) -> Result<LogicalPlan> {
     .map(|t| t.data)
 }
 
-fn covered(unnest: Unnest) -> Result<LogicalPlan> {
-    let schema = unnest.schema.clone();
-    let sources = believed(&unnest);
+/// Wraps the columns at these positions in an identity function.
+pub(super) fn hide_dependencies(plan: LogicalPlan, sources: &HashSet<usize>) -> Result<LogicalPlan> {
+    let schema = plan.schema().clone();
     let exprs = schema.columns().into_iter().enumerate().map(|(n, column)| {
         if !sources.contains(&n) {
             return Expr::Column(column);
@@ -90,5 +91,5 @@ fn covered(unnest: Unnest) -> Result<LogicalPlan> {
         Kernel::call(REPEATED, field, vec![Expr::Column(column)], same).alias_qualified(relation, name)
     });
     let exprs = exprs.collect();
-    Projection::try_new(exprs, Arc::new(LogicalPlan::Unnest(unnest))).map(LogicalPlan::Projection)
+    Projection::try_new(exprs, Arc::new(plan)).map(LogicalPlan::Projection)
 }

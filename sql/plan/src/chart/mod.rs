@@ -38,7 +38,7 @@ use sqlparser::ast::{self, TableFactor};
 
 use self::measure::{Origin, Tracer};
 pub(crate) use self::node::Planner;
-pub use self::node::drawing;
+pub use self::node::{count_drawings, drawing, find_spec};
 
 /// The column that numbers the rows of a query that has an ORDER BY.
 const RANK: &str = "\u{1}rank";

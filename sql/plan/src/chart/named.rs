@@ -21,7 +21,7 @@ use sightline_types::ids::ViewId;
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::{Expr, Query, TableFactor, Value};
 
-use crate::plan_expr;
+use crate::{NameScope, Planned, finish_plan, interrupt, plan_expr, plan_stored};
 
 /// What the name of such a relation begins with.
 pub(crate) const MARK: &str = "\u{1}chart ";
@@ -94,10 +94,24 @@ pub(crate) fn view(
         None => authorize(reader, Action::UseObject(&def)),
     }?;
     for (_, value) in arguments.iter().filter(|(_, value)| chart_call::constant(value).is_none()) {
+        sightline_context::routine::refuse_calls(ctx, value)?;
         plan_expr(ctx, value, &DFSchema::empty())?;
     }
     let publisher = by.as_ref().map(Object::load).transpose()?.filter(|by| by.says("policies", "owner"));
     Ok((as_view(&def), Object::load(&def)?.bound(arguments, lines)?, publisher.map(|by| as_view(&by.def))))
+}
+
+/// Plans a query that belongs to an object as a chart's query is planned: with the owner's privileges, and with the row policies
+/// and masks of both the owner and the caller. The caller must have checked that the session may use the object.
+///
+/// # Errors
+/// Those of the query.
+pub fn plan_object_query(ctx: &Arc<QueryContext>, def: &ObjectDef, query: &Query) -> Result<Planned> {
+    interrupt::run_planning(ctx, || {
+        let view = as_view(def);
+        let scope = NameScope::session(ctx).enter(ctx, &view, 1)?;
+        finish_plan(ctx, plan_stored(ctx, &view, query.clone(), Vec::new(), &scope, None)?, 0, |_| None)
+    })
 }
 
 /// The view as which an object's query is planned: with the object's owner and search path.

@@ -5,6 +5,7 @@ use std::cell::LazyCell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::num::NonZeroUsize;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use arrow::array::{Array, ArrayRef, AsArray, BinaryArray, RecordBatch, StringViewArray, new_null_array};
@@ -38,12 +39,32 @@ use sightline_context::catalog::rows::{Value, batch};
 use sightline_context::chart_call::LINES;
 use sightline_context::digest::digest;
 use sightline_functions::error::to_datafusion;
+use sightline_passes::walk::WalkNested;
 use sightline_types::sql_type::SqlType;
 
 use crate::fair_queue::{Capacity, FairQueue};
 
 /// Rows, shapes, scene and SVG of a value take so many times its bytes in a sketch.
 const LAYOUT_FACTOR: usize = 16;
+
+static DRAWINGS: AtomicU64 = AtomicU64::new(0);
+
+/// How many charts this process has drawn. A cached result does not count.
+pub fn count_drawings() -> u64 {
+    DRAWINGS.load(Ordering::Relaxed)
+}
+
+/// The specification of the outermost chart in a plan.
+pub fn find_spec(plan: &LogicalPlan) -> Option<Arc<Spec>> {
+    let mut found = None;
+    let walked = plan.apply_nested(|node| {
+        if let LogicalPlan::Extension(Extension { node }) = node {
+            found = node.as_any().downcast_ref::<Node>().map(|chart| Arc::clone(&chart.drawing.spec));
+        }
+        Ok(if found.is_some() { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
+    });
+    walked.ok().and(found)
+}
 
 /// Draws on a thread that may block, with so many bytes of a pool. At most one drawing runs for each core, and tenants take
 /// turns. A drawing keeps its slot until it ends, even if the caller has given up.
@@ -115,6 +136,7 @@ impl Drawing {
             .zip(input.columns())
             .try_for_each(|(sketch, bytes)| sketch.merge(bytes.as_binary::<i32>().value(0)))?;
         let chart = Chart::new(spec.clone(), sketches)?;
+        DRAWINGS.fetch_add(1, Ordering::Relaxed);
         let image = LazyCell::new(|| chart.image());
         let image = || image.as_ref().map_err(Clone::clone);
         let column = |(n, (name, ty)): (usize, (&str, SqlType))| -> Result<ArrayRef> {

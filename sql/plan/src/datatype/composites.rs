@@ -138,7 +138,7 @@ impl ScalarUDFImpl for FieldOf {
         let name = name_of(args.scalar_arguments.get(1).copied().flatten());
         let given = &args.arg_fields[0];
         let ty = SqlType::of_field(given);
-        let DataType::Struct(fields) = given.data_type() else {
+        let (DataType::Struct(fields), None) = (given.data_type(), ty.extension()) else {
             let text = format!("column notation .{name} applied to type {ty}, which is not a composite type");
             return Err(to_datafusion(Error::new(SqlState::WRONG_OBJECT_TYPE, text)));
         };

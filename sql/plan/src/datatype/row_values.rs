@@ -531,7 +531,7 @@ pub(crate) fn spread(plan: LogicalPlan) -> Result<LogicalPlan> {
             exprs.push(unique.map_or(column.clone(), |name| column.alias(name)));
             continue;
         }
-        let DataType::Struct(fields) = field.data_type() else {
+        let (DataType::Struct(fields), None) = (field.data_type(), SqlType::of_field(field).extension()) else {
             let text = format!("type {} is not composite", SqlType::of_field(field));
             return Err(to_datafusion(Error::new(SqlState::WRONG_OBJECT_TYPE, text)));
         };
@@ -642,7 +642,10 @@ pub(crate) fn rewrite_row_null_tests(plan: LogicalPlan) -> Result<LogicalPlan> {
             Expr::IsNotNull(inner) => (inner, false),
             _ => return Ok(Transformed::no(expr)),
         };
-        if !matches!(inner.get_type(schema), Ok(DataType::Struct(_))) {
+        if !inner
+            .get_type(schema)
+            .is_ok_and(|ty| matches!(ty, DataType::Struct(_)) && SqlType::from_arrow(&ty).extension().is_none())
+        {
             return Ok(Transformed::no(expr));
         }
         let field = Arc::new(Field::new("", DataType::Boolean, false));

@@ -356,7 +356,7 @@ fn copy_size(batch: &RecordBatch) -> usize {
 }
 
 /// The bytes of a batch's rows, with their text.
-fn used_bytes(batch: &RecordBatch) -> usize {
+pub(crate) fn used_bytes(batch: &RecordBatch) -> usize {
     copy_size(batch) + batch.columns().iter().map(|column| shared_bytes(column)).sum::<usize>()
 }
 

@@ -190,6 +190,7 @@ fn find_protected(source: &Source) -> Option<&Protected> {
 
 /// Replaces the rows of a table by others with the same columns first, under the same protection.
 pub(crate) fn replace_rows(source: &Source, replace: impl FnOnce(&Source) -> Result<Source>) -> Result<Source> {
+    let replace = |rows: &Source| crate::relation::partition::replace_rows(rows, replace);
     match find_protected(source) {
         Some(protected) => Ok(protected.protection.clone().wrap(replace(&protected.rows)?)),
         None => replace(source),

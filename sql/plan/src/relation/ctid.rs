@@ -23,6 +23,7 @@ use sightline_scan::Place;
 use sightline_scan::table::Table;
 use sightline_storage::table::PartStore;
 use sightline_storage::table::read::row_numbers;
+use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
 
 /// What the column's name begins with in a plan. A table is asked for with it by that name behind its own.
@@ -65,7 +66,16 @@ fn add_column(ctx: &QueryContext, source: &Arc<dyn TableSource>, column: &str) -
     })))
 }
 
-#[derive(Debug)]
+/// A table with that column and, behind it, the places of its rows. None for any other provider.
+pub(super) fn add_places(provider: &dyn TableProvider) -> Option<(Arc<dyn TableProvider>, TableId)> {
+    let found = provider.downcast_ref::<Identified>()?;
+    let (def, stored) = (&found.table.snapshot().def, found.table.schema());
+    let fields = found.schema.fields().iter().chain(&stored.fields()[def.columns.len()..]).cloned();
+    let schema = Arc::new(Schema::new(fields.collect::<Vec<_>>()));
+    Some((Arc::new(Identified { schema, ..found.clone() }), def.id))
+}
+
+#[derive(Clone, Debug)]
 struct Identified {
     table: Arc<Table>,
     schema: SchemaRef,
@@ -137,7 +147,7 @@ impl TableProvider for Identified {
         let mut columns = Vec::with_capacity(wanted.len());
         for n in wanted {
             let name = self.schema.field(n).name();
-            let value = if n == last { self.column().await? } else { ident(name) };
+            let value = if name.starts_with(COLUMN) { self.column().await? } else { ident(name) };
             columns.push((state.create_physical_expr(value, &schema)?, name.clone()));
         }
         Ok(Arc::new(ProjectionExec::try_new(columns, rows)?))

@@ -1,7 +1,8 @@
-//! The query of a cursor with the places of its rows behind its columns, for `WHERE CURRENT OF`.
+//! A query with the places of its rows behind its columns, for `WHERE CURRENT OF` and `FOR UPDATE`.
 
 use std::sync::Arc;
 
+use datafusion::catalog::TableProvider;
 use datafusion::common::tree_node::Transformed;
 use datafusion::datasource::{provider_as_source, source_as_provider};
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, Projection, ident};
@@ -31,12 +32,14 @@ fn carried(plan: &LogicalPlan, locked: Option<&str>, names: &[String; 2]) -> Opt
     let below = match plan {
         LogicalPlan::TableScan(scan) if is_meant(scan.table_name.table()) => {
             let provider = source_as_provider(&scan.source).ok()?;
-            let table = provider.downcast_ref::<Table>()?;
-            let rows = LogicalPlanBuilder::scan(scan.table_name.clone(), provider_as_source(table.with_places()), None)
-                .ok()?;
+            let (rows, table) = match provider.downcast_ref::<Table>() {
+                Some(table) => (table.with_places() as Arc<dyn TableProvider>, table.snapshot().def.id),
+                None => super::ctid::add_places(provider.as_ref())?,
+            };
+            let rows = LogicalPlanBuilder::scan(scan.table_name.clone(), provider_as_source(rows), None).ok()?;
             let places = [ident(Place::PART).alias(&names[0]), ident(Place::POSITION).alias(&names[1])];
             let all = plan.schema().columns().into_iter().map(Expr::Column).chain(places);
-            return Some((rows.project(all).ok()?.build().ok()?, table.snapshot().def.id));
+            return Some((rows.project(all).ok()?.build().ok()?, table));
         }
         LogicalPlan::Projection(projection) => {
             let (input, table) = carried(&projection.input, locked, names)?;

@@ -20,7 +20,8 @@ use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::element_types;
 use sightline_passes::datatype::{datetime_casts, json};
 use sightline_passes::walk::WalkNested;
-use sightline_passes::workaround::unnest_dependencies;
+use sightline_passes::workaround::{group_dependencies, unnest_dependencies};
+use sightline_syntax::parser::clause::asof_join::MARK as ASOF;
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, SqlState};
@@ -92,6 +93,7 @@ fn known(plan: LogicalPlan) -> Result<LogicalPlan> {
     element_types::annotate_element_types(plan)
         .and_then(json::announced)
         .and_then(unnest_dependencies::clear_unnest_dependencies)
+        .and_then(group_dependencies::clear_group_dependencies)
 }
 
 /// What a join that merges columns is.
@@ -111,7 +113,7 @@ fn merging(join: &ast::Join) -> Option<(JoinType, &JoinConstraint)> {
 ///
 /// # Errors
 /// 42P10 for more names than columns.
-fn renamed(plan: LogicalPlan, columns: Vec<Column>, alias: &ast::TableAlias) -> Result<LogicalPlan> {
+pub(crate) fn renamed(plan: LogicalPlan, columns: Vec<Column>, alias: &ast::TableAlias) -> Result<LogicalPlan> {
     let table = fold(&alias.name);
     if alias.columns.len() > columns.len() {
         let text = format!(
@@ -156,7 +158,7 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
     let names = match constraint {
         JoinConstraint::Using(names) => {
             let names = names.iter().filter_map(|n| n.0.last().and_then(|p| p.as_ident()).map(fold));
-            names.filter(|n| !n.starts_with(MERGED)).collect::<Vec<_>>()
+            names.filter(|n| !n.starts_with(MERGED) && n != ASOF).collect::<Vec<_>>()
         }
         _ => {
             let mut common: Vec<String> = Vec::new();
@@ -194,9 +196,15 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
     keys.iter_mut().for_each(|pair| datetime_casts::united(pair, &both));
     let (left, right) = (keyed(left, keys.iter().map(|k| &k[0]), "l")?, keyed(right, keys.iter().map(|k| &k[1]), "r")?);
     let key = |side: &str, n: usize| Column::from_name(format!("{KEY}{side}{n}"));
-    let mut on = Vec::new();
+    let is_asof = matches!(constraint, JoinConstraint::Using(all) if all.iter().any(|n| n.0.iter().filter_map(|p| p.as_ident()).any(|n| n.value == ASOF)));
+    let (mut on, mut filter) = (Vec::new(), None);
     for (n, name) in names.iter().enumerate() {
-        on.push((key("l", n), key("r", n)));
+        if is_asof && n == names.len() - 1 {
+            let mark = super::asof_join::mark_function().call(vec![lit(true)]);
+            filter = Some(mark.and(Expr::Column(key("l", n)).gt_eq(Expr::Column(key("r", n)))));
+        } else {
+            on.push((key("l", n), key("r", n)));
+        }
         let same =
             |plan: &LogicalPlan| plan.schema().columns().into_iter().filter(|c| c.name == *name).collect::<Vec<_>>();
         on.extend(same(&left).into_iter().map(|c| (c, key("r", n))));
@@ -213,7 +221,7 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
         Arc::new(left),
         Arc::new(right),
         on.into_iter().map(|(l, r)| (Expr::Column(l), Expr::Column(r))).collect(),
-        None,
+        filter,
         ty,
         datafusion::common::JoinConstraint::Using,
         NullEquality::NullEqualsNothing,

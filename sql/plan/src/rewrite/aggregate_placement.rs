@@ -9,6 +9,7 @@ use datafusion::sql::sqlparser::ast::{
     DuplicateTreatment, Expr, Function, FunctionArgumentClause, FunctionArguments, GroupByExpr, JoinConstraint, Query,
     Select, SelectItem, Value, Visit, Visitor, WindowType,
 };
+use sightline_context::feature_function::{self, FeatureFunction};
 use sightline_syntax::walk;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -34,9 +35,11 @@ const WINDOW: [&str; 11] = [
 pub(super) static AGGREGATES: LazyLock<HashSet<String>> = LazyLock::new(|| {
     let theirs = datafusion::functions_aggregate::all_default_aggregate_functions();
     let all = theirs.into_iter().chain(sightline_functions::register_all_aggregates());
-    let json = ["json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg", "grouping"].map(str::to_string);
+    let json =
+        ["json_agg", "jsonb_agg", "json_object_agg", "jsonb_object_agg", "grouping", "count_if"].map(str::to_string);
     let named = all.flat_map(|f| [&[f.name().to_string()], f.aliases()].concat());
-    named.filter(|name| !WINDOW.contains(&name.as_str())).chain(json).collect()
+    let features = feature_function::list().iter().filter(|f| f.is_aggregate()).flat_map(FeatureFunction::list_names);
+    named.filter(|name| !WINDOW.contains(&name.as_str())).chain(json).chain(features.map(str::to_string)).collect()
 });
 
 static SCALARS: LazyLock<HashSet<String>> =
@@ -88,7 +91,12 @@ pub(super) fn has_aggregate(thing: &impl Visit) -> bool {
     looked.is_ok() && found
 }
 
-fn is_aggregate(f: &Function) -> bool {
+/// Whether a window function is called outside of subqueries.
+pub(super) fn has_window(expr: &Expr) -> bool {
+    refuse_windows(expr, "").is_err()
+}
+
+pub(super) fn is_aggregate(f: &Function) -> bool {
     f.over.is_none() && AGGREGATES.contains(&plain_name(f))
 }
 
@@ -129,7 +137,9 @@ fn windowing(text: String) -> Error {
 fn window(f: &Function, over: &WindowType) -> Result<()> {
     let name = plain_name(f);
     let aggregate = AGGREGATES.contains(&name);
-    let known = SCALARS.contains(&name) || SET_RETURNING.contains(&name.as_str());
+    let known = SCALARS.contains(&name)
+        || feature_function::find(&name).is_some_and(FeatureFunction::is_scalar)
+        || SET_RETURNING.contains(&name.as_str());
     if !aggregate && !WINDOW.contains(&name.as_str()) && known {
         let text = format!("OVER specified, but {name} is not a window function nor an aggregate function");
         return Err(Error::new(SqlState::new("42809"), text));

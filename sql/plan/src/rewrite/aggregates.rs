@@ -2,9 +2,10 @@
 //! order at a time only (<https://www.postgresql.org/docs/15/sql-expressions.html#SYNTAX-AGGREGATES>).
 
 use arrow::compute::SortOptions;
+use datafusion::sql::sqlparser::ast::helpers::attached_token::AttachedToken;
 use datafusion::sql::sqlparser::ast::{
-    DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause, FunctionArguments, Ident,
-    ObjectName, ObjectNamePart, OrderByExpr, Value,
+    CaseWhen, DuplicateTreatment, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentClause,
+    FunctionArguments, Ident, ObjectName, ObjectNamePart, OrderByExpr, Value,
 };
 use sightline_functions::aggregate::collected::order_spec;
 use sightline_functions::aggregate::string_agg::DISTINCT;
@@ -33,6 +34,25 @@ const OF_CASTS: [&str; 12] = [
     "var_samp",
     "variance",
 ];
+
+/// `count_if(c)` is `count(CASE WHEN c THEN true END)`, which leaves FILTER and OVER to the caller.
+pub(super) fn expand_count_if(expr: &mut Expr) {
+    let Expr::Function(f) = expr else { return };
+    let name = f.name.0.last().and_then(|part| part.as_ident());
+    if !name.is_some_and(|name| name.value.eq_ignore_ascii_case("count_if")) {
+        return;
+    }
+    let FunctionArguments::List(list) = &mut f.args else { return };
+    let [FunctionArg::Unnamed(FunctionArgExpr::Expr(argument))] = list.args.as_mut_slice() else { return };
+    *argument = Expr::Case {
+        case_token: AttachedToken::empty(),
+        end_token: AttachedToken::empty(),
+        operand: None,
+        conditions: vec![CaseWhen { condition: argument.clone(), result: Expr::value(Value::Boolean(true)) }],
+        else_result: None,
+    };
+    f.name = Ident::new("count").into();
+}
 
 /// Makes a cast or subquery in an aggregate, and a cast in a set, part of the name that DataFusion gives it.
 pub(super) fn name_cast(f: &mut Function) {

@@ -42,7 +42,9 @@ fn over(left: &Expr, operator: &BinaryOperator, right: &Expr, any: bool) -> Opti
         written = parts.last()?.clone();
     }
     let written = if written == "!=" { "<>".to_string() } else { written };
-    let name = over_array(&written, any)?;
+    let Some(name) = over_array(&written, any) else {
+        return sightline_passes::overload::rewrite_quantified(&written, any, left, right);
+    };
     Some(call(&name, vec![left.clone(), right.clone()]))
 }
 

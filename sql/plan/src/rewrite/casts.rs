@@ -6,16 +6,34 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{
-    Expr, GroupByExpr, Ident, OrderBy, Select, SelectItem, SetExpr, Value, VisitMut,
+    CastKind, Expr, GroupByExpr, Ident, ObjectName, OrderBy, Select, SelectItem, SetExpr, Value, VisitMut,
 };
 use sightline_syntax::inspect::call;
 use sightline_syntax::type_names::sql_type;
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
+use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
 use super::aggregate_placement::AGGREGATES;
 use super::calls::plain_name;
+
+/// Starts the name of the function that stands for a TRY_CAST. The [encoded](SqlType::encode) type follows.
+pub const TRY_CAST_PREFIX: &str = "try_cast as ";
+
+/// Replaces TRY_CAST by a call, because DataFusion's own knows neither our types nor their input formats.
+pub(super) fn lower_try_cast(expr: &mut Expr) -> Result<()> {
+    let Expr::Cast { kind: CastKind::TryCast | CastKind::SafeCast, expr: value, data_type, .. } = expr else {
+        return Ok(());
+    };
+    let name = Ident::with_quote('"', format!("{TRY_CAST_PREFIX}{}", sql_type(data_type)?.encode()));
+    let mut lowered = call("try_cast", vec![std::mem::replace(value.as_mut(), Expr::value(Value::Null))]);
+    if let Expr::Function(function) = &mut lowered {
+        function.name = ObjectName::from(vec![name]);
+    }
+    *expr = lowered;
+    Ok(())
+}
 
 /// Rewrites the SELECTs of a query that need it, when all else is done to them.
 pub(super) fn named(body: &mut SetExpr, order: &mut Option<OrderBy>) {

@@ -106,6 +106,7 @@ pub(super) fn function_factor(factor: &mut TableFactor) {
             set.columns().iter().map(|c| (c.name().clone(), Some(SqlType::of_field(c)))).collect::<Vec<_>>()
         }
         (None, Some(columns)) => columns.into_iter().map(|(name, ty)| (name.to_string(), ty)).collect(),
+        (None, None) if function == "pg_partition_ancestors" => vec![("relid".to_string(), None)],
         (None, None) => Vec::new(),
     };
     // A column that is not called after the function keeps its name.

@@ -3,10 +3,7 @@
 
 use std::ops::ControlFlow;
 
-use datafusion::sql::sqlparser::ast::{
-    Expr, GroupByExpr, OrderByKind, Query, Select, SelectItem, SelectItemQualifiedWildcardKind, SetExpr, Spanned,
-    Visitor, VisitorMut,
-};
+use datafusion::sql::sqlparser::ast::{GroupByExpr, Query, Select, Visitor, VisitorMut};
 use sightline_analysis::ResolvedNames;
 use sightline_syntax::walk;
 
@@ -26,74 +23,28 @@ pub(super) fn may_have(query: &Query) -> bool {
     walk::tree(query, &mut Find).is_break()
 }
 
-/// Adds the columns that hang on a grouped key to GROUP BY.
-pub(super) fn named(query: &mut Query, meanings: &ResolvedNames) {
-    if !meanings.determined.is_empty() {
-        let _: ControlFlow<()> = walk::tree_mut(query, &mut Dependent { meanings });
+/// Adds the columns that depend on a grouped key to GROUP BY. It finds each SELECT by its address, so it must run before any
+/// rewrite that replaces one.
+pub(super) fn add_dependent_keys(query: &mut Query, meanings: &ResolvedNames) {
+    if !meanings.dependent_columns.is_empty() {
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut DependentKeys(meanings));
     }
 }
 
-struct Dependent<'a> {
-    meanings: &'a ResolvedNames,
-}
+struct DependentKeys<'a>(&'a ResolvedNames);
 
-impl<'a> Dependent<'a> {
-    /// Takes what an expression needs.
-    fn gather(&self, expr: &Expr, found: &mut Vec<&'a Expr>) {
-        let _ = walk::expressions(expr, |e| {
-            if matches!(e, Expr::Identifier(_) | Expr::CompoundIdentifier(_)) {
-                found.extend(self.meanings.determined.get(&e.span().start).into_iter().flatten());
-            }
-            ControlFlow::<()>::Continue(())
-        });
-    }
-}
-
-impl VisitorMut for Dependent<'_> {
+impl VisitorMut for DependentKeys<'_> {
     type Break = ();
 
-    fn pre_visit_query(&mut self, query: &mut Query) -> ControlFlow<()> {
-        let mut found = Vec::new();
-        if let Some(OrderByKind::Expressions(keys)) = query.order_by.as_ref().map(|o| &o.kind) {
-            keys.iter().for_each(|key| self.gather(&key.expr, &mut found));
-        }
-        self.grouped(query.body.as_mut(), found);
-        ControlFlow::Continue(())
-    }
-}
-
-impl<'a> Dependent<'a> {
-    /// The selects of a query; `found` is what its ORDER BY needs.
-    fn grouped(&self, body: &mut SetExpr, mut found: Vec<&'a Expr>) {
-        let select = match body {
-            SetExpr::Select(select) => select,
-            SetExpr::SetOperation { left, right, .. } => {
-                self.grouped(left, Vec::new());
-                return self.grouped(right, Vec::new());
-            }
-            // One in brackets is visited by itself.
-            _ => return,
-        };
-        for item in &select.projection {
-            match item {
-                SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } => self.gather(expr, &mut found),
-                SelectItem::QualifiedWildcard(SelectItemQualifiedWildcardKind::ObjectName(name), _) => {
-                    found.extend(self.meanings.determined.get(&name.span().start).into_iter().flatten());
-                }
-                SelectItem::Wildcard(star) => {
-                    let at = star.wildcard_token.0.span.start;
-                    found.extend(self.meanings.determined.get(&at).into_iter().flatten());
-                }
-                _ => {}
-            }
-        }
-        select.having.iter().for_each(|expr| self.gather(expr, &mut found));
-        if let GroupByExpr::Expressions(keys, _) = &mut select.group_by {
-            for column in found {
+    fn post_visit_select(&mut self, select: &mut Select) -> ControlFlow<()> {
+        let columns = self.0.dependent_columns.get(&std::ptr::from_ref::<Select>(select).addr());
+        if let (Some(columns), GroupByExpr::Expressions(keys, _)) = (columns, &mut select.group_by) {
+            for column in columns {
                 if !keys.contains(column) {
                     keys.push(column.clone());
                 }
             }
         }
+        ControlFlow::Continue(())
     }
 }

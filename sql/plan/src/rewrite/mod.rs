@@ -7,7 +7,7 @@ mod aggregate_placement;
 mod aggregates;
 mod arrays;
 mod calls;
-mod casts;
+pub(crate) mod casts;
 mod composites;
 mod cte_names;
 mod ctid;
@@ -27,13 +27,17 @@ mod operators;
 mod outer_aggregates;
 mod outer_columns;
 mod outer_qualifiers;
+pub(crate) mod pivot;
 mod queries;
 mod recursion;
 mod row_comparison;
 mod search_cycle;
 mod select_list;
 mod set_returning;
+pub(crate) mod shorthands;
 mod strings;
+mod tableoid;
+mod text_search;
 mod time_bucket;
 mod values;
 mod whole_rows;
@@ -50,6 +54,7 @@ use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_analysis::ResolvedNames;
 use sightline_context::chart_call;
 use sightline_context::object::endpoint;
+use sightline_context::relation_call;
 use sightline_syntax::inspect::call;
 use sightline_syntax::walk;
 use sightline_types::error::{Error, Result, SqlState};
@@ -68,9 +73,11 @@ use self::operators::{
 use self::queries::{array_subquery, fetch_as_limit, in_subquery};
 
 /// Functions that return sets: in a select list they become `unnest(…)` of DataFusion's list-returning ones.
-const SET_RETURNING: [&str; 7] = [
+const SET_RETURNING: [&str; 9] = [
     "generate_series",
     "generate_subscripts",
+    "h3_cell_to_children",
+    "h3_grid_disk",
     "pg_listening_channels",
     "pg_partition_ancestors",
     "regexp_matches",
@@ -136,12 +143,12 @@ fn rewrite_by(mut pass: Pass, query: &mut Query, meanings: &ResolvedNames) -> Re
     if let Err(error) = expansion_limit::check(query) {
         return RewriteOutput { failed: Some(error), ..pass.learned };
     }
+    functional_dependency::add_dependent_keys(query, meanings);
     pass.learned.failed = search_cycle::rewritten(query, meanings).err();
     set_returning::by_columns(query);
     outer_columns::named(query, meanings);
     outer_aggregates::computed_before(query, meanings);
     joins::natural_as_using(query, &meanings.natural);
-    functional_dependency::named(query, meanings);
     fields::spread(query, &meanings.rows);
     select_list::name_all(query, &meanings.alone);
     literals::typed(query, &meanings.literals);
@@ -196,6 +203,11 @@ impl VisitorMut for Pass {
     type Break = ();
 
     fn pre_visit_expr(&mut self, expr: &mut Expr) -> ControlFlow<()> {
+        if let Err(error) = casts::lower_try_cast(expr) {
+            self.learned.failed.get_or_insert(error);
+        }
+        values::unify_strings(expr);
+        aggregates::expand_count_if(expr);
         if let Err(error) = named_arguments::call(expr).and_then(|()| arrays::pairs(expr)) {
             self.learned.failed.get_or_insert(error);
         }
@@ -243,6 +255,7 @@ impl VisitorMut for Pass {
                 self.parameter(right, Some(SqlType::Boolean));
             }
             Expr::Function(f) => {
+                text_search::strip_configuration_cast(f);
                 calls::awaited_arguments(f).into_iter().for_each(|(value, ty)| self.parameter(&value, Some(ty)));
             }
             Expr::Case { operand: None, conditions, .. } => {
@@ -491,6 +504,9 @@ impl VisitorMut for Pass {
                 self.learned.failed.get_or_insert(error);
             }
         }
+        for query in relation_call::list_queries(factor) {
+            select_list::name_columns(query, false, &Default::default());
+        }
         if let Some(query) = chart_call::query_of(factor) {
             select_list::name_columns(query, false, &Default::default());
         }
@@ -503,7 +519,7 @@ impl VisitorMut for Pass {
         {
             return ControlFlow::Continue(());
         }
-        if crate::relation::packed_values::find_arrays(factor).is_some() {
+        if crate::relation::packed_values::find_arrays(factor).is_some() || relation_call::find_call(factor).is_some() {
             return ControlFlow::Continue(());
         }
         match sightline_files::relation(factor) {

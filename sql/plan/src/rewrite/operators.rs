@@ -56,6 +56,7 @@ pub(super) fn unary(op: ast::UnaryOperator, inner: &Expr) -> Option<Expr> {
     Some(match op {
         U::Minus => return negative(inner),
         U::PGAbs => call("abs", vec![inner.clone()]),
+        U::PGPrefixFactorial => call("tsquery_not", vec![inner.clone()]),
         // These two are of doubles only.
         U::PGSquareRoot => call("sqrt", vec![cast(inner, ast::DataType::DoublePrecision)]),
         U::PGCubeRoot => call("cbrt", vec![cast(inner, ast::DataType::DoublePrecision)]),

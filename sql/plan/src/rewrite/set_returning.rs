@@ -311,13 +311,19 @@ pub(super) fn subqueries_apart(within: &mut Expr) {
     });
 }
 
-/// A WITH query with sets as a relation in FROM, of which `unnest_dependencies` learns while the planner is at
-/// work.
+/// Makes a WITH query with sets or several group keys a relation in FROM. Its wrong functional dependencies are then cleared
+/// before the planner adds keys to a GROUP BY above it.
 pub(super) fn as_relations(query: &mut Query) {
-    let Some(with) = query.with.as_mut().filter(|with| !with.recursive) else { return };
+    let Some(with) = query.with.as_mut() else { return };
     for cte in &mut with.cte_tables {
-        let SetExpr::Select(select) = cte.query.body.as_ref() else { continue };
-        if lists_of(&select.projection).is_empty() {
+        let mut body = cte.query.body.as_ref();
+        while let SetExpr::Query(nested) = body {
+            body = &nested.body;
+        }
+        // A recursive query is a UNION.
+        let SetExpr::Select(select) = body else { continue };
+        let has_keys = matches!(&select.group_by, GroupByExpr::Expressions(keys, _) if keys.len() > 1);
+        if !has_keys && lists_of(&select.projection).is_empty() {
             continue;
         }
         let alias = Some(table_alias("sets"));

@@ -71,6 +71,7 @@ fn without_modifiers(values: &mut ast::Values, column: usize) {
         SqlType::Precise(Precise::TimestampTz(_)) => encode_type_name(&SqlType::Precise(Precise::TimestampTz(6))),
         SqlType::Precise(precise) => encode_type_name(&precise.plain()),
         SqlType::Char(_) => encode_type_name(&SqlType::Char(None)),
+        SqlType::Extension(ty, Some(_)) => encode_type_name(&ty.sql()),
         _ => return,
     };
     let alike = |t: &SqlType| std::mem::discriminant(t) == std::mem::discriminant(first);
@@ -154,6 +155,17 @@ pub(super) fn distinct(left: &mut Expr, right: &mut Expr) {
         (true, false) => *left = call(BESIDE, vec![right.clone(), left.clone()]),
         (false, true) => *right = call(BESIDE, vec![left.clone(), right.clone()]),
         _ => {}
+    }
+}
+
+/// Makes every spelling of a string the single-quoted one, which the rewrites recognise as an untyped literal.
+pub(super) fn unify_strings(expr: &mut Expr) {
+    let Expr::Value(literal) = expr else { return };
+    if let Value::DollarQuotedString(ast::DollarQuotedString { value: text, .. })
+    | Value::EscapedStringLiteral(text)
+    | Value::UnicodeStringLiteral(text) = &mut literal.value
+    {
+        literal.value = Value::SingleQuotedString(std::mem::take(text));
     }
 }
 

@@ -2,10 +2,9 @@
 
 use sightline_context::catalog::dump::DumpedStatement;
 use sightline_context::catalog::objects::role_name;
-use sightline_context::masking::{ColumnRule, ColumnRules, DataClass};
+use sightline_context::masking::{ColumnRules, DataClass};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::TableDef;
-use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 use sightline_types::ids::ColumnId;
@@ -38,7 +37,7 @@ pub(super) fn write_statements(ctx: &QueryContext, table: Option<&TableDef>) -> 
             Some(_) => (attributes.class, attributes.pii) = (DataClass::Secret, None),
             None => {}
         }
-        changes.extend(write_attributes(&attributes).map(|list| format!("ALTER COLUMN {column} SET ({list})")));
+        changes.extend(attributes.write_attributes().map(|list| format!("ALTER COLUMN {column} SET ({list})")));
     }
     if !changes.is_empty() {
         statements.push(format!("ALTER TABLE {} {}", qualify_name(ctx, table, &table.name), changes.join(", ")).into());
@@ -50,15 +49,4 @@ fn write_policy(named: NamedPolicy) -> DumpedStatement {
     let (name, signature) = (ident(named.name()), named.write_signature());
     let sql = format!("CREATE MASKING POLICY IF NOT EXISTS {name} {signature} AS {}", named.policy.body);
     DumpedStatement { sql, search_path: named.policy.search_path }
-}
-
-fn write_attributes(rule: &ColumnRule) -> Option<String> {
-    let attributes = [
-        ("class", (rule.class != DataClass::default()).then(|| rule.class.name().to_string())),
-        ("pii", rule.pii.clone()),
-        ("filterable", rule.filterable.map(|filterable| filterable.to_string())),
-        ("display_name", rule.display_name.clone()),
-    ];
-    let given = attributes.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}", literal(&value?))));
-    given.reduce(|list, next| format!("{list}, {next}"))
 }

@@ -1,4 +1,4 @@
-//! What a logical dump would lose of the row security of segments and materialized views. pg_dump writes that of tables.
+//! What a logical dump would lose of the row security of segments, materialized views and foreign tables.
 
 use sightline_context::catalog::dump::DumpedStatement;
 use sightline_context::catalog::{objects, relation_shown};
@@ -15,7 +15,7 @@ pub(super) fn write_statements(ctx: &QueryContext, table: Option<&TableDef>) -> 
     let security = RowSecurity::of(catalog, table.id.0);
     // A segment is dumped as a table, but its FORCE would precede the label that replaces that table.
     let mut statements = Vec::from_iter(security.forced.then(|| write_switch("FORCE")));
-    if table.kind == TableKind::MaterializedView {
+    if matches!(table.kind, TableKind::MaterializedView | TableKind::Foreign) {
         statements.extend(security.enabled.then(|| write_switch("ENABLE")));
         statements.extend(Policy::list(catalog, Some(table.id))?.iter().map(|found| write_policy(ctx, found, &name)));
     }

@@ -25,6 +25,9 @@ const SELECT: &str = "SELECT ";
 /// Those of a WHERE clause, in PostgreSQL's words for a policy.
 pub(super) fn build_predicate(ctx: &QueryContext, table: &TableDef, expr: &Expr) -> Result<Predicate> {
     check_schemas(ctx, expr)?;
+    let columns = table.columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect::<Vec<_>>();
+    let shared = Arc::new(ctx.with_snapshot(ctx.snapshot.clone(), None));
+    let (expr, routines) = sightline_analysis::routine::qualify_calls(&shared, expr, (&table.name, &columns))?;
     let text = format!("{SELECT}{expr}");
     let query = parser::query(&text)?;
     let qualify = |(span, oid)| {
@@ -34,7 +37,9 @@ pub(super) fn build_predicate(ctx: &QueryContext, table: &TableDef, expr: &Expr)
     };
     let qualified = replaced(&text, named_relations(ctx, &query).into_iter().filter_map(qualify).collect());
     let sql = qualified[SELECT.len()..].to_owned();
-    let predicate = Predicate { sql, search_path: ctx.search_path(), reads: relations_of(ctx, &query) };
+    let (called, mut reads) = (routines.iter().map(|routine| routine.id), relations_of(ctx, &query));
+    reads.extend(called.filter(|oid| !reads.contains(oid)).collect::<Vec<_>>());
+    let predicate = Predicate { sql, search_path: ctx.search_path(), reads };
     check_plan(ctx, table, &predicate).map_err(reword)?;
     Ok(predicate)
 }

@@ -1,7 +1,8 @@
-//! Sources. A source is a definition attached to a table, so it has the table's name, owner and privileges.
+//! Webhook sources. A source is a definition attached to a table, so it has the table's name, owner and privileges.
+//! `sql/sources` registers the statements and `sys.sources`, and calls this module for webhooks.
 
-mod statement;
-mod system;
+pub(crate) mod statement;
+pub(crate) mod system;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,10 +12,9 @@ use sightline_context::catalog::dump::DumpStatements;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::Registry;
 use sightline_context::stored::{Stored, decode_value};
-use sightline_session::hooks::{BeforeDrop, FeatureStatements};
+use sightline_session::hooks::BeforeDrop;
 use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_storage::command::Op;
-use sightline_syntax::parser::feature::source::SourceStatement;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 
@@ -28,10 +28,8 @@ impl SourceType {
     fn parse(name: &str) -> Result<SourceType> {
         match name {
             "webhook" => Ok(SourceType::Webhook),
-            _ => {
-                Err(Error::unsupported(format!("sources of type \"{name}\" are not supported"))
-                    .hint("Use TYPE webhook."))
-            }
+            _ => Err(Error::unsupported(format!("sources of type \"{name}\" are not supported"))
+                .hint("The types are file, http, kafka and webhook.")),
         }
     }
 
@@ -75,14 +73,13 @@ impl Source {
     }
 }
 
+/// Whether a table stores the deliveries of a webhook source.
+pub fn is_webhook_source(catalog: &TenantCatalog, table: &TableDef) -> bool {
+    catalog.definitions.get(Source::KIND, table.id.0, "").is_some()
+}
+
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(FeatureStatements {
-        handles: |statement| statement.downcast::<SourceStatement>().is_some(),
-        run: |session, statement| Box::pin(statement::run(session, statement)),
-        columns: |_| None,
-    });
     registry.add(BeforeDrop(refuse_used_secrets));
-    registry.add(system::RELATION);
     registry.add(DumpStatements(system::list_statements));
 }
 

@@ -10,13 +10,11 @@ use sightline_context::object;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{is_temporary, resolve_creation, resolve_temporary};
 use sightline_context::stored::Stored;
-use sightline_session::answer::Answer;
 use sightline_session::session::Session;
-use sightline_session::statement::{done, names, table};
+use sightline_session::statement::{names, table};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::Body;
 use sightline_syntax::parser::definition::{AlterAction, Drop, Kind, Rename};
-use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::source::{CreateSource, Options, SourceChange, SourceStatement};
 use sightline_syntax::parser::object::{OptionValue, literal, object_name};
 use sightline_types::error::{Error, Result, SqlState};
@@ -32,10 +30,12 @@ use crate::webhook::{self, WebhookOptions};
 const RETENTION: &str = "retention";
 const DEFAULT_RETENTION: &str = "7 days";
 
-pub(super) async fn run(session: &mut Session, statement: &dyn FeatureStatement) -> Result<Answer> {
-    session.writable()?;
-    session.transaction().keep_catalog();
-    match statement.downcast().ok_or_else(|| Error::internal("not a statement about sources"))? {
+/// Runs a statement about webhook sources, in a transaction that keeps its catalog.
+///
+/// # Errors
+/// 0A000 for another type, 42P01 or 42809 for a name that is no webhook source; 42501, 22023.
+pub async fn run_source_statement(session: &mut Session, statement: &SourceStatement) -> Result<()> {
+    match statement {
         SourceStatement::Create(create) => create_source(session, create).await?,
         SourceStatement::Alter { name, if_exists, change } => {
             if let Some((table, source)) = find_source(session, name, *if_exists)? {
@@ -55,7 +55,7 @@ pub(super) async fn run(session: &mut Session, statement: &dyn FeatureStatement)
             }
         }
     }
-    Ok(done(statement.command()))
+    Ok(())
 }
 
 fn find_source(session: &mut Session, name: &ObjectName, if_exists: bool) -> Result<Option<(Arc<TableDef>, Source)>> {
@@ -160,8 +160,11 @@ fn set_options<'a>(ctx: &QueryContext, source: &mut Source, options: &'a Options
     Ok(retention)
 }
 
-/// Deliveries run as the table's owner, so the owner of a tenant may not change the source of an operator.
-fn authorize_change(ctx: &QueryContext, table: &TableDef) -> Result<Allowed> {
+/// A source works as its owner, so the owner of a tenant may not change the source of an operator.
+///
+/// # Errors
+/// 42501.
+pub fn authorize_change(ctx: &QueryContext, table: &TableDef) -> Result<Allowed> {
     authorize(&ctx.identity, Action::ChangeTable(table))?;
     authorize(&ctx.identity, Action::GiveTo(table.owner, &role_name(ctx, table.owner.0)))
 }

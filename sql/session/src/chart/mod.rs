@@ -3,6 +3,9 @@
 //!
 //! Who may ask without a password is in [`token`]; what a mail shows in `mail`.
 
+mod board;
+mod controls;
+mod panel;
 pub mod token;
 
 use sightline_context::meter::{Metric, Weight};
@@ -11,27 +14,24 @@ use std::sync::Arc;
 use arrow::array::{AsArray, RecordBatch};
 use arrow::datatypes::DataType;
 use futures::{StreamExt, TryStreamExt};
-use sightline_chart::font::is_ideograph;
-use sightline_chart::options::{Owner, is_of_chart};
-use sightline_chart::spec::{Format, Spec};
-use sightline_chart::write::dashboard::{self, GAP, Panel};
+use sightline_chart::options::is_of_chart;
+use sightline_chart::spec::Format;
+use sightline_chart::write::html::PageAssets;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::chart_call::{self, Call};
 use sightline_context::digest::{digest, identity};
-use sightline_context::duration::parse_duration_us;
-use sightline_context::error::from_datafusion;
 use sightline_context::object::{Object, find};
 use sightline_context::query::QueryContext;
-use sightline_plan::chart::{drawing, named};
+use sightline_plan::chart::named;
 use sightline_plan::{PlanCache, Planned, plan_query, run};
 use sightline_storage::catalog::ObjectDef;
-use sightline_syntax::parser::object::{Name, Source, literal, written};
+use sightline_syntax::parser::object::{Name, literal, written};
 use sightline_syntax::parser::{Body, Statement, visualise};
 use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::function_error::from_function;
 use sightline_types::object_kind::ObjectKind;
 
+use self::board::{Board, Part};
 use crate::session::Session;
 
 /// What an address may say for short.
@@ -39,8 +39,8 @@ const SHORT: [(&str, &str); 6] =
     [("w", "width"), ("h", "height"), ("tz", "timezone"), ("zone", "timezone"), ("x0", "x_min"), ("x1", "x_max")];
 /// The argument by which a page asks for one chart of its dashboard.
 const PANEL: &str = "panel";
-/// A row of a dashboard is so many pixels high unless it says.
-const ROW_HEIGHT: u64 = 300;
+/// The prefix of the argument that holds the clicked values of a panel, as in `drill.2=[["east"]]`.
+const DRILL: &str = "drill.";
 /// Panels whose queries run at a time.
 const PANELS_AT_ONCE: usize = 4;
 
@@ -98,6 +98,7 @@ pub fn is_reserved(name: &str) -> bool {
     // Charts had parameters called `rise` before it became an option. Such a parameter hides the option.
     is_of_chart(name) && name != "rise"
         || SHORT.iter().any(|(short, _)| *short == name)
+        || name.starts_with(DRILL)
         || [PANEL, named::DASHBOARD, token::SIGNATURE].contains(&name)
 }
 
@@ -132,6 +133,19 @@ impl Session {
     /// # Errors
     /// 42704, 42501, 22023, and those of a chart's query; a dashboard shows those of its panels in their places.
     pub async fn draw(&mut self, request: &Request, known: &str) -> Result<Picture> {
+        self.draw_with_assets(request, known, PageAssets::standard()).await
+    }
+
+    /// As [`draw`](Session::draw), with the script and style of a dashboard's whole page.
+    ///
+    /// # Errors
+    /// As `draw`.
+    pub async fn draw_with_assets(
+        &mut self,
+        request: &Request,
+        known: &str,
+        assets: &'static PageAssets,
+    ) -> Result<Picture> {
         self.admit_work(Weight::Query).await?;
         let meter = self.meter().clone();
         let _timing = meter.start_timing();
@@ -139,23 +153,22 @@ impl Session {
         let def = request.object(&ctx)?;
         let zone = literal(request.argument("timezone").unwrap_or(&def.time_zone));
         Box::pin(self.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}"))).await?;
-        let board =
-            (def.kind == ObjectKind::Dashboard).then(|| Board::new(&ctx, &Object::load(&def)?, request)).transpose()?;
-        let queries = match (&board, request.argument(PANEL)) {
-            (None, _) => vec![query(&ctx, &def, request.format, request.arguments.clone())],
-            (Some(board), None) => board.queries.clone(),
-            (Some(board), Some(n)) => vec![
-                n.parse()
-                    .ok()
-                    .and_then(|n: usize| board.queries.get(n))
-                    .cloned()
-                    .ok_or_else(|| unknown(&def, PANEL, n))?,
-            ],
+        let board = match def.kind {
+            ObjectKind::Dashboard => Some(Box::pin(Board::load(self, &Object::load(&def)?, request, assets)).await?),
+            _ => None,
+        };
+        let queries = match &board {
+            Some(board) if board.part == Part::Description => return Ok(board.describe(known)),
+            Some(board) => board.queries.clone(),
+            None => {
+                let arguments = request.arguments.iter().map(|(name, value)| (name.clone(), Some(value.clone())));
+                vec![query(&ctx, &def, request.format, &Vec::from_iter(arguments))]
+            }
         };
         let statements = queries.iter().map(|sql| Ok(self.parse(sql)?.remove(0))).collect::<Result<Vec<_>>>()?;
         self.begin_statement(&statements[0]);
         self.enforce_time_quota();
-        let board = board.filter(|_| request.argument(PANEL).is_none());
+        let board = board.filter(|board| board.part == Part::Whole);
         let drawn = Box::pin(drawn(self.context()?, request, &statements, board, known)).await;
         self.end_statement();
         let picture = drawn?;
@@ -181,7 +194,10 @@ async fn drawn(
         ctx.snapshot.catalog.version,
         &**ctx.settings.planning(),
     );
-    let mut etag = versions.map(|versions| identity(&(asker, format!("{request:?}"), versions)));
+    // The statements hold the current defaults, and the description holds the choices of the controls.
+    let texts = Vec::from_iter(statements.iter().map(|statement| statement.text.as_str()));
+    let description = board.as_ref().map(|board| board.description.as_str());
+    let mut etag = versions.map(|versions| identity(&(asker, format!("{request:?}"), texts, description, versions)));
     if let Some(etag) = etag.take_if(|etag| known.contains(etag.as_str())) {
         return Ok(Picture { etag, ..Picture::default() });
     }
@@ -196,7 +212,7 @@ async fn drawn(
     // What has failed may not the next time.
     etag = etag.filter(|_| images.iter().all(Result::is_ok));
     let (bytes, alt_text) = match board {
-        Some(board) => board.drawn(&ctx, images).await?,
+        Some(board) => board.compose(&ctx, images).await?,
         None => images.remove(0)?,
     };
     let etag = etag.unwrap_or_else(|| digest(&bytes));
@@ -238,102 +254,14 @@ pub fn full_name(ctx: &QueryContext, def: &ObjectDef) -> Name {
     ctx.snapshot.catalog.schema(def.schema).iter().map(|schema| &schema.name).chain([&def.name]).cloned().collect()
 }
 
-fn query(ctx: &QueryContext, chart: &ObjectDef, format: Format, arguments: Vec<(String, String)>) -> String {
-    let arguments =
-        String::from_iter(arguments.iter().map(|(name, value)| format!(", {} => {}", ident(name), literal(value))));
+fn query(ctx: &QueryContext, chart: &ObjectDef, format: Format, arguments: &[(String, Option<String>)]) -> String {
+    let write_argument = |(name, value): &(String, Option<String>)| {
+        format!(", {} => {}", ident(name), value.as_deref().map_or_else(|| "NULL".to_string(), literal))
+    };
+    let arguments = String::from_iter(arguments.iter().map(write_argument));
     format!(
         "SELECT image, alt_text FROM chart({}{arguments}, format => '{}')",
         literal(&written(&full_name(ctx, chart))),
         format.name()
     )
-}
-
-fn unknown(dashboard: &ObjectDef, what: &str, name: &str) -> Error {
-    Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("dashboard \"{}\" has no {what} \"{name}\"", dashboard.name))
-}
-
-/// A dashboard that is laid out: a query for each panel, row by row.
-struct Board {
-    spec: Spec,
-    rows: Vec<Vec<Panel>>,
-    queries: Vec<String>,
-    refresh_s: u64,
-}
-
-impl Board {
-    pub(crate) fn new(ctx: &QueryContext, object: &Object, request: &Request) -> Result<Board> {
-        let Some(Source::Rows(rows)) = &object.clauses.source else {
-            return Err(Error::internal("a dashboard has no rows"));
-        };
-        let pair = |name: &str, value: &dyn ToString| (name.to_string(), value.to_string());
-        let own = ["title", "theme", "locale"].into_iter().filter_map(|name| Some(pair(name, &object.option(name)?)));
-        let chinese =
-            object.option("title").map_or(object.def.name.contains(is_ideograph), |title| title.contains(is_ideograph));
-        let usual = [pair("title", &object.def.name)].into_iter().chain(chinese.then(|| pair("locale", &"zh")));
-        let said = Vec::from_iter(usual.chain(own).chain(request.arguments.clone()));
-        let (mut spec, alone) = (Spec::new(ctx.settings.zone()), request.argument(PANEL).is_some());
-        spec.width = dashboard::WIDTH;
-        let looks = said
-            .iter()
-            .filter(|(name, _)| is_of_chart(name))
-            .try_for_each(|(name, value)| spec.set(Owner::Chart, name, value));
-        let format = looks
-            .and(if alone { Ok(request.format) } else { dashboard::of_panels(request.format) })
-            .map_err(|e| from_function(&e))?;
-        spec.format = request.format;
-        let refresh_us = parse_duration_us(object.clauses.refresh.as_deref().unwrap_or("10 seconds"))?;
-        let mut board = Board {
-            spec,
-            rows: Vec::new(),
-            queries: Vec::new(),
-            refresh_s: refresh_us.unsigned_abs().div_ceil(1_000_000).min(86_400),
-        };
-        let mut unused = Vec::from_iter(said.iter().map(|(name, _)| name).filter(|name| !is_reserved(name)));
-        for row in rows {
-            let (room, mut panels) = (board.spec.width - GAP * (row.charts.len() + 1) as f64, Vec::new());
-            for ((chart, _), share) in row.charts.iter().zip(row.shares()) {
-                let chart = Object::by_oid(&ctx.snapshot.catalog, chart.oid)?;
-                let (width, height) = ((room * share).floor().max(100.0), row.height.unwrap_or(ROW_HEIGHT) as f64);
-                let is_parameter = |name: &str| chart.parameters().iter().any(|parameter| parameter.name == name);
-                let passes = |name: &str| {
-                    is_parameter(name)
-                        || is_of_chart(name)
-                            && !matches!(name, "title" | "rise")
-                            && (alone || !matches!(name, "width" | "height"))
-                };
-                let size =
-                    [pair("width", &width), pair("height", &height)].into_iter().filter(|_| format != Format::Text);
-                let title = [pair("default_title", &chart.def.name)];
-                let by = pair(named::DASHBOARD, &written(&full_name(ctx, &object.def)));
-                board.queries.push(query(
-                    ctx,
-                    &chart.def,
-                    format,
-                    size.chain(title)
-                        .chain(said.iter().filter(|(name, _)| passes(name)).cloned())
-                        .chain([by])
-                        .collect(),
-                ));
-                unused.retain(|name| !is_parameter(name));
-                panels.push(Panel { width, height, drawn: Err(chart.def.name.clone()) });
-            }
-            board.rows.push(panels);
-        }
-        unused.first().map_or(Ok(board), |name| Err(unknown(&object.def, "parameter", name)))
-    }
-
-    async fn drawn(mut self, ctx: &QueryContext, images: Vec<Result<(Vec<u8>, String)>>) -> Result<(Vec<u8>, String)> {
-        let alt_text = Vec::from_iter(images.iter().flatten().map(|(_, alt_text)| alt_text.as_str())).join(" ");
-        self.spec.height = self.rows.iter().map(|row| row[0].height).sum();
-        let held = self.spec.pixel_bytes() + 4 * images.iter().flatten().map(|(bytes, _)| bytes.len()).sum::<usize>();
-        for (Panel { drawn, .. }, image) in self.rows.iter_mut().flatten().zip(images) {
-            let (Ok(name) | Err(name)) = &*drawn;
-            *drawn = image
-                .map(|(bytes, _)| String::from_utf8_lossy(&bytes).into_owned())
-                .map_err(|e| format!("{name}: {}", e.message()));
-        }
-        let (pool, work) =
-            (ctx.memory.pool(), move || Ok(dashboard::dashboard(&self.spec, &self.rows, self.refresh_s)?));
-        Ok((ctx.limits.race(drawing(&pool, held, work)).await?.map_err(from_datafusion)?, alt_text))
-    }
 }

@@ -9,13 +9,15 @@ use sightline_context::database::{Database, find_role, find_tenant};
 use sightline_context::digest::identity;
 use sightline_context::duration::parse_duration_us;
 use sightline_context::login::{Claims, External, Login, Method, Scope};
+use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::RoleDef;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
-use super::{PANEL, Request, full_name};
+use super::panel::has_parameter;
+use super::{DRILL, PANEL, Request, full_name};
 
 /// The argument of an address that holds its pass.
 pub const SIGNATURE: &str = "signature";
@@ -23,7 +25,8 @@ pub const SIGNATURE: &str = "signature";
 impl Request {
     /// Whether a signature leaves this argument open: a page asks for its own pictures again, in other sizes and ranges.
     fn is_free(&self, name: &str) -> bool {
-        self.format == Format::Html && [PANEL, "width", "x_min", "x_max"].contains(&name)
+        let is_drill = self.kind == ObjectKind::Dashboard && name.starts_with(DRILL);
+        self.format == Format::Html && (is_drill || [PANEL, "width", "x_min", "x_max"].contains(&name))
     }
 }
 
@@ -38,15 +41,31 @@ struct Issuer {
     session: Option<String>,
     provider: Option<External>,
     claims: Claims,
+    /// It is stored here because older nodes ignore unknown fields, but not a longer [`Pass`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    dashboard: Option<DashboardGrant>,
 }
 
-fn binding(role: &RoleDef, request: Option<&Request>) -> String {
+/// What the signature of a dashboard adds to its pass.
+#[derive(Serialize, Deserialize)]
+struct DashboardGrant {
+    /// The digest without arguments, which distinguishes a changed parameter from an invalid signature.
+    page: String,
+    /// The parameters that the viewer may choose.
+    free: Vec<String>,
+}
+
+fn digest_page(role: &RoleDef, request: &Request) -> String {
+    binding(role, Some(&Request { arguments: Vec::new(), ..request.clone() }), &[])
+}
+
+fn binding(role: &RoleDef, request: Option<&Request>, free: &[String]) -> String {
     let address = request.map(|request| {
         (
             request.kind.noun(),
             &request.name,
             request.format.name(),
-            Vec::from_iter(request.arguments.iter().filter(|(name, _)| !request.is_free(name))),
+            Vec::from_iter(request.arguments.iter().filter(|(name, _)| !request.is_free(name) && !free.contains(name))),
         )
     });
     identity(&(role.id.0, role.verifier.as_ref().map(|verifier| verifier.reveal()), address))
@@ -62,6 +81,10 @@ fn purpose(tenant: TenantId) -> Vec<u8> {
 /// # Errors
 /// 28000 for a role that cannot log in, 42501 for one that is only set; 22007.
 pub fn issue(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>) -> Result<String> {
+    issue_pass(ctx, request, length, &[])
+}
+
+fn issue_pass(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>, free: &[String]) -> Result<String> {
     let role = find_role(&ctx.meta, Some(&ctx.snapshot.catalog), &ctx.identity.role_name)?;
     let login = ctx.login();
     if login.scope == Scope::Ingest {
@@ -83,8 +106,13 @@ pub fn issue(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>
     // Nothing revokes a provider's token, so the pass must not outlast it.
     let until = login.expires_us.filter(|_| login.method == Method::Provider).map_or(until, |end| end.min(until));
     let Login { key, session, provider, claims, .. } = Login::clone(login);
-    let issuer = (key.is_some() || provider.is_some()).then_some(Issuer { key, session, provider, claims });
-    let pass = Pass(role.name.clone(), until, binding(&role, request), issuer);
+    let mut issuer =
+        (key.is_some() || provider.is_some()).then_some(Issuer { key, session, provider, claims, dashboard: None });
+    if let Some(request) = request.filter(|request| request.kind == ObjectKind::Dashboard) {
+        let grant = DashboardGrant { page: digest_page(&role, request), free: free.to_vec() };
+        issuer.get_or_insert_default().dashboard = Some(grant);
+    }
+    let pass = Pass(role.name.clone(), until, binding(&role, request, free), issuer);
     let pass = serde_json::to_vec(&pass).expect("keys of maps are strings");
     Ok(BASE64_URL_SAFE_NO_PAD.encode(ctx.database.options.secret_key.sealed(&purpose(ctx.identity.tenant), pass)?))
 }
@@ -94,8 +122,27 @@ pub fn issue(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>
 /// # Errors
 /// 42704, 42501, 22023, and those of [`issue`].
 pub fn address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, length: Option<&str>) -> Result<String> {
+    sign_address(ctx, kind, wanted, length, &[])
+}
+
+/// As [`address`], and the viewer may choose the parameters in `free`.
+///
+/// # Errors
+/// As `address`; 22023 unless the dashboard declares each of `free`.
+pub fn sign_address(
+    ctx: &QueryContext,
+    kind: ObjectKind,
+    wanted: &str,
+    length: Option<&str>,
+    free: &[String],
+) -> Result<String> {
     let request = Request::parse(kind, wanted);
-    let request = Request { name: full_name(ctx, &*request.object(ctx)?), ..request };
+    let object = Object::load(&request.object(ctx)?)?;
+    if let Some(name) = free.iter().find(|name| !has_parameter(&object, name)) {
+        let message = format!("{} \"{}\" has no parameter \"{name}\"", kind.noun(), object.def.name);
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    }
+    let request = Request { name: full_name(ctx, &object.def), ..request };
     if let Some((name, _)) = request.arguments.iter().find(|(name, _)| name != "width" && request.is_free(name)) {
         return Err(Error::new(
             SqlState::INVALID_PARAMETER_VALUE,
@@ -112,7 +159,9 @@ pub fn address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, length: Optio
         &ctx.identity.tenant_name,
         &file,
     ]);
-    url.query_pairs_mut().extend_pairs(&request.arguments).append_pair(SIGNATURE, &issue(ctx, Some(&request), length)?);
+    url.query_pairs_mut()
+        .extend_pairs(&request.arguments)
+        .append_pair(SIGNATURE, &issue_pass(ctx, Some(&request), length, free)?);
     Ok(url[url::Position::BeforePath..].to_string())
 }
 
@@ -129,7 +178,7 @@ pub fn find_bearer(database: &Database, tenant: &str, pass: &str, request: Optio
 /// The role and the credential of a token or signature. The caller checks that its key or session still exists.
 ///
 /// # Errors
-/// As for [`find_bearer`].
+/// As for [`find_bearer`]; 42501 if a dashboard's signature is valid, but for other arguments.
 pub fn open_pass(database: &Database, tenant: &str, pass: &str, request: Option<&Request>) -> Result<(String, Login)> {
     let (meta, now_us) = (database.engine.meta(), database.engine.clock().now_us());
     let bearer = || {
@@ -138,13 +187,22 @@ pub fn open_pass(database: &Database, tenant: &str, pass: &str, request: Option<
             database.options.secret_key.opened(&purpose(snapshot.tenant), BASE64_URL_SAFE_NO_PAD.decode(pass).ok()?)?;
         let Pass(name, until, bound, issuer) = serde_json::from_slice(&opened).ok()?;
         let role = find_role(&meta, Some(&snapshot.catalog), &name).ok()?;
-        let Issuer { key, session, provider, claims } = issuer.unwrap_or_default();
+        let Issuer { key, session, provider, claims, dashboard } = issuer.unwrap_or_default();
+        let (page, free) = dashboard.map(|grant| (grant.page, grant.free)).unzip();
+        let free = free.unwrap_or_default();
         let scope = if key.is_some() { Scope::Endpoints } else { Scope::All };
-        let login = Login { method: Method::ChartPass, key, session, provider, scope, claims, ..Login::default() };
-        let is_valid = now_us < until.min(role.valid_until.unwrap_or(until)) && bound == binding(&role, request);
-        is_valid.then_some((name, login))
+        if now_us >= until.min(role.valid_until.unwrap_or(until)) {
+            return None;
+        }
+        if bound != binding(&role, request, &free) {
+            let message = "the signature does not allow these parameters";
+            return (page? == digest_page(&role, request?))
+                .then(|| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)));
+        }
+        let (method, free_parameters) = (Method::ChartPass, request.map(|_| free));
+        Some(Ok((name, Login { method, key, session, provider, scope, claims, free_parameters, ..Login::default() })))
     };
-    bearer().ok_or_else(|| refuse_pass(request))
+    bearer().unwrap_or_else(|| Err(refuse_pass(request)))
 }
 
 /// 28000 for any token, or with a request any signature, that is not accepted.

@@ -109,7 +109,7 @@ impl Point {
         let Ok(Relation::Table(table)) = resolve_relation(ctx, shape.table) else { return None };
         // Only a plan reports confidential columns to the audit log.
         let is_audited = !list_confidential(&ctx.snapshot.catalog, &table).ok()?.is_empty();
-        if is_audited || is_protected(ctx, &table) {
+        if is_audited || is_protected(ctx, &table) || ctx.snapshot.catalog.find_parent(table.id).is_some() {
             return None;
         }
         let index = table.unique_indexes().find(|index| {

@@ -6,7 +6,9 @@
 //! durable before the command is, and all of it is then.
 
 mod distinct;
+pub mod expect;
 mod generated;
+pub(crate) mod route;
 mod shape;
 pub(crate) mod unique;
 
@@ -14,13 +16,14 @@ use sightline_context::meter::{Metric, Size, estimate_batch_bytes};
 use sightline_context::protect::policy::Command;
 use std::sync::Arc;
 
-use arrow::array::{Array, RecordBatch, RecordBatchOptions};
-use arrow::compute::concat_batches;
+use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::compute::{concat_batches, filter, filter_record_batch};
 use arrow::datatypes::SchemaRef;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::sql::sqlparser::ast;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::{find_root, is_partitioned};
 use sightline_context::query::QueryContext;
 use sightline_storage::budget::Sizes;
 use sightline_storage::catalog::{IndexDef, TableDef};
@@ -32,7 +35,8 @@ use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, IndexId, TenantId};
 
 use self::distinct::Distinct;
-pub(crate) use self::shape::Shape;
+use self::expect::{Screen, divert_rows, finish_screen, open_screen};
+pub(crate) use self::shape::{Shape, has_more_checks};
 use self::unique::Known;
 use crate::session::PendingWrite;
 
@@ -48,9 +52,13 @@ pub struct TableWriter {
     ctx: Arc<QueryContext>,
     database: Arc<Database>,
     tenant: TenantId,
+    /// The table that stores the rows.
     table: Arc<TableDef>,
+    /// The partition of it that the statement names, if it names one.
+    partition: Option<Arc<TableDef>>,
     schema: SchemaRef,
     shape: Shape,
+    screen: Option<Box<dyn Screen>>,
     gathered: Vec<RecordBatch>,
     bytes: u64,
     rows: u64,
@@ -84,6 +92,7 @@ impl TableWriter {
     }
 
     /// As [`new`](TableWriter::new), for rows that must pass the row policies of these commands and not those of INSERT.
+    /// Without commands, no expectations apply either.
     ///
     /// # Errors
     /// The same.
@@ -93,14 +102,16 @@ impl TableWriter {
         targets: Vec<usize>,
         commands: &[Command],
     ) -> Result<TableWriter> {
-        let consumer = consumer(table);
+        let (consumer, root) = (consumer(table), find_root(&ctx.snapshot, table));
         Ok(TableWriter {
             ctx: ctx.clone(),
             database: ctx.database.clone(),
             tenant: ctx.identity.tenant,
-            table: table.clone(),
-            schema: ctx.schema_of(table),
+            table: root.clone(),
+            partition: (root.id != table.id).then(|| table.clone()),
+            schema: ctx.schema_of(root),
             shape: Shape::with_policies(ctx, table, targets, commands)?,
+            screen: if commands.is_empty() { None } else { open_screen(ctx, table)? },
             gathered: Vec::new(),
             bytes: 0,
             rows: 0,
@@ -112,6 +123,35 @@ impl TableWriter {
             held: Vec::new(),
             is_exclusive: false,
         })
+    }
+
+    /// Screens rows that the caller has checked against the policies itself.
+    pub(crate) fn add_screen(&mut self) -> Result<()> {
+        self.screen = open_screen(&self.ctx, self.partition.as_ref().unwrap_or(&self.table))?;
+        Ok(())
+    }
+
+    /// Takes the dead letters out of new, [shaped](TableWriter::shaped) rows, and returns the rest.
+    pub(crate) async fn divert(&mut self, rows: RecordBatch) -> Result<RecordBatch> {
+        match &mut self.screen {
+            Some(screen) => divert_rows(screen.as_mut(), rows).await,
+            None => Ok(rows),
+        }
+    }
+
+    /// As [`divert`](TableWriter::divert), with more columns that have a value for each row.
+    pub(crate) async fn divert_beside(
+        &mut self,
+        rows: RecordBatch,
+        others: &[ArrayRef],
+    ) -> Result<(RecordBatch, Vec<ArrayRef>)> {
+        let staying = match &mut self.screen {
+            Some(screen) => screen.divert(&rows).await?,
+            None => None,
+        };
+        let Some(staying) = staying else { return Ok((rows, others.to_vec())) };
+        let others = others.iter().map(|column| filter(column, &staying)).collect::<Result<Vec<_>, _>>()?;
+        Ok((filter_record_batch(&rows, &staying)?, others))
     }
 
     /// The rows were held against a unique index, in the state that the statement sees.
@@ -129,7 +169,8 @@ impl TableWriter {
 
     /// Each row replaces one, and differs from it in these columns only, and in what is generated of them.
     pub(crate) fn replaces(&mut self, changed: Vec<ColumnId>) {
-        self.changed = Some(changed);
+        let named = self.partition.as_ref().unwrap_or(&self.table);
+        self.changed = Some(changed.into_iter().map(|id| route::move_column(id, named, &self.table)).collect());
     }
 
     /// Leaves out rows that the condition does not hold for.
@@ -165,6 +206,7 @@ impl TableWriter {
             return Ok(());
         }
         let rows = self.shape.apply(batch)?;
+        let rows = self.divert(rows).await?;
         self.write_shaped(rows).await
     }
 
@@ -180,7 +222,16 @@ impl TableWriter {
     ///
     /// # Errors
     /// As for [`write`](TableWriter::write).
-    pub(crate) async fn write_shaped(&mut self, rows: RecordBatch) -> Result<()> {
+    pub(crate) async fn write_shaped(&mut self, mut rows: RecordBatch) -> Result<()> {
+        if let Some(screen) = &mut self.screen {
+            if rows.num_rows() == 0 {
+                return Ok(());
+            }
+            screen.observe(&rows)?;
+        }
+        if self.partition.is_some() {
+            rows = route::reorder_columns(&rows, self.schema.clone())?;
+        }
         self.ctx.limits.meter().charge(Metric::WrittenBytes, estimate_batch_bytes(&rows))?;
         let bytes = rows.get_array_memory_size() as u64;
         self.rows += rows.num_rows() as u64;
@@ -249,7 +300,7 @@ impl TableWriter {
 
     /// Whether rows are held against unique indexes.
     pub(crate) fn has_keys(&self) -> bool {
-        self.table.unique_indexes().next().is_some()
+        self.table.unique_indexes().next().is_some() || is_partitioned(&self.ctx.snapshot.catalog, self.table.id)
     }
 
     /// Looks at the rows that are there now, and not at those of the start.
@@ -270,6 +321,7 @@ impl TableWriter {
         let (changed, held) = (self.changed.take(), std::mem::take(&mut self.held));
         let (distinct, is_exclusive) = (self.distinct.take().map(Distinct::look), self.is_exclusive);
         let (ctx, table, engine) = (self.ctx.clone(), self.table.clone(), self.database.engine.clone());
+        let screen = self.screen.take();
         let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation } } = self.finish_unchecked().await?;
         let unclaimed = OrphanPartsGuard::new(&engine, &new);
         let mut ops = deletes;
@@ -285,7 +337,7 @@ impl TableWriter {
         match guarded.await {
             Ok(ops) => {
                 unclaimed.claim();
-                Ok(Written { rows, arrived: PendingWrite { ops, bytes, reservation } })
+                finish_screen(&ctx, screen, Written { rows, arrived: PendingWrite { ops, bytes, reservation } }).await
             }
             Err(e) => {
                 unclaimed.claim();
@@ -346,6 +398,27 @@ pub(crate) fn append(ctx: &QueryContext, table: &TableDef, rows: RecordBatch) ->
     reserve(&reservation, rows.get_array_memory_size() as u64)?;
     let ops = vec![Op::Append { table: table.id, version: table.version, rows }];
     Ok(Written { rows: count, arrived: PendingWrite { ops, bytes, reservation: Some(reservation) } })
+}
+
+/// Turns what [`append`] has made for a partition into rows of its root.
+///
+/// # Errors
+/// 54000 for too many partitions.
+pub(crate) fn redirect_to_root(
+    ctx: &QueryContext,
+    partition: &TableDef,
+    root: &Arc<TableDef>,
+    ops: &mut [Op],
+) -> Result<()> {
+    for op in ops {
+        if let Op::Append { table, version, rows } = op
+            && *table == partition.id
+        {
+            (*table, *version, *rows) = (root.id, root.version, route::reorder_columns(rows, ctx.schema_of(root))?);
+            check_partitions(root, rows)?;
+        }
+    }
+    Ok(())
 }
 
 /// The rows without the room that builders leave for more: a block may bring a hundred thousand rows one by one, and for a

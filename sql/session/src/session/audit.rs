@@ -12,6 +12,7 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_syntax::parser::copy::CopySource;
+use sightline_syntax::parser::feature::pack::PackCall;
 use sightline_syntax::parser::maintain::Maintain;
 use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::tenant::RoleStatement;
@@ -53,6 +54,7 @@ impl Session {
                 _ => change("ddl"),
             },
             Body::Feature(statement) if statement.inserts_rows() => write(),
+            Body::Feature(statement) if statement.downcast::<PackCall>().is_some() => change("ddl"),
             Body::Feature(statement) => {
                 let has_word = |words: &[&str]| statement.command().split(' ').any(|word| words.contains(&word));
                 match () {

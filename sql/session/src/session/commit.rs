@@ -47,6 +47,7 @@ impl Session {
             .and_then(|()| self.temporary_at_commit())
             .and_then(|()| self.sequences_at_commit())
             .and_then(|()| self.check_said())
+            .and_then(|()| self.check_unpinned_writes())
             .and_then(|()| self.transaction.as_ref().map_or(Ok(()), |t| self.meter().admit_commit(&t.ops)))
         {
             self.roll_back().await;
@@ -102,6 +103,17 @@ impl Session {
         self.drawn.end(done);
         self.end_portals(done);
         committed
+    }
+
+    /// Checks the writes of a transaction that had no snapshot when it took them, as after a long COPY.
+    fn check_unpinned_writes(&self) -> Result<()> {
+        match self.transaction.as_ref().filter(|t| t.has_ops() && t.last_base().is_none() && !t.applies_subscription) {
+            Some(transaction) => {
+                let snapshot = self.database.engine.snapshot(self.identity.tenant)?;
+                super::subscribed::check_writes(&snapshot.catalog, &transaction.ops)
+            }
+            None => Ok(()),
+        }
     }
 
     async fn version_segments(&mut self) -> Result<()> {

@@ -24,6 +24,22 @@ impl Session {
         Box::pin(acquire_lock(&database, &self.limits(), request, self.settings.lock_timeout())).await
     }
 
+    /// Waits for the blocks that change a table, and keeps all other writers out until the transaction ends. What the statement
+    /// sees is to be asked for afterwards.
+    ///
+    /// # Errors
+    /// 40P01, 55P03, 53200.
+    pub(crate) async fn lock_table(&mut self, table: TableId) -> Result<()> {
+        let (pid, tenant, key) = (self.registered.pid, self.identity.tenant, Key::Table(table.0));
+        let request = Request { pid, tenant, key, shared: false, lasts: LockScope::Transaction };
+        if !self.database.advisory.holds(&request) {
+            // Deadlock detection does not see turns.
+            self.turn = None;
+            Box::pin(acquire_lock(&self.database, &self.limits(), request, self.settings.lock_timeout())).await?;
+        }
+        Box::pin(self.settle()).await
+    }
+
     /// As [`take_turn`](Session::take_turn), but other writers of the table wait until this statement has committed. Returns
     /// false if the statement already has a turn, or is in a block.
     ///

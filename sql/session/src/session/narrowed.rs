@@ -88,7 +88,9 @@ fn could_widen(body: &Body) -> bool {
     match body {
         Body::Feature(statement) if statement.inserts_rows() => false,
         Body::Role(_) | Body::Tenant(_) | Body::Cluster(_) | Body::Restore(_) | Body::Feature(_) => true,
-        Body::Object(statement) => !matches!(statement.kind, ObjectKind::Chart | ObjectKind::Dashboard),
+        Body::Object(statement) => {
+            !matches!(statement.kind, ObjectKind::Chart | ObjectKind::Dashboard | ObjectKind::Report)
+        }
         _ => false,
     }
 }

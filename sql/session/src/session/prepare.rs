@@ -114,6 +114,7 @@ impl Session {
         shared: Option<Arc<SharedText>>,
     ) -> Result<Prepared> {
         self.adopt_configuration();
+        self.take_requested();
         self.text_bytes = statement.text.len();
         self.meter().set_timed(false);
         let mut span = self.start_span("plan", &statement);

@@ -1,6 +1,6 @@
 //! A transaction: what it has done so far, as operations not yet proposed, and what it sees.
 //!
-//! Nothing is locked and nothing is durable before COMMIT, which proposes all operations as one command. Until then the
+//! Nothing is durable before COMMIT, which proposes all operations as one command. Until then the
 //! transaction looks at a snapshot with its own operations laid over it. READ COMMITTED takes a fresh snapshot for each
 //! statement, the other levels keep the first one; so does a transaction that has changed the catalog, because its
 //! operations name ids and versions that hold for that catalog only.
@@ -49,8 +49,12 @@ pub struct Transaction {
     pub used: bool,
     /// A statement goes another way if somebody else has brought its keys: a lost race means to do it again.
     pub goes_around: bool,
-    /// It has locked rows to change them: what it sees stays as it was then.
+    /// It keeps its snapshot from now on, whatever its isolation level.
     pub holds_rows: bool,
+    /// It applies the changes of a subscription, and may write its tables.
+    pub applies_subscription: bool,
+    /// The root and the constraint of each partition that the running statement has dropped, until their rows are deleted.
+    pub(crate) dropped_partitions: Vec<(TableId, String)>,
     /// A read barrier has confirmed that `base` was current when it was taken.
     pub(super) is_confirmed: bool,
     /// Set if its only statement ran ahead of its read barrier.
@@ -110,6 +114,8 @@ impl Transaction {
             used: false,
             goes_around: false,
             holds_rows: false,
+            applies_subscription: false,
+            dropped_partitions: Vec::new(),
             is_confirmed: false,
             speculation: None,
             dump: None,
@@ -232,13 +238,14 @@ impl Transaction {
     /// Adds operations.
     ///
     /// # Errors
-    /// 53400 if it would keep too many bytes of rows.
+    /// 53400 if it would keep too many bytes of rows; 42809 for a write to a table of a subscription.
     pub fn push(&mut self, ops: Vec<Op>, bytes: u64, reservation: Option<MemoryReservation>) -> Result<()> {
         if self.bytes + bytes > BUFFER_BYTES_MAX {
             let text = format!("transaction is larger than {} MB", BUFFER_BYTES_MAX >> 20);
             return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, text)
                 .hint("Load large amounts with one COPY or INSERT … SELECT, which may have any size."));
         }
+        self.check_subscribed(&ops)?;
         self.ddl |= ops.iter().any(is_definition);
         self.bytes += bytes;
         if let Some(base) = &self.base {
@@ -258,6 +265,14 @@ impl Transaction {
     /// The catalog with its own changes, if it has made any.
     pub(super) fn find_own_catalog(&mut self, engine: &Engine, tenant: TenantId) -> Result<Option<Arc<TenantCatalog>>> {
         self.ddl.then(|| Ok(self.view(engine, tenant, true)?.catalog.clone())).transpose()
+    }
+
+    /// Refuses changes to the tables of subscriptions, unless it has dropped the subscription or applies its changes.
+    fn check_subscribed(&self, ops: &[Op]) -> Result<()> {
+        match self.overlay.as_ref().map(|(_, overlay)| overlay).or(self.base.as_ref()) {
+            Some(seen) if !self.applies_subscription => super::subscribed::check_writes(&seen.catalog, ops),
+            _ => Ok(()),
+        }
     }
 
     /// Bytes of rows that it can still keep.
@@ -288,6 +303,16 @@ impl Transaction {
     /// From now on it sees the catalog that it sees now, and holds only for that one: a definition is worked out in several steps.
     pub fn keep_catalog(&mut self) {
         self.ddl = true;
+    }
+
+    /// Whether it has changed the catalog, and therefore keeps its snapshot.
+    pub(super) fn keeps_catalog(&self) -> bool {
+        self.ddl
+    }
+
+    /// The committed state that it has seen last.
+    pub(super) fn last_base(&self) -> Option<&Arc<TenantSnapshot>> {
+        self.base.as_ref()
     }
 
     /// True if COMMIT gives a channel something to deliver.
@@ -419,6 +444,7 @@ impl Transaction {
         self.settings_kept = savepoint.settings_kept.clone();
         self.overlay = None;
         self.failed = false;
+        self.dropped_partitions.clear();
         let settings = savepoint.settings.clone();
         discard_parts(engine, &undone).await;
         Ok(settings)

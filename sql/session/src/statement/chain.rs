@@ -22,6 +22,7 @@ use super::returning::Returned;
 use super::{change, insert, merge, query};
 use crate::answer::Answer;
 use crate::exec::write::OrphanPartsGuard;
+use crate::session::row_locks::Attempts;
 use crate::session::{Described, Prepared, Session};
 
 pub(super) async fn run(
@@ -38,11 +39,23 @@ pub(super) async fn run(
     session.transaction().goes_around |= targets.iter().any(|(_, changes)| *changes);
     let changed = targets.iter().find(|(_, changes)| *changes).or(targets.first());
     if let Some((table, _)) = changed {
-        session.take_turn(*table).await?;
+        session.take_turn(ctx.snapshot.catalog.find_root(*table)).await?;
     }
-    let ctx = session.context()?;
-    let mut all = Vec::new();
-    let last = make(&ctx, chain, (&prepared.parameters, parameters), &mut all).await?;
+    drop(ctx);
+    let mut attempts = Attempts::default();
+    let (all, last) = loop {
+        let (attempt, mut all) = (attempts.begin(session).await?, Vec::new());
+        let last = make(&attempt.ctx, chain, (&prepared.parameters, parameters.clone()), &mut all).await?;
+        let own = if let Last::Made(made, _) = &last { made.written.arrived.ops.as_slice() } else { &[] };
+        let unclaimed = OrphanPartsGuard::new(&session.database.engine, own);
+        let ops = all.iter().flat_map(|(made, _)| &made.written.arrived.ops).chain(own).cloned().collect::<Vec<_>>();
+        let Some(conflict) = attempt.lock_changes(&ops).await? else {
+            unclaimed.claim();
+            break (all, last);
+        };
+        drop((ops, all, last, unclaimed));
+        Box::pin(attempts.wait(session, attempt, conflict)).await?;
+    };
     for (made, unclaimed) in all {
         unclaimed.claim();
         finish(session, made.allowed, made.written).await?;

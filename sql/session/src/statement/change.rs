@@ -5,8 +5,8 @@
 //! 3. What it finds becomes operations: rows to delete by their places, and for UPDATE the new rows, which go the way of
 //!    all rows that are written ([`TableWriter`]). A row that a join finds more than once is changed once.
 //!
-//! Nothing is locked, but rows that others have locked are waited for. If somebody else has changed one of the rows when the operations are proposed, the statement runs
-//! again on a new snapshot, or in a block its COMMIT fails with 40001.
+//! The rows are then [locked](crate::session::row_locks). If another transaction has one of them, the statement waits for it
+//! and runs again on a new snapshot.
 
 mod target;
 
@@ -21,6 +21,8 @@ use futures::TryStreamExt;
 use sightline_analysis::check_change;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::{find_root, is_partitioned};
+use sightline_context::protect::policy::Command;
 use sightline_context::query::QueryContext;
 use sightline_plan::{Planned, plan_query, run as run_plan};
 use sightline_scan::Places;
@@ -39,6 +41,7 @@ use super::returning::{Bound, Returned, Returning};
 use super::{insert, lock, query, table};
 use crate::answer::Answer;
 use crate::exec::write::{TableWriter, Written};
+use crate::session::row_locks::Attempts;
 use crate::session::{Described, PendingWrite, Prepared, Session};
 
 /// The columns of the query in front of the values: the places.
@@ -52,33 +55,49 @@ pub(super) async fn run(
 ) -> Result<Answer> {
     session.writable()?;
     let ctx = session.write_context()?;
-    let table = Target::find(&ctx, change)?.table.id;
-    session.take_turn(table).await?;
+    let table = Target::find(&ctx, change)?.table;
+    refuse_only(&ctx, &table, &prepared.statement.text)?;
+    let root = find_root(&ctx.snapshot, &table).clone();
+    drop(ctx);
+    session.take_turn(root.id).await?;
     let inner = Box::pin(lock::resolved(session, prepared, change, &parameters)).await?;
     let (change, given) = match &inner {
         Some(resolved) => (&resolved.change, resolved.given.as_slice()),
         None => (change, &[][..]),
     };
-    if given.is_empty() && ctx.database.advisory.rows_of_others(ctx.identity.tenant, table.0, ctx.pid) > 0 {
-        Box::pin(lock::rows_to_change(session, prepared, change, &parameters)).await?;
+    let mut attempts = Attempts::default();
+    loop {
+        let attempt = attempts.begin(session).await?;
+        let ctx = given.iter().fold(attempt.ctx.clone(), |ctx, given| ctx.with_given(given.clone()).0);
+        if prepared.parameters.is_empty() {
+            check_change(&ctx, &prepared.statement, change, &[])?;
+        }
+        let mut current = None;
+        let mut at_cursor = None;
+        if let Some(cursor) = change.cursor() {
+            let row = session.current_row(&ctx, cursor, &root).await?;
+            at_cursor = Some(Target::find(&ctx, change)?.at(row.place));
+            current = Some((cursor, row));
+        }
+        let made = make(&ctx, at_cursor.as_ref().unwrap_or(change), (&prepared.parameters, parameters.clone())).await?;
+        drop(ctx);
+        let Some(made) = made.lock(session, &mut attempts, attempt).await? else { continue };
+        let replaces = change.assignments.is_some() && made.written.rows > 0;
+        let answer = made.answer(session, change.command()).await?;
+        if let Some((cursor, row)) = current.filter(|_| replaces) {
+            session.follow_row(cursor, row);
+        }
+        return Ok(answer);
     }
-    let ctx = given.iter().fold(session.context()?, |ctx, given| ctx.with_given(given.clone()).0);
-    if prepared.parameters.is_empty() {
-        check_change(&ctx, &prepared.statement, change, &[])?;
+}
+
+/// The parser drops ONLY. In PostgreSQL it spares all rows of a partitioned table, so it must not be ignored here.
+fn refuse_only(ctx: &QueryContext, table: &TableDef, text: &str) -> Result<()> {
+    let is_only = |word: &str| word.eq_ignore_ascii_case("only");
+    if is_partitioned(&ctx.snapshot.catalog, table.id) && text.split_whitespace().take(3).any(is_only) {
+        return Err(Error::unsupported("ONLY is not supported for a partitioned table"));
     }
-    let Some(cursor) = change.cursor() else {
-        let made = make(&ctx, change, (&prepared.parameters, parameters)).await?;
-        return made.answer(session, change.command()).await;
-    };
-    let target = Target::find(&ctx, change)?;
-    let current = session.current_row(&ctx, cursor, &target.table).await?;
-    let made = make(&ctx, &target.at(current.place), (&prepared.parameters, parameters)).await?;
-    let replaces = change.assignments.is_some() && made.written.rows > 0;
-    let answer = made.answer(session, change.command()).await?;
-    if replaces {
-        session.follow_row(cursor, current);
-    }
-    Ok(answer)
+    Ok(())
 }
 
 /// Finds the rows and makes the new ones.
@@ -149,7 +168,7 @@ async fn delete(
             returned.push(values(&batch, &new)?)?;
         }
     }
-    let (rows, deletes, bytes) = deleted(&target.table, places)?;
+    let (rows, deletes, bytes) = deleted(find_root(&ctx.snapshot, &target.table), places)?;
     Ok((Written { rows, arrived: PendingWrite { ops: deletes, bytes, reservation: None } }, returned))
 }
 
@@ -166,7 +185,9 @@ async fn update(
     };
     let columns = insert::source_columns(&planned);
     let width = table.columns.len();
-    let mut writer = TableWriter::with_policies(ctx, table, (0..width).collect(), &target.commands)?;
+    // The target lists no commands if the tenant has no policies, but expectations still need to know of the UPDATE.
+    let commands = if target.commands.is_empty() { &[Command::Update] } else { target.commands.as_slice() };
+    let mut writer = TableWriter::with_policies(ctx, table, (0..width).collect(), commands)?;
     writer.replaces(target.assigned()?);
     let mut places = target.places(ctx)?;
     let mut rows = run_plan(ctx, planned, parameters).await?;
@@ -181,7 +202,7 @@ async fn update(
         }
         writer.write_shaped(rows).await?;
     }
-    let (rows, deletes, held) = deleted(&target.table, places)?;
+    let (rows, deletes, held) = deleted(find_root(&ctx.snapshot, table), places)?;
     let mut written = writer.finish_after(deletes).await?;
     if written.rows != rows {
         return Err(Error::internal(format!("{rows} rows were replaced by {}", written.rows)));
@@ -213,7 +234,7 @@ fn values(batch: &RecordBatch, new: &BooleanArray) -> Result<RecordBatch> {
     if new.true_count() == new.len() { Ok(all) } else { Ok(filter_record_batch(&all, new)?) }
 }
 
-/// How many rows are deleted, by which operations, and their bytes.
+/// How many rows are deleted from the table that stores them, by which operations, and their bytes.
 pub fn deleted(table: &TableDef, places: Places) -> Result<(u64, Vec<Op>, u64)> {
     let rows = places.finish().map_err(from_datafusion)?;
     let (count, bytes) = (rows.rows(), rows.bytes());

@@ -55,7 +55,7 @@ pub(super) async fn run(session: &mut Session, prepared: &Prepared, copy: &Copy)
     match (&copy.source, copy.from) {
         (CopySource::Table(name, columns), true) => {
             if let Ok(Relation::Table(table)) = resolve_relation(&ctx, name) {
-                session.share_table(table.id).await?;
+                session.share_table(ctx.snapshot.catalog.find_root(table.id)).await?;
             }
             let mut incoming = incoming(session, &ctx, name, columns, copy)?;
             if incoming.options.skips_wrong {
@@ -155,10 +155,16 @@ async fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> 
     if let Some(notice) = export::check_chart(source, &columns)? {
         ctx.limits.push_notice_once(notice);
     }
-    if let Some(format) = export::parse_format(copy)? {
-        let chunks = sightline_files::export(ctx, format, columns, run_plan(ctx, planned, Vec::new()).await?)?;
+    let send_chunks = |chunks: RowStream| -> Outgoing {
         let column = Column { name: "chunk".into(), ty: SqlType::Bytea, table: 0, number: 0 };
-        return Ok(([column].into(), CopyOptions::of(CopyFormat::Raw), chunks));
+        ([column].into(), CopyOptions::of(CopyFormat::Raw), chunks)
+    };
+    if let Some(encoder) = export::find_encoder(copy) {
+        return (encoder.encode)(ctx, copy, columns, run_plan(ctx, planned, Vec::new()).await?).map(send_chunks);
+    }
+    if let Some(format) = export::parse_format(copy)? {
+        let rows = run_plan(ctx, planned, Vec::new()).await?;
+        return sightline_files::export(ctx, format, columns, rows).map(send_chunks);
     }
     let options = options::options(&copy.options, false, ctx.settings.style().encoding)?;
     let table = match &copy.source {
@@ -420,7 +426,8 @@ impl CopyIn {
         let _turn = match end {
             End::Own => {
                 let keyed = self.writer.has_keys();
-                let turn = ctx.database.turns.take(ctx.identity.tenant, TableId(self.relid), keyed);
+                let root = ctx.snapshot.catalog.find_root(TableId(self.relid));
+                let turn = ctx.database.turns.take(ctx.identity.tenant, root, keyed);
                 let turn = ctx.limits.race(turn).await?;
                 if keyed {
                     self.writer.look_again()?;

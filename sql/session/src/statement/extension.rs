@@ -9,10 +9,25 @@ use super::done;
 use crate::answer::Answer;
 use crate::session::Session;
 
+/// Extensions whose types and functions need no installation, and which `pg_extension` does not list.
+const ALWAYS_AVAILABLE: [&str; 12] = [
+    "btree_gin",
+    "btree_gist",
+    "citext",
+    "h3",
+    "h3_postgis",
+    "mongo_fdw",
+    "mysql_fdw",
+    "postgis",
+    "postgres_fdw",
+    "timescaledb",
+    "uuid-ossp",
+    "vector",
+];
+
 pub(super) fn create(session: &mut Session, create: &CreateExtension) -> Result<Answer> {
     let name = &create.name;
-    // It has only functions, which are known anyway.
-    if name == "uuid-ossp" {
+    if ALWAYS_AVAILABLE.contains(&name.as_str()) {
         return Ok(done("CREATE EXTENSION"));
     }
     if !is_extension(name) {

@@ -6,8 +6,10 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::privileges::Object;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::{is_function, object_view};
+use sightline_context::external::Server;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{find_index, resolve_object_view, resolve_relation};
+use sightline_context::routine;
 use sightline_context::user_types::{sql_type_in, user_type};
 use sightline_storage::catalog::AccessDef;
 use sightline_storage::catalog::access::{Acl, AclItem, DefaultFor, EVERYBODY, INVALID_GRANT, list_of};
@@ -236,17 +238,40 @@ fn change(session: &mut Session, grant: &GrantStatement) -> Result<()> {
             Ok(())
         }
         On::Functions(functions) => {
-            plain(privileges, Grantable::Function, "function")?;
-            functions.iter().try_for_each(|(name, types)| function(&ctx, &given, name, types.as_deref()))
+            let wanted = plain(privileges, Grantable::Function, "function")?;
+            for (name, types) in functions {
+                if routine::list_candidates(&ctx, &routine::Lookup::Session, name)?.is_empty() {
+                    function(&ctx, &given, name, types.as_deref())?;
+                    continue;
+                }
+                let resolve = |types: &Vec<DataType>| types.iter().map(|ty| routine::resolve_type(&ctx, ty)).collect();
+                let types: Option<Vec<u32>> = types.as_ref().map::<Result<_>, _>(resolve).transpose()?;
+                let found = routine::find_signature(&ctx, name, types.as_deref())?;
+                of_object(session, &ctx, &given, wanted, &found.to_object())?;
+            }
+            Ok(())
         }
-        // There are no functions that users make.
         On::FunctionsIn(schemas) => {
-            plain(privileges, Grantable::Function, "function")?;
-            known_schemas(&ctx, schemas).map(drop)
+            let wanted = plain(privileges, Grantable::Function, "function")?;
+            let schemas = known_schemas(&ctx, schemas)?;
+            for found in
+                routine::Routine::list(catalog)?.iter().filter(|found| schemas.contains(&SchemaId(found.schema)))
+            {
+                of_object(session, &ctx, &given, wanted, &found.to_object())?;
+            }
+            Ok(())
+        }
+        On::Servers(servers) => {
+            no_columns(privileges)?;
+            let wanted = wanted(privileges, Privileges::USAGE, "foreign server")?;
+            for name in servers {
+                of_object(session, &ctx, &given, wanted, &Server::find_named(catalog, name)?.to_object())?;
+            }
+            Ok(())
         }
         On::Languages(languages) => {
             plain(privileges, Grantable::Type, "language")?;
-            match languages.iter().find(|l| !matches!(l.as_str(), "sql" | "internal" | "c" | "plpgsql")) {
+            match languages.iter().find(|l| !matches!(l.as_str(), "sql" | "internal" | "c" | "plpgsql" | "wasm")) {
                 Some(name) => {
                     Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("language \"{name}\" does not exist")))
                 }
@@ -264,7 +289,7 @@ pub(super) fn plain(privileges: &[Privilege], kind: Grantable, noun: &str) -> Re
     wanted(privileges, kind.all(), noun)
 }
 
-/// Everybody may call the functions that there are.
+/// Everybody may call the built-in functions.
 fn function(ctx: &QueryContext, given: &Given, name: &ObjectName, types: Option<&[DataType]>) -> Result<()> {
     let last = names::last(name);
     if !is_function(&last) {

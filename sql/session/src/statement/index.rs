@@ -22,7 +22,7 @@ use sightline_syntax::parser::index::{AlterIndex, DropIndex, IndexStatement, Rei
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::IndexId;
 
-pub(super) use self::create::choose_name;
+pub(super) use self::create::{choose_name, define_key};
 pub(super) use self::unique::check as check_unique;
 use super::{done, names, no_block, table};
 use crate::answer::Answer;
@@ -148,6 +148,7 @@ fn drop(session: &mut Session, drop: &DropIndex) -> Result<()> {
         let what = format!("index {name}");
         table::drop_broken(session, &ctx, &mut table, &what, &what, drop.cascade)?;
         session.apply(allowed, vec![Op::PutTable(table)])?;
+        table::partition::propagate(session, &ctx, allowed, old, false)?;
     }
     Ok(())
 }
@@ -197,9 +198,8 @@ fn alter(session: &mut Session, name: &ast::ObjectName, if_exists: bool, action:
         }
         AlterIndex::Tablespace(name) => tablespace(Some(name)),
         AlterIndex::Attach(other) => {
-            find(&ctx, other)?;
-            let text = format!("ALTER action ATTACH PARTITION cannot be performed on relation \"{}\"", index.name);
-            Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text).detail("This operation is not supported for indexes."))
+            let (partition, id) = find(&ctx, other)?;
+            table::partition::attach_index(&ctx, (&def, &index), (&partition, index_of(&partition, id)?))
         }
         AlterIndex::Statistics(number) => statistics(&def, &index, *number),
     }
@@ -339,6 +339,8 @@ pub(super) fn options(given: &[(String, Option<String>)], method: &str) -> Resul
             "buffering" => method == "gist",
             "fastupdate" | "gin_pending_list_limit" => method == "gin",
             "pages_per_range" | "autosummarize" => method == "brin",
+            "m" | "ef_construction" => method == "hnsw",
+            "lists" => method == "ivfflat",
             _ => false,
         };
         if !known {
@@ -352,6 +354,9 @@ pub(super) fn options(given: &[(String, Option<String>)], method: &str) -> Resul
             "fillfactor" => Some((10, 100)),
             "gin_pending_list_limit" => Some((64, i32::MAX)),
             "pages_per_range" => Some((1, 131_072)),
+            "m" => Some((2, 100)),
+            "ef_construction" => Some((4, 1000)),
+            "lists" => Some((1, 32_768)),
             _ => None,
         };
         if let Some((low, high)) = range {

@@ -8,6 +8,7 @@
 mod arbiter;
 pub mod batch;
 mod filled;
+pub mod given;
 pub mod plain;
 mod subscripts;
 mod upsert;
@@ -27,6 +28,7 @@ use sightline_analysis::check_insert;
 use sightline_context::answer::RowStream;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::{find_root, is_in_tree};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
 use sightline_context::user_types::cast_to;
@@ -52,8 +54,11 @@ use super::reads::{Reads, assigned};
 use super::returning::{Bound, Returning};
 use super::{names, query};
 use crate::answer::Answer;
+use crate::exec::write::expect::{finish_screen, open_screen, screen_appended};
 use crate::exec::write::unique::{self, Known};
-use crate::exec::write::{TableWriter, Written};
+use crate::exec::write::{TableWriter, Written, redirect_to_root};
+use crate::hooks::trace_lineage;
+use crate::session::row_locks::Attempts;
 use crate::session::{Described, PendingWrite, Prepared, Session};
 
 pub(super) async fn run(
@@ -69,26 +74,63 @@ pub(super) async fn run(
     let table = resolve_table(&ctx, head);
     if let Some(table) = &table {
         // Also without keys: a definition that rows keep overtaking gets its turn like this.
-        session.take_turn(table.id).await?;
+        session.take_turn(ctx.snapshot.catalog.find_root(table.id)).await?;
     }
-    let keyed = table.filter(|t| t.unique_indexes().next().is_some());
+    // Partitions may have keys of their own.
+    let is_keyed =
+        table.is_some_and(|t| t.unique_indexes().next().is_some() || is_in_tree(&ctx.snapshot.catalog, t.id));
+    // An INSERT by itself commits at once and runs again if it loses, so it only has to respect the keys that others hold.
+    let holds_keys = head.on.is_some() || session.shares_transaction();
+    if is_keyed && (holds_keys || session.database.advisory.has_locked_keys()) {
+        drop(ctx);
+        return Box::pin(run_locking(session, prepared, insert, parameters, holds_keys)).await;
+    }
     // Keys are held against all rows, the transaction's own included.
-    let ctx = session.renewed(ctx, keyed.is_none() && !reads(head))?;
+    let ctx = session.renewed(ctx, !is_keyed && !reads(head))?;
+    check_and_make(&ctx, prepared, insert, parameters).await?.answer(session, "INSERT 0").await
+}
+
+/// Runs it until no other transaction has one of its keys or rows.
+async fn run_locking(
+    session: &mut Session,
+    prepared: &Prepared,
+    insert: &Insert,
+    parameters: Vec<ScalarValue>,
+    holds_keys: bool,
+) -> Result<Answer> {
+    let mut attempts = Attempts::default();
+    loop {
+        let mut attempt = attempts.begin(session).await?;
+        if !holds_keys {
+            attempt.hold_nothing();
+        }
+        let made = check_and_make(&attempt.ctx, prepared, insert, parameters.clone()).await?;
+        if let Some(made) = made.lock(session, &mut attempts, attempt).await? {
+            return made.answer(session, "INSERT 0").await;
+        }
+    }
+}
+
+async fn check_and_make(
+    ctx: &Arc<QueryContext>,
+    prepared: &Prepared,
+    insert: &Insert,
+    parameters: Vec<ScalarValue>,
+) -> Result<DmlResult> {
     let types = &prepared.parameters;
     // With parameters it has been looked at when it was prepared.
     let plain = is_plain(insert);
     if !plain && types.is_empty() {
-        check(&ctx, &prepared.statement, insert, &[])?;
+        check(ctx, &prepared.statement, insert, &[])?;
     }
-    let made = match make(&ctx, insert, (types, parameters)).await {
+    match make(ctx, insert, (types, parameters)).await {
         // Plain values are not analysed, until one is wrong: then its place is found.
         Err(e) if (plain || insert.rows().is_some()) && types.is_empty() && e.get_position().is_none() => {
-            check_insert(&ctx, &prepared.statement, insert, &[])?;
-            return Err(e);
+            check_insert(ctx, &prepared.statement, insert, &[])?;
+            Err(e)
         }
-        made => made?,
-    };
-    made.answer(session, "INSERT 0").await
+        made => made,
+    }
 }
 
 /// Refuses what PostgreSQL's analysis refuses. Plain values without parameters are not looked at yet, unless something behind them is
@@ -156,33 +198,41 @@ pub(super) async fn make(
         let upsert = Upsert { table: &table, insert: said, conflict };
         upsert.check(ctx)?;
         let few = rows.filter(|rows| rows.count() <= values::ROWS_MAX);
-        let rows = match plain::written(ctx, &table, &targets, few, &parameters).await? {
-            Some(written) => at_hand(written),
+        let (rows, lineage) = match plain::written(ctx, &table, &targets, few, &parameters).await? {
+            Some(written) => (at_hand(written), Vec::new()),
             None => Box::pin(proposed(ctx, &table, (targets, &filled), whole(), types, parameters.clone())).await?,
         };
         let written = Box::pin(upsert.run(ctx, rows, types, parameters, returning.as_mut())).await?;
-        return DmlResult::new(ctx, allowed, written, returning).await;
+        return DmlResult::new(ctx, allowed, add_lineage(written, lineage), returning).await;
     }
     // More rows than are written at once are not at hand afterwards.
     let returns = returning.is_some();
     let at_once = |rows: usize| !returns || rows <= values::ROWS_MAX;
     let rows = rows.filter(|rows| at_once(rows.count()));
     let direct = match plain::written(ctx, &table, &targets, rows, &parameters).await? {
-        Some(written) => Some(written),
+        Some(written) => Some((written, rows.map_or(0, rows::Rows::count))),
         None => match rows_of(whole()) {
-            Rows::Defaults => Some(values::defaults(ctx, &table)?),
+            Rows::Defaults => Some((values::defaults(ctx, &table)?, 1)),
             Rows::Values(rows) if at_once(rows.len()) => {
-                Box::pin(values::direct(ctx, &table, &targets, named, rows, &parameters)).await?
+                let written = Box::pin(values::direct(ctx, &table, &targets, named, rows, &parameters)).await?;
+                written.map(|written| (written, rows.len()))
             }
             Rows::Values(_) | Rows::Query => None,
         },
     };
     let written = match direct {
-        Some(written) => {
+        // A writer has screened them and checked their keys.
+        Some((written, count)) if count > values::ROWS_MAX => written,
+        Some((mut written, _)) => {
+            let mut screen = open_screen(ctx, &table)?;
+            if let Some(screen) = &mut screen {
+                Box::pin(screen_appended(screen.as_mut(), &mut written)).await?;
+            }
             if let Some(returning) = &mut returning {
                 returning.take_appended(&written)?;
             }
-            guarded(ctx, &table, written).await?
+            let written = guarded(ctx, &table, written).await?;
+            finish_screen(ctx, screen, written).await?
         }
         None => {
             Box::pin(from_query(ctx, &table, (targets, &filled), whole(), types, parameters, returning.as_mut()))
@@ -192,11 +242,23 @@ pub(super) async fn make(
     DmlResult::new(ctx, allowed, written, returning).await
 }
 
+/// Adds the operations that record where the columns came from, unless nothing was written.
+fn add_lineage(mut written: Written, lineage: Vec<Op>) -> Written {
+    if written.rows > 0 {
+        written.arrived.ops.extend(lineage);
+    }
+    written
+}
+
 /// Holds rows against the table's keys, unless a writer has done it.
 async fn guarded(ctx: &Arc<QueryContext>, table: &Arc<TableDef>, mut written: Written) -> Result<Written> {
     if !matches!(written.arrived.ops.first(), Some(Op::NewKeys { .. })) {
+        let root = find_root(&ctx.snapshot, table);
+        if root.id != table.id {
+            redirect_to_root(ctx, table, root, &mut written.arrived.ops)?;
+        }
         written.arrived.ops =
-            unique::guarded(&ctx.with_pending_snapshot(), table, written.arrived.ops, Known::default()).await?;
+            unique::guarded(&ctx.with_pending_snapshot(), root, written.arrived.ops, Known::default()).await?;
     }
     Ok(written)
 }
@@ -432,7 +494,7 @@ fn at_hand(Written { rows: _, arrived: PendingWrite { ops, bytes: _, reservation
     (rows.collect(), memory)
 }
 
-/// The rows that ON CONFLICT is to look at.
+/// The rows that ON CONFLICT is to look at, and the operations that record their lineage.
 async fn proposed(
     ctx: &Arc<QueryContext>,
     table: &Arc<TableDef>,
@@ -440,7 +502,7 @@ async fn proposed(
     insert: &ast::Insert,
     types: &[SqlType],
     parameters: Vec<ScalarValue>,
-) -> Result<Proposed> {
+) -> Result<(Proposed, Vec<Op>)> {
     let direct = match rows_of(insert) {
         Rows::Defaults => Some(values::defaults(ctx, table)?),
         Rows::Values(rows) if rows.len() <= values::ROWS_MAX => {
@@ -449,7 +511,7 @@ async fn proposed(
         Rows::Values(_) | Rows::Query => None,
     };
     if let Some(written) = direct {
-        return Ok(at_hand(written));
+        return Ok((at_hand(written), Vec::new()));
     }
     let mut source = Source::run(ctx, table, (targets, filled), insert, types, parameters).await?;
     let memory = MemoryConsumer::new("rows of ON CONFLICT").register(&ctx.memory.loads());
@@ -458,7 +520,7 @@ async fn proposed(
         memory.try_grow(rows.get_array_memory_size()).map_err(from_datafusion)?;
         batches.push(rows);
     }
-    Ok((batches, Some(memory)))
+    Ok(((batches, Some(memory)), source.lineage))
 }
 
 /// Runs the source as a query, and writes its rows.
@@ -473,12 +535,14 @@ async fn from_query(
 ) -> Result<Written> {
     let mut source = Source::run(ctx, table, targets, insert, types, parameters).await?;
     while let Some(rows) = source.next().await? {
+        let rows = source.writer.divert(rows).await?;
         if let Some(returning) = &mut returning {
             returning.take(&rows, &[])?;
         }
         source.writer.write_shaped(rows).await?;
     }
-    source.writer.finish().await
+    let written = source.writer.finish().await?;
+    Ok(add_lineage(written, source.lineage))
 }
 
 /// The source of an INSERT as a query that runs.
@@ -486,6 +550,7 @@ struct Source {
     pub(crate) rows: RowStream,
     columns: Vec<Column>,
     writer: TableWriter,
+    lineage: Vec<Op>,
 }
 
 impl Source {
@@ -503,9 +568,10 @@ impl Source {
         let columns = source_columns(&planned);
         check_width(planned.columns.len(), &targets, !insert.columns.is_empty())?;
         targets.truncate(planned.columns.len());
+        let lineage = trace_lineage(ctx, table, &targets, &source, &planned);
         filled.leave_out(&mut targets);
         let writer = TableWriter::new(ctx, table, targets)?;
-        Ok(Source { rows: run_plan(ctx, planned, parameters).await?, columns, writer })
+        Ok(Source { rows: run_plan(ctx, planned, parameters).await?, columns, writer, lineage })
     }
 
     /// Rows in the table's columns, checked.

@@ -13,7 +13,7 @@ use sightline_types::sql_type::SqlType;
 use super::tuning;
 
 /// The options of a table, for the error that lists them.
-const OPTIONS: [&str; 4] = ["partition_by", "cluster_by", "retention", "history"];
+pub(super) const OPTIONS: [&str; 4] = ["partition_by", "cluster_by", "retention", "history"];
 /// The most buckets of `hash(column, n)`: each is a file of its own in every part of time.
 const BUCKETS_MAX: u32 = 1024;
 
@@ -83,6 +83,7 @@ fn unknown(name: &str) -> Error {
 fn usage(name: &str) -> String {
     match name {
         "retention" => "For example: retention = '30 days'.".to_string(),
+        "drop_after" | "chunk_time_interval" => format!("For example: {name} => INTERVAL '7 days'."),
         "history" => "For example: history = '7 days'.".to_string(),
         "cluster_by" => "For example: cluster_by = 'customer, time'.".to_string(),
         _ => "For example: partition_by = 'day(time), region'.".to_string(),
@@ -101,13 +102,13 @@ pub(super) fn set_partition_by(table: &mut TableDef, exprs: &[ast::Expr]) -> Res
     Ok(())
 }
 
-fn partition_expr(table: &TableDef, expr: &ast::Expr) -> Result<PartitionExpr> {
+pub(super) fn partition_expr(table: &TableDef, expr: &ast::Expr) -> Result<PartitionExpr> {
     match expr {
         ast::Expr::Nested(inner) => partition_expr(table, inner),
         ast::Expr::Identifier(ident) => {
             let (id, ty) = column(table, ident)?;
             match ty.plain() {
-                SqlType::Array(_) | SqlType::Json | SqlType::Jsonb | SqlType::Interval => {
+                SqlType::Array(_) | SqlType::Json | SqlType::Jsonb | SqlType::Interval | SqlType::Extension(..) => {
                     Err(Error::unsupported(format!("cannot partition by a column of type {ty}")))
                 }
                 _ => Ok(PartitionExpr::Value(id)),
@@ -142,7 +143,7 @@ fn partition_function(table: &TableDef, function: &ast::Function) -> Result<Part
         }
         ("hash", [ast::Expr::Identifier(c), count]) => {
             let (id, ty) = column(table, c)?;
-            if matches!(ty, SqlType::Array(_)) {
+            if matches!(ty, SqlType::Array(_)) || ty.contains_extension() {
                 return Err(Error::unsupported(format!("cannot partition by the hash of type {ty}")));
             }
             let count = literal(count).and_then(|t| t.parse().ok()).filter(|n| (1..=BUCKETS_MAX).contains(n));
@@ -234,7 +235,7 @@ fn set_history(table: &mut TableDef, length_us: i64, altered_us: Option<i64>) {
 ///
 /// # Errors
 /// 22023 for what is none, or shorter than `least_us`.
-fn duration(name: &str, text: &str, least_us: i64) -> Result<i64> {
+pub(super) fn duration(name: &str, text: &str, least_us: i64) -> Result<i64> {
     let bad = || invalid(format!("invalid value for parameter \"{name}\": \"{text}\"")).hint(usage(name));
     let value = input::parse_text_styled(&SqlType::Interval, text, &Style::default()).map_err(|_| bad())?;
     let datafusion::scalar::ScalarValue::IntervalMonthDayNano(Some(interval)) = value else { return Err(bad()) };

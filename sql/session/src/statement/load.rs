@@ -5,19 +5,23 @@
 
 use std::sync::Arc;
 
+use arrow::array::RecordBatch;
 use datafusion::sql::sqlparser::ast::{Ident, ObjectName};
 use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
 use sightline_files::Upload;
 use sightline_syntax::parser::load::Load;
 use sightline_syntax::parser::{self, Body};
+use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use super::{done, insert, made, names, table};
-use crate::answer::Answer;
+use crate::answer::{Answer, RowsTag};
 use crate::exec::write::TableWriter;
 use crate::session::Session;
+
+const PREVIEW_ROWS: usize = 20;
 
 pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let mut ctx = session.context()?;
@@ -25,6 +29,15 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let mut options = load.options.clone();
     let create = take_flag(&mut options, "create")?;
     let ignore_unknown = take_flag(&mut options, "ignore_unknown_columns")?;
+    if take_flag(&mut options, "preview")? {
+        let mut upload = detect_file(load, options, Vec::new()).await?;
+        let columns =
+            upload.define_table(&ctx)?.into_iter().map(|(name, ty)| Column { name, ty, table: 0, number: 0 }).collect();
+        let first = ctx.limits.race(Box::pin(upload.rows(&ctx)).try_next()).await??;
+        let first = first.map(|batch| Ok::<_, Error>(batch.slice(0, batch.num_rows().min(PREVIEW_ROWS))));
+        let rows = Box::pin(futures::stream::iter(first));
+        return Ok(Answer::Rows { columns, rows, tag: RowsTag::Counted("SELECT") });
+    }
     let mut created = None;
     let table = match names::table(&ctx, &name) {
         Err(e) if e.code() == SqlState::UNDEFINED_TABLE && create => {
@@ -103,6 +116,31 @@ impl Session {
     /// 42P01, 42501, 42703 for a column that the table has not; 22P04 and those of the types for what the file holds; those
     /// of a write.
     pub async fn load(&mut self, load: Load) -> Result<u64> {
+        match self.execute_load(load).await? {
+            Answer::Done { tag } => {
+                self.count_statement(&tag);
+                let rows = tag.rsplit(' ').next().and_then(|n| n.parse().ok());
+                rows.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "a load answered no number"))
+            }
+            _ => {
+                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "this route does not take the parameter \"preview\""))
+            }
+        }
+    }
+
+    /// Returns the columns that a new table would get from the file, and its first rows. Nothing is stored.
+    ///
+    /// # Errors
+    /// 22P04 and those of the types for what the file holds.
+    pub async fn preview_load(&mut self, mut load: Load) -> Result<(Arc<[Column]>, Option<RecordBatch>)> {
+        load.options.push(("preview".to_string(), "true".to_string()));
+        match self.execute_load(load).await? {
+            Answer::Rows { columns, mut rows, .. } => Ok((columns, rows.try_next().await?)),
+            _ => Err(Error::internal("a preview returned no rows")),
+        }
+    }
+
+    async fn execute_load(&mut self, load: Load) -> Result<Answer> {
         let text = format!("PUT {}", load.table.join("."));
         let statement = parser::Statement {
             source: Arc::from(text.as_str()),
@@ -122,13 +160,6 @@ impl Session {
             columns: None,
             point: Default::default(),
         };
-        match self.execute(&prepared, vec![]).await.inspect_err(|error| self.count_error(error))? {
-            Answer::Done { tag } => {
-                self.count_statement(&tag);
-                let rows = tag.rsplit(' ').next().and_then(|n| n.parse().ok());
-                rows.ok_or_else(|| Error::new(SqlState::INTERNAL_ERROR, "a load answered no number"))
-            }
-            _ => Err(Error::internal("a load answered rows")),
-        }
+        self.execute(&prepared, vec![]).await.inspect_err(|error| self.count_error(error))
     }
 }

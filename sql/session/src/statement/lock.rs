@@ -1,51 +1,49 @@
 //! SELECT … FOR UPDATE and LOCK TABLE: what sessions lock for each other until their transactions end.
 //!
-//! 1. A row is locked by its primary key ([`rows`]), in the list of locks that `pg_advisory_lock` has as well: so circles are found
-//!    over all of them. Who wants to lock or to change a row that somebody has locked waits. Who only reads never does.
-//! 2. Rows are locked as they are found, and looked at again if somebody has committed meanwhile: what is answered is what
-//!    is there while the lock is held.
-//! 3. The block goes on with that state. So nobody's change is lost who was on his way before the rows were locked, and has locked
-//!    nothing himself: then the first to commit wins, and the other's COMMIT fails with 40001.
+//! The query returns the places of its rows behind its own columns, and takes the same [locks](crate::session::row_locks) on them
+//! as an UPDATE would. If another transaction is in the way, it waits and runs again, so it returns the rows as they are while
+//! it holds them. A plain query never waits.
 
 mod inner;
 mod rows;
 mod window;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{BooleanArray, RecordBatch};
 use arrow::compute::filter_record_batch;
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::{self, NonBlock, SelectItem};
+use datafusion::sql::sqlparser::ast::{self, NonBlock};
 use futures::TryStreamExt;
+use sightline_context::advisory::rows::Obstacle;
 use sightline_context::advisory::{Key, LockScope, Request};
 use sightline_context::answer::RowStream;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::error::from_datafusion;
 use sightline_context::query::{QueryContext, Relation, acquire_lock};
 use sightline_context::resolve::resolve_relation;
 use sightline_plan::relation::cursor_positions;
 use sightline_plan::run as run_plan;
+use sightline_scan::Places;
 use sightline_storage::catalog::TableDef;
+use sightline_storage::snapshot::TableSnapshot;
+use sightline_storage::table::Deletes;
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::change::Change;
 use sightline_syntax::parser::lock::Lock;
 use sightline_syntax::words::fold;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 
 pub(super) use self::inner::{at_hand, resolved, without_inner_locks};
-use self::rows::{Keyed, Locked};
+use self::rows::Locked;
 pub(crate) use self::rows::{check, without_locks};
 use self::window::Window;
-use super::change::Target;
 use super::{done, query};
 use crate::answer::{Answer, RowsTag};
 use crate::session::portal::Origin;
-use crate::session::transaction::serialization_failure;
+use crate::session::row_locks::{Attempt, Attempts, Conflict};
 use crate::session::{Prepared, Session};
-
-/// How often rows are looked at again that others change while they are being locked.
-const TRIES_MAX: usize = 100;
 
 /// A query that locks the rows that it answers.
 pub(super) async fn select(
@@ -69,165 +67,140 @@ pub(super) async fn read(
     parameters: Vec<ScalarValue>,
 ) -> Result<Read> {
     session.writable()?;
-    // What it locks now may be newer than what it goes on with.
-    let held = std::mem::take(&mut session.transaction().holds_rows);
-    let answer = current_rows(session, prepared, query, parameters).await;
-    session.transaction().holds_rows |= held;
-    answer
-}
-
-/// Locks rows until they are those of a state in which they were locked already.
-async fn current_rows(
-    session: &mut Session,
-    prepared: &Prepared,
-    query: &ast::Query,
-    parameters: Vec<ScalarValue>,
-) -> Result<Read> {
-    let (database, tenant) = (session.database.clone(), session.identity().tenant);
-    for _ in 0..TRIES_MAX {
-        let before = database.engine.snapshot(tenant)?.index;
-        session.settle().await?;
-        let ctx = session.context()?;
-        let locked = rows::locked(&ctx, query)?;
-        let found = lock_rows(&ctx, prepared, query, &locked, &parameters).await?;
-        let is_current = !found.new_locks || database.engine.snapshot(tenant)?.index == before;
-        if is_current && !found.is_short {
-            session.transaction().holds_rows = locked.iter().any(|l| !l.shared);
-            let rows = Box::pin(futures::stream::iter(found.rows.into_iter().map(Ok)));
-            return Ok((found.columns, rows, found.origin));
+    let (mut attempts, mut spare) = (Attempts::default(), 0_usize);
+    loop {
+        let mut attempt = attempts.begin(session).await?;
+        let locked = rows::locked(&attempt.ctx, query)?;
+        if locked.iter().any(|table| table.wait.is_some()) {
+            attempt.never_yield();
+        }
+        spare = spare.max(rows::count_locked(&attempt.ctx, &locked));
+        match lock_query(&attempt, prepared, (query, &locked), &parameters, spare).await? {
+            Outcome::Done(read) => return Ok(read),
+            Outcome::Short => spare = spare.saturating_mul(2).saturating_add(8),
+            Outcome::Stopped(conflict) => attempts.wait(session, attempt, conflict).await?,
         }
     }
-    Err(serialization_failure())
 }
 
-/// What a query has found and locked.
-struct Found {
-    columns: Arc<[Column]>,
-    rows: Vec<RecordBatch>,
-    origin: Option<Origin>,
-    /// Some of the locks were not held before.
-    new_locks: bool,
+enum Outcome {
+    Done(Read),
     /// There may be more rows in place of those that were skipped.
-    is_short: bool,
+    Short,
+    Stopped(Conflict),
 }
 
-async fn lock_rows(
-    ctx: &Arc<QueryContext>,
+/// A table whose rows are locked.
+struct Source<'a> {
+    locked: &'a Locked,
+    stored: Arc<TableSnapshot>,
+    /// The first of the two columns with the places. Without them the whole table is locked.
+    places: Option<usize>,
+}
+
+/// Runs the query once. Under SKIP LOCKED it reads up to `spare` more rows than its LIMIT.
+async fn lock_query(
+    attempt: &Attempt,
     prepared: &Prepared,
-    query: &ast::Query,
-    locked: &[Locked],
+    (query, locked): (&ast::Query, &[Locked]),
     parameters: &[ScalarValue],
-) -> Result<Found> {
-    let mut keyed = rows::with_keys(ctx, query, locked);
-    let skips = locked.iter().any(|l| l.wait == Some(NonBlock::SkipLocked));
-    let mut window = match skips {
-        true => Window::of(ctx, &mut keyed, parameters, rows::of_others(ctx, locked))?,
-        false => Window::default(),
-    };
-    let mut planned = query::plan(ctx, &keyed, &prepared.parameters)?;
-    let keys = locked.iter().map(|l| l.keyed.columns.len()).sum::<usize>();
-    let own = planned.columns.len() - keys;
-    let columns = planned.columns[..own].into();
+    spare: usize,
+) -> Result<Outcome> {
+    let ctx = &attempt.ctx;
+    let mut query = rows::with_policies(ctx, query, locked);
+    let skips = locked.iter().any(|table| table.wait == Some(NonBlock::SkipLocked));
+    let mut window = if skips { Window::of(ctx, &mut query, parameters, spare)? } else { Window::default() };
+    let mut planned = query::plan(ctx, &query, &prepared.parameters)?;
+    let (columns, mut sources) = (planned.columns.clone(), Vec::new());
+    for locked in locked {
+        let stored = ctx.snapshot.tables.get(&ctx.snapshot.catalog.find_root(locked.table.id));
+        let (Some(stored), first) = (stored, planned.columns.len()) else { continue };
+        let places = cursor_positions::add(&mut planned, Some(&fold(&locked.name))).map(|_| first);
+        sources.push(Source { locked, stored: stored.clone(), places });
+    }
     let origin = matches!(prepared.statement.body, Body::Declare(_)).then(|| {
-        let tables = locked.iter().filter_map(|l| cursor_positions::add(&mut planned, Some(&fold(&l.name))));
+        let tables = sources.iter().filter(|source| source.places.is_some()).map(|source| source.stored.def.id);
         Origin::new(ctx.snapshot.clone(), tables.collect(), true)
     });
-    let answered = (0..own).chain(own + keys..planned.columns.len()).collect::<Vec<_>>();
+    let returned = Vec::from_iter(0..if origin.is_some() { planned.columns.len() } else { columns.len() });
     let mut stream = run_plan(ctx, planned, parameters.to_vec()).await?;
-    let (mut rows, mut new_locks) = (Vec::new(), false);
+    let (mut rows, mut has_missed) = (Vec::new(), false);
     while let Some(batch) = stream.try_next().await? {
-        let mut wanted = Vec::with_capacity(locked.len());
-        let mut at = own;
-        for l in locked {
-            let end = at + l.keyed.columns.len();
-            wanted.push((l, l.keyed.requests(ctx, &batch.columns()[at..end], batch.num_rows(), l.shared)?));
-            at = end;
-        }
-        let mut kept = vec![false; batch.num_rows()];
-        for (row, kept) in kept.iter_mut().enumerate() {
-            if window.is_full() {
-                break;
-            }
-            window.read();
-            let mut free = true;
-            for (l, requests) in &wanted {
-                let Some(request) = requests[row] else { continue };
-                match take(ctx, l, request).await? {
-                    Some(new) => new_locks |= new,
-                    None => {
-                        free = false;
-                        break;
-                    }
+        let (mut kept, mut next, mut step) = (vec![false; batch.num_rows()], 0, usize::MAX);
+        while next < batch.num_rows() && !window.is_full() {
+            let range = next..next + step.min(window.count_missing()).min(batch.num_rows() - next);
+            let conflict = lock_range(attempt, &sources, &batch, range.clone()).await?;
+            let is_locked = conflict.is_none();
+            match conflict {
+                None => {}
+                Some((locked, (_, Obstacle::Locked { .. }))) if locked.wait == Some(NonBlock::Nowait) => {
+                    let text = format!("could not obtain lock on row in relation \"{}\"", locked.table.name);
+                    return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, text));
                 }
+                Some((locked, conflict)) if locked.wait != Some(NonBlock::SkipLocked) => {
+                    return Ok(Outcome::Stopped(conflict));
+                }
+                Some((_, conflict @ (_, Obstacle::Changed))) if !attempt.can_retry() => {
+                    return Ok(Outcome::Stopped(conflict));
+                }
+                // It is not known which of the rows to skip.
+                Some(_) if range.len() > 1 => {
+                    step = 1;
+                    continue;
+                }
+                Some((_, (_, obstacle))) => has_missed |= matches!(obstacle, Obstacle::Changed),
             }
-            *kept = free && window.takes();
-        }
-        let batch = batch.project(&answered)?;
-        rows.push(filter_record_batch(&batch, &BooleanArray::from(kept))?);
-    }
-    Ok(Found { columns, rows, origin, new_locks, is_short: window.is_short() })
-}
-
-/// Locks a row, and answers whether that is new. None if it is to be skipped.
-async fn take(ctx: &QueryContext, locked: &Locked, request: Request) -> Result<Option<bool>> {
-    let locks = &ctx.database.advisory;
-    if locks.holds(&request) {
-        return Ok(Some(false));
-    }
-    if !locks.try_lock(request)? {
-        match locked.wait {
-            None => wait(ctx, request).await?,
-            Some(NonBlock::SkipLocked) => return Ok(None),
-            Some(NonBlock::Nowait) => {
-                let text = format!("could not obtain lock on row in relation \"{}\"", locked.keyed.table.name);
-                return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, text));
+            next = range.end;
+            for kept in &mut kept[range] {
+                window.read();
+                *kept = is_locked && window.takes();
             }
         }
+        rows.push(filter_record_batch(&batch.project(&returned)?, &BooleanArray::from(kept))?);
     }
-    Ok(Some(true))
+    // The new version of a row that was changed meanwhile may be free and wanted.
+    let is_empty = rows.iter().all(|batch| batch.num_rows() == 0);
+    if window.is_short() || (has_missed && is_empty) {
+        return Ok(Outcome::Short);
+    }
+    Ok(Outcome::Done((columns, Box::pin(futures::stream::iter(rows.into_iter().map(Ok))), origin)))
 }
 
-async fn wait(ctx: &QueryContext, request: Request) -> Result<()> {
-    acquire_lock(&ctx.database, &ctx.limits, request, ctx.settings.lock_timeout()).await
-}
-
-/// Before an UPDATE or DELETE: waits for those of its rows that others have locked.
-pub(super) async fn rows_to_change(
-    session: &mut Session,
-    prepared: &Prepared,
-    change: &Change,
-    parameters: &[ScalarValue],
-) -> Result<()> {
-    for _ in 0..TRIES_MAX {
-        session.settle().await?;
-        let ctx = session.context()?;
-        let target = Target::find(&ctx, change)?;
-        let current = match change.cursor() {
-            Some(cursor) => Some(target.at(session.current_row(&ctx, cursor, &target.table).await?.place)),
-            None => None,
+/// Locks some rows of a batch in all their tables, until one is in the way.
+async fn lock_range<'a>(
+    attempt: &Attempt,
+    sources: &[Source<'a>],
+    batch: &RecordBatch,
+    range: Range<usize>,
+) -> Result<Option<(&'a Locked, Conflict)>> {
+    let batch = batch.slice(range.start, range.len());
+    for Source { locked, stored, places } in sources {
+        let rows = match places {
+            Some(first) => {
+                let mut places = Places::new(stored.clone(), std::iter::empty());
+                places.take(batch.column(*first), batch.column(first + 1)).map_err(from_datafusion)?;
+                places.finish().map_err(from_datafusion)?
+            }
+            None => list_all_rows(stored),
         };
-        let target = Target { change: current.as_ref().unwrap_or(change), ..target };
-        let keyed = Keyed::of(&ctx, &target.table);
-        let stored = target.list_stored(&ctx)?.0;
-        let positions =
-            keyed.columns.iter().filter_map(|name| target.table.columns.iter().position(|c| c.name == *name));
-        let keys = positions.map(|at| SelectItem::UnnamedExpr(stored[at].clone())).collect();
-        let planned = query::plan(&ctx, &target.query_of(keys)?, &prepared.parameters)?;
-        let mut rows = run_plan(&ctx, planned, parameters.to_vec()).await?;
-        let mut waited = false;
-        while let Some(batch) = rows.try_next().await? {
-            for request in keyed.requests(&ctx, batch.columns(), batch.num_rows(), false)?.into_iter().flatten() {
-                if ctx.database.advisory.is_taken(&request) {
-                    wait(&ctx, request).await?;
-                    waited = true;
-                }
-            }
-        }
-        if !waited {
-            return Ok(());
+        if let Some(conflict) = attempt.lock_rows(stored.def.id, &rows, locked.shared).await? {
+            return Ok(Some((*locked, conflict)));
         }
     }
-    Err(serialization_failure())
+    Ok(None)
+}
+
+fn list_all_rows(table: &TableSnapshot) -> Deletes {
+    let mut rows = Deletes::default();
+    rows.hot.extend(table.hot_numbers().into_iter().filter(|row| *row < table.first_own_row()));
+    for part in table.parts.iter() {
+        let positions = rows.parts.entry(part.meta.path.clone()).or_default();
+        positions.insert_range(0..u32::try_from(part.meta.rows).unwrap_or(u32::MAX));
+        if let Some(deleted) = &part.deletion {
+            *positions -= deleted.positions();
+        }
+    }
+    rows
 }
 
 /// LOCK TABLE.
@@ -244,7 +217,7 @@ pub(super) async fn table(session: &mut Session, lock: &Lock) -> Result<Answer> 
         if ctx.limits.tenure().is_replica() {
             continue;
         }
-        let (pid, tenant, key) = (ctx.pid, ctx.identity.tenant, Key::Table(table.id.0));
+        let (pid, tenant, key) = (ctx.pid, ctx.identity.tenant, Key::Table(ctx.snapshot.catalog.find_root(table.id).0));
         let request = Request { pid, tenant, key, shared: lock.shared, lasts: LockScope::Transaction };
         let locks = &ctx.database.advisory;
         if locks.holds(&request) || locks.try_lock(request)? {
@@ -254,7 +227,7 @@ pub(super) async fn table(session: &mut Session, lock: &Lock) -> Result<Answer> 
             let text = format!("could not obtain lock on relation \"{}\"", table.name);
             return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, text));
         }
-        wait(&ctx, request).await?;
+        acquire_lock(&ctx.database, &ctx.limits, request, ctx.settings.lock_timeout()).await?;
     }
     if !looked {
         // The first query is to see what was committed while it waited.

@@ -10,6 +10,7 @@ use super::done;
 use super::returning::{Returned, Returning};
 use crate::answer::Answer;
 use crate::exec::write::{OrphanPartsGuard, Written, abandon};
+use crate::session::row_locks::{Attempt, Attempts};
 use crate::session::{PendingWrite, Session};
 
 /// Operations, and rows to return.
@@ -44,6 +45,27 @@ impl DmlResult {
             }
         };
         Ok(DmlResult { allowed, written, returned })
+    }
+
+    /// Locks the rows and keys that it changes. If another transaction is in the way, it is discarded, and none is returned once
+    /// the statement may run again.
+    ///
+    /// # Errors
+    /// 40001, 40P01, 55P03.
+    pub(super) async fn lock(
+        self,
+        session: &mut Session,
+        attempts: &mut Attempts,
+        attempt: Attempt,
+    ) -> Result<Option<DmlResult>> {
+        let unclaimed = OrphanPartsGuard::new(&session.database.engine, &self.written.arrived.ops);
+        let Some(conflict) = attempt.lock_changes(&self.written.arrived.ops).await? else {
+            unclaimed.claim();
+            return Ok(Some(self));
+        };
+        drop((self, unclaimed));
+        Box::pin(attempts.wait(session, attempt, conflict)).await?;
+        Ok(None)
     }
 
     /// Hands over what was written, and answers how much or what it returns.

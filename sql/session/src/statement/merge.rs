@@ -19,6 +19,7 @@ use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt;
 use sightline_analysis::check_merge;
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::find_root;
 use sightline_context::query::QueryContext;
 use sightline_plan::{Planned, plan_query, run as run_plan};
 use sightline_syntax::parser::merge::Merge;
@@ -33,6 +34,7 @@ use super::returning::{Bound, Returning};
 use super::{change, insert, query, reads, table};
 use crate::answer::Answer;
 use crate::exec::write::{Shape, TableWriter, Written};
+use crate::session::row_locks::Attempts;
 use crate::session::{Described, Prepared, Session};
 
 pub(super) async fn run(
@@ -43,13 +45,19 @@ pub(super) async fn run(
 ) -> Result<Answer> {
     session.writable()?;
     let ctx = session.write_context()?;
-    session.take_turn(target(&ctx, merge)?.id).await?;
-    let ctx = session.context()?;
-    if prepared.parameters.is_empty() {
-        check_merge(&ctx, &prepared.statement, merge, &[])?;
+    session.take_turn(ctx.snapshot.catalog.find_root(target(&ctx, merge)?.id)).await?;
+    drop(ctx);
+    let mut attempts = Attempts::default();
+    loop {
+        let attempt = attempts.begin(session).await?;
+        if prepared.parameters.is_empty() {
+            check_merge(&attempt.ctx, &prepared.statement, merge, &[])?;
+        }
+        let made = make(&attempt.ctx, merge, (&prepared.parameters, parameters.clone())).await?;
+        if let Some(made) = made.lock(session, &mut attempts, attempt).await? {
+            return made.answer(session, "MERGE").await;
+        }
     }
-    let made = make(&ctx, merge, (&prepared.parameters, parameters)).await?;
-    made.answer(session, "MERGE").await
 }
 
 /// Joins source and target, and does with each row what its clause says.
@@ -96,6 +104,7 @@ async fn merged(
     let mut returning = steps.returning(ctx, &planned, Bound::Values(&planned.parameters, &parameters))?;
     let columns = insert::source_columns(&planned);
     let mut writer = TableWriter::with_policies(ctx, table, (0..table.columns.len()).collect(), &[])?;
+    writer.add_screen()?;
     let shape = |step: &steps::Step| {
         let (existing, new): (&[Command], &[Command]) = match step.kind {
             Kind::Nothing => (&[], &[]),
@@ -137,15 +146,19 @@ async fn merged(
                 }
                 _ => shape.apply(table::typed(values, &columns[step.columns.clone()])?)?,
             };
+            let (rows, others) = match step.kind {
+                Kind::Insert => writer.divert_beside(rows, &batch.columns()[steps.others..]).await?,
+                _ => (rows, batch.columns()[steps.others..].to_vec()),
+            };
             if let Some(returning) = &mut returning {
-                returning.take(&rows, &batch.columns()[steps.others..])?;
+                returning.take(&rows, &others)?;
             }
             if step.kind != Kind::Delete {
                 writer.write_shaped(rows).await?;
             }
         }
     }
-    let (_, deletes, held) = change::deleted(table, places)?;
+    let (_, deletes, held) = change::deleted(find_root(&ctx.snapshot, table), places)?;
     let mut written = writer.finish_after(deletes).await?;
     written.rows += removed;
     written.arrived.bytes += held;

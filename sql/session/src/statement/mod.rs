@@ -31,6 +31,7 @@ mod returning;
 mod role;
 mod schema;
 mod sequence;
+pub mod server;
 pub(crate) mod set;
 pub mod table;
 mod tenant;
@@ -46,6 +47,7 @@ use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
 use sightline_types::error::{Error, Result, SqlState};
 
+pub use self::owned::reassign_routine;
 pub use self::role::create_default_roles;
 pub use self::tenant::change_meta;
 use crate::answer::Answer;
@@ -89,6 +91,11 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
     let body = &prepared.statement.body;
     let removes_names = matches!(body, Body::Drop(_) | Body::Rename(_) | Body::AlterTable(_))
         || matches!(body, Body::Object(statement) if matches!(statement.verb, Verb::Drop { .. } | Verb::Alter { .. }));
+    if let Body::Drop(drop) = body
+        && drop.kind == Kind::Table
+    {
+        Box::pin(table::partition::lock_partitions(session, &drop.names)).await?;
+    }
     let before = if removes_names { Some(session.write_context()?.snapshot.catalog.clone()) } else { None };
     let answer = match body {
         Body::Query(_) if let Some(text) = &prepared.shared => crate::exec::shared::run(session, text).await,
@@ -99,7 +106,10 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Merge(merge) => Box::pin(merge::run(session, prepared, merge, parameters)).await,
         Body::Copy(copy) => Box::pin(copy::run(session, prepared, copy)).await,
         Body::Load(load) => Box::pin(load::run(session, load)).await,
-        Body::Truncate(truncate) => table::truncate(session, truncate),
+        Body::Truncate(truncate) => Box::pin(table::truncate(session, truncate)).await,
+        Body::CreateTable(table) if table.partition_key.is_some() || table.partition_of.is_some() => {
+            Box::pin(table::partition::create(session, table)).await
+        }
         Body::CreateTable(table) if table.execute.is_some() => Box::pin(prepare::create_as(session, table)).await,
         Body::CreateTable(table) if table.query.is_some() => {
             Box::pin(table::create_as(session, table, &prepared.parameters, parameters)).await
@@ -167,6 +177,10 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         }
         Body::Transaction(_) => Err(Error::internal("transaction control reached a statement")),
     }?;
+    let dropped = session.take_dropped_partitions();
+    if !dropped.is_empty() {
+        Box::pin(table::partition::delete_dropped(session, dropped)).await?;
+    }
     if let Some(before) = before.filter(|catalog| !catalog.objects.is_empty()) {
         report_catalog_change(session, &before);
     }

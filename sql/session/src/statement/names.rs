@@ -129,7 +129,7 @@ pub fn owner(ctx: &QueryContext, name: &str) -> Result<RoleId> {
 ///
 /// # Errors
 /// 42704, 42501.
-pub(super) fn new_owner(ctx: &QueryContext, name: &str, schema: SchemaId) -> Result<RoleId> {
+pub fn new_owner(ctx: &QueryContext, name: &str, schema: SchemaId) -> Result<RoleId> {
     let owner = owner(ctx, name)?;
     authorize(&ctx.identity, Action::GiveTo(owner, name))?;
     if !ctx.identity.superuser && !ctx.identity.owner {

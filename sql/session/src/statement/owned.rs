@@ -7,7 +7,9 @@ use datafusion::sql::sqlparser::ast::{Ident, ObjectName};
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::relation_shown;
 use sightline_context::database::tenants::{Question, list_owned};
+use sightline_context::external::{Server, Setting};
 use sightline_context::query::QueryContext;
+use sightline_context::routine::{Routine, describe_routine};
 use sightline_storage::catalog::access::{Acl, DefaultFor};
 use sightline_storage::catalog::{
     AccessDef, ObjectDef, RoleDef, SchemaDef, SequenceDef, TableDef, TenantCatalog, TenantDef, TypeDef, ViewDef,
@@ -19,7 +21,7 @@ use sightline_types::ids::{ColumnId, ObjectId, RoleId, SchemaId, SequenceId, Tab
 use sightline_types::privileges::Grantable;
 
 use super::tenant::change_meta;
-use super::{changes_node, names, schema, table, user_type};
+use super::{changes_node, names, schema, server, table, user_type};
 use crate::session::Session;
 
 /// Refuses to drop a role that owns something, or that has or gives privileges.
@@ -96,6 +98,12 @@ fn shown(ctx: &QueryContext, oid: u32) -> String {
     let catalog = &ctx.snapshot.catalog;
     if let Some(schema) = catalog.schema(SchemaId(oid)) {
         return format!("schema {}", names::quoted(&schema.name));
+    }
+    if let Some(routine) = describe_routine(ctx, oid) {
+        return routine;
+    }
+    if let Ok(server) = Server::find_by_id(catalog, oid) {
+        return format!("server {}", names::quoted(&server.name));
     }
     if let Some(def) = catalog.user_type(TypeId(oid)) {
         return format!("type {}", catalog.sql_type(def));
@@ -178,10 +186,24 @@ fn drop_objects(session: &mut Session, role: RoleId, cascade: bool) -> Result<()
         let catalog = &ctx.snapshot.catalog;
         // The sequence of an identity column goes with its table.
         let filling = catalog.sequence(SequenceId(*oid)).is_some_and(|s| s.owned_by.is_some_and(|o| o.identity));
-        !filling && catalog.schema(SchemaId(*oid)).is_none() && catalog.user_type(TypeId(*oid)).is_none()
+        let is_server = Server::find_by_id(catalog, *oid).is_ok();
+        !filling && !is_server && catalog.schema(SchemaId(*oid)).is_none() && catalog.user_type(TypeId(*oid)).is_none()
     };
-    let relations = owned.iter().copied().filter(is_relation).collect::<Vec<_>>();
+    let mut servers = Server::list(&ctx.snapshot.catalog)?;
+    servers.retain(|server| server.owner == role.0);
+    // A server is dropped after its tables and before its secrets.
+    let is_used = |oid: &u32| {
+        servers.iter().flat_map(|server| server.options.values()).any(|value| *value == Setting::Secret(*oid))
+    };
+    let (secrets, relations): (Vec<u32>, Vec<u32>) = owned.iter().copied().filter(is_relation).partition(is_used);
     table::drop_relations(session, &ctx, &relations, cascade)?;
+    for owned in &servers {
+        server::drop_server(session, owned, cascade)?;
+    }
+    if !secrets.is_empty() {
+        let ctx = session.context()?;
+        table::drop_relations(session, &ctx, &secrets, cascade)?;
+    }
     let ctx = session.context()?;
     let types = ctx.snapshot.catalog.types.values().filter(|t| t.owner == role).cloned().collect::<Vec<_>>();
     if !types.is_empty() {
@@ -237,9 +259,23 @@ pub(super) async fn reassign(session: &mut Session, roles: &[String], to: &str) 
     let objects = objects.map(|s| Op::PutObject(ObjectDef { owner, ..ObjectDef::clone(s) }));
     let ops = schemas.chain(tables).chain(views).chain(sequences).chain(types).chain(objects).collect();
     session.apply(allowed, ops)?;
+    for routine in Routine::list(catalog)?.into_iter().filter(|routine| from(RoleId(routine.owner))) {
+        session.apply(allowed, reassign_routine(catalog, routine, owner))?;
+    }
+    for server in Server::list(catalog)?.into_iter().filter(|server| from(RoleId(server.owner))) {
+        session.apply(allowed, server.reassign(catalog, owner))?;
+    }
     let Some(tenant) = ctx.meta.tenant(ctx.identity.tenant).filter(|t| from(t.owner)) else { return Ok(()) };
     changes_node(session, "REASSIGN OWNED BY the owner of the database")?;
     let acl = tenant.acl.as_ref().map(|acl| acl.with_owner(tenant.owner, owner));
     let op = Op::PutTenant(TenantDef { owner, acl, ..TenantDef::clone(tenant) });
     change_meta(&ctx, allowed, vec![op]).await.map(std::mem::drop)
+}
+
+/// The operations that give a routine, and the privileges that its owner has granted, to another role.
+pub fn reassign_routine(catalog: &TenantCatalog, routine: Routine, owner: RoleId) -> Vec<Op> {
+    let acl = catalog.access.get(&routine.id).and_then(|def| def.acl.as_ref());
+    let acl = acl.map(|acl| acl.with_owner(RoleId(routine.owner), owner));
+    let access = Op::PutAccess(AccessDef { object: routine.id, acl, ..AccessDef::default() });
+    vec![Routine { owner: owner.0, ..routine }.put(catalog), access]
 }

@@ -103,6 +103,7 @@ fn argument(ctx: &Arc<QueryContext>, number: usize, expr: &ast::Expr, ty: &SqlTy
     }) {
         return Err(Error::unsupported("cannot use subquery in EXECUTE parameter"));
     }
+    let expr = &super::table::routines::qualify_routines(ctx, expr, None)?;
     if let Some(from) = unassignable(ctx, expr, ty)? {
         let text = format!("parameter ${number} of type {from} cannot be coerced to the expected type {ty}");
         return Err(

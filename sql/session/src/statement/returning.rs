@@ -22,8 +22,10 @@ use datafusion::logical_expr::ExprSchemable;
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::{Expr, Ident, SelectItem, SelectItemQualifiedWildcardKind};
+use sightline_analysis::routine::may_call;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
+use sightline_context::routine::Lookup;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{compile, conform, plan_expr};
 use sightline_storage::catalog::TableDef;
@@ -149,7 +151,7 @@ impl Returning {
         let listed = listed(items, &all)?;
         let is_read = may_protect(ctx) && Reads::new(table, name.to_string()).returned(Some(items)).reads_any();
         let policies = RowCheck::new(ctx, table, if is_read { &[Command::Select] } else { &[] }, Subject::NewRow)?;
-        if listed.iter().any(|(_, expr)| must_ask(expr)) {
+        if listed.iter().any(|(_, expr)| must_ask(expr) || may_call(ctx, &Lookup::Session, expr)) {
             let asked = Asked::plan(ctx, listed, (table, name), others, parameters)?;
             let (columns, _) = asked.described()?;
             let returned = Returned::new(ctx, columns.clone());
@@ -258,6 +260,8 @@ impl Returning {
 fn must_ask(expr: &Expr) -> bool {
     let asks = |e: &Expr| {
         matches!(e, Expr::Subquery(_) | Expr::Exists { .. } | Expr::InSubquery { .. }) || placeholder(e).is_some()
+// Only a query turns the OID into the name of the type.
+|| matches!(e, Expr::Function(call) if super::names::last(&call.name) == "pg_typeof")
     };
     let found = |e: &Expr| if asks(e) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) };
     walk::expressions(expr, found).is_break()

@@ -3,6 +3,7 @@
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
+use sightline_context::routine::{Routine, describe_routine};
 use sightline_storage::catalog::SchemaDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{Drop, Rename, RenameTo, SchemaStatement};
@@ -72,6 +73,9 @@ pub(super) fn rename(session: &mut Session, rename: &Rename) -> Result<Answer> {
             return Err(Error::new(SqlState::SYNTAX_ERROR, "a schema has no schema and no columns"));
         }
     }
+    if schema.name != old.name {
+        table::routines::check_schema_rename(&ctx, &old.name, &relations(&ctx, old.id))?;
+    }
     session.apply(allowed, vec![Op::PutSchema(schema)])?;
     let changed = session.context()?;
     let inside = relations(&ctx, old.id);
@@ -88,7 +92,12 @@ fn relations(ctx: &QueryContext, schema: SchemaId) -> Vec<u32> {
     let tables = catalog.tables.values().filter(|t| t.schema == schema).map(|t| t.id.0);
     let sequences = catalog.sequences.values().filter(|s| s.schema == schema).map(|s| s.id.0);
     let views = catalog.views.values().filter(|v| v.schema == schema).map(|v| v.id.0);
-    tables.chain(views).chain(sequences).collect()
+    tables.chain(views).chain(sequences).chain(list_routines(ctx, schema)).collect()
+}
+
+fn list_routines(ctx: &QueryContext, schema: SchemaId) -> Vec<u32> {
+    let all = Routine::list(&ctx.snapshot.catalog).unwrap_or_default();
+    all.iter().filter(|routine| routine.schema == schema.0).map(|routine| routine.id).collect()
 }
 
 pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
@@ -157,6 +166,7 @@ fn described(ctx: &QueryContext, schema: &SchemaDef) -> impl Iterator<Item = Str
         .map(move |t| format!("{} {prefix}{}", t.kind.noun(), names::quoted(&t.name)))
         .chain(views.map(move |v| format!("view {view_prefix}{}", names::quoted(&v.name))))
         .chain(sequences.map(move |s| format!("sequence {sequence_prefix}{}", names::quoted(&s.name))))
+        .chain(list_routines(ctx, id).into_iter().filter_map(move |oid| describe_routine(ctx, oid)))
         .chain(types.map(move |t| format!("type {type_prefix}{}", names::quoted(&t.name))))
         .chain(objects.map(move |o| format!("{} {object_prefix}{}", o.kind.noun(), names::quoted(&o.name))))
 }

@@ -8,13 +8,16 @@ mod filled;
 mod filling;
 mod foreign_keys;
 mod generated;
+pub(crate) mod hypertable;
 pub mod keys;
 mod like;
+pub(super) mod partition;
 pub(crate) mod policies;
 mod readers;
 mod renamed;
 mod retype;
 mod rewrite;
+pub mod routines;
 
 use std::sync::Arc;
 
@@ -35,7 +38,7 @@ use sightline_types::sql_type::SqlType;
 
 pub use self::alter::rename;
 pub(super) use self::alter::{alter, any_row, drop_column, name_all_rows, new_schema, no_new_rows};
-pub(super) use self::constraints::{cluster_on, drop_broken};
+pub(super) use self::constraints::{cluster_on, drop_broken, tell};
 pub use self::create::exists;
 pub(super) use self::create::{column_type, create, create_as, default_text, is_system_column};
 pub(super) use self::dependents::{check_views, dependent_views};
@@ -47,12 +50,17 @@ use crate::answer::Answer;
 use crate::session::Session;
 
 /// TRUNCATE. RESTART IDENTITY sets the sequences that columns own to their start, as part of the transaction.
-pub(super) fn truncate(session: &mut Session, truncate: &Truncate) -> Result<Answer> {
+pub(super) async fn truncate(session: &mut Session, truncate: &Truncate) -> Result<Answer> {
+    partition::lock_partitions(session, &truncate.names).await?;
     let ctx = session.write_context()?;
     for name in &truncate.names {
         let table = names::table(&ctx, name)?;
         let allowed = authorize(&ctx.identity, Action::Truncate(&table))?;
-        let mut ops = vec![Op::Truncate(table.id)];
+        let mut ops = Vec::new();
+        match ctx.snapshot.catalog.find_parent(table.id) {
+            Some(_) => partition::truncate(session, allowed, &table).await?,
+            None => ops.push(Op::Truncate(table.id)),
+        }
         for owned in sequence::owned(&ctx, table.id).filter(|_| truncate.restart) {
             authorize(&ctx.identity, Action::ChangeSequence(owned))?;
             ctx.drawn.forget_cached(owned.id);
@@ -144,12 +152,20 @@ fn find(ctx: &QueryContext, name: &ast::ObjectName, kind: Kind) -> Result<u32> {
     }
 }
 
-/// Drops relations and objects and, with `cascade`, the views and objects that need them; those first.
+/// Drops relations, objects and routines and, with `cascade`, the views and objects that need them; those first.
 ///
 /// # Errors
 /// 2BP01 without `cascade` if there are such views; 42501.
 pub fn drop_relations(session: &mut Session, ctx: &Arc<QueryContext>, oids: &[u32], cascade: bool) -> Result<()> {
-    let catalog = &ctx.snapshot.catalog;
+    match routines::RoutineDrops::find(ctx, oids)? {
+        Some(drops) => drops.run(session, ctx, oids, cascade),
+        None => drop_only_relations(session, ctx, oids, cascade),
+    }
+}
+
+/// As [`drop_relations`], but leaves the routines among `oids` and drops only what depends on them.
+fn drop_only_relations(session: &mut Session, ctx: &Arc<QueryContext>, oids: &[u32], cascade: bool) -> Result<()> {
+    let (catalog, oids) = (&ctx.snapshot.catalog, &partition::add_descendants(session, ctx, oids)?);
     let mut drops = Vec::new();
     let mut allowed = authorize(&ctx.identity, Action::OwnSession)?;
     let (sequences, owned) = dependents::sequences(ctx, oids)?;

@@ -389,6 +389,11 @@ pub(super) fn drop_types(
             lines.push((format!("view {}", names::quoted(&view.name)), shown(&own)));
         }
     }
+    if cascade || lines.is_empty() {
+        let oids = going.iter().map(|def| def.id.0).collect::<Vec<_>>();
+        table::routines::release_types(session, ctx, &oids, cascade)?;
+    }
+    let ctx = &session.context()?;
     if lines.is_empty() {
         return session.apply(allowed, types.iter().map(|t| Op::DropType(t.id)).collect());
     }

@@ -50,6 +50,7 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
     let name = names::new_name(&name)?;
     let mut allowed = authorize(&ctx.identity, Action::CreateIn(&*names::schema_by_id(&ctx, schema)?))?;
     let security = ViewSecurity::default().with_options(&create.options)?;
+    sightline_plan::check_fixed_columns(&create.query)?;
     let planned = plan_query(&ctx, &create.query, &[])?;
     if !planned.parameters.is_empty() {
         return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));

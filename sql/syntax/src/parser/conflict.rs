@@ -90,6 +90,12 @@ pub(super) fn plain(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let mut plain = Vec::with_capacity(tokens.len() + 16);
     let mut at = 0;
     while at < tokens.len() {
+        if (at == 0 || tokens[at - 1].token == Token::SemiColon) && starts_pipeline(&tokens[at..]) {
+            let length = tokens[at..].iter().take_while(|t| t.token != Token::SemiColon).count();
+            plain.extend_from_slice(&tokens[at..at + length]);
+            at += length;
+            continue;
+        }
         if is_word(&tokens[at], "ON") && follows_list(&tokens, at) {
             // Behind a list without FROM, ON would be the name of its last column.
             let word = |text: &str, keyword| Word { value: text.to_string(), quote_style: None, keyword };
@@ -108,6 +114,13 @@ pub(super) fn plain(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         }
     }
     plain
+}
+
+/// A pipeline has its own ON CONFLICT, which must stay as it is written.
+fn starts_pipeline(tokens: &[TokenWithSpan]) -> bool {
+    let mut words = tokens.iter().filter(|t| !matches!(t.token, Token::Whitespace(_)));
+    words.next().is_some_and(|t| is_word(t, "CREATE") || is_word(t, "ALTER"))
+        && words.find(|t| !is_word(t, "OR") && !is_word(t, "REPLACE")).is_some_and(|t| is_word(t, "PIPELINE"))
 }
 
 /// Whether `ON CONFLICT` stands here, and right behind a select list.

@@ -5,6 +5,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::key::KeyClause;
+use super::partition::{self, BoundClause, PartitionKeyClause, PartitionOf};
 use super::sequence::ColumnAction;
 use super::tokens::{cascade, expect, is_word, name, object, objects, one_of, options, query, string, words};
 use super::{Body, unsupported};
@@ -22,6 +23,10 @@ pub struct CreateTable {
     pub likes: Vec<LikeClause>,
     /// The clause PARTITION BY.
     pub partition_by: Option<Vec<ast::Expr>>,
+    /// The clause PARTITION BY RANGE, LIST or HASH.
+    pub partition_key: Option<PartitionKeyClause>,
+    /// The parent is also among `likes`.
+    pub partition_of: Option<PartitionOf>,
     /// The clause CLUSTER BY (or ORDER BY).
     pub cluster_by: Option<Vec<ast::Expr>>,
     /// The clause WITH: names and values.
@@ -53,6 +58,8 @@ impl CreateTable {
             keys: Vec::new(),
             likes: Vec::new(),
             partition_by: None,
+            partition_key: None,
+            partition_of: None,
             cluster_by: None,
             options: Vec::new(),
             query: None,
@@ -151,6 +158,8 @@ pub struct CreateView {
 pub struct AlterTable {
     pub name: ast::ObjectName,
     pub if_exists: bool,
+    /// ONLY: new keys and defaults do not reach the table's partitions.
+    pub only: bool,
     pub actions: Vec<AlterAction>,
 }
 
@@ -188,6 +197,13 @@ pub enum AlterAction {
     Column(String, ColumnAction),
     /// How PostgreSQL would keep a column.
     Tune(String, Tuning),
+    /// Always the only action.
+    AttachPartition(ast::ObjectName, BoundClause),
+    /// Always the only action.
+    DetachPartition {
+        name: ast::ObjectName,
+        concurrently: bool,
+    },
 }
 
 /// What ALTER COLUMN … SET says of that.
@@ -351,9 +367,9 @@ fn create_table(p: &mut Parser, temporary: bool) -> Result<Body, ParserError> {
     let mut table = CreateTable::new(object(p)?);
     table.if_not_exists = if_not_exists;
     table.temporary = temporary;
-    if is_word(p, 0, "PARTITION") && is_word(p, 1, "OF") {
-        super::skip(p);
-        table.unsupported = Some("PARTITION OF".to_string());
+    if words(p, &["PARTITION", "OF"]) {
+        partition::parse_partition_of(p, &mut table)?;
+        while clause(p, &mut table)? {}
         return Ok(Body::CreateTable(Box::new(table)));
     }
     if words(p, &["OF"]) {
@@ -408,13 +424,14 @@ fn columns(p: &mut Parser, table: &mut CreateTable) -> Result<(), ParserError> {
 /// One clause behind the columns, in any order. False if there is none.
 fn clause(p: &mut Parser, table: &mut CreateTable) -> Result<bool, ParserError> {
     if is_word(p, 0, "PARTITION") && is_word(p, 1, "BY") {
-        once(p, table.partition_by.is_some())?;
+        once(p, table.partition_by.is_some() || table.partition_key.is_some())?;
         words(p, &["PARTITION", "BY"]);
-        if let Some(method) = one_of(p, &["RANGE", "LIST", "HASH"]) {
+        if matches!(p.peek_nth_token_ref(1).token, Token::LParen)
+            && let Some(method) = one_of(p, &["RANGE", "LIST", "HASH"])
+        {
             // `PARTITION BY hash(c, 8)` is ours; PostgreSQL's methods have partitions of their own.
             if method != "HASH" || !hash_with_count(p) {
-                super::skip(p);
-                table.unsupported = Some(format!("PARTITION BY {method}"));
+                table.partition_key = Some(partition::parse_key(p, method)?);
                 return Ok(true);
             }
             p.prev_token();
@@ -580,7 +597,7 @@ pub(super) fn alter(p: &mut Parser) -> Result<Body, ParserError> {
     }
     let Some(kind) = relation_kind(p) else { return other(p, "ALTER") };
     let if_exists = words(p, &["IF", "EXISTS"]);
-    words(p, &["ONLY"]);
+    let only = words(p, &["ONLY"]);
     let name = object(p)?;
     super::tokens::optional(p, &Token::Mul);
     let to = if words(p, &["RENAME", "TO"]) {
@@ -613,11 +630,14 @@ pub(super) fn alter(p: &mut Parser) -> Result<Body, ParserError> {
     if let Some(drop) = super::maintain::drop_partition(p, &name, if_exists)? {
         return Ok(drop);
     }
-    let actions = p.parse_comma_separated(alter_action)?.into_iter().flatten().collect();
-    Ok(Body::AlterTable(Box::new(AlterTable { name, if_exists, actions })))
+    let actions = match partition::parse_action(p)? {
+        Some(action) => vec![action],
+        None => p.parse_comma_separated(alter_action)?.into_iter().flatten().collect(),
+    };
+    Ok(Body::AlterTable(Box::new(AlterTable { name, if_exists, only, actions })))
 }
 
-fn alter_action(p: &mut Parser) -> Result<Vec<AlterAction>, ParserError> {
+pub(super) fn alter_action(p: &mut Parser) -> Result<Vec<AlterAction>, ParserError> {
     if let Some(actions) = super::key::alter_action(p)? {
         return Ok(actions);
     }

@@ -121,6 +121,9 @@ impl Dialect for Bounded {
         if let Some(distinct) = distinct_from(p, left, precedence) {
             return Some(distinct);
         }
+        if let Some(parsed) = super::operators::parse_infix(p, left, precedence) {
+            return Some(parsed);
+        }
         let compare_op = match p.peek_token_ref().token {
             Token::Plus => BinaryOperator::Plus,
             Token::Minus => BinaryOperator::Minus,
@@ -143,6 +146,8 @@ impl Dialect for Bounded {
         use sqlparser::tokenizer::Token as T;
         let is_other = match &p.peek_token_ref().token {
             T::Word(w) => w.keyword == Keyword::OPERATOR,
+            T::Spaceship | T::TwoWayArrow | T::AmpersandLeftAngleBracket | T::AmpersandRightAngleBracket => true,
+            T::Lt => super::operators::is_at_l1_distance(p),
             // What stands in the brackets of ANY is read only as far as it binds tighter than the operator.
             T::Tilde
             | T::TildeAsterisk
@@ -164,6 +169,10 @@ impl Dialect for Bounded {
 
     fn is_identifier_generating_function_name(&self, name: &Ident, before: &[ObjectNamePart]) -> bool {
         name.value == super::clause::subscripts::MARK && !before.is_empty()
+    }
+
+    fn supports_select_wildcard_exclude(&self) -> bool {
+        true
     }
 
     /// Asked once in each SELECT.

@@ -10,7 +10,8 @@ use super::{Body, unsupported};
 use crate::words::fold;
 
 /// What there is, for who asks for more.
-pub(crate) const HINT: &str = "There are only functions of pg_temp in PL/pgSQL, with OUT parameters and no others, called as the first item of FROM.";
+pub(crate) const HINT: &str =
+    "A function of pg_temp must be in PL/pgSQL, have only OUT parameters, and be called as the first item of FROM.";
 
 /// What CREATE FUNCTION says.
 #[derive(Clone, Debug)]

@@ -5,6 +5,8 @@
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan};
 
+use super::spelling::keyword;
+
 /// What is wrong, and where; at no place for the end of the text.
 #[derive(Debug, PartialEq)]
 pub(super) struct Fault {
@@ -106,7 +108,9 @@ pub(super) fn check(tokens: &[TokenWithSpan]) -> Option<Fault> {
     junk(tokens).or_else(|| {
         let significant = tokens.iter().filter(|t| !matches!(t.token, Token::Whitespace(_) | Token::EOF));
         let significant = significant.collect::<Vec<_>>();
-        by_default(&significant).or_else(|| Walk { tokens: significant, levels: vec![Level::default()] }.fault())
+        by_default(&significant)
+            .or_else(|| find_returning_exclude(&significant))
+            .or_else(|| Walk { tokens: significant, levels: vec![Level::default()] }.fault())
     })
 }
 
@@ -129,6 +133,26 @@ fn by_default(tokens: &[&TokenWithSpan]) -> Option<Fault> {
     })?;
     let message = "for a generated column, GENERATED ALWAYS must be specified".to_string();
     Some(Fault { at: Some(found[1].span.start), message: Some(message), hint: None })
+}
+
+/// Only a SELECT applies `* EXCLUDE`; RETURNING would ignore it.
+fn find_returning_exclude(tokens: &[&TokenWithSpan]) -> Option<Fault> {
+    let start = tokens.iter().position(|token| keyword(token) == Keyword::RETURNING)?;
+    let (mut is_returning, mut outer) = (false, Vec::new());
+    for three in tokens[start..].windows(3) {
+        match (&three[0].token, keyword(three[0])) {
+            (Token::LParen, _) => outer.push(std::mem::take(&mut is_returning)),
+            (Token::RParen, _) => is_returning = outer.pop().unwrap_or_default(),
+            (_, Keyword::RETURNING) => is_returning = true,
+            _ => {}
+        }
+        let starts_item =
+            matches!(three[0].token, Token::Comma | Token::Period) || keyword(three[0]) == Keyword::RETURNING;
+        if is_returning && starts_item && three[1].token == Token::Mul && keyword(three[2]) == Keyword::EXCLUDE {
+            return Some(Fault::near(three.get(2)));
+        }
+    }
+    None
 }
 
 fn word(token: Option<&&TokenWithSpan>) -> String {
@@ -331,7 +355,11 @@ impl Walk<'_> {
             is(t, &Token::Comma) || matches!(self::word(t).as_str(), "SELECT" | "DISTINCT" | "ALL")
         };
         let starred = is(self.before(n, 1), &Token::Mul) && level.clause == "SELECT" && begins_item(self.before(n, 2));
-        if starred && !word.is_empty() && !AFTER_LIST.contains(&word.as_str()) && word != "EXCEPT" {
+        if starred
+            && !word.is_empty()
+            && !AFTER_LIST.contains(&word.as_str())
+            && !matches!(word.as_str(), "EXCEPT" | "EXCLUDE")
+        {
             return self.near(n);
         }
         if token.token == Token::Comma

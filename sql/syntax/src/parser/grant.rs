@@ -6,6 +6,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
+use super::feature::routine::parse_signature;
 use super::object::{Name, kind_at, parts, pass};
 use super::tenant::{RoleStatement, role_name};
 use super::tokens::{cascade, expect, is_word, name, objects, one_of, words};
@@ -69,6 +70,7 @@ pub enum On {
     /// Functions and, if they were said, the types of their arguments.
     Functions(Vec<(ObjectName, Option<Vec<DataType>>)>),
     Languages(Vec<String>),
+    Servers(Vec<String>),
     /// Schedules, alerts, channels and their kin.
     Objects(ObjectKind, Vec<Name>),
     /// Objects that are to be made: ALTER DEFAULT PRIVILEGES.
@@ -165,8 +167,9 @@ fn on(p: &mut Parser) -> Result<Result<On, &'static str>, ParserError> {
         Some("DATABASE" | "TENANT") => On::Databases(p.parse_comma_separated(name)?),
         Some("TYPE") => On::Types(objects(p)?),
         Some("DOMAIN") => On::Domains(objects(p)?),
-        Some(_) => On::Functions(p.parse_comma_separated(function)?),
+        Some(_) => On::Functions(p.parse_comma_separated(parse_signature)?),
         None if names && words(p, &["LANGUAGE"]) => On::Languages(p.parse_comma_separated(name)?),
+        None if words(p, &["FOREIGN", "SERVER"]) => On::Servers(p.parse_comma_separated(name)?),
         None => {
             const OTHERS: [&str; 4] = ["TABLESPACE", "PARAMETER", "FOREIGN", "LARGE"];
             if let Some(other) = OTHERS.into_iter().find(|o| is_word(p, 0, o) && names) {
@@ -178,19 +181,6 @@ fn on(p: &mut Parser) -> Result<Result<On, &'static str>, ParserError> {
             On::Tables(objects(p)?)
         }
     }))
-}
-
-fn function(p: &mut Parser) -> Result<(ObjectName, Option<Vec<DataType>>), ParserError> {
-    let name = p.parse_object_name(false)?;
-    if !p.consume_token(&Token::LParen) {
-        return Ok((name, None));
-    }
-    if p.consume_token(&Token::RParen) {
-        return Ok((name, Some(Vec::new())));
-    }
-    let types = p.parse_comma_separated(|p| p.parse_data_type())?;
-    p.expect_token(&Token::RParen)?;
-    Ok((name, Some(types)))
 }
 
 /// What follows the objects.

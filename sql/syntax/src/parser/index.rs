@@ -60,6 +60,8 @@ pub struct CreateIndex {
     pub if_not_exists: bool,
     pub unique: bool,
     pub concurrently: bool,
+    /// ON ONLY: the table's partitions get no index.
+    pub only: bool,
     pub table: ast::ObjectName,
     pub method: Option<String>,
     pub columns: Vec<IndexPart>,
@@ -131,7 +133,7 @@ pub(super) fn create(p: &mut Parser, unique: bool) -> Result<Body, ParserError> 
         false => Some(own_name(p)?),
     };
     expect(p, "ON")?;
-    words(p, &["ONLY"]);
+    let only = words(p, &["ONLY"]);
     let table = object(p)?;
     let method = if words(p, &["USING"]) { Some(name(p)?) } else { None };
     let columns = parts(p)?;
@@ -145,6 +147,7 @@ pub(super) fn create(p: &mut Parser, unique: bool) -> Result<Body, ParserError> 
         if_not_exists,
         unique,
         concurrently,
+        only,
         table,
         method,
         columns,
@@ -165,7 +168,7 @@ fn expr(p: &mut Parser) -> Result<ast::Expr, ParserError> {
     Ok(mended(p.parse_expr()?))
 }
 
-fn parts(p: &mut Parser) -> Result<Vec<IndexPart>, ParserError> {
+pub(super) fn parts(p: &mut Parser) -> Result<Vec<IndexPart>, ParserError> {
     p.expect_token(&Token::LParen)?;
     let parts = p.parse_comma_separated(part)?;
     p.expect_token(&Token::RParen)?;
@@ -183,6 +186,9 @@ fn part(p: &mut Parser) -> Result<IndexPart, ParserError> {
         let expr = expr(p)?;
         p.expect_token(&Token::RParen)?;
         PartOf::Expr(Box::new(expr))
+    } else if p.peek_nth_token_ref(1).token == Token::Period && p.peek_nth_token_ref(3).token == Token::LParen {
+        let function = p.parse_object_name(false)?;
+        PartOf::Expr(Box::new(mended(p.parse_function(function)?)))
     } else if call {
         match mended(p.parse_prefix()?) {
             ast::Expr::Collate { expr, collation: named } => {

@@ -108,13 +108,22 @@ pub(super) struct Elements {
 
 /// The columns and constraints of CREATE TABLE, with their brackets.
 pub(super) fn elements(p: &mut Parser) -> Result<Elements, ParserError> {
+    parse_elements(p, true)
+}
+
+/// As [`elements`], for PARTITION OF, whose columns have no types.
+pub(super) fn untyped_elements(p: &mut Parser) -> Result<Elements, ParserError> {
+    parse_elements(p, false)
+}
+
+fn parse_elements(p: &mut Parser, has_types: bool) -> Result<Elements, ParserError> {
     let mut all = Elements::default();
     p.expect_token(&Token::LParen)?;
     if p.consume_token(&Token::RParen) {
         return Ok(all);
     }
     loop {
-        if words(p, &["LIKE"]) {
+        if has_types && words(p, &["LIKE"]) {
             all.likes.push(like_clause(p, all.columns.len())?);
         } else if is_table_constraint(p) {
             match table_constraint(p)? {
@@ -128,7 +137,7 @@ pub(super) fn elements(p: &mut Parser) -> Result<Elements, ParserError> {
             }
         } else {
             super::tokens::not_reserved(p)?;
-            let (column, keys) = column(p)?;
+            let (column, keys) = column(p, has_types)?;
             all.columns.push(column);
             all.keys.extend(keys);
         }
@@ -304,12 +313,17 @@ fn attributes(p: &mut Parser, key: &mut KeyClause) -> Result<(), ParserError> {
 }
 
 /// One column with its own keys.
-fn column(p: &mut Parser) -> Result<(ast::ColumnDef, Vec<KeyClause>), ParserError> {
+fn column(p: &mut Parser, has_type: bool) -> Result<(ast::ColumnDef, Vec<KeyClause>), ParserError> {
     if !matches!(p.peek_token_ref().token, Token::Word(_)) {
         return p.expected("a column", p.peek_token());
     }
     let name = p.parse_identifier()?;
-    let data_type = p.parse_data_type()?;
+    let data_type = if has_type {
+        p.parse_data_type()?
+    } else {
+        words(p, &["WITH", "OPTIONS"]);
+        ast::DataType::Unspecified
+    };
     let mut column = ast::ColumnDef { name, data_type, options: Vec::new() };
     let mut keys = Vec::new();
     let own = crate::words::fold(&column.name);
@@ -403,7 +417,7 @@ fn add(p: &mut Parser) -> Result<Vec<AlterAction>, ParserError> {
     }
     let column_keyword = words(p, &["COLUMN"]);
     let if_not_exists = words(p, &["IF", "NOT", "EXISTS"]);
-    let (column_def, keys) = column(p)?;
+    let (column_def, keys) = column(p, true)?;
     let mut actions = vec![standard(ast::AlterTableOperation::AddColumn {
         column_keyword,
         if_not_exists,

@@ -3,10 +3,12 @@
 
 use sqlparser::ast::Value;
 use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
 use super::Clauses;
-use super::clause::{calls, fields, frames, grouping, joins};
+use super::clause::{asof_join, calls, fields, frames, grouping, joins, pivot};
+use super::describe;
 
 /// The text without the marks.
 pub fn shown(text: &str) -> String {
@@ -20,7 +22,7 @@ pub fn shown(text: &str) -> String {
     while let Some(token) = rest.next() {
         match token {
             Token::LParen => {
-                let opened = std::mem::take(&mut next);
+                let opened = Open { start: out.len(), ..std::mem::take(&mut next) };
                 if !opened.made {
                     out.push('(');
                 }
@@ -33,53 +35,89 @@ pub fn shown(text: &str) -> String {
                     out.push(')');
                 }
                 out.push_str(&closed.behind);
+                if let Some(around) = open.last_mut() {
+                    around.last_closed = closed.start;
+                    if closed.is_pivot_keys {
+                        around.before = format!(" GROUP BY {}", out.split_off(out.floor_char_boundary(closed.start)));
+                    }
+                }
             }
             Token::Word(word) if word.value == calls::VARIADIC => {
                 out.push_str("VARIADIC ");
                 next.made = true;
             }
-            Token::Word(word) if word.quote_style.is_some() => match word.value.as_str() {
-                grouping::SETS => out.push_str("GROUPING SETS "),
-                grouping::ROLLUP => out.push_str("ROLLUP "),
-                grouping::CUBE => out.push_str("CUBE "),
-                grouping::EMPTY => {}
-                fields::ALL => out.push('*'),
-                grouping::DISTINCT => {
-                    out.push_str("DISTINCT");
-                    // An empty call, and the comma behind it.
-                    while rest.next_if(|t| matches!(t, Token::LParen | Token::RParen | Token::Whitespace(_))).is_some()
-                    {
+            // sqlparser drops the quotes of a PIVOT's aggregates.
+            Token::Word(word) if word.quote_style.is_some() || word.value == pivot::GROUP_BY => {
+                match word.value.as_str() {
+                    grouping::SETS => out.push_str("GROUPING SETS "),
+                    grouping::ROLLUP => out.push_str("ROLLUP "),
+                    grouping::CUBE => out.push_str("CUBE "),
+                    grouping::EMPTY => {}
+                    fields::ALL => out.push('*'),
+                    pivot::GROUP_BY => {
+                        unlist(&mut out);
+                        (next.made, next.is_pivot_keys) = (true, true);
                     }
-                    rest.next_if(|t| **t == Token::Comma);
-                }
-                name => {
-                    let Some(around) = open.last_mut() else { continue };
-                    if let Some(alias) = name.strip_prefix(joins::ALIAS) {
-                        unlist(&mut out);
-                        around.behind = format!(" AS {alias}");
-                    } else if let Some(clauses) = Clauses::decode(&name.replace("\"\"", "\"")) {
-                        unlist(&mut out);
-                        // The list of columns may be there for the mark alone.
-                        around.made = out.ends_with('(');
-                        out.truncate(out.len() - usize::from(around.made));
-                        next.behind = clauses.written(crate::words::ident);
-                    } else if let Some(what) = name.strip_prefix(frames::EXCLUDE) {
-                        unlist(&mut out);
-                        let bare = out.strip_suffix("ORDER BY").map(|b| b.trim_end().len());
-                        out.truncate(bare.unwrap_or(out.len()));
-                        around.before = match what {
-                            "current" => " EXCLUDE CURRENT ROW".to_string(),
-                            "no" => " EXCLUDE NO OTHERS".to_string(),
-                            what => format!(" EXCLUDE {}", what.to_uppercase()),
-                        };
-                    } else {
-                        out.push_str(&token.to_string());
+                    describe::ALIAS => {
+                        let start = open.last().map_or(0, |around| around.last_closed + 1);
+                        out.insert_str(out.floor_char_boundary(start), "DESCRIBE ");
+                        out.push_str("description");
+                    }
+                    asof_join::MARK => {
+                        // In ON it is a call and AND; in USING a comma follows, and the join is outside the parentheses.
+                        let is_call = rest.peek() == Some(&&Token::LParen);
+                        let skipped = if is_call { 6 } else { 2 };
+                        rest.nth(skipped - 1);
+                        if let Some(join) = open.iter().rev().nth(usize::from(!is_call)) {
+                            out.insert_str(out.floor_char_boundary(join.last_join), "ASOF ");
+                        }
+                    }
+                    grouping::DISTINCT => {
+                        out.push_str("DISTINCT");
+                        // An empty call, and the comma behind it.
+                        while rest
+                            .next_if(|t| matches!(t, Token::LParen | Token::RParen | Token::Whitespace(_)))
+                            .is_some()
+                        {}
+                        rest.next_if(|t| **t == Token::Comma);
+                    }
+                    name => {
+                        let Some(around) = open.last_mut() else { continue };
+                        if let Some(alias) = name.strip_prefix(joins::ALIAS) {
+                            unlist(&mut out);
+                            around.behind = format!(" AS {alias}");
+                        } else if let Some(clauses) = Clauses::decode(&name.replace("\"\"", "\"")) {
+                            unlist(&mut out);
+                            // The list of columns may be there for the mark alone.
+                            around.made = out.ends_with('(');
+                            out.truncate(out.len() - usize::from(around.made));
+                            next.behind = clauses.written(crate::words::ident);
+                        } else if let Some(what) = name.strip_prefix(frames::EXCLUDE) {
+                            unlist(&mut out);
+                            let bare = out.strip_suffix("ORDER BY").map(|b| b.trim_end().len());
+                            out.truncate(bare.unwrap_or(out.len()));
+                            around.before = match what {
+                                "current" => " EXCLUDE CURRENT ROW".to_string(),
+                                "no" => " EXCLUDE NO OTHERS".to_string(),
+                                what => format!(" EXCLUDE {}", what.to_uppercase()),
+                            };
+                        } else {
+                            out.push_str(&token.to_string());
+                        }
                     }
                 }
-            },
+            }
             // Its escapes have been read, whatever the tokenizer was told.
             Token::EscapedStringLiteral(text) => out.push_str(&Value::EscapedStringLiteral(text.clone()).to_string()),
-            other => out.push_str(&other.to_string()),
+            other => {
+                if let (Token::Word(word), Some(around)) = (other, open.last_mut())
+                    && word.keyword == Keyword::JOIN
+                {
+                    let before = ["LEFT OUTER ", "LEFT ", "INNER "].iter().find_map(|kind| out.strip_suffix(kind));
+                    around.last_join = before.unwrap_or(&out).len();
+                }
+                out.push_str(&other.to_string());
+            }
         }
     }
     out
@@ -90,6 +128,11 @@ struct Open {
     before: String,
     behind: String,
     made: bool,
+    is_pivot_keys: bool,
+    /// Offsets in the output: of the parenthesis, of the last one that was closed inside it, and of its last join.
+    start: usize,
+    last_closed: usize,
+    last_join: usize,
 }
 
 /// Takes the comma off that stands before a mark at the end of a list.

@@ -4,7 +4,11 @@
 //! None of the words is reserved. Expressions, commands and queries are cut out of the text as they are. [`CreateObject`] prints what it
 //! was read from, in one form for all ways to write it.
 
+pub mod campaign;
 pub mod clauses;
+mod dashboard;
+pub mod data;
+mod report;
 pub mod trigger;
 mod written;
 
@@ -16,6 +20,8 @@ use sqlparser::tokenizer::{Location, Token};
 
 pub use self::clauses::Row;
 pub use self::clauses::{Clauses, Command, Mode, OptionValue, Parameter, Reference, Route, Source};
+pub use self::dashboard::{Click, ClickAction};
+pub use self::report::{Block, TableBlock};
 pub use self::trigger::TriggerClause;
 use self::trigger::{duration, moment, zone};
 pub use self::written::{literal, written};
@@ -63,7 +69,7 @@ pub enum Verb {
         name: Name,
         options: Vec<(String, Option<String>)>,
     },
-    /// EXECUTE ALERT … DRY RUN.
+    /// DRY RUN of an alert or campaign.
     DryRun {
         name: Name,
         limit: Option<u64>,
@@ -96,7 +102,7 @@ pub enum Verb {
         alert: Option<Name>,
         condition: Option<String>,
     },
-    /// `CALL sys.install_pack('name' [, 'channel'])`.
+    /// Creates the alerts of `server`, `cluster` or `security`. `CALL sys.install_pack` passes these packs on as this verb.
     InstallPack {
         pack: String,
         channel: Option<String>,
@@ -123,6 +129,8 @@ pub enum AlterObject {
     Schema(String),
     /// ENABLE and DISABLE are RESUME and PAUSE.
     Enable(bool),
+    /// RESTART of a pipeline or subscription, with the time after AT.
+    Restart(Option<String>),
     /// These clauses and options take the place of their like.
     Set(Box<Clauses>),
     /// Options go back to what they are unless they are given.
@@ -160,6 +168,12 @@ macro_rules! tag {
             ObjectKind::Chart => concat!($verb, " CHART"),
             ObjectKind::Dashboard => concat!($verb, " DASHBOARD"),
             ObjectKind::Endpoint => concat!($verb, " ENDPOINT"),
+            ObjectKind::Model => concat!($verb, " MODEL"),
+            ObjectKind::Campaign => concat!($verb, " CAMPAIGN"),
+            ObjectKind::Report => concat!($verb, " REPORT"),
+            ObjectKind::Pipeline => concat!($verb, " PIPELINE"),
+            ObjectKind::Subscription => concat!($verb, " SUBSCRIPTION"),
+            ObjectKind::Expectation => concat!($verb, " EXPECTATION"),
         }
     };
 }
@@ -206,7 +220,20 @@ impl ObjectStatement {
 /// # Errors
 /// 42601 if they were not written by [`Clauses::written`].
 pub fn stored(kind: ObjectKind, text: &str) -> Result<Clauses> {
-    super::with_parser(text, 0, |p| clauses::clauses(p, kind, text))
+    let words: &[&str] = match kind {
+        // `AS TABLE (` begins a block only after this word; elsewhere it is a query.
+        ObjectKind::Report => &["REPORT"],
+        // Elsewhere ON CONFLICT is taken for that of INSERT.
+        ObjectKind::Pipeline => &["CREATE", "PIPELINE"],
+        _ => return super::with_parser(text, 0, |p| clauses::clauses(p, kind, text)),
+    };
+    let text = &format!("{} {text}", words.join(" "));
+    super::with_parser(text, 0, |p| {
+        for _ in words {
+            p.advance_token();
+        }
+        clauses::clauses(p, kind, text)
+    })
 }
 
 /// Whether a text that could not be read may hold a password or the value of a secret, which no error is to repeat.
@@ -218,7 +245,9 @@ pub(super) fn mentions_secret(text: &str) -> bool {
     // Also what is misspelt, or said as to another database.
     let has_password = || text.contains(['\'', '$']) || words().any(|word| word.eq_ignore_ascii_case("password"));
     let has_secret = || text.contains(['\'', '$']) && words().any(|word| word.eq_ignore_ascii_case("secret"));
-    of("secret") || of("source") && has_secret() || ["role", "user", "group"].into_iter().any(of) && has_password()
+    of("secret")
+        || of("source") && has_secret()
+        || ["role", "user", "group", "subscription"].into_iter().any(of) && has_password()
 }
 
 /// The kind whose words stand `n` tokens from here, and how many they are.
@@ -243,7 +272,6 @@ pub(super) fn statement(p: &mut Parser, text: &str) -> Result<Option<Body>, Pars
     let first = peek_word(p, 0).unwrap_or_default();
     let or_replace = is_word(p, 1, "OR") && is_word(p, 2, "REPLACE");
     let at = match first.as_str() {
-        "CALL" => return install_pack(p),
         "CREATE" if is_word(p, 1, "TASK") || is_word(p, 1, "EVENT") && !is_word(p, 2, "TRIGGER") => {
             let message = format!("CREATE {} is not supported", peek_word(p, 1).unwrap_or_default());
             return Ok(Some(unsupported(p, message, Some("Use CREATE SCHEDULE."))));
@@ -259,6 +287,14 @@ pub(super) fn statement(p: &mut Parser, text: &str) -> Result<Option<Body>, Pars
     let Some((kind, length)) = kind_at(p, at, false).or_else(|| kind_at(p, at, true)) else { return Ok(None) };
     let noun = p.peek_nth_token(at);
     pass(p, at + length);
+    if kind == ObjectKind::Subscription && is_word(p, 1, "CONNECTION") {
+        let message = format!("{first} SUBSCRIPTION with CONNECTION is not supported");
+        return Ok(Some(unsupported(
+            p,
+            message,
+            Some("Use CREATE SERVER, then CREATE SUBSCRIPTION name SERVER server."),
+        )));
+    }
     let verb = match first.as_str() {
         "CREATE" => create(p, kind, or_replace, text)?,
         "ALTER" => {
@@ -291,6 +327,9 @@ pub(super) fn statement(p: &mut Parser, text: &str) -> Result<Option<Body>, Pars
                 approve: words(p, &["APPROVE"]),
                 with_data: with_data(p),
             }
+        }
+        "REFRESH" if kind == ObjectKind::Model => {
+            Verb::Refresh { name: parts(p)?, full: true, approve: false, with_data: true }
         }
         "ACKNOWLEDGE" => Verb::Acknowledge {
             alert: parts(p)?,
@@ -334,7 +373,10 @@ fn change(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<AlterObject, P
         "RENAME" if words(p, &["TO"]) => AlterObject::Name(name(p)?),
         "OWNER" if words(p, &["TO"]) => AlterObject::Owner(name(p)?),
         "ENABLE" | "RESUME" if kind.runs() => AlterObject::Enable(true),
-        "DISABLE" | "SUSPEND" if kind.runs() => AlterObject::Enable(false),
+        "DISABLE" | "SUSPEND" | "PAUSE" if kind.runs() => AlterObject::Enable(false),
+        "RESTART" if matches!(kind, ObjectKind::Pipeline | ObjectKind::Subscription) => {
+            AlterObject::Restart(behind(p, "AT", moment)?)
+        }
         "INCLUDE" | "EXCLUDE" if segment => {
             AlterObject::Override { include: Some(verb == "INCLUDE"), query: query(p, text)? }
         }
@@ -352,26 +394,10 @@ fn change(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<AlterObject, P
 
 fn execute(p: &mut Parser, kind: ObjectKind) -> Result<Verb, ParserError> {
     let name = parts(p)?;
-    if kind == ObjectKind::Alert && words(p, &["DRY", "RUN"]) {
+    if matches!(kind, ObjectKind::Alert | ObjectKind::Campaign) && words(p, &["DRY", "RUN"]) {
         return Ok(Verb::DryRun { name, limit: behind(p, "LIMIT", |p| p.parse_literal_uint())? });
     }
     Ok(Verb::Execute { name, options: behind(p, "WITH", options)?.unwrap_or_default() })
-}
-
-fn install_pack(p: &mut Parser) -> Result<Option<Body>, ParserError> {
-    let at = if is_word(p, 1, "SYS") && p.peek_nth_token_ref(2).token == Token::Period { 3 } else { 1 };
-    if !is_word(p, at, "INSTALL_PACK") {
-        return Ok(None);
-    }
-    pass(p, at + 1);
-    p.expect_token(&Token::LParen)?;
-    let pack = string(p)?;
-    let channel = if p.consume_token(&Token::Comma) { Some(string(p)?) } else { None };
-    p.expect_token(&Token::RParen)?;
-    Ok(Some(Body::Object(Box::new(ObjectStatement {
-        kind: ObjectKind::Alert,
-        verb: Verb::InstallPack { pack, channel },
-    }))))
 }
 
 fn one_or_all(p: &mut Parser) -> Result<Option<Name>, ParserError> {

@@ -78,7 +78,10 @@ fn consume_named(p: &mut Parser, keywords: &[&str], name: &str) -> bool {
 
 fn parse_label(p: &mut Parser) -> Result<RestoreStatement, ParserError> {
     expect(p, "ON")?;
-    if !words(p, &["MATERIALIZED", "VIEW"]) && one_of(p, &["TABLE", "VIEW", "SCHEMA", "DATABASE"]).is_none() {
+    if !words(p, &["MATERIALIZED", "VIEW"])
+        && !words(p, &["FOREIGN", "TABLE"])
+        && one_of(p, &["TABLE", "VIEW", "SCHEMA", "DATABASE"]).is_none()
+    {
         return p.expected("TABLE, VIEW, SCHEMA or DATABASE", p.peek_token());
     }
     let target = parts(p)?;

@@ -11,14 +11,7 @@ use super::tokens::{is_word, name, one_of, string, words};
 use super::with_parser;
 
 /// What SHOW lists besides objects: the word, the query, the column that LIKE matches, and the order.
-const LISTS: [(&str, &str, &str, &str); 5] = [
-    (
-        "TABLES",
-        "SELECT * FROM (SELECT table_schema AS schema_name, table_name AS name, table_type AS type FROM information_schema.tables \
-         WHERE table_schema NOT IN ('pg_catalog', 'information_schema')) tables",
-        "name",
-        "schema_name, name",
-    ),
+const LISTS: [(&str, &str, &str, &str); 4] = [
     ("TENANTS", "SELECT * FROM sys.tenants", "name", "name"),
     ("DATABASES", "SELECT * FROM sys.tenants", "name", "name"),
     (
@@ -55,7 +48,13 @@ fn listed(kind: ObjectKind) -> &'static str {
         ObjectKind::Secret => "created_at, rotated_at, placeholder FROM sys.secrets",
         ObjectKind::Chart => "parameters, path, owner, comment FROM sys.charts",
         ObjectKind::Dashboard => "charts, path, owner, comment FROM sys.dashboards",
+        ObjectKind::Report => "title, parameters, path, owner, comment FROM sys.reports",
         ObjectKind::Endpoint => "parameters, path, owner, comment FROM sys.endpoints",
+        ObjectKind::Model => "type, version, trained_at, refresh_trigger, health, last_error FROM sys.models",
+        ObjectKind::Campaign => "segment, state, enrolled, active, sent, converted, last_error FROM sys.campaigns",
+        ObjectKind::Pipeline => "target, trigger, state, reason, rows_written, dead_letters FROM sys.pipelines",
+        ObjectKind::Subscription => "server, state, reason, position, held_bytes FROM sys.subscriptions",
+        ObjectKind::Expectation => "table_name, rule, on_violation, state FROM sys.expectations",
     }
 }
 
@@ -90,7 +89,7 @@ fn history(kind: ObjectKind) -> (String, &'static str, &'static str) {
 /// # Errors
 /// 42601.
 pub(super) fn query(text: &str, offset: usize) -> Result<Option<String>> {
-    let shows = text.get(..4).is_some_and(|word| word.eq_ignore_ascii_case("show"));
+    let shows = text.get(..4).is_some_and(|word| ["show", "desc"].iter().any(|verb| word.eq_ignore_ascii_case(verb)));
     if !shows {
         return Ok(None);
     }
@@ -103,7 +102,13 @@ pub(super) fn query(text: &str, offset: usize) -> Result<Option<String>> {
     })
 }
 
-fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> {
+pub(super) fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> {
+    if let Some(query) = super::describe::parse_statement(p, text)? {
+        return Ok(Some(query));
+    }
+    if !is_word(p, 0, "SHOW") {
+        return Ok(None);
+    }
     if let Some((kind, length)) = kind_at(p, 2, false).filter(|_| is_word(p, 1, "CREATE")) {
         pass(p, 2 + length);
         let name = literal(&written(&parts(p)?));
@@ -135,7 +140,7 @@ fn statement(p: &mut Parser, text: &str) -> Result<Option<String>, ParserError> 
 }
 
 /// `LIKE 'pattern'` or `WHERE condition`, and `LIMIT n`, behind a query.
-fn tail(
+pub(super) fn tail(
     p: &mut Parser,
     text: &str,
     (query, name): (&str, &str),

@@ -8,6 +8,7 @@ use super::clause::{fields, frames, grouping, inherited, joins, search, subqueri
 
 /// The tokens that sqlparser reads as PostgreSQL means.
 pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    let tokens = super::clause::analytics::respell_calls(tokens);
     let tokens = current_schema(symmetric(order_using(expand_table(joined_strings(signs(names(quantified(tokens))))))));
     let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(tails::plain(dropped(
         record_aliases(array_types(tokens)),
@@ -98,6 +99,7 @@ fn names(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         let ends = |t: &TokenWithSpan| {
             matches!(t.token, Token::Comma | Token::RParen | Token::SemiColon | Token::EOF)
                 || BEHIND_NAMES.contains(&keyword(t))
+                || (word == Keyword::TOP && t.token == Token::LParen)
         };
         let is_kind = tokens[..at].iter().rev().find(significant).is_some_and(|t| KINDS_FOLLOW.contains(&keyword(t)));
         if !is_kind
@@ -309,13 +311,36 @@ fn symmetric(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     tokens
 }
 
+/// Reserved words that can follow a GROUP BY clause.
+const AFTER_GROUP_BY: [Keyword; 13] = [
+    Keyword::EXCEPT,
+    Keyword::FETCH,
+    Keyword::FOR,
+    Keyword::HAVING,
+    Keyword::INTERSECT,
+    Keyword::LIMIT,
+    Keyword::OFFSET,
+    Keyword::ON,
+    Keyword::ORDER,
+    Keyword::RETURNING,
+    Keyword::UNION,
+    Keyword::WINDOW,
+    Keyword::WITH,
+];
+
 /// What says what holds anyway: `GROUP BY ALL` before grouping sets.
 fn dropped(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let places = (0..tokens.len()).filter(|n| significant(&&tokens[*n])).collect::<Vec<_>>();
     let mut drop = Vec::new();
-    for window in places.windows(3) {
-        let [a, b, c] = [&tokens[window[0]], &tokens[window[1]], &tokens[window[2]]];
-        if keyword(a) == Keyword::GROUP && keyword(b) == Keyword::BY && keyword(c) == Keyword::ALL {
+    for window in places.windows(4) {
+        let [a, b, c, next] = [window[0], window[1], window[2], window[3]].map(|n| &tokens[n]);
+        let is_all = keyword(a) == Keyword::GROUP && keyword(b) == Keyword::BY && keyword(c) == Keyword::ALL;
+        // With no key after it, ALL stands for the select items that are not aggregated.
+        let ends_clause = || {
+            matches!(next.token, Token::RParen | Token::SemiColon | Token::EOF)
+                || AFTER_GROUP_BY.contains(&keyword(next))
+        };
+        if is_all && !ends_clause() {
             drop.push(window[2]);
         }
     }
@@ -367,8 +392,11 @@ fn expand_table(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let mut expanded: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len() + 2);
     // Behind a SELECT, AS names a column: `SELECT 1 AS table`.
     let mut selects = false;
-    for token in tokens {
+    let is_report = defines_report(&tokens);
+    let mut rest = tokens.into_iter();
+    while let Some(token) = rest.next() {
         selects |= keyword(&token) == Keyword::SELECT;
+        let is_block = || is_report && continues_report_block(rest.as_slice());
         let begins = match expanded.iter().rev().find(significant) {
             None => true,
             Some(before) => {
@@ -376,7 +404,7 @@ fn expand_table(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
                     || before.token == Token::LParen
                     || (declares && keyword(before) == Keyword::FOR)
                     || matches!(keyword(before), Keyword::UNION | Keyword::ALL | Keyword::EXCEPT | Keyword::INTERSECT)
-                    || (!selects && keyword(before) == Keyword::AS)
+                    || (!selects && keyword(before) == Keyword::AS && !is_block())
             }
         };
         if !begins || keyword(&token) != Keyword::TABLE {
@@ -388,6 +416,24 @@ fn expand_table(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         }
     }
     expanded
+}
+
+/// Whether the text begins with `CREATE [OR REPLACE] REPORT`, `ALTER REPORT`, or the `REPORT` before stored clauses.
+fn defines_report(tokens: &[TokenWithSpan]) -> bool {
+    let is_verb =
+        |t: &&TokenWithSpan| matches!(keyword(t), Keyword::CREATE | Keyword::OR | Keyword::REPLACE | Keyword::ALTER);
+    let kind = tokens.iter().filter(significant).find(|t| !is_verb(t));
+    kind.is_some_and(|t| matches!(&t.token, Token::Word(word) if word.value.eq_ignore_ascii_case("report")))
+}
+
+/// Whether the tokens after TABLE are `['title'] (`, as in a report, and not the name of a relation.
+fn continues_report_block(tokens: &[TokenWithSpan]) -> bool {
+    let mut tokens = tokens.iter().map(|token| &token.token).filter(|token| !matches!(token, Token::Whitespace(_)));
+    match tokens.next() {
+        Some(Token::LParen) => true,
+        Some(Token::Word(_)) | None => false,
+        Some(_) => tokens.next() == Some(&Token::LParen),
+    }
 }
 
 /// `INTERVAL (2) '1 day'` as `'1 day'::INTERVAL(2)`: sqlparser would drop the precision.

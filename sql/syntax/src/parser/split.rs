@@ -1,8 +1,10 @@
-//! Cuts a query string at its semicolons: not those in strings, quoted names, dollar quotes and comments.
+//! Cuts a query string at its semicolons: not those in strings, quoted names, dollar quotes, comments and function bodies.
 
 use std::ops::Range;
 
 use sightline_types::error::{Error, Result, SqlState};
+
+use super::feature::routine::has_open_body;
 
 /// The byte ranges of the statements, without blanks and comments around them and without empty ones.
 ///
@@ -17,6 +19,7 @@ pub fn split(sql: &str) -> Result<Vec<Range<usize>>> {
     while at < bytes.len() {
         let start = at;
         match bytes[at] {
+            b';' if piece.as_ref().is_some_and(|piece| has_open_body(&sql[piece.start..at])) => at += 1,
             b';' => {
                 pieces.extend(piece.take());
                 at += 1;

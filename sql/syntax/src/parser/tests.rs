@@ -76,7 +76,7 @@ fn tables_with_clauses_in_any_order() {
     assert_eq!(b.options[0], ("retention".to_string(), Some("30 days".to_string())));
     let c = create("CREATE TABLE IF NOT EXISTS t (x, y) CLUSTER BY (x) AS SELECT 1, 2 WITH NO DATA");
     assert!(c.if_not_exists && !c.with_data && c.column_names.len() == 2 && c.query.is_some());
-    assert!(create("CREATE TABLE p (a int) PARTITION BY RANGE (a)").unsupported.is_some());
+    assert!(create("CREATE TABLE p (a int) PARTITION BY RANGE (a)").partition_key.is_some());
     assert!(create("SELECT 1 AS a INTO t").select_into);
 }
 

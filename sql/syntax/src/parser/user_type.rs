@@ -199,7 +199,14 @@ pub(super) fn create_domain(p: &mut Parser) -> Result<Body, ParserError> {
 fn domain_option(p: &mut Parser) -> Result<Option<DomainOption>, ParserError> {
     let named = if words(p, &["CONSTRAINT"]) { Some(name(p)?) } else { None };
     Ok(Some(match one_of(p, &["DEFAULT", "NOT", "NULL", "CHECK", "COLLATE", "UNIQUE", "PRIMARY", "REFERENCES"]) {
-        Some("DEFAULT") => DomainOption::Default(p.parse_expr()?),
+        Some("DEFAULT") => {
+            // As a column's option, the expression ends before NOT NULL.
+            p.prev_token();
+            match p.parse_optional_column_option()? {
+                Some(ast::ColumnOption::Default(expr)) => DomainOption::Default(expr),
+                _ => return p.expected("an expression", p.peek_token()),
+            }
+        }
         Some("NOT") => {
             expect(p, "NULL")?;
             DomainOption::NotNull

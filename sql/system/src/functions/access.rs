@@ -41,6 +41,7 @@ fn default(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         "n" => Grantable::Schema,
         // A language is used as a type is.
         "T" | "l" => Grantable::Type,
+        "F" | "S" => Grantable::Resource,
         other => return Err(Error::internal(format!("unrecognized object type abbreviation: {other}"))),
     };
     Ok(access::shown(ctx, &Acl::usual(kind, owner)).into())

@@ -43,6 +43,11 @@ fn obj_description(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
             return Ok(def.comment.clone().into());
         }
     }
+    if of(args, "pg_proc")
+        && let Some(routine) = crate::routines::find(ctx, Some(oid))
+    {
+        return Ok(routine.comment.into());
+    }
     if of(args, "pg_constraint")
         && let Some(comment) = constraint(ctx, oid)
     {

@@ -10,8 +10,8 @@ use sightline_types::error::Result;
 use sightline_types::keywords::quote_ident;
 
 use super::{Arg, Function, null, returns};
-use crate::indexdef;
 use crate::pg_catalog::{pg_rewrite, pg_views};
+use crate::{indexdef, partition};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("format_type", &[Arg::Oid, Arg::Int], returns::text, format_type).called_on_null(),
@@ -31,10 +31,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("oidvectortypes", &[Arg::Oids], returns::text, oidvectortypes),
     Function::new("pg_get_triggerdef", &[Arg::Oid, Arg::Bool], returns::text, null).required(1),
     Function::new("pg_get_ruledef", &[Arg::Oid, Arg::Bool], returns::text, pg_get_ruledef).required(1),
-    Function::new("pg_partition_ancestors", &[Arg::Named], returns::regclasses, |_, _| Ok(Value::List(Vec::new()))),
-    Function::new("pg_partition_root", &[Arg::Named], returns::regclass, null),
-    Function::new("pg_get_partkeydef", &[Arg::Oid], returns::text, null),
-    Function::new("pg_get_partition_constraintdef", &[Arg::Oid], returns::text, null),
+    Function::new("pg_partition_ancestors", &[Arg::Named], returns::regclasses, partition::get_ancestors),
+    Function::new("pg_partition_root", &[Arg::Named], returns::regclass, partition::get_root),
+    Function::new("pg_get_partkeydef", &[Arg::Oid], returns::text, partition::get_key),
+    Function::new("pg_get_partition_constraintdef", &[Arg::Oid], returns::text, partition::get_constraint),
     Function::new("pg_get_statisticsobjdef", &[Arg::Oid], returns::text, null),
     Function::new("pg_get_statisticsobjdef_columns", &[Arg::Oid], returns::text, null),
     Function::new("pg_get_statisticsobjdef_expressions", &[Arg::Oid], returns::texts, null),
@@ -82,7 +82,7 @@ fn pg_get_ruledef(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
 }
 
 /// The relation that an argument names by OID or by text.
-pub(super) fn class(ctx: &QueryContext, arg: &Value) -> Result<Option<u32>> {
+pub(crate) fn class(ctx: &QueryContext, arg: &Value) -> Result<Option<u32>> {
     match arg {
         Value::Text(name) => names::regclass_in(ctx, name).map(Some),
         other => Ok(other.oid()),

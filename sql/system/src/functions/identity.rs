@@ -65,6 +65,13 @@ fn of(ctx: &QueryContext, args: &[Value]) -> Option<Identity> {
             let found = Identity::new("type", shown.clone(), format!("type {shown}"));
             Some(Identity { schema: Some(schema), name: Some(name), ..found })
         }
+        PG_PROC if let Some(routine) = crate::routines::find(ctx, Some(oid)) => {
+            let (catalog, signature) = (&ctx.snapshot.catalog, routine.format_signature(ctx));
+            let types = signature.strip_prefix(&routine.format_name(ctx))?;
+            let qualified = format!("{}{types}", routine.format_qualified_name(catalog));
+            let found = Identity::new(routine.noun(), qualified, format!("function {signature}"));
+            Some(Identity { schema: Some(routine.schema_name(catalog).to_owned()), ..found })
+        }
         PG_PROC => {
             let function = pg_proc::by_oid(oid)?;
             let (shown, kind) = (regprocedure_out(oid), if function.kind == "a" { "aggregate" } else { "function" });

@@ -12,6 +12,7 @@ mod notify;
 mod pg_typeof;
 mod privilege;
 mod reg;
+mod relation_definition;
 mod sequence;
 mod session;
 mod sets;
@@ -38,6 +39,7 @@ use sightline_functions::input::only_scalar;
 use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
+pub(crate) use self::definition::class;
 pub use self::sets::Set;
 
 /// What an argument is made to before the call.
@@ -225,6 +227,7 @@ pub(crate) fn register(registry: &mut Registry) {
     FAMILIES.iter().for_each(|family| registry.add(CatalogFunctions(family)));
     let names = FAMILIES.iter().copied().flatten().map(|f| f.name).chain([pg_typeof::NAME]).chain(sets::names());
     registry.add(FunctionFamily::new(names, find));
+    register_in_sys(registry, relation_definition::FUNCTIONS);
     registry.add(SetFunctions { columns: sets::columns, relation: sets::relation_of });
 }
 

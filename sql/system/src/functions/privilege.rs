@@ -10,6 +10,7 @@ use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{access, names};
 use sightline_context::database::of_tenant;
+use sightline_context::external::Server;
 use sightline_context::identity::Identity;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::RoleDef;
@@ -31,11 +32,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("has_schema_privilege", NAMED, returns::bool, schema).required(2),
     Function::new("has_database_privilege", NAMED, returns::bool, database).required(2),
     Function::new("has_type_privilege", NAMED, returns::bool, has_type).required(2),
-    Function::new("has_function_privilege", NAMED, returns::bool, yes).required(2),
+    Function::new("has_function_privilege", NAMED, returns::bool, has_function).required(2),
     Function::new("has_language_privilege", NAMED, returns::bool, yes).required(2),
     Function::new("has_tablespace_privilege", NAMED, returns::bool, superuser_only).required(2),
     Function::new("has_foreign_data_wrapper_privilege", NAMED, returns::bool, superuser_only).required(2),
-    Function::new("has_server_privilege", NAMED, returns::bool, superuser_only).required(2),
+    Function::new("has_server_privilege", NAMED, returns::bool, has_server).required(2),
     Function::new("pg_has_role", NAMED, returns::bool, pg_has_role).required(2),
     Function::new("row_security_active", &[Arg::Named], returns::bool, row_security_active),
 ];
@@ -250,6 +251,27 @@ fn has_type(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         None => (Privileges::USAGE, Privileges::NONE),
     };
     Ok(wanted.any(held).into())
+}
+
+fn has_server(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let (identity, rest) = asked(ctx, args, 2)?;
+    let server = match &rest[0] {
+        Value::Text(name) => Some(Server::find_named(&ctx.snapshot.catalog, name)?),
+        other => Server::find_by_id(&ctx.snapshot.catalog, other.oid().unwrap_or_default()).ok(),
+    };
+    let wanted = Wanted::of(&rest[1], Privileges::USAGE)?;
+    Ok(server.map(|server| wanted.any(held(&identity, &server.to_object()))).into())
+}
+
+/// Everybody may call the built-in functions.
+fn has_function(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let (identity, rest) = asked(ctx, args, 2)?;
+    let oid = match &rest[0] {
+        Value::Text(signature) => crate::routines::parse_regprocedure(ctx, signature).ok(),
+        other => other.oid(),
+    };
+    let Some(routine) = crate::routines::find(ctx, oid) else { return Ok(true.into()) };
+    Ok(Wanted::of(&rest[1], Grantable::Function.all())?.any(held(&identity, &routine.to_object())).into())
 }
 
 fn yes(ctx: &QueryContext, args: &[Value]) -> Result<Value> {

@@ -6,11 +6,14 @@ use sightline_context::catalog::signatures::{self, Fixed};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Arg, Function, returns};
+use crate::routines;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("regclass_in", &[Arg::Named], returns::regclass, |c, a| input(&a[0], |t| names::regclass_in(c, t))),
     Function::new("regtype_in", &[Arg::Named], returns::regtype, |c, a| input(&a[0], |t| names::regtype_in(c, t))),
-    Function::new("regproc_in", &[Arg::Named], returns::regproc, |_, a| input(&a[0], names::regproc_in)),
+    Function::new("regproc_in", &[Arg::Named], returns::regproc, |c, a| {
+        input(&a[0], |t| routines::parse_regproc(c, t))
+    }),
     Function::new("regnamespace_in", &[Arg::Named], returns::regnamespace, |c, a| {
         input(&a[0], |t| names::regnamespace_in(c, t))
     }),
@@ -18,24 +21,26 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("regclass_out", &[Arg::Oid], returns::text, |c, a| output(&a[0], |o| names::regclass_out(c, o))),
     Function::new("regtype_out", &[Arg::Oid], returns::text, |c, a| output(&a[0], |o| names::regtype_out(c, o))),
     Function::new("vector_out", &[Arg::Oids], returns::text, |_, a| Ok(vector(&a[0]))),
-    Function::new("regproc_out", &[Arg::Oid], returns::text, |_, a| output(&a[0], names::regproc_out)),
+    Function::new("regproc_out", &[Arg::Oid], returns::text, |c, a| output(&a[0], |o| routines::format_regproc(c, o))),
     Function::new("regnamespace_out", &[Arg::Oid], returns::text, |c, a| {
         output(&a[0], |o| names::regnamespace_out(c, o))
     }),
     Function::new("regrole_out", &[Arg::Oid], returns::text, |c, a| output(&a[0], |o| names::regrole_out(c, o))),
     Function::new("to_regclass", &[Arg::Text], returns::regclass, |c, a| probe(&a[0], |t| names::regclass_in(c, t))),
     Function::new("to_regtype", &[Arg::Text], returns::regtype, |c, a| probe(&a[0], |t| names::regtype_in(c, t))),
-    Function::new("to_regproc", &[Arg::Text], returns::regproc, |_, a| probe(&a[0], names::regproc_in)),
+    Function::new("to_regproc", &[Arg::Text], returns::regproc, |c, a| probe(&a[0], |t| routines::parse_regproc(c, t))),
     Function::new("to_regnamespace", &[Arg::Text], returns::regnamespace, |c, a| {
         probe(&a[0], |t| names::regnamespace_in(c, t))
     }),
     Function::new("to_regrole", &[Arg::Text], returns::regrole, |c, a| probe(&a[0], |t| names::regrole_in(c, t))),
     Function::new("regprocedure_in", &[Arg::Named], returns::regprocedure, |c, a| {
-        input(&a[0], |t| signatures::regprocedure_in(c, t))
+        input(&a[0], |t| routines::parse_regprocedure(c, t))
     }),
-    Function::new("regprocedure_out", &[Arg::Oid], returns::text, |_, a| output(&a[0], signatures::regprocedure_out)),
+    Function::new("regprocedure_out", &[Arg::Oid], returns::text, |c, a| {
+        output(&a[0], |o| routines::format_regprocedure(c, o))
+    }),
     Function::new("to_regprocedure", &[Arg::Text], returns::regprocedure, |c, a| {
-        probe(&a[0], |t| signatures::regprocedure_in(c, t))
+        probe(&a[0], |t| routines::parse_regprocedure(c, t))
     }),
     Function::new("regoper_in", &[Arg::Named], returns::regoper, |_, a| input(&a[0], signatures::regoper_in)),
     Function::new("regoper_out", &[Arg::Oid], returns::text, |_, a| output(&a[0], signatures::regoper_out)),
@@ -64,13 +69,15 @@ pub(super) const FUNCTIONS: &[Function] = &[
     }),
     Function::new("regclass[]_out", &[Arg::Oids], returns::texts, |c, a| outputs(&a[0], |o| names::regclass_out(c, o))),
     Function::new("regtype[]_out", &[Arg::Oids], returns::texts, |c, a| outputs(&a[0], |o| names::regtype_out(c, o))),
-    Function::new("regproc[]_out", &[Arg::Oids], returns::texts, |_, a| outputs(&a[0], names::regproc_out)),
+    Function::new("regproc[]_out", &[Arg::Oids], returns::texts, |c, a| {
+        outputs(&a[0], |o| routines::format_regproc(c, o))
+    }),
     Function::new("regnamespace[]_out", &[Arg::Oids], returns::texts, |c, a| {
         outputs(&a[0], |o| names::regnamespace_out(c, o))
     }),
     Function::new("regrole[]_out", &[Arg::Oids], returns::texts, |c, a| outputs(&a[0], |o| names::regrole_out(c, o))),
-    Function::new("regprocedure[]_out", &[Arg::Oids], returns::texts, |_, a| {
-        outputs(&a[0], signatures::regprocedure_out)
+    Function::new("regprocedure[]_out", &[Arg::Oids], returns::texts, |c, a| {
+        outputs(&a[0], |o| routines::format_regprocedure(c, o))
     }),
     Function::new("regoper[]_out", &[Arg::Oids], returns::texts, |_, a| outputs(&a[0], signatures::regoper_out)),
     Function::new("regoperator[]_out", &[Arg::Oids], returns::texts, |_, a| {

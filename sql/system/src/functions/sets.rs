@@ -105,7 +105,6 @@ static SETS: [Set; 9] = [
         ],
         rows: identity::identify,
     },
-    // No table is partitioned by another, and no extension is updated.
     Set {
         name: "pg_partition_tree",
         args: &[Arg::Named],
@@ -115,7 +114,7 @@ static SETS: [Set; 9] = [
             ("isleaf", returns::bool),
             ("level", returns::int4),
         ],
-        rows: |_, _| Ok(Vec::new()),
+        rows: crate::partition::list_tree,
     },
     Set {
         name: "pg_available_extensions",

@@ -52,7 +52,10 @@ fn fixed(args: &[Value], catalog: &str) -> Result<Value> {
 }
 
 /// Those of `information_schema` must be asked for by their schema.
-fn function(_: &QueryContext, args: &[Value]) -> Result<Value> {
+fn function(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    if let Some(routine) = crate::routines::find(ctx, args[0].oid()) {
+        return Ok(sightline_context::routine::is_visible(ctx, &routine).into());
+    }
     Ok(args[0].oid().and_then(pg_proc::by_oid).map(|f| !f.is_hidden()).into())
 }
 

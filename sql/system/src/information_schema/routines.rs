@@ -5,9 +5,23 @@ use sightline_context::catalog::pg_proc::{self, Function};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
+use sightline_context::routine::{Routine, find_type};
 use sightline_types::error::Result;
+use sightline_types::routine::{ParameterMode, Volatility};
 
-use super::types::described_oid;
+use super::types::{Described, described, described_oid};
+use crate::routines::{find_source, format_default};
+
+/// The tenant's own routines that the session may call.
+fn list_callable(ctx: &QueryContext) -> Result<Vec<Routine>> {
+    let mut routines = Routine::list(&ctx.snapshot.catalog)?;
+    routines.retain(|routine| routine.check_execute(&ctx.identity).is_ok());
+    Ok(routines)
+}
+
+fn describe_type(ctx: &QueryContext, oid: u32) -> Described {
+    find_type(ctx, oid).map_or_else(|_| described_oid(oid), |ty| described(&ty))
+}
 
 fn schema(f: &Function) -> &'static str {
     if f.is_hidden() { "information_schema" } else { "pg_catalog" }
@@ -76,6 +90,37 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "NO".into(),
         ]);
     }
+    for routine in list_callable(ctx)? {
+        let catalog = || Value::from(&ctx.identity.tenant_name);
+        let schema = || Value::from(routine.schema_name(&ctx.snapshot.catalog).to_owned());
+        let (result, is_function) = (describe_type(ctx, routine.result), routine.as_aggregate().is_none());
+        rows.push([
+            catalog(),
+            schema(),
+            format!("{}_{}", routine.name, routine.id).into(),
+            catalog(),
+            schema(),
+            (&routine.name).into(),
+            is_function.then_some("FUNCTION").into(),
+            result.data_type.into(),
+            catalog(),
+            result.udt.0.into(),
+            result.udt.1.into(),
+            "0".into(),
+            (if routine.language() == "sql" { "SQL" } else { "EXTERNAL" }).into(),
+            find_source(&routine).into(),
+            routine.language().to_uppercase().into(),
+            "GENERAL".into(),
+            super::yes_no(routine.attributes.volatility == Volatility::Immutable).into(),
+            "MODIFIES".into(),
+            is_function.then(|| super::yes_no(routine.attributes.is_strict)).into(),
+            "YES".into(),
+            0.into(),
+            "INVOKER".into(),
+            "NO".into(),
+            "NO".into(),
+        ]);
+    }
     rows.finish()
 }
 
@@ -117,6 +162,33 @@ pub(super) fn build_parameters(ctx: &QueryContext, relation: &'static Relation) 
                 ty.udt.1.into(),
                 number.to_string().into(),
                 f.default(number).into(),
+            ]);
+        }
+    }
+    for routine in list_callable(ctx)? {
+        for (parameter, number) in routine.parameters.iter().zip(1_i64..) {
+            let catalog = || Value::from(&ctx.identity.tenant_name);
+            let ty = describe_type(ctx, parameter.ty);
+            let mode = match parameter.mode {
+                ParameterMode::In | ParameterMode::Variadic => "IN",
+                ParameterMode::Out | ParameterMode::Table => "OUT",
+                ParameterMode::InOut => "INOUT",
+            };
+            rows.push([
+                catalog(),
+                routine.schema_name(&ctx.snapshot.catalog).to_owned().into(),
+                format!("{}_{}", routine.name, routine.id).into(),
+                number.into(),
+                mode.into(),
+                "NO".into(),
+                "NO".into(),
+                Some(&parameter.name).filter(|name| !name.is_empty()).into(),
+                ty.data_type.into(),
+                catalog(),
+                ty.udt.0.into(),
+                ty.udt.1.into(),
+                number.to_string().into(),
+                format_default(ctx, parameter).into(),
             ]);
         }
     }

@@ -28,8 +28,15 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::from(&ctx.identity.tenant_name),
             objects::schema_name(ctx, object.schema().0).map(str::to_string).into(),
             object.name().to_string().into(),
-            (if view { "VIEW" } else { "BASE TABLE" }).into(),
-            (if matches!(object, Object::Table(_)) { "YES" } else { "NO" }).into(),
+            (if view {
+                "VIEW"
+            } else if object.is_foreign() {
+                "FOREIGN"
+            } else {
+                "BASE TABLE"
+            })
+            .into(),
+            (if matches!(object, Object::Table(t) if !t.kind.is_external()) { "YES" } else { "NO" }).into(),
             "NO".into(),
         ]);
     }

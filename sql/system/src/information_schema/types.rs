@@ -79,7 +79,8 @@ fn data_type(ty: &SqlType) -> String {
         SqlType::Varchar(_) => "character varying".to_string(),
         SqlType::Char(_) => "character".to_string(),
         SqlType::Domain(d) => data_type(&d.base),
-        SqlType::Enum(_) | SqlType::Composite(_) => "USER-DEFINED".to_string(),
+        SqlType::Extension(ty, _) if ty.is_in_core() => ty.format_name(None),
+        SqlType::Enum(_) | SqlType::Composite(_) | SqlType::Extension(..) => "USER-DEFINED".to_string(),
         other => other.to_string(),
     }
 }
@@ -120,6 +121,7 @@ fn numbers(ty: &SqlType) -> (Option<i32>, Option<i32>, Option<i32>) {
 fn datetime_precision(ty: &SqlType) -> Option<i32> {
     match ty {
         SqlType::Date => Some(0),
+        SqlType::Extension(sightline_types::extension::ExtensionType::TimeTz, digits) => Some(digits.unwrap_or(6)),
         SqlType::Time | SqlType::Timestamp | SqlType::TimestampTz | SqlType::Interval => Some(6),
         SqlType::Precise(precise) => Some(precise.digits().unwrap_or(6).into()),
         _ => None,

@@ -1,6 +1,6 @@
 //! `pg_catalog`: one file a relation that has rows. The list of all relations and their columns is `relations.tsv`.
 
-mod pg_am;
+pub(crate) mod pg_am;
 mod pg_attrdef;
 mod pg_attribute;
 mod pg_class;
@@ -36,18 +36,18 @@ mod pg_tablespace;
 mod pg_timezone_names;
 pub(crate) mod pg_views;
 
-use sightline_context::catalog::{Build, fixed, pg_proc, pg_type};
+use sightline_context::catalog::{Build, fixed, pg_type};
 
 /// What builds the rows of this relation; none if it is always empty.
 pub(crate) fn builder(name: &str) -> Option<Build> {
     Some(match name {
-        "pg_aggregate"
-        | "pg_amop"
+        "pg_aggregate" => crate::routines::build_aggregates,
+        "pg_language" => crate::routines::build_languages,
+        "pg_amop"
         | "pg_amproc"
         | "pg_cast"
         | "pg_collation"
         | "pg_conversion"
-        | "pg_language"
         | "pg_opclass"
         | "pg_operator"
         | "pg_opfamily"
@@ -79,13 +79,15 @@ pub(crate) fn builder(name: &str) -> Option<Build> {
         "pg_group" => pg_roles::build_group,
         "pg_index" => pg_index::build,
         "pg_indexes" => pg_index::build_view,
+        "pg_inherits" => crate::partition::build_inherits,
+        "pg_partitioned_table" => crate::partition::build_partitioned,
         "pg_init_privs" => pg_init_privs::build,
         "pg_locks" => pg_locks::build,
         "pg_namespace" => pg_namespace::build,
         "pg_policies" => pg_policy::build_view,
         "pg_policy" => pg_policy::build,
         "pg_prepared_statements" => pg_prepared_statements::build,
-        "pg_proc" => pg_proc::build,
+        "pg_proc" => crate::routines::build_procs,
         "pg_rewrite" => pg_rewrite::build,
         "pg_roles" => pg_roles::build_roles,
         "pg_seclabels" => pg_seclabels::build,

@@ -19,15 +19,20 @@ const METHODS: [(u32, &str, u32); 6] = [
     (3580, "brin", 335),
 ];
 
+/// The same for pgvector's methods. Each is listed while an index has it.
+const VECTOR_METHODS: [(u32, &str, u32); 2] = [(15481, "hnsw", 0), (15482, "ivfflat", 0)];
+
 /// `pg_am.oid` of an index's access method.
-pub(super) fn of_method(name: &str) -> u32 {
-    METHODS.iter().find(|(_, known, _)| *known == name).map_or(0, |(oid, _, _)| *oid)
+pub(crate) fn of_method(name: &str) -> u32 {
+    METHODS.iter().chain(&VECTOR_METHODS).find(|(_, known, _)| *known == name).map_or(0, |(oid, _, _)| *oid)
 }
 
-pub(super) fn build(_ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["oid", "amname", "amhandler", "amtype"]);
     rows.push([HEAP.into(), "heap".into(), 3_u32.into(), "t".into()]);
-    for (oid, name, handler) in METHODS {
+    let indexes = || ctx.snapshot.catalog.tables.values().flat_map(|table| &table.indexes);
+    let used = VECTOR_METHODS.into_iter().filter(|(_, name, _)| indexes().any(|index| index.method == *name));
+    for (oid, name, handler) in METHODS.into_iter().chain(used) {
         rows.push([oid.into(), name.into(), handler.into(), "i".into()]);
     }
     rows.finish()

@@ -4,6 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::{access, deparse, objects, pg_type, system_index};
+use sightline_context::external::ForeignTable;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
 use sightline_storage::catalog::{IndexKey, TableDef};
@@ -16,7 +17,7 @@ const C: u32 = 950;
 /// `pg_type.oid` of `cstring`.
 const CSTRING: u32 = 2275;
 
-const COLUMNS: [&str; 21] = [
+const COLUMNS: [&str; 22] = [
     "attrelid",
     "attname",
     "atttypid",
@@ -38,6 +39,7 @@ const COLUMNS: [&str; 21] = [
     "attislocal",
     "attcollation",
     "attacl",
+    "attfdwoptions",
 ];
 
 /// One column, whatever it is a column of.
@@ -54,6 +56,8 @@ struct Attribute<'a> {
     has_default: bool,
     identity: &'static str,
     generated: &'static str,
+    /// The option `column_name` of a foreign table's column.
+    remote_name: Option<&'a String>,
 }
 
 impl<'a> Attribute<'a> {
@@ -70,6 +74,7 @@ impl<'a> Attribute<'a> {
             has_default: false,
             identity: "",
             generated: "",
+            remote_name: None,
         }
     }
 }
@@ -84,6 +89,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     // By their numbers, as PostgreSQL's index gives them.
     system_columns(ctx).for_each(|row| rows.push(row));
     for table in objects::tables(ctx) {
+        let foreign = ForeignTable::of_table(&ctx.snapshot.catalog, table.id.0)?.unwrap_or_default();
         for column in &table.columns {
             rows.push(values(
                 ctx,
@@ -92,6 +98,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                     has_default: column.generated.is_some() || deparse::default(ctx, column).is_some(),
                     identity: column.identity.map_or("", |i| if i.always { "a" } else { "d" }),
                     generated: if column.generated.is_some() { "s" } else { "" },
+                    remote_name: foreign.columns.get(&column.id.0),
                     ..Attribute::new(table.id.0, &column.name, &column.ty, column.id.0)
                 },
             ));
@@ -202,5 +209,6 @@ fn values(ctx: &QueryContext, a: &Attribute<'_>) -> [Value; COLUMNS.len()] {
         true.into(),
         collation.into(),
         if a.system { Value::Null } else { access::of_column(ctx, a.relation, a.number) },
+        a.remote_name.map(|name| vec![format!("column_name={name}")]).into(),
     ]
 }

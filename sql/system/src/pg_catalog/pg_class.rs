@@ -6,6 +6,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::system_index::{self, SystemIndex};
 use sightline_context::catalog::{access, by_oid};
+use sightline_context::partition::{self, PartitionKey};
 use sightline_context::protect::policy::{RowSecurity, ViewSecurity};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::is_temporary;
@@ -22,7 +23,7 @@ const PAGE_BYTES: u64 = 8192;
 /// The catalogs that PostgreSQL has once for all databases.
 const SHARED: [u32; 11] = [1213, 1214, 1260, 1261, 1262, 2396, 2964, 3592, 6000, 6100, 6243];
 
-const COLUMNS: [&str; 24] = [
+const COLUMNS: [&str; 27] = [
     "oid",
     "relisshared",
     "reltablespace",
@@ -47,6 +48,9 @@ const COLUMNS: [&str; 24] = [
     "relacl",
     "relrowsecurity",
     "relforcerowsecurity",
+    "relispartition",
+    "relhassubclass",
+    "relpartbound",
 ];
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -96,6 +100,9 @@ fn of_system(index: &SystemIndex) -> [Value; COLUMNS.len()] {
         Value::Null,
         false.into(),
         false.into(),
+        false.into(),
+        false.into(),
+        Value::Null,
     ]
 }
 
@@ -126,11 +133,18 @@ fn composite(def: &TypeDef, fields: usize) -> [Value; COLUMNS.len()] {
         Value::Null,
         false.into(),
         false.into(),
+        false.into(),
+        false.into(),
+        Value::Null,
     ]
 }
 
 fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
+    let is_partitioned = |table: &TableDef| partition::is_partitioned(&ctx.snapshot.catalog, table.id);
     let (kind, columns, checks) = match object {
+        Object::Table(t) if is_partitioned(t) => ("p", t.columns.len(), t.checks.len()),
+        Object::Index(t, i) if is_partitioned(t) => ("I", i.columns.len() + i.include.len(), 0),
+        Object::Table(t) if object.is_foreign() => ("f", t.columns.len(), 0),
         Object::Table(t) => (if object.is_materialized() { "m" } else { "r" }, t.columns.len(), t.checks.len()),
         Object::View(v) => ("v", v.columns.len(), 0),
         Object::Index(_, i) => ("i", i.columns.len() + i.include.len(), 0),
@@ -163,7 +177,7 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
         view.into(),
         (!matches!(object, Object::Table(t) if !sightline_context::catalog::provider::is_populated(ctx, t))).into(),
         // By its key; nothing of the system is replicated.
-        (if matches!(object, Object::Table(_)) { "d" } else { "n" }).into(),
+        (if matches!(object, Object::Table(_)) && !object.is_foreign() { "d" } else { "n" }).into(),
         0.into(),
         options(ctx, object).into(),
         match object {
@@ -176,6 +190,19 @@ fn values(ctx: &QueryContext, object: &Object<'_>) -> [Value; COLUMNS.len()] {
         access::of_relation(ctx, object),
         security.enabled.into(),
         security.forced.into(),
+        match object {
+            Object::Index(table, index) => partition::find_parent_index(&ctx.snapshot, table, index).is_some(),
+            _ => partition::is_partition(&ctx.snapshot.catalog, TableId(object.oid())),
+        }
+        .into(),
+        match object {
+            Object::Table(t) | Object::Index(t, _) => {
+                partition::list_partitions(&ctx.snapshot, t.id).is_ok_and(|partitions| !partitions.is_empty())
+            }
+            _ => false,
+        }
+        .into(),
+        crate::partition::describe_bound(ctx, TableId(object.oid())).ok().flatten().into(),
     ]
 }
 
@@ -195,6 +222,7 @@ fn persistence(ctx: &QueryContext, object: &Object<'_>) -> &'static str {
 /// Rows and bytes: exact for tables, unknown (-1) for what is computed.
 fn size(ctx: &QueryContext, object: &Object<'_>) -> (f64, u64) {
     let table = match object {
+        Object::Table(table) if table.kind.is_external() => return (-1.0, 0),
         Object::Table(table) => table,
         Object::Index(table, _) => return (size(ctx, &Object::Table(table)).0, 0),
         // A page with one row.
@@ -211,8 +239,15 @@ fn size(ctx: &QueryContext, object: &Object<'_>) -> (f64, u64) {
 fn options(ctx: &QueryContext, object: &Object<'_>) -> Option<Vec<String>> {
     let options = match object {
         // Those of its table are none that CREATE would take.
-        _ if object.is_materialized() => return None,
-        Object::Table(table) => crate::sys::table_options(table),
+        _ if object.is_materialized() || object.is_foreign() => return None,
+        // Its root decides how its rows are stored.
+        Object::Table(table) if partition::is_partition(&ctx.snapshot.catalog, table.id) => return None,
+        Object::Table(table) => {
+            let key = PartitionKey::of(&ctx.snapshot.catalog, table.id).ok()?;
+            let mut options = crate::sys::table_options(table);
+            options.retain(|(name, _)| *name != "partition_by" || key.as_ref().is_none_or(|key| !key.derives_layout));
+            options
+        }
         Object::Index(_, index) => index.options.iter().map(|(n, v)| (n.as_str(), v.clone())).collect(),
         Object::View(view) => {
             let options = ViewSecurity::of(&ctx.snapshot.catalog, view.id.0).ok()?.list_options();

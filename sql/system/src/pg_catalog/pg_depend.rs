@@ -12,9 +12,10 @@ use sightline_context::catalog::dump::DumpCatalog;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Rows;
-use sightline_context::catalog::{by_oid, fixed};
+use sightline_context::catalog::{by_oid, fixed, pg_type};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{TEMPORARY, is_temporary};
+use sightline_context::routine::{Routine, RoutineBody};
 use sightline_context::sequence::reference;
 use sightline_context::user_types::types_of;
 use sightline_storage::catalog::{IndexKey, TableDef, TypeBody, ViewDef};
@@ -27,6 +28,8 @@ use super::pg_description::{PG_CLASS, PG_CONSTRAINT, PG_NAMESPACE, PG_TYPE};
 use super::pg_extension::{PG_EXTENSION, PLPGSQL, PLPGSQL_MEMBERS, SYS, sys_members};
 use super::pg_rewrite::rule_oid;
 use crate::information_schema;
+use crate::routines::PG_PROC;
+use crate::routines::users::{StoredExpr, list_routine_users};
 
 /// `pg_class.oid` of `pg_attrdef` and of `pg_rewrite`.
 const PG_ATTRDEF: u32 = 2604;
@@ -35,11 +38,15 @@ const PG_REWRITE: u32 = 2618;
 /// An object by its catalog and OID; with it the number of a column, or 0.
 type Of = (u32, u32, u16);
 
-struct Dependencies(Rows<7>);
+/// The rows, and the OIDs of the routines, which views and objects list among their relations.
+struct Dependencies(Rows<7>, BTreeSet<u32>);
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["classid", "objid", "objsubid", "refclassid", "refobjid", "refobjsubid", "deptype"];
-    let mut all = Dependencies(Rows::new(relation, names));
+    let routines = Routine::list(&ctx.snapshot.catalog)?;
+    let mut all = Dependencies(Rows::new(relation, names), routines.iter().map(|routine| routine.id).collect());
+    routines.iter().for_each(|routine| all.add_routine(ctx, routine));
+    all.add_routine_users(ctx);
     // No dump is to make a view of a chart, an alert or a schedule.
     for (class, oid) in sys_members().chain(by_oid::object_views(ctx).iter().map(|view| (PG_CLASS, view.id.0))) {
         all.add((class, oid, 0), "e", [(PG_EXTENSION, SYS, 0)]);
@@ -60,9 +67,28 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     Ok(concat_batches(&relation.arrow, [&fixed::rows(relation)?, &all.0.finish()?])?)
 }
 
+/// What the routines among these OIDs read, also through others. CREATE VIEW plans their bodies, so a dump must create it first.
+fn list_body_reads(ctx: &QueryContext, mut pending: Vec<u32>) -> BTreeSet<Of> {
+    let (catalog, mut found) = (&ctx.snapshot.catalog, BTreeSet::new());
+    while let Some(oid) = pending.pop() {
+        let Ok(routine) = Routine::get(catalog, oid) else { continue };
+        let mut reads = Vec::from_iter(routine.reads.iter().copied().filter(|oid| Routine::get(catalog, *oid).is_ok()));
+        let path = routine.attributes.search_path.clone().unwrap_or_else(|| routine.list_fallback_schemas(catalog));
+        if let RoutineBody::Text(text) = &routine.body
+            && let Ok(query) = parser::query(text)
+            && let Ok(names) = ctx.of_view(&ViewDef { search_path: path, ..routine.to_view(String::new()) })
+        {
+            reads.extend(sightline_context::dependencies::relations_of(&names, &query));
+        }
+        pending.extend(reads.into_iter().filter(|oid| found.insert((PG_CLASS, *oid, 0))));
+    }
+    found
+}
+
 impl Dependencies {
     fn add(&mut self, own: Of, kind: &'static str, on: impl IntoIterator<Item = Of>) {
         for on in on {
+            let on = if on.0 == PG_CLASS && self.1.contains(&on.1) { (PG_PROC, on.1, 0) } else { on };
             self.0.push([own.0.into(), own.1.into(), own.2.into(), on.0.into(), on.1.into(), on.2.into(), kind.into()]);
         }
     }
@@ -93,8 +119,40 @@ impl Dependencies {
             Object::Index(..) | Object::System(_) => {}
         }
         if let Some(rule) = rule_oid(object) {
+            if !self.1.is_empty() {
+                read.extend(list_body_reads(ctx, read.iter().map(|on| on.1).collect()));
+            }
             self.add((PG_REWRITE, rule, 0), "i", [own]);
             self.add((PG_REWRITE, rule, 0), "n", read.into_iter().chain([own]));
+        }
+    }
+
+    fn add_routine(&mut self, ctx: &QueryContext, routine: &Routine) {
+        let types = routine.list_types().filter(|ty| pg_type::by_oid(*ty).is_none()).map(|ty| (PG_TYPE, ty, 0));
+        let is_type = |oid: u32| ctx.snapshot.catalog.types.values().any(|def| def.id.0 == oid);
+        let reads = routine.reads.iter().map(|oid| (if is_type(*oid) { PG_TYPE } else { PG_CLASS }, *oid, 0));
+        let all = types.chain(reads).chain([(PG_NAMESPACE, routine.schema, 0)]);
+        self.add((PG_PROC, routine.id, 0), "n", all.collect::<BTreeSet<_>>());
+    }
+
+    fn add_routine_users(&mut self, ctx: &QueryContext) {
+        for (expr, routine) in list_routine_users(ctx) {
+            let user = match &expr {
+                StoredExpr::Default(table, name) | StoredExpr::Generated(table, name) => objects::defaults(ctx)
+                    .find(|(_, of, column, _)| of.id == table.id && column.name == *name)
+                    .map(|(oid, ..)| (PG_ATTRDEF, oid, 0)),
+                StoredExpr::Check(table, name) => objects::checks(ctx)
+                    .find(|(_, of, check)| of.id == table.id && check.name == *name)
+                    .map(|(oid, ..)| (PG_CONSTRAINT, oid, 0)),
+                StoredExpr::DomainCheck(def, name) => objects::domain_checks(ctx)
+                    .find(|(_, of, check)| of.id == def.id && check.name == *name)
+                    .map(|(oid, ..)| (PG_CONSTRAINT, oid, 0)),
+                StoredExpr::Index(_, index) => Some((PG_CLASS, index.0, 0)),
+                StoredExpr::DomainDefault(def) => Some((PG_TYPE, def.id.0, 0)),
+            };
+            if let Some(user) = user {
+                self.add(user, "n", [(PG_PROC, routine, 0)]);
+            }
         }
     }
 

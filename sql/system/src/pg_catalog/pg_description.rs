@@ -68,6 +68,11 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             push(def.id.0, PG_TYPE, 0, comment);
         }
     }
+    for routine in sightline_context::routine::Routine::list(&ctx.snapshot.catalog)? {
+        if let Some(comment) = &routine.comment {
+            push(routine.id, crate::routines::PG_PROC, 0, comment);
+        }
+    }
     // PostgreSQL's own is among the fixed rows.
     for extension in pg_extension::EXTENSIONS.iter().filter(|e| e.oid != pg_extension::PLPGSQL) {
         push(extension.oid, pg_extension::PG_EXTENSION, 0, extension.comment);

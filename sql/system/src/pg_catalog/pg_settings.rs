@@ -8,6 +8,8 @@ use sightline_context::settings::system::{Parameter, Source};
 use sightline_context::settings::{self, Context, Kind, Setting, Unit};
 use sightline_types::error::Result;
 
+const NO_EFFECT: &str = "Accepted for compatibility, and has no effect.";
+
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(
         relation,
@@ -17,6 +19,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "unit",
             "category",
             "short_desc",
+            "extra_desc",
             "context",
             "vartype",
             "source",
@@ -47,6 +50,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             kind.unit.into(),
             setting.category.into(),
             setting.description.into(),
+            (!setting.effect && parameter.is_none()).then_some(NO_EFFECT).into(),
             parameter.map_or(context(setting.context), name_node_context).into(),
             kind.name.into(),
             system_source.map_or_else(|| source(setting, value, reset), Source::name).into(),
@@ -64,13 +68,14 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     rows.finish()
 }
 
-fn build_node_row(parameter: &Parameter) -> [Value; 14] {
+fn build_node_row(parameter: &Parameter) -> [Value; 15] {
     [
         Value::from(&parameter.name),
         Value::from(&parameter.value),
         Value::Null,
         "Node".into(),
         Value::from(&parameter.description),
+        Value::Null,
         name_node_context(parameter).into(),
         "string".into(),
         parameter.source.name().into(),

@@ -17,6 +17,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         if matches!(object, objects::Object::View(_) | objects::Object::Sequence(_))
             || is_system_view(&object)
             || object.is_materialized()
+            || object.is_foreign()
         {
             continue;
         }

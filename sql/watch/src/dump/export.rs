@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use sightline_context::answer::Notice;
-use sightline_context::authorize::{Action, authorize};
+use sightline_context::authorize::{Action, authorize, privileges};
 use sightline_context::catalog::dump::{DumpCatalog, DumpStatements, DumpedStatement};
 use sightline_context::catalog::{access, history, objects, relation_shown};
+use sightline_context::derived;
 use sightline_context::object::{Object, primary_key};
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, Relation};
 use sightline_plan::plan_query;
-use sightline_storage::catalog::access::{AclItem, list_of};
+use sightline_storage::catalog::access::{Acl, AclItem, list_of};
 use sightline_storage::catalog::{
     AccessDef, History, JobOptions, ObjectDef, SchemaDef, TableDef, TableKind, TenantCatalog, Trigger, ViewDef,
 };
@@ -23,18 +24,22 @@ use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, SUPERUSER, SchemaId, TableId, ViewId};
 use sightline_types::object_kind::ObjectKind;
-use sightline_types::privileges::Privileges;
+use sightline_types::privileges::{Grantable, Privileges};
 use sightline_types::secret::Secret;
 use sightline_types::sql_type::SqlType;
 
 use super::label::{
-    Contents, Grants, Header, ObjectHeader, Pause, TenantHeader, encode_label, name_manual_table, name_stand_in,
+    Contents, Grants, Header, ObjectHeader, Pause, TenantHeader, encode_label, name_carrier_table, name_manual_table,
+    name_parameter_table, name_stand_in,
 };
 use super::qualify::qualify_literals;
 use super::{build_warning, roles};
 use crate::alert::silence::{ALL, Silence};
+use crate::campaign::{CampaignRunner, HiddenTable};
+use crate::model::ModelState;
 use crate::record::state;
 use crate::refresh::Refreshed;
+use crate::runner::export_progress;
 use crate::statement::definition;
 
 /// The dump catalog while it is built.
@@ -90,6 +95,7 @@ pub(super) fn build_catalog(ctx: &Arc<QueryContext>, warnings: &mut Vec<Notice>)
             export.omit_object(def, warnings);
         } else {
             export.add_object(def)?;
+            export.add_hidden_tables(def, warnings)?;
         }
     }
     let keyed = grouped.iter().flat_map(|query| query.reads).collect::<BTreeSet<_>>();
@@ -134,7 +140,13 @@ impl Export {
         for table in objects::tables(&self.ctx) {
             let statements = list_statements(&self.ctx, Some(table))?;
             found |= !statements.is_empty();
-            if !statements.is_empty() && table.kind == TableKind::Ordinary {
+            // A dump must not read a source, so it sees the empty table.
+            if table.kind == TableKind::Source {
+                let empty = TableDef { kind: TableKind::Ordinary, ..TableDef::clone(table) };
+                self.catalog.tables.insert((table.schema, table.name.clone()), Arc::new(empty));
+                found = true;
+            }
+            if !statements.is_empty() && !table.kind.is_materialized() {
                 self.labels.push((table.id.0, encode_label(&Header::Table { statements }, "")));
             }
         }
@@ -161,6 +173,12 @@ impl Export {
         } else {
             0
         };
+        let model = if def.kind == ObjectKind::Model {
+            self.add_parameter_table(def)?;
+            ModelState::load(&self.ctx.snapshot, def.id)?.map(Box::new)
+        } else {
+            None
+        };
         let oid = if def.kind.is_relation() { def.id.0 } else { self.add_stand_in(def) };
         let ctx = &self.ctx;
         let contents = match ctx.snapshot.tables.get(&def.table()).filter(|_| def.kind.is_relation()) {
@@ -181,6 +199,12 @@ impl Export {
             paused: def.paused.as_ref().map(|paused| Pause { at: paused.at, reason: paused.reason.clone() }),
             grants: list_grants(ctx, def),
             contents,
+            model,
+            campaign: match def.kind {
+                ObjectKind::Campaign => Some(Box::new((CampaignRunner::find()?.export_state)(ctx, def)?)),
+                _ => None,
+            },
+            progress: def.kind.has_progress().then(|| export_progress(ctx, def.id)).transpose()?.map(Box::new),
             silences: list_silences(ctx, def.id)?,
         };
         self.labels.push((oid, encode_label(&Header::Object(header), &definition(ctx, def)?.to_string())));
@@ -228,21 +252,63 @@ impl Export {
     /// Shows the hidden table of a segment's manual members beside the segment, if it has rows. Returns their number.
     fn add_manual_table(&mut self, segment: &ObjectDef) -> Result<u64> {
         let hidden = self.catalog.hidden_table(&segment.hidden_name(history::OVERRIDES.name)).cloned();
+        let acl = list_of(&self.catalog.access, segment.id.0, segment.owner);
+        self.add_carrier_table(segment, hidden, name_manual_table(segment), acl)
+    }
+
+    /// Shows the hidden table of a model's parameters beside the model, if the session's role may read them.
+    fn add_parameter_table(&mut self, model: &ObjectDef) -> Result<()> {
+        let (ctx, select) = (&self.ctx, Privileges::SELECT);
+        if !privileges::has(&ctx.identity, &privileges::Object::of(model), select)
+            || derived::check_session(ctx, model.id.0).is_err()
+        {
+            return Ok(());
+        }
+        let mut acl = Acl::usual(Grantable::Table, model.owner);
+        let items = list_of(&self.catalog.access, model.id.0, model.owner).unwrap_or_default().0.into_iter();
+        let readers = items.filter(|item| item.grantee != model.owner && item.privileges.has(select));
+        acl.0.extend(readers.map(|i| AclItem { privileges: select, grantable: i.grantable.common(select), ..i }));
+        let hidden = self.catalog.model_table(model.id).cloned();
+        self.add_carrier_table(model, hidden, name_parameter_table(model), Some(acl)).map(drop)
+    }
+
+    /// Shows the hidden tables of a campaign or entity beside it, if the session's role may read what its owner owns.
+    fn add_hidden_tables(&mut self, def: &ObjectDef, warnings: &mut Vec<Notice>) -> Result<()> {
+        for hidden in HiddenTable::list(def) {
+            let Some(table) = hidden.find(&self.catalog, def).cloned() else { continue };
+            let owned = Relation::Table(Arc::new(TableDef { owner: def.owner, ..TableDef::clone(&table) }));
+            if authorize(&self.ctx.identity, Action::Read(&owned)).is_ok() {
+                self.add_carrier_table(def, Some(table), name_carrier_table(def, hidden), None)?;
+            } else {
+                let text = format!("the dump leaves out the {} of {} {}", hidden.purpose, def.kind.noun(), def.name);
+                warnings.push(build_warning(text, "Take the dump as the owner of the database or as a superuser."));
+            }
+        }
+        Ok(())
+    }
+
+    /// Shows a hidden table of an object as an ordinary table, if it has rows. Returns their number.
+    fn add_carrier_table(
+        &mut self,
+        object: &ObjectDef,
+        hidden: Option<Arc<TableDef>>,
+        name: String,
+        acl: Option<Acl>,
+    ) -> Result<u64> {
         let stored = hidden.as_ref().and_then(|def| self.snapshot.tables.get_mut(&def.id));
         let (Some(hidden), Some(stored)) = (hidden, stored.filter(|table| table.rows() > 0)) else { return Ok(0) };
-        let name = name_manual_table(segment);
-        if self.catalog.has_relation(segment.schema, &name) {
-            let text = format!("cannot dump segment \"{}\": relation \"{name}\" exists", segment.name);
+        let (schema, owner, noun) = (object.schema, object.owner, object.kind.noun());
+        if self.catalog.has_relation(schema, &name) {
+            let text = format!("cannot dump {noun} \"{}\": relation \"{name}\" exists", object.name);
             return Err(Error::new(SqlState::DUPLICATE_TABLE, text)
                 .hint("If a restore has left it, run CALL sys.finish_restore(). Otherwise rename it."));
         }
-        let comment = Some("CALL sys.finish_restore() moves these rows into the segment.".to_string());
-        let (schema, owner) = (segment.schema, segment.owner);
+        let comment = Some(format!("CALL sys.finish_restore() moves these rows into the {noun}."));
         let def = Arc::new(TableDef { schema, owner, name: name.clone(), comment, ..TableDef::clone(&hidden) });
         Arc::make_mut(stored).def = def.clone();
         self.catalog.tables.remove(&(hidden.schema, hidden.name.clone()));
         self.catalog.tables.insert((schema, name), def);
-        if let Some(acl) = list_of(&self.catalog.access, segment.id.0, owner) {
+        if let Some(acl) = acl {
             let access = AccessDef { object: hidden.id.0, acl: Some(acl), ..AccessDef::default() };
             Arc::make_mut(&mut self.catalog.access).insert(hidden.id.0, Arc::new(access));
         }

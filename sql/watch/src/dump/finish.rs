@@ -1,4 +1,4 @@
-//! The end of a restore: segments get their manual members, materialized views are filled, and paused objects start.
+//! The end of a restore: models get their parameters, segments their manual members, materialized views are filled, and paused objects start.
 
 use sightline_context::catalog::dump::DumpedStatement;
 use std::sync::Arc;
@@ -21,8 +21,9 @@ use sightline_types::ids::{ObjectId, SchemaId, TableId};
 use sightline_types::object_kind::ObjectKind;
 
 use super::build_warning;
-use super::label::{Contents, name_manual_table};
+use super::label::{Contents, name_manual_table, name_parameter_table};
 use super::restore::run_statements;
+use crate::model::{copy_parameters, has_parameters};
 use crate::refresh::restored::{copy_overrides, is_restored};
 use crate::statement::restore::{refresh_fully, start_restored};
 
@@ -100,6 +101,12 @@ pub(super) async fn finish_restore(session: &mut Session) -> Result<()> {
     }
     let may_change = |def: &&Arc<ObjectDef>| authorize(&ctx.identity, Action::ChangeObject(def)).is_ok();
     let objects = ctx.snapshot.catalog.objects.values().filter(may_change).cloned().collect::<Vec<_>>();
+    for model in objects.iter().filter(|def| def.kind == ObjectKind::Model) {
+        apply_parameters(session, model).await?;
+    }
+    for def in &objects {
+        Box::pin(super::campaign::apply_carriers(session, def)).await?;
+    }
     for segment in objects.iter().filter(|def| def.kind == ObjectKind::Segment) {
         apply_manual_members(session, segment).await?;
     }
@@ -164,6 +171,25 @@ async fn apply_manual_members(session: &mut Session, segment: &Arc<ObjectDef>) -
     table::drop_relations(session, &ctx, &[carrier.id.0], false)?;
     // Members that came from the dump already follow these rows.
     if is_restored(&ctx.snapshot, segment.id)? { Ok(()) } else { refresh_fully(session, segment.id).await }
+}
+
+/// Moves the rows of the table that has carried a model's parameters, and drops it. A model that is trained already keeps its own.
+async fn apply_parameters(session: &mut Session, model: &Arc<ObjectDef>) -> Result<()> {
+    let ctx = session.context()?;
+    let carrier = ctx.snapshot.catalog.tables.get(&(model.schema, name_parameter_table(model)));
+    if let Some(carrier) = carrier.filter(|table| table.owner == model.owner) {
+        if !has_parameters(&ctx.snapshot, model.id) {
+            Box::pin(copy_parameters(&ctx, model, carrier.id)).await?.finish(session.transaction())?;
+        }
+        let ctx = session.context()?;
+        table::drop_relations(session, &ctx, &[carrier.id.0], false)?;
+    }
+    if !has_parameters(&session.context()?.snapshot, model.id) {
+        let text = format!("model \"{}\" is restored without its parameters", model.name);
+        let warning = build_warning(text, "Run REFRESH MODEL when the data is loaded.");
+        session.notice(warning.detail("The dump has no table data, or its role may not read the model."));
+    }
+    Ok(())
 }
 
 fn warn_of_missing_members(session: &mut Session, segment: &ObjectDef, expected: &Contents) -> Result<()> {

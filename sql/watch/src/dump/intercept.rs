@@ -25,7 +25,9 @@ use sqlparser::ast::{ObjectName, TableObject};
 
 use super::build_warning;
 use super::finish::Pending;
-use super::label::{name_manual_table, name_stand_in};
+use super::label::{name_carrier_table, name_manual_table, name_parameter_table, name_stand_in};
+use crate::campaign::HiddenTable;
+use crate::model;
 use crate::refresh::restored::is_restored;
 
 pub(super) fn intercept_statement(session: &mut Session, body: &Body) -> Result<Interception> {
@@ -87,6 +89,10 @@ enum Target {
     Object(Arc<ObjectDef>),
     /// The table of this segment's manual members, which does not exist.
     ManualTable(Arc<ObjectDef>),
+    /// The table of this model's parameters, which does not exist.
+    ParameterTable(Arc<ObjectDef>),
+    /// The carrier of a hidden table of this campaign or entity, which does not exist.
+    Carrier(Arc<ObjectDef>, &'static HiddenTable),
 }
 
 fn find_target(ctx: &QueryContext, name: &ObjectName) -> Option<Target> {
@@ -97,7 +103,11 @@ fn find_target(ctx: &QueryContext, name: &ObjectName) -> Option<Target> {
         ObjectKind::Segment if def.name == name => Some(Target::Object(def.clone())),
         _ if exists => None,
         ObjectKind::Segment => (name_manual_table(def) == name).then(|| Target::ManualTable(def.clone())),
-        _ => (name_stand_in(def) == name).then(|| Target::Object(def.clone())),
+        ObjectKind::Model if name_parameter_table(def) == name => Some(Target::ParameterTable(def.clone())),
+        _ if name_stand_in(def) == name => Some(Target::Object(def.clone())),
+        _ => HiddenTable::list(def)
+            .find(|hidden| name_carrier_table(def, hidden) == name)
+            .map(|hidden| Target::Carrier(def.clone(), hidden)),
     })
 }
 
@@ -106,7 +116,7 @@ fn drop_replaced(session: &mut Session, name: &ObjectName, cascade: bool) -> Res
     let ctx = session.context()?;
     match find_target(&ctx, name) {
         Some(Target::Object(def)) => table::drop_relations(session, &ctx, &[def.id.0], cascade)?,
-        Some(Target::ManualTable(_)) => {}
+        Some(Target::ManualTable(_) | Target::ParameterTable(_) | Target::Carrier(..)) => {}
         None => return Ok(Interception::Run),
     }
     Ok(Interception::Done)
@@ -131,6 +141,10 @@ fn prepare_load(session: &mut Session, name: &ObjectName) -> Result<Interception
             Ok(Interception::DiscardMembers)
         }
         Some(Target::ManualTable(segment)) => create_manual_table(session, &ctx, &segment).map(|()| Interception::Run),
+        Some(Target::ParameterTable(def)) => create_parameter_table(session, &ctx, &def).map(|()| Interception::Run),
+        Some(Target::Carrier(def, hidden)) => {
+            super::campaign::create_carrier(session, &ctx, &def, hidden).map(|()| Interception::Run)
+        }
         Some(Target::Object(_)) | None => Ok(Interception::Run),
     }
 }
@@ -143,6 +157,17 @@ fn create_manual_table(session: &mut Session, ctx: &QueryContext, segment: &Obje
     let table = TableDef { schema: segment.schema, owner: segment.owner, created_at: ctx.now_us, ..table };
     session.apply(allowed, vec![Op::CreateTable(table)])?;
     let text = format!("the manual inclusions and exclusions of segment \"{}\" are not applied yet", segment.name);
+    session.notice(build_warning(text, "Run CALL sys.finish_restore() when the data is loaded."));
+    Ok(())
+}
+
+/// As [`create_manual_table`], for the parameters of a model.
+fn create_parameter_table(session: &mut Session, ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
+    let allowed = authorize(&ctx.identity, Action::ChangeObject(def))?;
+    let table = of_columns(&name_parameter_table(def), model::COLUMNS.map(|(name, ty)| (name.to_string(), ty)))?;
+    let table = TableDef { schema: def.schema, owner: def.owner, created_at: ctx.now_us, ..table };
+    session.apply(allowed, vec![Op::CreateTable(table)])?;
+    let text = format!("the parameters of model \"{}\" are not applied yet", def.name);
     session.notice(build_warning(text, "Run CALL sys.finish_restore() when the data is loaded."));
     Ok(())
 }

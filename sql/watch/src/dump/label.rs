@@ -10,6 +10,9 @@ use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::alert::silence::Silence;
+use crate::campaign::HiddenTable;
+use crate::model::ModelState;
+use crate::runner::Progress;
 
 /// The first line of a label.
 #[derive(Debug, Serialize, Deserialize)]
@@ -61,6 +64,15 @@ pub(super) struct ObjectHeader {
     /// None unless it is a segment or materialized view that has been filled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) contents: Option<Contents>,
+    /// The version of a model, whose parameters come in a table of their own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) model: Option<Box<ModelState>>,
+    /// The state of a campaign, whose enrolments and actions come in tables of their own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) campaign: Option<Box<serde_json::Value>>,
+    /// The position and counters of a pipeline, subscription or expectation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) progress: Option<Box<Progress>>,
     /// What features store for its table.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) statements: Vec<DumpedStatement>,
@@ -117,6 +129,16 @@ pub(super) fn name_stand_in(def: &ObjectDef) -> String {
 /// The name of the table that carries the manual inclusions and exclusions of a segment.
 pub(super) fn name_manual_table(segment: &ObjectDef) -> String {
     fit_name(&segment.name, " (manual members)")
+}
+
+/// The name of the table that carries the parameters of a model.
+pub(super) fn name_parameter_table(model: &ObjectDef) -> String {
+    fit_name(&model.name, " (model parameters)")
+}
+
+/// The name of the table that carries a hidden table of a campaign or entity.
+pub(super) fn name_carrier_table(def: &ObjectDef, hidden: &HiddenTable) -> String {
+    fit_name(&def.name, &format!(" ({})", hidden.purpose))
 }
 
 /// Appends a suffix. If the result is too long for an identifier, a hash replaces the end of the name.

@@ -4,6 +4,7 @@
 //! is an empty view. Each has a security label with the real definition ([`label`]). On restore the label replaces its stand-in
 //! ([`restore`]), and whatever has a trigger stays paused until the last statement of the dump ([`finish`]).
 
+mod campaign;
 mod export;
 mod finish;
 mod intercept;

@@ -6,6 +6,7 @@ use sightline_context::object::find_in;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::find_known;
 use sightline_syntax::parser::object::{literal, object_name, written};
+use sightline_syntax::words::fold;
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
@@ -26,12 +27,26 @@ pub(super) fn qualify_literals(ctx: &QueryContext, path: &[String], query: &str)
         match &token.token {
             Token::LParen => calls.push(word_at(before)),
             Token::RParen => drop(calls.pop()),
+            // `ml.predict(MODEL m, …)`
+            Token::Word(word)
+                if word_at(before) == "model"
+                    && word_at(n.wrapping_sub(5)) == "ml"
+                    && token_at(n.wrapping_sub(2)) == Some(&Token::LParen)
+                    && token_at(n + 1) != Some(&Token::Period) =>
+            {
+                let name = written(&[fold(&word.to_ident(token.span))]);
+                if let Some((name, oid)) = resolve_literal(ctx, path, "predict", &name) {
+                    replacements.push((token.span, name));
+                    oids.push(oid);
+                }
+            }
             Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) => {
                 let is_name = token_at(before) == Some(&Token::LParen)
                     || (token_at(before) == Some(&Token::RArrow) && word_at(n.wrapping_sub(2)) == "name");
                 let is_cast = token_at(n + 1) == Some(&Token::DoubleColon) || word_at(n + 1) == "as";
                 let user = match calls.last() {
                     _ if is_cast && word_at(n + 2) == "regclass" => "regclass",
+                    _ if is_name && word_at(n.wrapping_sub(4)) == "ml" => "predict",
                     Some(function) if is_name => function,
                     _ => continue,
                 };
@@ -52,6 +67,8 @@ fn resolve_literal(ctx: &QueryContext, path: &[String], user: &str, text: &str) 
     let find_object = |kind| find_in(ctx, path, kind, &name).ok()?.first().map(|def| (def.schema, def.id.0));
     let (schema, oid) = match user {
         "in_segment" | "segment" | "segment_changes" | "segment_version" => find_object(ObjectKind::Segment)?,
+        "has_consent" => find_object(ObjectKind::Entity)?,
+        "predict" | "predict_proba" => find_object(ObjectKind::Model)?,
         "regclass" | "nextval" | "currval" | "setval" => match find_known(ctx, path, &name).ok()? {
             Relation::Table(table) => (table.schema, table.id.0),
             Relation::View(view) => (view.schema, view.id.0),

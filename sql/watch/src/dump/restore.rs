@@ -26,8 +26,9 @@ use super::finish::{PAUSE_REASON, Pending};
 use super::label::{
     Contents, Grants, Header, ObjectHeader, TenantHeader, decode_label, invalid_label, name_manual_table,
 };
-use super::{build_warning, roles};
+use super::{build_warning, campaign, roles};
 use crate::alert::silence::{ALL, Matcher, Silence};
+use crate::model::{self, ModelState};
 use crate::record::{put, put_state};
 use crate::refresh::Refreshed;
 use crate::statement::restore::{check_restored, store_restored};
@@ -151,7 +152,11 @@ fn restore_object(session: &mut Session, target: &Name, header: ObjectHeader, cr
     }
     let def = Arc::make_mut(&mut checked.object.def);
     def.paused = header.paused.map(|pause| Paused { at: pause.at, reason: pause.reason });
-    if def.paused.is_none() && def.trigger != Trigger::Manual {
+    if def.paused.is_none() && matches!(kind, ObjectKind::Campaign | ObjectKind::Subscription) {
+        def.paused = Some(Paused { at: ctx.now_us, reason: Some(campaign::PAUSE_REASON.to_string()) });
+    }
+    // An expectation must not check the rows of the dump, which may be older than it.
+    if def.paused.is_none() && (def.trigger != Trigger::Manual || kind == ObjectKind::Expectation) {
         def.paused = Some(Paused { at: ctx.now_us, reason: Some(PAUSE_REASON.to_string()) });
         if is_partial {
             let text = format!("{title} is paused, since this is not the restore of a whole database");
@@ -162,6 +167,23 @@ fn restore_object(session: &mut Session, target: &Name, header: ObjectHeader, cr
     let def = store_restored(session, allowed, checked, stand_in.owner)?;
     if let Some(columns) = &stand_in.table {
         restore_contents(session, allowed, def.id, columns, header.contents)?;
+    }
+    if kind == ObjectKind::Model {
+        restore_model(session, allowed, &def, header.model.map(|state| *state))?;
+        if is_partial {
+            let text = format!("the parameters of {title} are not applied yet");
+            session.notice(build_warning(text, "Run CALL sys.finish_restore() when the data is loaded."));
+        }
+    }
+    if kind == ObjectKind::Campaign {
+        campaign::restore_state(session, allowed, &def, *header.campaign.unwrap_or_default())?;
+    }
+    if let Some(progress) = &header.progress {
+        progress.store(session, allowed, def.id)?;
+    }
+    if kind == ObjectKind::Subscription {
+        let hint = "RESUME SUBSCRIPTION copies its tables again, with a replication slot of its own.";
+        session.notice(build_warning(format!("{title} is restored paused"), hint));
     }
     if let Some(grants) = &header.grants {
         restore_grants(session, allowed, &def, grants)?;
@@ -221,6 +243,14 @@ fn restore_contents(
     }
     session.apply(allowed, ops)?;
     contents.map_or(Ok(()), |contents| Pending::record_relation(session, id, contents))
+}
+
+/// Gives a model its signature, which views need at once, and an empty table for its parameters.
+fn restore_model(session: &mut Session, allowed: Allowed, def: &ObjectDef, state: Option<ModelState>) -> Result<()> {
+    let ctx = session.context()?;
+    let training_id = uuid::Uuid::new_v4().simple().to_string();
+    let state = state.map(|state| put_state(&ctx.snapshot, def.id, &ModelState { training_id, ..state }));
+    session.apply(allowed, model::create_table(&ctx, def)?.into_iter().chain(state).collect())
 }
 
 fn restore_grants(session: &mut Session, allowed: Allowed, def: &ObjectDef, grants: &Grants) -> Result<()> {

@@ -5,12 +5,16 @@
 //! and replaces what they touch. Whether a query allows that is told by its [`incremental`]. Whenever the deltas cannot be had, or are most of
 //! the table, the refresh is a full one: the result is the same.
 
+mod changes;
+mod clock;
+pub(crate) mod freeze;
 pub(crate) mod incremental;
 pub(crate) mod progress;
 pub(crate) mod restored;
 pub(crate) mod segment;
-mod steps;
+pub(crate) mod steps;
 pub(crate) mod view;
+mod windows;
 
 use sightline_context::derived::has_protected_input;
 use std::collections::BTreeMap;
@@ -26,6 +30,7 @@ use sightline_types::error::Result;
 use sightline_types::ids::{Index, TableId};
 use sightline_types::object_kind::ObjectKind;
 
+use self::changes::Changes;
 use self::incremental::Shape;
 use self::steps::Steps;
 use crate::record::{put_state, state};
@@ -55,6 +60,16 @@ pub(crate) struct Refreshed {
     pub(crate) version: i64,
     /// Some versions with their times, the oldest first: they tell which are still within the history.
     milestones: Vec<(i64, i64)>,
+    /// Under `freeze_after`, the start of the oldest bucket that may still change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) frozen_before: Option<i64>,
+    /// How many rows have arrived for frozen buckets.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) late_rows: i64,
+}
+
+fn is_zero(count: &i64) -> bool {
+    *count == 0
 }
 
 /// A table as a refresh has seen it.
@@ -79,11 +94,14 @@ pub(crate) struct Asked {
     pub(crate) approve: bool,
 }
 
-/// Refreshes a segment or materialized view, in the name of its owner.
+/// Refreshes a segment, materialized view or model, in the name of its owner.
 ///
 /// # Errors
 /// Those of its query; for a segment 23502 and 23505 for keys that are NULL or come twice, 55000 for more change than `max_change`.
 pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -> Result<Steps> {
+    if object.def.kind == ObjectKind::Model {
+        return Box::pin(crate::model::train(ctx, object)).await;
+    }
     let ctx = as_owner(ctx, &object.def)?;
     let mut steps = Steps::new(&ctx, &object.def);
     if object.clauses.source == Some(Source::Static) {
@@ -93,21 +111,27 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
     let before: Refreshed = state(&ctx.snapshot, object.def.id)?.unwrap_or_default();
     object.check_reads(&ctx, &query)?;
     view::check_columns(&ctx, object)?;
-    let shape = Shape::of(&ctx, object, &query)?;
+    let (shape, limits) = Shape::find_with_limits(&ctx, object, &query)?;
     let types = identity(&ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body)).collect::<Vec<_>>());
     // What a policy hides can change without any row. A change of the policy itself raises the table's version.
     let protected = has_protected_input(&ctx, &object.def);
     let fresh = !(protected || before.protected)
         && types == before.types
+        // Buckets that have thawed have missed changes.
+        && (before.frozen_before.is_none() || object.option(freeze::OPTION).is_some())
         && ctx.now_us - before.full_at < object.duration_us("full_refresh_every");
     let deltas = match !asked.full && fresh && before.query == query && !matches!(shape, Shape::Whole(_)) {
         true => deltas(&ctx, object, &before).await?.filter(|all| all.iter().all(|delta| shape.follows(delta.table))),
         false => None,
     };
+    let changes = match deltas {
+        Some(deltas) => Box::pin(Changes::find(&steps, deltas, &limits, before.at)).await?,
+        None => None,
+    };
     let mut after = Refreshed {
         at: ctx.now_us,
-        incremental: deltas.is_some(),
-        full_at: if deltas.is_some() { before.full_at } else { ctx.now_us },
+        incremental: changes.is_some(),
+        full_at: if changes.is_some() { before.full_at } else { ctx.now_us },
         index: ctx.snapshot.logged().0,
         sources: object
             .def
@@ -120,14 +144,20 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
         protected,
         ..before.clone()
     };
-    match (object.def.kind, deltas.as_deref()) {
-        (_, Some([])) => {}
-        (ObjectKind::Segment, deltas) => {
+    let frozen = Box::pin(freeze::advance(&mut steps, object, &before, &mut after)).await?;
+    match (object.def.kind, changes.as_ref()) {
+        (_, Some(changes)) if changes.is_empty() => {}
+        (ObjectKind::Segment, changes) => {
             let segment = segment::Segment::of(&ctx, object)?;
-            Box::pin(segment.refresh(&mut steps, &shape, deltas, (&before, &mut after), asked)).await?;
+            Box::pin(segment.refresh(&mut steps, &shape, changes, (&before, &mut after), asked)).await?;
         }
-        (_, Some([delta])) => Box::pin(view::amend(&mut steps, object, &after.query, &shape, delta)).await?,
-        _ => view::replace(&mut steps, object, &after.query).await?,
+        (_, changes) => {
+            let view = view::View { table: steps.table(object.def.table())?.def.clone(), query: &after.query, frozen };
+            match changes {
+                Some(changes) => Box::pin(view.amend(&mut steps, &shape, changes)).await?,
+                None => Box::pin(view.replace(&mut steps)).await?,
+            }
+        }
     }
     steps.note([put_state(&ctx.snapshot, object.def.id, &after)]);
     Ok(steps)

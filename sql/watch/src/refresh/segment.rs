@@ -31,9 +31,11 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{Index, TableId};
 use sightline_types::sql_type::SqlType;
 
+use super::changes::Changes;
+use super::clock::has_clock;
 use super::incremental::Shape;
 use super::steps::{Held, Steps, named, start};
-use super::{Asked, Delta, Mark, Refreshed, numbered, pairwise};
+use super::{Asked, Mark, Refreshed, numbered, pairwise};
 use crate::record::{put_state, state};
 use crate::segment_bitmap::Members;
 
@@ -97,12 +99,12 @@ impl<'a> Segment<'a> {
         })
     }
 
-    /// Evaluates the rule: for all keys, or for those that the deltas have.
+    /// Evaluates the rule: for all keys, or for those of the changed rows.
     pub(super) async fn refresh(
         &self,
         steps: &mut Steps,
         shape: &Shape,
-        deltas: Option<&[Delta]>,
+        changes: Option<&Changes>,
         (before, after): (&Refreshed, &mut Refreshed),
         asked: Asked,
     ) -> Result<()> {
@@ -114,25 +116,18 @@ impl<'a> Segment<'a> {
         let guard = self.object.number("max_change").filter(|_| reason == "rule" && !asked.approve);
         let unique = matches!(shape, Shape::Keys { unique: true, .. });
         let mut wanted = Wanted { rows: self.rule(&after.query), touched: None, unique };
-        if let (Shape::Keys { columns, row_local, .. }, Some(deltas)) = (shape, deltas) {
-            if let ([delta], true) = (deltas, *row_local)
+        if let (Shape::Keys { columns, row_local, .. }, Some(changes)) = (shape, changes) {
+            // The delta whose new rows alone decide.
+            let local = changes.deltas.first().filter(|_| *row_local && changes.crossed.is_empty());
+            if let Some(delta) = local
                 && let Some(moves) = self.compare_by_lookup(steps, &wanted.rows, delta, &columns[&delta.table]).await?
             {
                 return self.write(steps, moves, (reason, guard), after).await;
             }
-            let mut keys = Vec::new();
-            for delta in deltas {
-                let sql = format!("SELECT {} FROM {}", by_places(&columns[&delta.table]), named(delta.table));
-                for rows in delta.departed.iter().chain([&delta.arrived]) {
-                    keys.push(format!("SELECT DISTINCT * FROM {}", steps.hold_over(rows, &sql).await?));
-                }
-            }
-            let touched = steps.hold(&keys.join(" UNION ")).await?;
-            wanted.rows = match deltas {
-                [delta] if *row_local => {
-                    format!("SELECT * FROM {}", steps.hold_over(&delta.arrived, &wanted.rows).await?)
-                }
-                _ => self.evaluated_for(steps, &wanted.rows, &touched)?,
+            let touched = changes.hold_keys(steps, |table| by_places(&columns[&table])).await?;
+            wanted.rows = match local {
+                Some(delta) => format!("SELECT * FROM {}", steps.hold_over(&delta.arrived, &wanted.rows).await?),
+                None => self.evaluated_for(steps, &wanted.rows, &touched)?,
             };
             wanted.touched = Some(touched);
         } else if self.width == 1 && self.overrides.is_none() && Members::hold(&self.table.def.columns[0].ty) {
@@ -208,6 +203,10 @@ impl<'a> Segment<'a> {
         self.publish(&mut steps, wanted, &self.members(), ("manual", None), &mut after).await?;
         // These keys have seen rows that may be gone again by the next refresh, and in no delta then.
         after.sources.retain(|oid, then| steps.table(TableId(*oid)).is_ok_and(|t| Mark::of(&t) == Some(*then)));
+        // They have also seen a later time than the other keys.
+        if has_clock(&sightline_syntax::parser::query(&query)?) {
+            after.sources.clear();
+        }
         steps.note([put_state(&ctx.snapshot, self.object.def.id, &after)]);
         Ok(steps)
     }

@@ -51,7 +51,7 @@ pub(super) struct Held {
 }
 
 impl Steps {
-    pub(super) fn new(ctx: &Arc<QueryContext>, def: &Arc<ObjectDef>) -> Steps {
+    pub(crate) fn new(ctx: &Arc<QueryContext>, def: &Arc<ObjectDef>) -> Steps {
         let progress = ctx.database.extension::<Refreshes>().show(Progress {
             tenant: ctx.identity.tenant,
             object: def.clone(),
@@ -77,7 +77,7 @@ impl Steps {
         Ok(())
     }
 
-    pub(super) fn phase(&self, phase: &'static str, total: Option<u64>) {
+    pub(crate) fn phase(&self, phase: &'static str, total: Option<u64>) {
         let mut progress = self.progress.lock();
         (progress.phase, progress.done, progress.total) = (phase, 0, total);
     }
@@ -130,7 +130,7 @@ impl Steps {
     }
 
     /// Writes the rows of a query to a table, and answers how many they were.
-    pub(super) async fn insert(&mut self, into: &Arc<TableDef>, sql: &str) -> Result<u64> {
+    pub(crate) async fn insert(&mut self, into: &Arc<TableDef>, sql: &str) -> Result<u64> {
         let (columns, mut rows) = start(&self.ctx, sql).await?;
         let mut writer = TableWriter::new(&self.ctx, into, (0..into.columns.len()).collect())?;
         while let Some(batch) = rows.try_next().await? {
@@ -143,7 +143,7 @@ impl Steps {
     }
 
     /// Writes rows that have the table's columns and types.
-    pub(super) async fn insert_rows(&mut self, into: &Arc<TableDef>, batches: Vec<Vec<ArrayRef>>) -> Result<()> {
+    pub(crate) async fn insert_rows(&mut self, into: &Arc<TableDef>, batches: Vec<Vec<ArrayRef>>) -> Result<()> {
         let mut writer = TableWriter::new(&self.ctx, into, (0..into.columns.len()).collect())?;
         for columns in batches {
             let batch = RecordBatch::try_new(self.ctx.schema_of(into), columns)?;
@@ -168,12 +168,12 @@ impl Steps {
         self.remove(made.written.arrived)
     }
 
-    pub(super) fn truncate(&mut self, table: TableId) -> Result<()> {
+    pub(crate) fn truncate(&mut self, table: TableId) -> Result<()> {
         self.remove(PendingWrite { ops: vec![Op::Truncate(table)], ..PendingWrite::default() })
     }
 
     /// Operations that no later step needs to know of.
-    pub(super) fn note(&mut self, ops: impl IntoIterator<Item = Op>) {
+    pub(crate) fn note(&mut self, ops: impl IntoIterator<Item = Op>) {
         self.take(PendingWrite { ops: ops.into_iter().collect(), ..PendingWrite::default() });
     }
 
@@ -230,11 +230,11 @@ impl std::fmt::Display for Held {
 }
 
 /// A table in FROM, for SQL that has the right to read it.
-pub(super) fn named(table: TableId) -> String {
+pub(crate) fn named(table: TableId) -> String {
     ident(&plain_name(table))
 }
 
-pub(super) async fn start(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {
+pub(crate) async fn start(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {
     let planned = plan_query(ctx, &parser::query(sql)?, &[])?;
     Ok((planned.columns.clone(), run(ctx, planned, Vec::new()).await?))
 }

@@ -17,7 +17,7 @@ const PANELS_MAX: usize = 100;
 /// In `WHERE region = region` both would be the parameter.
 pub(super) fn check_parameters(ctx: &QueryContext, chart: &Object) -> Result<()> {
     let (catalog, parameters) = (&ctx.snapshot.catalog, chart.parameters());
-    let is_chart = chart.def.kind == ObjectKind::Chart;
+    let is_chart = matches!(chart.def.kind, ObjectKind::Chart | ObjectKind::Dashboard);
     for (n, name) in parameters.iter().map(|parameter| &parameter.name).enumerate() {
         let has = |oid: &u32| {
             catalog.table(TableId(*oid)).is_some_and(|table| table.column(name).is_some())

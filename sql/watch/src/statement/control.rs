@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use sightline_context::answer::Notice;
-use sightline_context::authorize::{Action, authorize};
+use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::rows::Value;
-use sightline_context::object::find;
 use sightline_context::object::options::unknown;
+use sightline_context::object::{Object, find};
 use sightline_context::query::QueryContext;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectDef, Paused};
@@ -18,9 +18,11 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 
-use super::options;
+use super::{define, options};
 use crate::attachment::Figure;
+use crate::outbox::files::{MailOrder, ReportMailer};
 use crate::outbox::{Notification, Outbox};
+use crate::runner::{ObjectRunner, Progress};
 use crate::trigger::Times;
 
 /// Moments that a pause has passed over are counted so far.
@@ -68,6 +70,35 @@ pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, 
     session.apply(allowed, ops)
 }
 
+/// RESTART moves the position, and ends a pause that an error has caused.
+pub(super) fn restart(session: &mut Session, allowed: Allowed, object: &Object, at: Option<&str>) -> Result<()> {
+    let (ctx, old) = (session.context()?, &object.def);
+    let at = at.map(|text| parse_timestamptz(text, &sightline_plan::style_now(&ctx))).transpose()?;
+    let mut progress =
+        Progress { last_error: None, last_error_at: None, lag: None, ..Progress::load(&ctx.snapshot, old.id)? };
+    (ObjectRunner::find(old.kind)?.restart)(&ctx, object, &mut progress, at)?;
+    progress.store(session, allowed, old.id)?;
+    let def = define::store(session, allowed, ObjectDef::clone(old))?;
+    if def.paused.as_ref().is_some_and(|paused| paused.reason.is_some()) {
+        let ctx = session.context()?;
+        pause(session, &ctx, &def, false)?;
+    }
+    Ok(())
+}
+
+/// Refuses EXECUTE of an object that has no runs.
+fn check_executable(def: &ObjectDef) -> Result<()> {
+    let (problem, hint) = match def.kind {
+        ObjectKind::Subscription => ("has no runs", "Use RESUME SUBSCRIPTION or ALTER SUBSCRIPTION … RESTART."),
+        ObjectKind::Pipeline if def.is_follower() && def.paused.is_none() => {
+            ("follows its source already", "Pause it first to run it once.")
+        }
+        _ => return Ok(()),
+    };
+    let message = format!("{} \"{}\" {problem}", def.kind.noun(), def.name);
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).hint(hint))
+}
+
 pub(super) fn decision(ctx: &QueryContext, id: ObjectId, job: &Job, failures: u32, runs: Vec<Run>) -> Op {
     let (seen, epoch, decided) = (job.version, ctx.database.engine.epoch(ctx.limits.tenure()), job.decided);
     Op::DecideRuns(Decision { object: id.0, seen, epoch, decided, watched: job.watched, failures, runs })
@@ -81,6 +112,7 @@ pub(super) fn execute(
     given: &[(String, Option<String>)],
 ) -> Result<Value> {
     let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
+    check_executable(def)?;
     let (mut scheduled_at, mut overlap) = (ctx.now_us, def.options.on_overlap);
     for (key, value) in given {
         let value = value.as_deref().unwrap_or_default();
@@ -111,14 +143,14 @@ pub(super) fn execute(
 }
 
 /// EXECUTE CHANNEL: a message, with a chart if one is named, is queued with the statement's transaction. Answers its id.
-pub(super) fn test(
+pub(super) async fn test(
     session: &mut Session,
     ctx: &QueryContext,
     def: &ObjectDef,
     given: &[(String, Option<String>)],
 ) -> Result<Value> {
     let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
-    const OPTIONS: [&str; 4] = ["subject", "message", "chart", "dashboard"];
+    const OPTIONS: [&str; 5] = ["subject", "message", "chart", "dashboard", "report"];
     if let Some((key, _)) = given.iter().find(|(key, _)| !OPTIONS.contains(&key.as_str())) {
         return Err(unknown(key, &OPTIONS));
     }
@@ -134,18 +166,28 @@ pub(super) fn test(
     let shown = shown.map(|(kind, wanted)| Figure::named(ctx, kind, &wanted)).transpose()?;
     let (id, now_us) = (uuid::Uuid::new_v4().simple().to_string(), ctx.database.engine.clock().now_us());
     let mut outbox = Outbox::of(&ctx.snapshot, def.id.0)?;
+    crate::campaign::check_recipients(&outbox.channel)?;
     if shown.is_some() && !outbox.channel.shows_charts() {
         let text = format!("channel \"{}\" cannot carry a picture", def.name);
         return Err(
             Error::unsupported(text).hint("Use one of type email, or put what chart_url() answers into the message.")
         );
     }
+    let (mut message, mut subject, mut files) = (said("message"), said("subject"), Vec::new());
+    if given.iter().any(|(key, _)| key == "report") {
+        let reports = said("report").unwrap_or_default();
+        let order = MailOrder { allowed, channel: &outbox.channel, notification_id: &id, reports: &reports };
+        let stored = (ReportMailer::find()?.store)(session, order).await?;
+        message = Some([vec![message.unwrap_or(stored.summary)], stored.links].concat().join("\n\n"));
+        (subject, files) = (subject.or(Some(stored.title)), stored.runs);
+    }
     outbox.queue(Notification {
         id: id.clone(),
         object: def.id.0,
         name: def.name.clone(),
-        message: said("message"),
-        subject: said("subject").or(shown.as_ref().map(|(_, name)| name.clone())),
+        message,
+        files,
+        subject: subject.or(shown.as_ref().map(|(_, name)| name.clone())),
         figure: shown.map(|(figure, _)| figure),
         at: now_us,
         zone: ctx.settings.time_zone().to_string(),

@@ -9,6 +9,7 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::history;
 use sightline_context::dependencies::relations_of;
+use sightline_context::external::find_external;
 use sightline_context::object::{Object, as_owner, endpoint, find};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{is_temporary, resolve_creation, resolve_relation};
@@ -18,7 +19,7 @@ use sightline_session::statement::{names, plpgsql, table};
 use sightline_storage::catalog::{JobOptions, ObjectDef, Trigger};
 use sightline_storage::command::Op;
 use sightline_storage::jobs::Job;
-use sightline_syntax::parser::object::{Clauses, CreateObject, Name, Source, TriggerClause, object_name};
+use sightline_syntax::parser::object::{Clauses, CreateObject, Name, OptionValue, Source, TriggerClause, object_name};
 use sightline_syntax::parser::{self, Body};
 use sightline_syntax::walk;
 use sightline_types::column::Column;
@@ -27,11 +28,14 @@ use sightline_types::ids::{ObjectId, TableId, ViewId};
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::Expr;
 
-use super::{alert, chart, command, control, definition, graph, options, relation};
+use super::{alert, chart, command, control, dashboard, definition, graph, options, relation, report};
 use crate::alert::observe;
+use crate::campaign::{self, CampaignRunner};
+use crate::model::{self, ModelTrainer};
 use crate::refresh::incremental::reads_clock;
 use crate::refresh::{Asked, view};
-use crate::{template, trigger};
+use crate::runner::ObjectRunner;
+use crate::{rule, template, trigger};
 
 pub(super) async fn create(session: &mut Session, create: &CreateObject) -> Result<()> {
     let (ctx, kind) = (session.context()?, create.kind);
@@ -60,7 +64,7 @@ pub(super) async fn create(session: &mut Session, create: &CreateObject) -> Resu
         (allowed, owner) = (authorize(&ctx.identity, Action::ChangeObject(other))?, other.owner);
     }
     let mut clauses = create.clauses.clone();
-    if kind.runs() && !kind.is_relation() && clauses.trigger.is_none() {
+    if kind.runs() && clauses.trigger.is_none() && !is_trigger_optional(kind, &clauses) {
         return Err(needs(kind, "EVERY, CRON, AT, ON CHANGE, AFTER or MANUAL"));
     }
     clauses.trigger.get_or_insert(TriggerClause::Manual);
@@ -72,7 +76,21 @@ pub(super) async fn create(session: &mut Session, create: &CreateObject) -> Resu
         options: JobOptions::default(),
         ..old.map_or_else(new, |old| ObjectDef::clone(old))
     };
-    Box::pin(define(session, allowed, def, clauses, create.with_data)).await
+    // Replacing a model always trains it, even with the same definition.
+    let replaced_model = old.filter(|_| kind == ObjectKind::Model).map(|old| old.id);
+    Box::pin(define(session, allowed, def, clauses, create.with_data && replaced_model.is_none())).await?;
+    match replaced_model {
+        Some(id) => relation::refresh(session, id, Asked::default()).await,
+        None => Ok(()),
+    }
+}
+
+/// Whether CREATE may omit the trigger, which is then MANUAL.
+pub(super) fn is_trigger_optional(kind: ObjectKind, clauses: &Clauses) -> bool {
+    kind.is_refreshed()
+        || kind == ObjectKind::Subscription
+        || campaign::follows_segment(clauses)
+        || clauses.data.check.is_some()
 }
 
 /// Gives an object these clauses. Its trigger, comment and options of runs stay unless they are among them.
@@ -84,6 +102,10 @@ pub(super) async fn define(
     with_data: bool,
 ) -> Result<()> {
     session.writable()?;
+    let runner = def.kind.has_progress().then(|| ObjectRunner::find(def.kind)).transpose()?;
+    if let Some(runner) = runner {
+        (runner.before_define)(session, &def, &clauses).await?;
+    }
     let ctx = session.context()?;
     session.apply(
         allowed,
@@ -91,9 +113,11 @@ pub(super) async fn define(
     )?;
     let old = ctx.snapshot.catalog.object(def.id).map(Object::load).transpose()?;
     let mut object = resolved(&ctx, def, clauses)?;
+    rule::apply_option(&ctx, &mut object)?;
     check_clauses(&ctx, &mut object)?;
     let columns = check_query(&ctx, &mut object)?;
     graph::check(&ctx.snapshot.catalog, &object.def)?;
+    campaign::check_routes(&ctx.snapshot.catalog, &object)?;
     match (object.def.kind, &object.clauses.command) {
         (ObjectKind::Schedule, Some(command)) => {
             let said = |object: &Object| (object.clauses.command.clone(), object.clauses.condition.clone());
@@ -104,7 +128,10 @@ pub(super) async fn define(
             command::warn_of_circle(session, &object.def, command)?;
         }
         (ObjectKind::Alert, _) => alert::check(session, &ctx, &object)?,
-        (ObjectKind::Dashboard, _) => chart::check_dashboard(&object)?,
+        (ObjectKind::Dashboard, _) => {
+            chart::check_dashboard(&object)?;
+            dashboard::check_clicks(&ctx, &object)?;
+        }
         (kind, _) if kind.is_relation() => relation::prepare(session, allowed, &mut object, old.as_ref(), &columns)?,
         _ => {}
     }
@@ -118,6 +145,18 @@ pub(super) async fn define(
         _ => def.clauses = object.clauses.written(def.kind),
     }
     let def = store(session, allowed, def)?;
+    if def.kind == ObjectKind::Model {
+        session.apply(allowed, Vec::from_iter(model::create_table(&ctx, &def)?))?;
+    }
+    if def.kind == ObjectKind::Campaign {
+        (CampaignRunner::find()?.prepare)(session, allowed, &def)?;
+    }
+    if let Some(runner) = runner {
+        (runner.after_define)(session, allowed, &Object::load(&def)?, old.as_ref()).await?;
+    }
+    if let Some(old) = &old {
+        campaign::check_dependents(&*session.context()?, old, &object)?;
+    }
     // What was there before it is no change to it; an alert looks at that as well.
     if let Some(watched) = ctx.snapshot.fingerprint(&def).filter(|_| old.is_none() && def.kind != ObjectKind::Alert) {
         session
@@ -129,12 +168,21 @@ pub(super) async fn define(
             object.def.named.clone(),
             object.def.reads.clone(),
             object.def.time_zone.clone(),
+            (def.kind == ObjectKind::Model).then(|| list_training_clauses(object)),
         )
     };
-    if def.kind.is_relation() && with_data && old.as_ref().map(rule) != Some(rule(&object)) {
+    if def.kind.is_refreshed() && with_data && old.as_ref().map(rule) != Some(rule(&object)) {
         relation::refresh(session, def.id, Asked { full: true, approve: true }).await?;
     }
     Ok(())
+}
+
+/// The type of a model, and the options that its training depends on.
+fn list_training_clauses(model: &Object) -> (String, Vec<(String, OptionValue)>) {
+    let mut options = model.clauses.options.clone();
+    options.retain(|(key, _)| key != "policies");
+    options.sort_by(|a, b| a.0.cmp(&b.0));
+    (model.of_type().to_string(), options)
 }
 
 /// Stores the next version of a definition, and notes it in `sys.object_definitions`.
@@ -202,6 +250,9 @@ pub(super) fn resolved(ctx: &QueryContext, mut def: ObjectDef, mut clauses: Clau
     for (kind, reference) in clauses.references() {
         if reference.oid == 0 {
             reference.oid = match find(ctx, kind, &reference.name) {
+                _ if def.kind.has_progress() && kind == ObjectKind::Entity => {
+                    names::table(ctx, &object_name(&reference.name))?.id.0
+                }
                 Ok(found) if def.kind != ObjectKind::Entity => found.id.0,
                 Err(e) if kind != ObjectKind::Entity => {
                     return Err(e.hint(format!("Use CREATE {} first.", kind.noun().to_uppercase())));
@@ -224,13 +275,15 @@ fn locale(kind: ObjectKind, clauses: &Clauses) -> &str {
     clauses.locale.as_deref().filter(|_| kind == ObjectKind::Template).unwrap_or_default()
 }
 
-/// What AFTER names: relations follow relations, all else follows schedules.
+/// What AFTER names: relations and models follow relations and models, all else follows schedules.
 fn parent(ctx: &QueryContext, kind: ObjectKind, name: &Name) -> Result<u32> {
-    let found = match kind.is_relation() {
-        true => find(ctx, ObjectKind::MaterializedView, name).or_else(|_| find(ctx, ObjectKind::Segment, name)),
+    let found = match kind.is_refreshed() {
+        true => find(ctx, ObjectKind::MaterializedView, name)
+            .or_else(|_| find(ctx, ObjectKind::Segment, name))
+            .or_else(|e| find(ctx, ObjectKind::Model, name).map_err(|_| e)),
         false => find(ctx, ObjectKind::Schedule, name),
     }?;
-    if kind.is_relation() {
+    if kind.is_refreshed() {
         authorize(&ctx.identity, Action::SeeObject(&found))?;
     }
     Ok(found.id.0)
@@ -252,7 +305,7 @@ fn readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
 /// It has the clauses that its kind needs, and they make sense. A key that is not said is that of its entity or table.
 pub(super) fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<()> {
     use sightline_types::object_kind::ObjectKind::{
-        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Probe, Schedule, Secret, Segment,
+        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Model, Probe, Schedule, Secret, Segment,
         Template,
     };
     let (kind, entity) = (object.def.kind, object.entity(&ctx.snapshot.catalog)?);
@@ -260,12 +313,21 @@ pub(super) fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<(
     c.key = c.key.take().or(entity.clone().map(|(_, key)| key).filter(|key| !key.is_empty()));
     let missing = match kind {
         Schedule if c.command.is_none() => Some("DO"),
-        Alert | MaterializedView | Secret | Chart | Dashboard | Endpoint if c.source.is_none() => Some("AS"),
+        Alert | MaterializedView | Secret | Chart | Dashboard | Endpoint | Model if c.source.is_none() => Some("AS"),
+        ObjectKind::Report if c.source.is_none() => Some("AS"),
         Segment if c.source.is_none() => Some("WHERE, AS or STATIC"),
         Segment | Entity if c.on.is_none() && !matches!(c.source, Some(Source::Query(_))) => Some("ON"),
         Segment | Entity if c.key.is_none() => Some("KEY, or ON a table with a primary key"),
-        Channel | Probe if c.of_type.is_none() => Some("TYPE"),
+        Channel | Probe | Model if c.of_type.is_none() => Some("TYPE"),
         Template if c.body.is_none() => Some("BODY"),
+        ObjectKind::Pipeline if c.data.table.is_none() => Some("INTO"),
+        ObjectKind::Pipeline if c.source.is_none() => Some("AS"),
+        ObjectKind::Subscription if c.data.server.is_none() => Some("SERVER"),
+        ObjectKind::Subscription if c.data.publications.is_some() == c.data.tables.is_some() => {
+            Some("either PUBLICATION or TABLES")
+        }
+        ObjectKind::Expectation if c.data.table.is_none() => Some("ON"),
+        ObjectKind::Expectation if c.data.check.is_some() == c.source.is_some() => Some("either CHECK or AS"),
         _ => None,
     };
     missing.map_or(Ok(()), |clause| Err(needs(kind, clause)))?;
@@ -284,7 +346,11 @@ pub(super) fn check_clauses(ctx: &QueryContext, object: &mut Object) -> Result<(
             ));
         }
     }
-    object.check_options(&options::names(kind))
+    match kind {
+        Model => (ModelTrainer::find()?.check_options)(object, &options::names(kind)),
+        _ if kind.has_progress() => ObjectRunner::find(kind)?.check_options(object, &options::names(kind)),
+        _ => object.check_options(&options::names(kind)),
+    }
 }
 
 fn needs(kind: ObjectKind, clause: &str) -> Error {
@@ -294,6 +360,9 @@ fn needs(kind: ObjectKind, clause: &str) -> Error {
 /// Plans its query, if it has one, as its owner will; notes what it reads, and answers its columns.
 pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>> {
     let (catalog, noun) = (&ctx.snapshot.catalog, object.def.kind.noun());
+    if !object.clauses.blocks().is_empty() {
+        report::check_blocks(ctx, object)?;
+    }
     let text = if object.def.kind == ObjectKind::Alert {
         Some(observe::query(ctx, object)?)
     } else {
@@ -307,6 +376,7 @@ pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc
             Body::Query(query) if query.locks.is_empty() => query,
             _ => return Err(Error::unsupported(format!("the query of the {noun} must only read"))),
         };
+        sightline_plan::check_fixed_columns(query)?;
         let planned = sightline_analysis::check_query(&owner, &statement, query, &[])
             .and_then(|_| plan_query(&owner, query, &[]))
             .map_err(inside)?;
@@ -316,10 +386,17 @@ pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc
         (Arc::make_mut(&mut object.def).reads, columns) = (relations_of(&owner, query), planned.columns);
         endpoint::check_stored_reads(catalog, &object.def.reads)?;
         chart::check_parameters(ctx, object)?;
+        if object.def.kind == ObjectKind::Model {
+            (ModelTrainer::find()?.check_columns)(object, &columns)?;
+        }
         if object.def.kind == ObjectKind::Endpoint {
             chart::check_endpoint_columns(&columns)?;
         }
-        if matches!(object.def.trigger, Trigger::Change { every: None, .. }) && ages(ctx, query, &object.def.reads)? {
+        if matches!(object.def.trigger, Trigger::Change { every: None, .. })
+            && !object.def.is_follower()
+            && ages(ctx, query, &object.def.reads)?
+            && !rule::add_hourly_refresh(object)
+        {
             return Err(Error::new(
                 SqlState::INVALID_OBJECT_DEFINITION,
                 format!(
@@ -330,12 +407,29 @@ pub(super) fn check_query(ctx: &QueryContext, object: &mut Object) -> Result<Arc
             .hint("Add AND EVERY '1 hour' behind ON CHANGE."));
         }
     }
+    if object.def.kind == ObjectKind::Dashboard {
+        dashboard::check_controls(ctx, object)?;
+    }
+    if object.def.kind == ObjectKind::Campaign {
+        (CampaignRunner::find()?.check)(ctx, object)?;
+    }
+    if object.def.kind.has_progress() {
+        (ObjectRunner::find(object.def.kind)?.check)(ctx, object, &columns)?;
+    }
     let schema =
         |oid| catalog.table(TableId(oid)).map(|t| t.schema).or_else(|| catalog.view(ViewId(oid)).map(|v| v.schema));
     if object.def.depends_on().filter_map(|oid| catalog.schema(schema(oid)?)).any(|schema| is_temporary(&schema.name)) {
         return Err(Error::unsupported(format!("{noun}s must not use temporary tables or views")));
     }
+    if matches!(object.def.trigger, Trigger::Change { every: None, .. })
+        && let Some(table) = find_external(catalog, catalog.watched_by(&object.def).into_iter().map(|id| id.0))
+    {
+        let message = format!("ON CHANGE does not see the changes of {} \"{}\"", table.kind.noun(), table.name);
+        return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message)
+            .hint("Use EVERY, or load the rows into a table with a pipeline or subscription."));
+    }
     if matches!(object.def.trigger, Trigger::Change { .. })
+        && !object.def.is_follower()
         && catalog.watched_by(&object.def).into_iter().all(|id| catalog.table(id).is_none())
     {
         return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "ON CHANGE has no table to watch")

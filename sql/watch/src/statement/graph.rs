@@ -28,7 +28,7 @@ pub(super) fn check(catalog: &TenantCatalog, def: &ObjectDef) -> Result<()> {
         }
     }
     let others = catalog.objects.values().map(|s| s.as_ref()).filter(|s| s.id != def.id);
-    for schedule in others.chain([def]).filter(|s| matches!(s.trigger, Trigger::After { .. }) && !s.kind.is_relation())
+    for schedule in others.chain([def]).filter(|s| matches!(s.trigger, Trigger::After { .. }) && !s.kind.is_refreshed())
     {
         let roots = roots(&parents, schedule.trigger.parents());
         if roots.len() > 1 {

@@ -44,7 +44,7 @@ pub(super) fn prepare(
         Arc::make_mut(&mut object.def).id = ObjectId(catalog.next_oid);
     }
     let table = table(&ctx, object, columns)?;
-    check_mode(session, &ctx, object)?;
+    check_mode(session, &ctx, object, &table)?;
     let (changes, history_us) = (object.def.hidden_name(CHANGES), object.duration_us("history"));
     let Some((old, before)) = old.zip(catalog.table(table.id)) else {
         let mut ops = vec![Op::CreateTable(table.clone())];
@@ -86,7 +86,7 @@ pub(super) fn prepare(
     session.apply(allowed, ops)
 }
 
-fn check_mode(session: &mut Session, ctx: &QueryContext, object: &Object) -> Result<()> {
+fn check_mode(session: &mut Session, ctx: &QueryContext, object: &Object, table: &TableDef) -> Result<()> {
     if object.option("late_window").is_some() {
         session.notice(Notice::new(
             SqlState::new("00000"),
@@ -97,6 +97,9 @@ fn check_mode(session: &mut Session, ctx: &QueryContext, object: &Object) -> Res
         return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, "a static segment is not refreshed"));
     }
     let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
+    if object.option(refresh::freeze::OPTION).is_some() {
+        refresh::freeze::find_bucket(table, &sightline_syntax::parser::query(&query)?)?;
+    }
     match (object.clauses.mode, Shape::of(&as_owner(ctx, &object.def)?, object, &query)?) {
         (Some(Mode::Incremental), Shape::Whole(why)) => {
             let text =

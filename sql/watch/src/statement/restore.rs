@@ -49,9 +49,18 @@ pub(crate) fn check_restored(ctx: &QueryContext, def: ObjectDef, mut clauses: Cl
     let (columns, query_error) = match define::check_query(ctx, &mut object) {
         Ok(columns) => (columns, None),
         Err(e) if object.def.kind.is_relation() || e.code() == SqlState::FEATURE_NOT_SUPPORTED => return Err(e),
+        // What its controls read is known before they are planned.
+        Err(e) if object.def.kind == ObjectKind::Dashboard => (Arc::default(), Some(e)),
         Err(e) => {
-            let Some(query) = object.query(catalog)? else { return Err(e) };
-            let reads = relations_of(&*as_owner(ctx, &object.def)?, &parser::query(&query)?);
+            let mut queries = Vec::from_iter(object.query(catalog)?);
+            queries.extend(object.clauses.blocks().iter().filter_map(|block| block.query().map(str::to_string)));
+            if queries.is_empty() {
+                return Err(e);
+            }
+            let (owner, mut reads) = (as_owner(ctx, &object.def)?, Vec::new());
+            for query in queries {
+                reads.extend(relations_of(&owner, &parser::query(&query)?));
+            }
             Arc::make_mut(&mut object.def).reads = reads;
             (Arc::default(), Some(e))
         }

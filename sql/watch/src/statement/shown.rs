@@ -17,8 +17,15 @@ use crate::trigger;
 pub(crate) fn definition(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<CreateObject> {
     let mut clauses = Object::load(def)?.clauses;
     clauses.references().into_iter().for_each(|(_, reference)| reference.name = name(ctx, reference.oid));
-    if def.kind.runs() && !(def.kind.is_relation() && def.trigger == Trigger::Manual) {
+    let is_optional = super::define::is_trigger_optional(def.kind, &clauses);
+    if def.kind.runs() && !(is_optional && def.trigger == Trigger::Manual) {
         clauses.trigger = Some(trigger::shown(&def.trigger, &|oid| name(ctx, oid)));
+    }
+    // The server may have been renamed.
+    if let Some(server) = &mut clauses.data.server
+        && let Some(stored) = def.named.iter().find_map(|oid| ctx.snapshot.catalog.definitions.get_by_id(*oid))
+    {
+        server.clone_from(&stored.name);
     }
     clauses.options.extend(options::written(&def.options));
     clauses.comment.clone_from(&def.comment);

@@ -66,7 +66,12 @@ pub(super) const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv\tnotificati
 /// Those that are not over yet; who sees which is decided together with the others.
 pub(super) fn notifications(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let (catalog, records) = (&ctx.snapshot.catalog, &ctx.snapshot.records);
-    let queued = records.objects(RecordKind::Notification).flat_map(|id| records.of(RecordKind::Notification, id));
+    // The messages of campaigns are in `sys.campaign_actions`.
+    let is_channel = |id: &_| catalog.object(*id).is_none_or(|def| def.kind == ObjectKind::Channel);
+    let queued = records
+        .objects(RecordKind::Notification)
+        .filter(is_channel)
+        .flat_map(|id| records.of(RecordKind::Notification, id));
     relation.of(queued.map(|(key, record)| {
         let n: Notification = decoded(record)?;
         let channel =

@@ -1,4 +1,4 @@
-//! `sys.charts` and `sys.dashboards`.
+//! `sys.charts`, `sys.dashboards`, and the parameters and panels of dashboards.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects::{role_name, schema_name};
@@ -7,11 +7,12 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::ObjectDef;
+use sightline_syntax::parser::object::Source;
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 
-use super::objects::listed;
+use super::objects::{listed, visible};
 
 pub(super) const CHARTS: &str =
     "15122\tsys\tcharts\tv\tchart_id:oid schema_name:name name:name parameters:text path:text owner:name comment:text";
@@ -23,17 +24,95 @@ pub(super) fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<
     })
 }
 
-pub(super) const DASHBOARDS: &str = "15123\tsys\tdashboards\tv\tdashboard_id:oid schema_name:name name:name charts:_text path:text owner:name comment:text";
+pub(super) const DASHBOARDS: &str = "15123\tsys\tdashboards\tv\tdashboard_id:oid schema_name:name name:name charts:_text path:text owner:name comment:text \
+     title:text refresh:text options:jsonb time_zone:text search_path:_text";
 
 pub(super) fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    listed(ctx, relation, Some(ObjectKind::Dashboard), &|Object { def, .. }, _| {
+    listed(ctx, relation, Some(ObjectKind::Dashboard), &|dashboard, _| {
+        let Object { def, clauses } = dashboard;
         let charts = def
             .named
             .iter()
             .filter_map(|oid| ctx.snapshot.catalog.object(ObjectId(*oid)))
+            .filter(|chart| chart.kind == ObjectKind::Chart)
             .map(|chart| chart.name.clone());
-        Ok(row(ctx, def, Vec::from_iter(charts).into(), ""))
+        let refresh = if clauses.is_live { Some("on change".to_string()) } else { clauses.refresh.clone() };
+        let options = clauses.options.iter().map(|(name, _)| (name, dashboard.option(name)));
+        let own = [
+            dashboard.option("title").map(str::to_string).into(),
+            refresh.into(),
+            Value::json(&std::collections::BTreeMap::from_iter(options)),
+            (&def.time_zone).into(),
+            def.search_path.clone().into(),
+        ];
+        Ok(row(ctx, def, Vec::from_iter(charts).into(), "").into_iter().chain(own).collect())
     })
+}
+
+pub(super) const PARAMETERS: &str = "15620\tsys\tdashboard_parameters\tv\tdashboard_id:oid schema_name:name name:name position:int4 \
+     parameter:name type:text default_value:text options:text label:text";
+
+pub(super) fn build_parameters(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    list_parts(ctx, relation, |dashboard| {
+        let parameters = dashboard.parameters().iter().cloned().zip(1_u32..);
+        let rows = parameters.map(|(own, position)| {
+            vec![
+                position.into(),
+                own.name.into(),
+                own.ty.into(),
+                own.default.into(),
+                own.options.into(),
+                own.label.into(),
+            ]
+        });
+        rows.collect()
+    })
+}
+
+pub(super) const PANELS: &str = "15621\tsys\tdashboard_panels\tv\tdashboard_id:oid schema_name:name name:name row_number:int4 \
+     position:int4 chart_id:oid chart_schema:name chart:name width:int4 height:int4 on_click:text";
+
+pub(super) fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    // The stored names may be outdated.
+    let find_name = |oid: u32| {
+        let def = ctx.snapshot.catalog.object(ObjectId(oid));
+        def.map(|def| sightline_session::chart::full_name(ctx, def)).unwrap_or_default()
+    };
+    list_parts(ctx, relation, |mut dashboard| {
+        dashboard.clauses.references().into_iter().for_each(|(_, reference)| reference.name = find_name(reference.oid));
+        let (Some(Source::Rows(rows)), mut panels) = (&dashboard.clauses.source, Vec::new()) else { return Vec::new() };
+        for (row, row_number) in rows.iter().zip(1_u32..) {
+            for (position, (chart, width)) in row.charts.iter().enumerate() {
+                let clicks = Vec::from_iter(row.list_clicks(position).map(ToString::to_string)).join(" ");
+                panels.push(vec![
+                    row_number.into(),
+                    (position as u32 + 1).into(),
+                    chart.oid.into(),
+                    chart.name.first().into(),
+                    chart.name.last().into(),
+                    width.map(u64::cast_signed).into(),
+                    row.height.map(u64::cast_signed).into(),
+                    Some(clicks).filter(|clicks| !clicks.is_empty()).into(),
+                ]);
+            }
+        }
+        panels
+    })
+}
+
+/// Several rows for each visible dashboard, each beginning with its OID, schema and name.
+fn list_parts(
+    ctx: &QueryContext,
+    relation: &Relation,
+    build: impl Fn(Object) -> Vec<Vec<Value>>,
+) -> Result<RecordBatch> {
+    let mut rows = Vec::new();
+    for (def, _) in visible(ctx, Some(ObjectKind::Dashboard)) {
+        let head: [Value; 3] =
+            [def.id.0.into(), schema_name(ctx, def.schema.0).map(str::to_string).into(), (&def.name).into()];
+        rows.extend(build(Object::load(def)?).into_iter().map(|part| Ok(head.iter().cloned().chain(part).collect())));
+    }
+    relation.of(rows)
 }
 
 fn row(ctx: &QueryContext, def: &ObjectDef, own: Value, ending: &str) -> Vec<Value> {

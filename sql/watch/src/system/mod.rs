@@ -5,10 +5,12 @@ mod channels;
 mod charts;
 mod cron;
 mod job_runs;
+mod models;
 mod objects;
 mod schedule_stats;
 mod schedules;
 mod segments;
+mod upcoming_runs;
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
@@ -37,6 +39,11 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         job_runs::SHAPE,
         job_runs::build,
         "Waiting, running, skipped and recently finished runs of all objects that run by themselves.",
+    ),
+    SystemRelation::new(
+        upcoming_runs::SHAPE,
+        upcoming_runs::build,
+        "The next five times at which each object's trigger is due, before jitter. A paused object has none.",
     ),
     SystemRelation::new(cron::JOB, cron::job, "Schedules, under the names of pg_cron."),
     SystemRelation::new(
@@ -105,6 +112,13 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         segments::progress,
         "The refreshes, backups and restores that are running.",
     ),
+    SystemRelation::new(models::SHAPE, models::build, "Models, with their features and their current version."),
     SystemRelation::new(charts::CHARTS, charts::charts, "Named charts."),
     SystemRelation::new(charts::DASHBOARDS, charts::dashboards, "Dashboards."),
+    SystemRelation::new(
+        charts::PARAMETERS,
+        charts::build_parameters,
+        "The parameters that dashboards show as controls.",
+    ),
+    SystemRelation::new(charts::PANELS, charts::build_panels, "The panels of dashboards, with their ON CLICK clauses."),
 ];

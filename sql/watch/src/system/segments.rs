@@ -54,10 +54,13 @@ pub(super) fn segments(ctx: &QueryContext, relation: &'static Relation) -> Resul
 
 pub(super) const MATVIEWS_REFRESH: &str = "15118\tsys\tmatviews_refresh\tv\tmv_id:oid schema_name:name name:name trigger:text refresh_mode:text \
      reason:text last_refresh_mode:text last_refreshed_at:timestamptz watermark:int8 \
-     next_run_at:timestamptz staleness:interval health:text last_error:text";
+     next_run_at:timestamptz staleness:interval health:text last_error:text frozen_before:timestamptz late_rows:int8";
 
 pub(super) fn matviews_refresh(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    listed(ctx, relation, Some(ObjectKind::MaterializedView), &|view, job| refreshing(ctx, view, job))
+    listed(ctx, relation, Some(ObjectKind::MaterializedView), &|view, job| {
+        let refreshed = state::<Refreshed>(&ctx.snapshot, view.def.id)?.unwrap_or_default();
+        Ok([refreshing(ctx, view, job)?, vec![refreshed.frozen_before.into(), refreshed.late_rows.into()]].concat())
+    })
 }
 
 /// The columns that both have, from the trigger on.

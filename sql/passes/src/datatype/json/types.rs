@@ -86,7 +86,12 @@ pub fn resolve_json_types_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 /// `json` is compared with nothing.
 fn check(node: &LogicalPlan, schema: &DFSchema) -> Result<()> {
     let json = match node {
-        LogicalPlan::Aggregate(aggregate) => aggregate.group_expr.iter().any(|e| type_of(e, schema) == SqlType::Json),
+        LogicalPlan::Aggregate(aggregate) => {
+            // The columns that depend on a primary key are appended to the keys. The analysis refuses those that a user writes.
+            let mut keys =
+                aggregate.group_expr.iter().enumerate().filter(|(n, e)| *n == 0 || !matches!(e, Expr::Column(_)));
+            keys.any(|(_, e)| type_of(e, schema) == SqlType::Json)
+        }
         LogicalPlan::Distinct(Distinct::All(input)) => {
             input.schema().fields().iter().any(|f| SqlType::of_field(f) == SqlType::Json)
         }

@@ -288,8 +288,16 @@ fn bounded(between: Between, schema: &DFSchema) -> Result<Expr> {
     if !types.iter().any(is_exact) || !(types.iter().any(is_numeric) || has_float || open) {
         return Ok(Expr::Between(Between { expr, negated, low, high }));
     }
-    let op = |left: &Expr, op: Operator, right: &Expr| planned(left.clone(), op, right.clone(), schema);
-    if let (Ok(Ok(above)), Ok(Ok(below))) = (op(&expr, Operator::GtEq, &low), op(&expr, Operator::LtEq, &high)) {
+    let compare = |op: Operator, bound: &Expr, ty: &DataType| {
+        // With a decimal as the other bound, DataFusion would compare a float as a decimal.
+        if types[0].is_floating() && (ty.is_floating() || ty.is_integer()) {
+            let [left, right] = [expr.as_ref(), bound].map(|e| Box::new(cast(e.clone(), DataType::Float64)));
+            return Some(Expr::BinaryExpr(BinaryExpr::new(left, op, right)));
+        }
+        planned(expr.as_ref().clone(), op, bound.clone(), schema).ok()?.ok()
+    };
+    let bounds = (compare(Operator::GtEq, &low, &types[1]), compare(Operator::LtEq, &high, &types[2]));
+    if let (Some(above), Some(below)) = bounds {
         let inside = above.and(below);
         return Ok(if negated { not(inside) } else { inside });
     }

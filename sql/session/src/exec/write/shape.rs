@@ -2,6 +2,8 @@
 
 use sightline_context::protect::policy::{self, Command};
 use sightline_plan::protect::check::{RowCheck, Subject};
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, RecordBatchOptions};
@@ -12,8 +14,11 @@ use datafusion::logical_expr::{Expr, ExprSchemable};
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
+use parking_lot::Mutex;
 use sightline_context::error::from_datafusion;
 use sightline_context::masking::list_hidden;
+use sightline_context::partition::{self, KeyPart};
+use sightline_context::protect::Readers;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence;
 use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr};
@@ -21,10 +26,12 @@ use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
 use sightline_types::codec::{Cells, Style};
 use sightline_types::error::{Error, Object, Result, SqlState};
-use sightline_types::ids::{ColumnId, SequenceId};
+use sightline_types::ids::{ColumnId, SequenceId, TableId};
 use sightline_types::sql_type::SqlType;
 
+use super::expect::{EnforcedRule, compile_enforced};
 use super::generated::Generated;
+use super::route::{Router, Routing};
 
 /// Bytes of one value that an error shows.
 const SHOWN_MAX: usize = 64;
@@ -38,13 +45,22 @@ pub(crate) struct Shape {
     fills: Vec<Fill>,
     policies: Option<Box<RowCheck>>,
     checks: Vec<Check>,
+    expectations: Vec<EnforcedRule>,
     /// By position of the column.
     domains: Vec<(usize, DomainChecks)>,
     /// Rows it does not hold for are left out.
     filter: Option<Arc<dyn PhysicalExpr>>,
     generated: Generated,
+    /// Set for a table of a partition tree.
+    partitions: Option<Box<Partitions>>,
     /// The columns of the last batch, and how each is cast to its target; none needs no cast.
     known: Option<(SchemaRef, Casts)>,
+}
+
+struct Partitions {
+    router: Router,
+    /// The checks of partitions that have more constraints than the table, once a row needs them.
+    leaves: Mutex<HashMap<TableId, Shape>>,
 }
 
 /// For each column its cast; none needs no cast.
@@ -104,17 +120,27 @@ impl Shape {
             });
         }
         let checks = checks(ctx, table)?;
+        let expectations = match commands {
+            [] => Vec::new(),
+            _ => compile_enforced(ctx, table, commands.contains(&Command::Update))?,
+        };
         let mut domains = Vec::new();
         for (position, column) in table.columns.iter().enumerate() {
             domains.extend(DomainChecks::of(ctx, &column.ty)?.map(|checks| (position, checks)));
         }
+        let router = Router::new(ctx, table)?;
+        if router.is_some() && !commands.is_empty() {
+            partition::check_readable(ctx, table, &Readers::new(&ctx.identity))?;
+        }
         Ok(Shape {
+            partitions: router.map(|router| Box::new(Partitions { router, leaves: Mutex::default() })),
             ctx: ctx.clone(),
             table: table.clone(),
             schema: ctx.schema_of(table),
             fills,
             policies: RowCheck::new(ctx, table, commands, Subject::NewRow)?,
             checks,
+            expectations,
             domains,
             filter: None,
             generated: Generated::of(ctx, table)?,
@@ -216,7 +242,68 @@ impl Shape {
                 return Err(self.with_row(error, batch.columns(), row)?);
             }
         }
+        if let Some(partitions) = self.partitions.as_ref().filter(|_| rows > 0) {
+            self.check_partitions(partitions, &batch)?;
+        }
+        self.expectations.iter().try_for_each(|rule| self.check_expectation(rule, &batch))?;
         Ok(batch)
+    }
+
+    fn check_expectation(&self, rule: &EnforcedRule, batch: &RecordBatch) -> Result<()> {
+        let Some(row) = first_failing(rule.holds.as_ref(), batch)? else { return Ok(()) };
+        let text = format!("new row for relation \"{}\" violates expectation \"{}\"", self.table.name, rule.name);
+        let object = Object { constraint: Some(rule.name.clone()), ..self.object() };
+        let mut error = Error::new(SqlState::CHECK_VIOLATION, text).object(object);
+        if let Some(hint) = rule.hint {
+            error = error.hint(hint);
+        }
+        Err(self.with_row(error, batch.columns(), row)?)
+    }
+
+    /// Checks that each row has a partition, and meets that partition's own constraints.
+    fn check_partitions(&self, partitions: &Partitions, batch: &RecordBatch) -> Result<()> {
+        let leaves = match partitions.router.route(batch)? {
+            Routing::Leaves(leaves) => leaves,
+            Routing::Outside(row) => {
+                let text = format!("new row for relation \"{}\" violates partition constraint", self.table.name);
+                let error = Error::new(SqlState::CHECK_VIOLATION, text).object(self.object());
+                return Err(self.with_row(error, batch.columns(), row)?);
+            }
+            Routing::Unplaced(table, key, values) => return Err(self.refuse_unplaced(&table, &key, &values)?),
+        };
+        let mut shapes = partitions.leaves.lock();
+        for (leaf, rows) in leaves.iter().filter(|(leaf, _)| has_more_checks(leaf, &self.table)) {
+            let shape = match shapes.entry(leaf.id) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let shape = Shape::with_policies(&self.ctx, leaf, (0..leaf.columns.len()).collect(), &[])?;
+                    new.insert(Shape { partitions: None, ..shape })
+                }
+            };
+            let columns = leaf.columns.iter().filter_map(|column| rows.column_by_name(&column.name).cloned());
+            shape.checked(columns.collect(), rows.num_rows()).map_err(|e| match self.hides_values() {
+                true => Error::new(e.code(), e.message()),
+                false => e,
+            })?;
+        }
+        Ok(())
+    }
+
+    fn refuse_unplaced(&self, table: &TableDef, key: &[KeyPart], values: &[(ArrayRef, SqlType)]) -> Result<Error> {
+        let text = format!("no partition of relation \"{}\" found for row", table.name);
+        let object = Object { table: Some(table.name.clone()), ..self.object() };
+        let error = Error::new(SqlState::CHECK_VIOLATION, text).object(object);
+        if self.hides_values() {
+            return Ok(error);
+        }
+        let shown = values.iter().map(|(value, ty)| show_value(value, ty, self.ctx.settings.style()));
+        let (key, shown) =
+            (sightline_system::partition::describe_parts(table, key), shown.collect::<Result<Vec<_>>>()?);
+        Ok(error.detail(format!("Partition key of the failing row contains ({key}) = ({}).", shown.join(", "))))
+    }
+
+    fn hides_values(&self) -> bool {
+        policy::is_active(&self.ctx, &self.table, &self.ctx.identity) || !list_hidden(&self.ctx, &self.table).is_empty()
     }
 
     /// The error with the row that it is about, as far as who writes it may read the table.
@@ -338,19 +425,7 @@ fn failing_row(
     let (mut names, mut shown) = (Vec::new(), Vec::with_capacity(columns.len()));
     for (column, array) in table.columns.iter().zip(columns).filter(|(column, _)| !hidden.contains(&column.id)) {
         names.push(column.name.as_str());
-        let cells = Cells::new(&array.slice(row, 1), &column.ty)?;
-        if cells.is_null(0) {
-            shown.push("null".to_string());
-            continue;
-        }
-        let mut text = Vec::new();
-        cells.write_text(0, style, &mut text);
-        let text = String::from_utf8_lossy(&text);
-        let cut = text.char_indices().map(|(at, _)| at).find(|at| *at >= SHOWN_MAX);
-        shown.push(match cut {
-            Some(at) => format!("{}...", &text[..at]),
-            None => text.into_owned(),
-        });
+        shown.push(show_value(&array.slice(row, 1), &column.ty, style)?);
     }
     let (names, values) = (names.join(", "), shown.join(", "));
     Ok(match (hidden, shown.as_slice()) {
@@ -358,4 +433,24 @@ fn failing_row(
         (_, []) => None,
         _ => Some(format!("Failing row contains ({names}) = ({values}).")),
     })
+}
+
+/// The first value of an array as an error shows it.
+fn show_value(array: &ArrayRef, ty: &SqlType, style: &Style) -> Result<String> {
+    let (cells, mut text) = (Cells::new(array, ty)?, Vec::new());
+    if cells.is_null(0) {
+        return Ok("null".to_string());
+    }
+    cells.write_text(0, style, &mut text);
+    let text = String::from_utf8_lossy(&text);
+    Ok(match text.char_indices().map(|(at, _)| at).find(|at| *at >= SHOWN_MAX) {
+        Some(at) => format!("{}...", &text[..at]),
+        None => text.into_owned(),
+    })
+}
+
+/// Whether a partition has a CHECK or NOT NULL that a table above it lacks. It has all of that table's.
+pub(crate) fn has_more_checks(partition: &TableDef, above: &TableDef) -> bool {
+    let count = |table: &TableDef| table.checks.len() + table.columns.iter().filter(|column| column.not_null).count();
+    count(partition) > count(above)
 }

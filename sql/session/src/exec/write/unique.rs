@@ -61,6 +61,7 @@ pub(crate) async fn guarded(
     known: Known<'_>,
 ) -> Result<Vec<Op>> {
     let writes = |op: &Op| matches!(op, Op::Append { .. } | Op::AddParts { .. });
+    let table = &super::route::add_local_keys(ctx, table, &ops)?;
     let indexes = table.unique_indexes().filter(|index| known.changed.is_none_or(|c| may_change(table, index, c)));
     let indexes = indexes.collect::<Vec<_>>();
     if indexes.is_empty() || !ops.iter().any(writes) {

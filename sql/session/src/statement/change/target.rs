@@ -74,11 +74,12 @@ impl<'a> Target<'a> {
 
     /// Where the rows found will be gathered.
     pub(crate) fn places(&self, ctx: &QueryContext) -> Result<Places> {
-        let snapshot = ctx.snapshot.tables.get(&self.table.id);
+        let root = ctx.snapshot.catalog.find_root(self.table.id);
+        let snapshot = ctx.snapshot.tables.get(&root);
         let snapshot = snapshot.ok_or_else(|| Error::internal("a table without a snapshot"))?;
         let done = ctx.done.iter().flat_map(|done| &done.0);
         let earlier = done.filter_map(|op| match op {
-            Op::Delete { table, rows } if *table == self.table.id => Some(rows),
+            Op::Delete { table, rows } if *table == root => Some(rows),
             _ => None,
         });
         Ok(Places::new(snapshot.clone(), earlier))

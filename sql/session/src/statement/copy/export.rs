@@ -3,6 +3,7 @@
 use datafusion::sql::sqlparser::ast;
 use sightline_context::answer::Notice;
 use sightline_context::chart_call::Call;
+use sightline_context::registry;
 use sightline_files::ExportFormat;
 use sightline_syntax::parser::copy::{Copy, Value};
 use sightline_types::column::Column;
@@ -10,12 +11,17 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use super::options::boolean;
+use crate::hooks::CopyEncoder;
 
 fn format_name(copy: &Copy) -> Option<&str> {
     copy.options.iter().find_map(|option| match option {
         (name, Value::Text(format)) if name == "format" => Some(format.as_str()),
         _ => None,
     })
+}
+
+pub(super) fn find_encoder(copy: &Copy) -> Option<&'static CopyEncoder> {
+    registry::entries::<CopyEncoder>().iter().find(|encoder| Some(encoder.format) == format_name(copy))
 }
 
 /// Returns `None` for the other formats.
@@ -68,10 +74,8 @@ pub(super) fn check_extension(copy: &Copy, path: &str) -> Option<Notice> {
         "txt" | "tsv" if matches!(written, "text" | "csv") => return None,
         "txt" | "tsv" => "Use (FORMAT text) or (FORMAT csv).".to_string(),
         "ndjson" | "jsonl" => "Use (FORMAT json).".to_string(),
-        "csv" | "json" | "parquet" | "png" | "svg" | "pdf" | "html" => format!("Use (FORMAT {extension})."),
-        "xlsx" | "xls" => {
-            "COPY does not write workbooks. Spreadsheets open files written with (FORMAT csv, HEADER).".to_string()
-        }
+        "csv" | "json" | "parquet" | "png" | "svg" | "pdf" | "html" | "xlsx" => format!("Use (FORMAT {extension})."),
+        "xls" => "COPY writes workbooks only as .xlsx files, with (FORMAT xlsx).".to_string(),
         "gz" | "zst" | "zip" => "COPY does not compress its output, except with (FORMAT parquet).".to_string(),
         _ => return None,
     };

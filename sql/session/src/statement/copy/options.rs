@@ -182,7 +182,7 @@ fn format_of(value: &Value) -> Result<CopyFormat> {
         "binary" => Ok(CopyFormat::Binary),
         other @ ("parquet" | "json" | "xlsx") => Err(invalid(format!("COPY format \"{other}\" not recognized")).hint(format!(
             "Load such a file with INSERT INTO ... SELECT * FROM read_{other}('...'), or upload it over HTTP. COPY TO writes \
-             text, csv, binary, parquet and json."
+             text, csv, binary, parquet, json and xlsx."
         ))),
         other => Err(invalid(format!("COPY format \"{other}\" not recognized"))),
     }

@@ -23,24 +23,31 @@ use sightline_syntax::column_names::column_name;
 use sightline_syntax::parser::index::{CreateIndex, IndexPart, PartOf};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 use super::method::{self, Method};
 use super::{check_unique, options, tablespace, too_many};
 use crate::answer::Answer;
 use crate::session::Session;
+use crate::statement::table::routines::qualify_routines;
 use crate::statement::{done, names, no_block, table};
 
 pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<Answer> {
     if create.concurrently {
         no_block(session, "CREATE INDEX CONCURRENTLY")?;
     }
-    let table = found(session.context()?.as_ref(), &create.table)?.id;
+    let ctx = session.context()?;
+    let table = ctx.snapshot.catalog.find_root(found(&ctx, &create.table)?.id);
     // Behind others who change its rows, if this statement has lost a race.
     session.take_turn(table).await?;
     let ctx = session.context()?;
     let old = found(&ctx, &create.table)?;
     let allowed = authorize(&ctx.identity, Action::ChangeTable(&old))?;
+    if old.kind.is_external() {
+        let text = format!("cannot create index on {} \"{}\"", old.kind.noun(), old.name);
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text));
+    }
     sightline_context::masking::check_clearance(&ctx, &old)?;
     let name = create.name.as_deref().map(names::new_name).transpose()?;
     if let Some(name) = name.as_ref().filter(|n| table::exists(&ctx, old.schema, n)) {
@@ -58,11 +65,15 @@ pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<A
         Some(name) => name,
         None => choose_name(&ctx, &old, &index),
     };
+    if let Some(notice) = explain_limits(&ctx, &old, &index) {
+        session.notice(notice);
+    }
     let mut table = (*old).clone();
     table.version += 1;
     let (name, unique) = (index.name.clone(), index.unique);
     table.indexes.push(index);
     session.apply(allowed, vec![Op::PutTable(table)])?;
+    table::partition::propagate(session, &ctx, allowed, &old, create.only)?;
     if unique {
         let changed = session.context()?;
         session.apply(allowed, table::no_new_rows(&changed, old.id))?;
@@ -71,6 +82,27 @@ pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<A
         check_unique(&ctx, &old, &made).await?;
     }
     Ok(done("CREATE INDEX"))
+}
+
+/// What to tell about an index for text or vectors that does less than it would in PostgreSQL.
+fn explain_limits(ctx: &QueryContext, table: &TableDef, index: &IndexDef) -> Option<Notice> {
+    let is_tsvector = |ty: &SqlType| ty.extension() == Some(ExtensionType::TsVector);
+    let has_expression =
+        index.columns.iter().any(|c| matches!(&c.key, IndexKey::Expression { ty, .. } if is_tsvector(ty)));
+    let has_column = table.columns.iter().any(|c| is_tsvector(&c.ty) && index.has_column(c.id));
+    let has_parts = ctx.snapshot.tables.get(&table.id).is_some_and(|rows| !rows.parts.is_empty());
+    let (text, detail) = match index.method.as_str() {
+        "hnsw" | "ivfflat" => ("is recorded, but not built", "Vector search is exact, and reads every row."),
+        "gin" | "gist" if has_expression => (
+            "does not speed up searches of an expression",
+            "Store the tsvector in a generated column, and index that column.",
+        ),
+        "gin" | "gist" if has_column && has_parts => {
+            ("does not cover existing parts yet", "OPTIMIZE TABLE rewrites them with the index.")
+        }
+        _ => return None,
+    };
+    Some(Notice::new(SqlState::new("00000"), format!("index \"{}\" {text}", index.name)).detail(detail))
 }
 
 /// The table to index.
@@ -85,8 +117,10 @@ fn found(ctx: &QueryContext, name: &ast::ObjectName) -> Result<Arc<TableDef>> {
 /// What the statement says, without a name.
 fn define(session: &mut Session, ctx: &Arc<QueryContext>, table: &TableDef, create: &CreateIndex) -> Result<IndexDef> {
     let schema = DFSchema::try_from(table.arrow_schema().as_ref().clone()).map_err(from_datafusion)?;
-    let expressions = create.columns.iter().map(|part| key(ctx, table, &schema, part)).collect::<Vec<_>>();
-    let predicate = create.predicate.as_ref().map(|expr| predicate(ctx, &schema, expr)).transpose()?;
+    let expressions =
+        create.columns.iter().map(|part| define_key(ctx, table, &schema, part, "index expression")).collect::<Vec<_>>();
+    let condition = create.predicate.as_ref().map(|expr| qualify_routines(ctx, expr, Some(table))).transpose()?;
+    let predicate = condition.map(|expr| predicate(ctx, &schema, &expr)).transpose()?;
     if create.columns.len() + create.include.len() > INDEX_COLUMNS_MAX {
         return Err(too_many());
     }
@@ -193,7 +227,13 @@ fn included<'a>(table: &'a TableDef, part: &IndexPart) -> Result<&'a ColumnDef> 
 }
 
 /// What a part of the key stands for, and its type.
-fn key(ctx: &Arc<QueryContext>, table: &TableDef, schema: &DFSchema, part: &IndexPart) -> Result<(IndexKey, SqlType)> {
+pub(in crate::statement) fn define_key(
+    ctx: &Arc<QueryContext>,
+    table: &TableDef,
+    schema: &DFSchema,
+    part: &IndexPart,
+    place: &str,
+) -> Result<(IndexKey, SqlType)> {
     let expr = match &part.of {
         PartOf::Column(name) => {
             let column = table_column(table, name)?;
@@ -208,7 +248,8 @@ fn key(ctx: &Arc<QueryContext>, table: &TableDef, schema: &DFSchema, part: &Inde
             _ => expr,
         },
     };
-    let planned = planned(ctx, expr, schema, "index expression")?;
+    let expr = &qualify_routines(ctx, expr, Some(table))?;
+    let planned = planned(ctx, expr, schema, place)?;
     let (_, field) = planned.to_field(schema).map_err(from_datafusion)?;
     let name = match column_name(expr) {
         name if name == "?column?" => "expr".to_string(),

@@ -3,6 +3,7 @@
 
 use sightline_context::catalog::indexes::{CLASSES, For, kind};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 /// What an access method can.
@@ -16,14 +17,19 @@ pub(super) struct Method {
     pub(super) order: bool,
 }
 
-const METHODS: [Method; 6] = [
+const METHODS: [Method; 8] = [
     Method { name: "btree", unique: true, include: true, several: true, order: true },
     Method { name: "hash", unique: false, include: false, several: false, order: false },
     Method { name: "gist", unique: false, include: true, several: true, order: false },
     Method { name: "gin", unique: false, include: false, several: true, order: false },
     Method { name: "spgist", unique: false, include: true, several: false, order: false },
     Method { name: "brin", unique: false, include: false, several: true, order: false },
+    Method { name: "hnsw", unique: false, include: false, several: false, order: false },
+    Method { name: "ivfflat", unique: false, include: false, several: false, order: false },
 ];
+
+const VECTOR: For = For::Extension(ExtensionType::Vector);
+const TSVECTOR: For = For::Extension(ExtensionType::TsVector);
 
 /// The access method of this name.
 ///
@@ -37,7 +43,17 @@ pub(super) fn find(name: &str) -> Result<&'static Method> {
 }
 
 /// Classes that are no type's default.
-const OTHERS: [(&str, &str, For); 10] = [
+const OTHERS: [(&str, &str, For); 20] = [
+    ("btree", "vector_ops", VECTOR),
+    ("hnsw", "vector_l2_ops", VECTOR),
+    ("hnsw", "vector_ip_ops", VECTOR),
+    ("hnsw", "vector_cosine_ops", VECTOR),
+    ("hnsw", "vector_l1_ops", VECTOR),
+    ("ivfflat", "vector_l2_ops", VECTOR),
+    ("ivfflat", "vector_ip_ops", VECTOR),
+    ("ivfflat", "vector_cosine_ops", VECTOR),
+    ("gist", "inet_ops", For::Extension(ExtensionType::Inet)),
+    ("gist", "gist_geometry_ops_2d", For::Extension(ExtensionType::Geometry)),
     ("btree", "text_pattern_ops", For::Text),
     ("btree", "varchar_pattern_ops", For::Text),
     ("btree", "bpchar_pattern_ops", For::Bpchar),
@@ -53,10 +69,15 @@ const OTHERS: [(&str, &str, For); 10] = [
 /// Whether the method has a default class for the type.
 fn has_default(method: &str, kind: For) -> bool {
     match method {
+        "gin" | "gist" if kind == TSVECTOR => true,
+        "ivfflat" => kind == VECTOR,
         "btree" | "hash" => kind != For::None,
         "gin" => matches!(kind, For::Array | For::Jsonb),
         "brin" => !matches!(kind, For::None | For::Bool | For::Jsonb | For::Array | For::Enum | For::Record),
-        "spgist" => kind == For::Text,
+        "gist" => matches!(kind, For::Range | For::Extension(ExtensionType::Geometry | ExtensionType::Geography)),
+        "spgist" => {
+            matches!(kind, For::Text | For::Range | For::Extension(ExtensionType::Inet | ExtensionType::Geometry))
+        }
         _ => false,
     }
 }

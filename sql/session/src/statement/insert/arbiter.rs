@@ -123,6 +123,9 @@ fn key_text(table: &TableDef, key: &IndexKey) -> String {
 fn text(table: &TableDef, expr: &Expr) -> String {
     let columns = table.columns.iter().map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<(String, SqlType)>>();
     let expr = bare(expr);
+    if let Expr::Identifier(column) = &expr {
+        return sightline_types::keywords::quote_ident(&fold(column)).into_owned();
+    }
     printed(&expr, &columns, false).unwrap_or_else(|| expr.to_string())
 }
 

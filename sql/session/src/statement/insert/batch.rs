@@ -101,6 +101,7 @@ impl BatchWriter {
             Box::pin(self.upsert(rows, on_conflict)).await?
         } else {
             self.writer.held_against(self.key.id);
+            let rows = self.writer.divert(rows).await?;
             self.writer.write_shaped(rows).await?;
             self.writer.finish().await?
         };
@@ -111,6 +112,10 @@ impl BatchWriter {
 
     /// False is certain.
     async fn may_have_keys(&self, rows: &RecordBatch, suspects: UInt32Array) -> Result<bool> {
+        // The caller knows only the table's own rows, and those of a partition are its root's.
+        if self.ctx.snapshot.catalog.find_parent(self.table.id).is_some() {
+            return Ok(true);
+        }
         if suspects.is_empty() {
             return Ok(false);
         }

@@ -6,7 +6,7 @@
 //!    works out the new rows, too: so a million rows cost one hash join.
 //! 3. What the join has not found goes in, what it has found replaces the rows that were there, all in one command.
 //!
-//! Nothing is locked: if somebody else brings one of the keys meanwhile, the statement runs again.
+//! If another transaction has one of the keys or rows, the statement waits for it and runs again.
 
 use sightline_context::masking::{list_masked, refuse_masked};
 use sightline_context::protect::policy::Command;
@@ -27,6 +27,7 @@ use datafusion::sql::sqlparser::tokenizer::Span;
 use futures::TryStreamExt;
 use roaring::RoaringBitmap;
 use sightline_context::error::from_datafusion;
+use sightline_context::partition::{find_root, is_partition};
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{Planned, plan_query, run as run_plan};
@@ -43,6 +44,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::arbiter::{Arbiter, arbiters};
 use super::source_columns;
+use crate::exec::write::expect::{divert_rows, finish_screen, open_screen};
 use crate::exec::write::unique::{LOOKED_FOR_MAX, may_change, quoted};
 use crate::exec::write::{TableWriter, Written};
 use crate::statement::change::{PLACES, Target, deleted};
@@ -73,7 +75,7 @@ impl Upsert<'_> {
     pub(super) async fn run(
         &self,
         ctx: &Arc<QueryContext>,
-        (batches, memory): Proposed,
+        (mut batches, memory): Proposed,
         types: &[SqlType],
         parameters: Vec<ScalarValue>,
         returning: Option<&mut Returning>,
@@ -85,13 +87,22 @@ impl Upsert<'_> {
         {
             batches.iter().try_for_each(|rows| check.check(rows.columns()))?;
         }
+        // As with constraints, the proposed row counts, whether or not its key is stored.
+        let mut screen = open_screen(ctx, self.table)?;
+        if let Some(screen) = &mut screen {
+            for rows in &mut batches {
+                *rows = divert_rows(screen.as_mut(), rows.clone()).await?;
+            }
+            batches.retain(|rows| rows.num_rows() > 0);
+        }
         let given = Arc::new(TransientRelation::numbered(self.table, batches, memory)?);
         let (ctx, name) = ctx.with_given(given.clone());
         let held = Held { upsert: self, ctx: &ctx, given: &given, name };
-        match self.conflict.assignments {
-            Some(_) => held.update(only(&arbiters)?, types, parameters, returning).await,
-            None => held.leave(&arbiters, returning).await,
-        }
+        let written = match self.conflict.assignments {
+            Some(_) => held.update(only(&arbiters)?, types, parameters, returning).await?,
+            None => held.leave(&arbiters, returning).await?,
+        };
+        finish_screen(&ctx, screen, written).await
     }
 
     /// Finds what is wrong with the statement before any row is made, which would draw numbers of sequences.
@@ -212,7 +223,7 @@ impl Held<'_> {
             order.extend(inserted);
             returning.in_order(&order)?;
         }
-        let (_, deletes, held) = deleted(&target.table, places)?;
+        let (_, deletes, held) = deleted(find_root(&self.ctx.snapshot, &target.table), places)?;
         let mut written = writer.finish_after(deletes).await?;
         written.arrived.bytes += held;
         Ok(written)
@@ -270,7 +281,9 @@ impl Held<'_> {
 
     /// Whether a row that is there may have one of the keys. For few rows this is much faster than a query; false is certain.
     async fn may_be_there(&self, arbiter: &Arbiter) -> Result<bool> {
-        let Some(keys) = self.keys(arbiter).filter(|_| self.given.rows() <= LOOKED_FOR_MAX) else { return Ok(true) };
+        let has_rows = !is_partition(&self.ctx.snapshot.catalog, self.upsert.table.id);
+        let keys = self.keys(arbiter).filter(|_| has_rows && self.given.rows() <= LOOKED_FOR_MAX);
+        let Some(keys) = keys else { return Ok(true) };
         let there = self.ctx.snapshot.tables.get(&self.upsert.table.id);
         let there = there.ok_or_else(|| Error::internal("a table without a snapshot"))?;
         for batch in self.given.batches() {

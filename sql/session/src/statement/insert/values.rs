@@ -194,7 +194,13 @@ fn value(
         }
         _ => {}
     }
-    if is_constant(item) { evaluate(ctx, item, ty).map(Some).map_err(|e| named(e, &column.name)) } else { Ok(None) }
+    // Only a query finds a routine through the search path.
+    let calls_routine = sightline_analysis::routine::may_call(ctx, &sightline_context::routine::Lookup::Session, item);
+    if is_constant(item) && !calls_routine {
+        evaluate(ctx, item, ty).map(Some).map_err(|e| named(e, &column.name))
+    } else {
+        Ok(None)
+    }
 }
 
 /// A literal that is cast to the type of its column, as drivers write dates and UUIDs. Errors are left to the general path.
@@ -220,7 +226,7 @@ pub(super) fn fits(value: &ScalarValue, ty: &SqlType) -> bool {
     match (ty, value) {
         (SqlType::Varchar(Some(n)), ScalarValue::Utf8View(Some(text))) => text.chars().count() <= *n as usize,
         (SqlType::Char(Some(n)), ScalarValue::Utf8View(Some(text))) => text.chars().count() == *n as usize,
-        (SqlType::Json | SqlType::Jsonb, _) => value.is_null(),
+        (SqlType::Json | SqlType::Jsonb | SqlType::Extension(_, Some(_)), _) => value.is_null(),
         _ => true,
     }
 }

@@ -1,70 +1,25 @@
-//! Which rows a query locks: those of the tables of its FROM, by their primary keys, which it answers behind its own columns.
+//! Which rows a query locks: those of the tables of its FROM.
 
 use sightline_context::masking::{list_masked, refuse_masked};
 use sightline_context::protect::policy;
 use std::sync::Arc;
 
-use arrow::array::ArrayRef;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::sql::sqlparser::ast::{
-    self, Expr, GroupByExpr, Ident, JoinOperator, LockClause, NonBlock, SelectItem, SetExpr, TableAlias, TableFactor,
-    TableWithJoins,
+    self, GroupByExpr, Ident, JoinOperator, LockClause, NonBlock, SetExpr, TableAlias, TableFactor, TableWithJoins,
 };
-use sightline_context::advisory::{Key, LockScope, Request};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{locked_name, resolve_relation};
 use sightline_storage::catalog::TableDef;
-use sightline_storage::keys::KeyHasher;
 use sightline_syntax::parser::JOIN_ALIAS;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ColumnId;
 
-/// A table whose rows are locked by their primary key. Without one that can be told by a hash, all its rows have one lock.
-pub(super) struct Keyed {
-    pub(super) table: Arc<TableDef>,
-    /// The names of the key's columns.
-    pub(super) columns: Vec<String>,
-    hasher: Option<KeyHasher>,
-}
-
-impl Keyed {
-    pub(super) fn of(ctx: &QueryContext, table: &Arc<TableDef>) -> Keyed {
-        Keyed::by_key(ctx, table).unwrap_or_else(|| Keyed { table: table.clone(), columns: Vec::new(), hasher: None })
-    }
-
-    fn by_key(ctx: &QueryContext, table: &Arc<TableDef>) -> Option<Keyed> {
-        let index = table.primary_key()?;
-        let name = |id: &ColumnId| Some(table.column_by_id(*id)?.name.clone());
-        Some(Keyed {
-            table: table.clone(),
-            columns: index.key_columns()?.iter().map(name).collect::<Option<_>>()?,
-            hasher: Some(KeyHasher::new(ctx.identity.tenant, table, index)?),
-        })
-    }
-
-    /// What is to be locked for each row, by the columns of its key.
-    ///
-    /// # Errors
-    /// XX000 for columns of another key.
-    pub(super) fn requests(
-        &self,
-        ctx: &QueryContext,
-        keys: &[ArrayRef],
-        rows: usize,
-        shared: bool,
-    ) -> Result<Vec<Option<Request>>> {
-        let (pid, tenant, table) = (ctx.pid, ctx.identity.tenant, self.table.id.0);
-        let request = |hash| Request { pid, tenant, key: Key::Row(table, hash), shared, lasts: LockScope::Transaction };
-        let Some(hasher) = &self.hasher else { return Ok(vec![Some(request(0)); rows]) };
-        Ok(hasher.hashes(keys)?.into_iter().map(|hash| hash.map(request)).collect())
-    }
-}
-
 /// A table of FROM whose rows are locked, and how.
 pub(super) struct Locked {
-    pub(super) keyed: Keyed,
+    pub(super) table: Arc<TableDef>,
     /// FOR SHARE.
     pub(super) shared: bool,
     pub(super) wait: Option<NonBlock>,
@@ -141,13 +96,12 @@ pub(super) fn locked(ctx: &QueryContext, query: &ast::Query) -> Result<Vec<Locke
                 continue;
             }
             authorize(&ctx.identity, Action::UpdateColumns(table, &[]))?;
-            let keyed = Keyed::of(ctx, table);
-            // The locks are taken by the keys that the query returns.
-            let is_key = |id: &ColumnId| table.column_by_id(*id).is_some_and(|c| keyed.columns.contains(&c.name));
+            // A role that sees the key masked could hold rows that it cannot name.
+            let is_key = |id: &ColumnId| table.primary_key().is_some_and(|key| key.has_column(*id));
             if let Some(column) = list_masked(ctx, table, &ctx.identity).into_iter().find(is_key) {
                 return Err(refuse_masked(table, column, "lock rows by"));
             }
-            all.push(Locked { keyed, shared, wait: lock.nonblock, name: source.name.clone() });
+            all.push(Locked { table: table.clone(), shared, wait: lock.nonblock, name: source.name.clone() });
         }
     }
     Ok(all)
@@ -304,19 +258,13 @@ fn source(ctx: &QueryContext, query: &ast::Query, factor: &TableFactor) -> Resul
     }
 }
 
-/// The query with the keys of the locked rows behind its own columns.
-pub(super) fn with_keys(ctx: &QueryContext, query: &ast::Query, locked: &[Locked]) -> ast::Query {
+/// The query without its locking clauses, and with the row policies of UPDATE on the locked tables.
+pub(super) fn with_policies(ctx: &QueryContext, query: &ast::Query, locked: &[Locked]) -> ast::Query {
     let mut query = without_locks(query);
     if let SetExpr::Select(select) = query.body.as_mut() {
-        for bound in locked.iter().filter(|l| policy::is_active(ctx, &l.keyed.table, &ctx.identity)) {
+        for bound in locked.iter().filter(|l| policy::is_active(ctx, &l.table, &ctx.identity)) {
             select.from.iter_mut().for_each(|from| add_update_policies(from, bound));
         }
-        let keys = locked.iter().flat_map(|l| l.keyed.columns.iter().map(move |column| (l.name.clone(), column)));
-        select.projection.extend(keys.enumerate().map(|(n, (table, column))| SelectItem::ExprWithAlias {
-            expr: Expr::CompoundIdentifier(vec![table, Ident::with_quote('"', column)]),
-            // No name that a user would write.
-            alias: Ident::with_quote('"', format!("\u{2}key {n}")),
-        }));
     }
     query
 }
@@ -330,7 +278,7 @@ fn add_update_policies(from: &mut TableWithJoins, locked: &Locked) {
                 let exposed = alias.as_ref().map(|alias| &alias.name).or_else(|| name.0.last()?.as_ident());
                 // Identifiers compare equal wherever they stand, and two schemas may have tables of one name.
                 if exposed.is_some_and(|exposed| *exposed == locked.name && exposed.span == locked.name.span) {
-                    *name = vec![Ident::with_quote('"', locked_name(locked.keyed.table.id))].into();
+                    *name = vec![Ident::with_quote('"', locked_name(locked.table.id))].into();
                     *alias =
                         Some(TableAlias { explicit: true, name: locked.name.clone(), columns: Vec::new(), at: None });
                 }
@@ -340,12 +288,9 @@ fn add_update_policies(from: &mut TableWithJoins, locked: &Locked) {
     }
 }
 
-/// How many rows of these tables others have locked.
-pub(super) fn of_others(ctx: &QueryContext, locked: &[Locked]) -> usize {
-    let locks = &ctx.database.advisory;
-    let rows = |l: &Locked| match locks.rows_of_others(ctx.identity.tenant, l.keyed.table.id.0, ctx.pid) {
-        1.. if l.keyed.hasher.is_none() => usize::MAX,
-        rows => rows,
-    };
-    locked.iter().map(rows).fold(0, usize::saturating_add)
+/// How many rows of these tables others have locked, at most.
+pub(super) fn count_locked(ctx: &QueryContext, locked: &[Locked]) -> usize {
+    let roots = locked.iter().map(|l| ctx.snapshot.catalog.find_root(l.table.id));
+    let rows = roots.map(|root| ctx.database.advisory.count_locked_rows(ctx.identity.tenant, root, ctx.pid));
+    usize::try_from(rows.sum::<u64>()).unwrap_or(usize::MAX)
 }

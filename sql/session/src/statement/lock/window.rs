@@ -68,6 +68,12 @@ impl Window {
         self.limit.is_some_and(|limit| self.locked >= self.offset.saturating_add(limit))
     }
 
+    /// How many more rows are to be locked, at most.
+    pub(super) fn count_missing(&self) -> usize {
+        let missing = self.limit.map(|limit| self.offset.saturating_add(limit).saturating_sub(self.locked));
+        missing.and_then(|missing| usize::try_from(missing).ok()).unwrap_or(usize::MAX)
+    }
+
     /// A row is looked at.
     pub(super) fn read(&mut self) {
         self.read += 1;

@@ -30,11 +30,11 @@ use sightline_types::sql_type::SqlType;
 use super::create::{add_check, check_constraint, column_def, default_text, exists};
 use super::filled::NewSequences;
 use super::rewrite::Rewrite;
-use super::{check_views, constraints, filling, generated, keys, readers, retype};
+use super::{check_views, constraints, filling, generated, keys, partition, readers, retype};
 use crate::answer::Answer;
 use crate::session::Session;
 use crate::statement::index::check_unique;
-use crate::statement::{done, layout, names, sequence};
+use crate::statement::{done, layout, names, no_block, sequence};
 
 /// Rows that must not exist for an ALTER to be right.
 struct MustBeEmpty {
@@ -60,11 +60,26 @@ fn pass(action: &AlterAction) -> u8 {
     }
 }
 
+/// Whether an action only changes the names, types or nullability of columns, as it may where the rows are external.
+fn only_describes_rows(action: &AlterAction) -> bool {
+    use ast::{AlterColumnOperation as Column, AlterTableOperation as Table, ColumnOption};
+    let AlterAction::Standard(operation) = action else { return false };
+    match operation.as_ref() {
+        Table::AddColumn { column_def, .. } => {
+            column_def.options.iter().all(|def| matches!(def.option, ColumnOption::Null | ColumnOption::NotNull))
+        }
+        Table::AlterColumn { op, .. } => {
+            matches!(op, Column::SetNotNull | Column::DropNotNull | Column::SetDataType { using: None, .. })
+        }
+        other => matches!(other, Table::DropColumn { .. }),
+    }
+}
+
 pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<Answer> {
     let mut ctx = session.context()?;
     if let Ok(Relation::Table(table)) = resolve_relation(&ctx, &alter.name) {
         // Behind others who change its rows, if this statement has lost a race.
-        session.take_turn(table.id).await?;
+        session.take_turn(ctx.snapshot.catalog.find_root(table.id)).await?;
         ctx = session.context()?;
     }
     let Some(old) = found(session, &ctx, &alter.name, alter.if_exists)? else { return Ok(done("ALTER TABLE")) };
@@ -73,10 +88,24 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text));
     };
     let allowed = authorize(&ctx.identity, Action::ChangeTable(&old))?;
-    if old.kind != TableKind::Ordinary {
+    if old.kind != TableKind::Ordinary && !(old.kind.is_external() && alter.actions.iter().all(only_describes_rows)) {
         return Err(unchangeable(&old));
     }
     sightline_context::masking::check_clearance(&ctx, &old)?;
+    match alter.actions.as_slice() {
+        [AlterAction::AttachPartition(name, bound)] => {
+            Box::pin(partition::attach(session, allowed, &old, (name, bound))).await?;
+            return Ok(done("ALTER TABLE"));
+        }
+        [AlterAction::DetachPartition { name, concurrently }] => {
+            if *concurrently {
+                no_block(session, "ALTER TABLE ... DETACH CONCURRENTLY")?;
+            }
+            Box::pin(partition::detach(session, allowed, &old, name)).await?;
+            return Ok(done("ALTER TABLE"));
+        }
+        _ => {}
+    }
     let mut table = (*old).clone();
     let now_us = ctx.database.engine.clock().now_us();
     let mut scans = Vec::new();
@@ -99,6 +128,9 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
             AlterAction::AlterConstraint(key) => constraints::alter(&mut table, key)?,
             AlterAction::ClusterOn(index) => constraints::cluster_on(&mut table, index.as_deref())?,
             AlterAction::Tune(name, how) => crate::statement::tuning::column(&table, name, how)?,
+            AlterAction::AttachPartition(..) | AlterAction::DetachPartition { .. } => {
+                return Err(Error::internal("ATTACH or DETACH PARTITION is among other actions"));
+            }
             AlterAction::Unsupported(text) => return Err(Error::unsupported(*text)),
             AlterAction::SetOptions(options) => layout::set_options(&mut table, options, Some(now_us))?,
             AlterAction::ResetOptions(names) => layout::reset_options(&mut table, names, now_us)?,
@@ -131,8 +163,10 @@ pub(crate) async fn alter(session: &mut Session, alter: &AlterTable) -> Result<A
     ops.push(Op::PutTable(table.clone()));
     ops.extend(more);
     session.apply(allowed, ops)?;
+    partition::propagate(session, &ctx, allowed, &old, alter.only)?;
     super::policies::check_columns(&*session.context()?, &old, &table)?;
     readers::pin_views(session, &ctx, allowed, &old)?;
+    readers::check_dropped_columns(&ctx, &*session.context()?, &old, &table)?;
     check_views(&session.context()?, &[table.id.0], |view| {
         Error::unsupported(format!("cannot alter table {} because view {} depends on it", table.name, view.name))
             .hint("Drop the view first, and create it again afterwards.")
@@ -310,6 +344,7 @@ fn add(
     let (name, empty_only) = (def.name.clone(), def.not_null && def.missing.is_none() && !differs);
     add_column(table, def)?;
     if computed {
+        super::routines::qualify_generated(ctx, table)?;
         generated::check(ctx, table)?;
     }
     if empty_only {
@@ -483,7 +518,7 @@ fn alter_column(
 /// # Errors
 /// 3F000 if its schema is gone.
 pub(crate) fn name_all_rows(ctx: &QueryContext, table: &TableDef) -> Result<String> {
-    if is_protected(ctx, table) {
+    if is_protected(ctx, table) || table.kind.is_external() {
         return Ok(format!("{} AS {}", quoted(&plain_name(table.id)), quoted(&table.name)));
     }
     Ok(format!("{}.{}", quoted(&names::schema_by_id(ctx, table.schema)?.name), quoted(&table.name)))
@@ -508,6 +543,7 @@ pub(crate) async fn any_row(ctx: &Arc<QueryContext>, table: &TableDef, condition
 /// What a definition is proposed with that was held against the rows of this snapshot: rows that came meanwhile make it
 /// be worked out again.
 pub(crate) fn no_new_rows(ctx: &QueryContext, table: TableId) -> Vec<Op> {
+    let table = ctx.snapshot.catalog.find_root(table);
     let snapshot = ctx.snapshot.tables.get(&table);
     snapshot.map(|t| Op::NoNewRows { table, next_row: t.next_row() }).into_iter().collect()
 }
@@ -518,7 +554,12 @@ pub fn rename(session: &mut Session, rename: &Rename) -> Result<Answer> {
     let ctx = session.context()?;
     match found(session, &ctx, &rename.name, rename.if_exists)? {
         None => {}
-        Some(Relation::Table(table)) if rename.kind == Kind::Table => rename_table(session, &ctx, &table, &rename.to)?,
+        Some(Relation::Table(table)) if rename.kind == Kind::Table => {
+            let allowed = authorize(&ctx.identity, Action::ChangeTable(&table))?;
+            partition::check_rename(&ctx, &table, &rename.to)?;
+            rename_table(session, &ctx, &table, &rename.to)?;
+            partition::follow_rename(session, &ctx, allowed, table.id, &rename.to)?;
+        }
         Some(Relation::Table(table)) => {
             let text = format!("\"{}\" is not a view", table.name);
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, text));
@@ -536,7 +577,12 @@ pub fn rename(session: &mut Session, rename: &Rename) -> Result<Answer> {
     Ok(done(tag))
 }
 
-fn rename_table(session: &mut Session, ctx: &Arc<QueryContext>, old: &Arc<TableDef>, to: &RenameTo) -> Result<()> {
+pub(super) fn rename_table(
+    session: &mut Session,
+    ctx: &Arc<QueryContext>,
+    old: &Arc<TableDef>,
+    to: &RenameTo,
+) -> Result<()> {
     let allowed = authorize(&ctx.identity, Action::ChangeTable(old))?;
     let mut table = (**old).clone();
     match to {

@@ -98,7 +98,7 @@ pub(in crate::statement) fn still_needed(what: &str, lines: &[String]) -> Error 
 }
 
 /// Tells what CASCADE drops.
-pub(super) fn tell(session: &mut Session, dropped: &[String]) {
+pub(crate) fn tell(session: &mut Session, dropped: &[String]) {
     let lines = dropped.iter().map(|d| format!("drop cascades to {d}")).collect::<Vec<_>>();
     let ok = SqlState::new("00000");
     session.notice(match lines.as_slice() {
@@ -219,7 +219,7 @@ fn texts(index: &IndexDef) -> impl Iterator<Item = &str> {
 }
 
 /// Whether an expression over the table names a column.
-fn mentions(text: &str, column: &str) -> Result<bool> {
+pub(super) fn mentions(text: &str, column: &str) -> Result<bool> {
     let found = walk::expressions(&parser::parse_expr(text)?, |e| {
         let named = match e {
             ast::Expr::Identifier(ident) => Some(ident),

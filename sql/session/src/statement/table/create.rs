@@ -65,6 +65,7 @@ pub(crate) fn create(session: &mut Session, create: &CreateTable) -> Result<Answ
     if table.columns.is_empty() {
         return Err(Error::unsupported("tables without columns are not supported"));
     }
+    super::routines::qualify_generated(&ctx, &mut table)?;
     generated::check(&ctx, &table)?;
     for constraint in &create.constraints {
         checks.push(check_constraint(constraint)?);
@@ -114,12 +115,15 @@ pub(crate) async fn create_as(
     let table = made.snapshot.catalog.tables.get(&name).cloned();
     let table = table.ok_or_else(|| Error::internal("a table that was just made is missing"))?;
     let columns = planned.columns.clone();
-    let mut writer = TableWriter::new(&made, &table, (0..table.columns.len()).collect())?;
+    let targets = (0..table.columns.len()).collect::<Vec<_>>();
+    let lineage = crate::hooks::trace_lineage(&made, &table, &targets, source, &planned);
+    let mut writer = TableWriter::new(&made, &table, targets)?;
     let mut rows = run_plan(&ctx, planned, parameters).await?;
     while let Some(batch) = rows.try_next().await? {
         writer.write(super::typed(batch, &columns)?).await?;
     }
-    let written = writer.finish().await?;
+    let mut written = writer.finish().await?;
+    written.arrived.ops.extend(lineage);
     let rows = written.rows;
     made::finish(session, allowed, written).await?;
     Ok(done(format!("SELECT {rows}")))
@@ -199,14 +203,7 @@ pub(super) fn exists_beside(ctx: &QueryContext, schema: SchemaId, name: &str, ow
 
 fn supported(create: &CreateTable) -> Result<()> {
     if let Some(what) = &create.unsupported {
-        let error = Error::unsupported(format!("CREATE TABLE … {what} is not supported"));
-        return Err(if what.starts_with("PARTITION") {
-            error.hint(
-                "Name what rows of one part have in common, e.g. PARTITION BY (month(time)); parts come by themselves.",
-            )
-        } else {
-            error
-        });
+        return Err(Error::unsupported(format!("CREATE TABLE … {what} is not supported")));
     }
     Ok(())
 }
@@ -369,6 +366,7 @@ pub(crate) fn default_text(
         return Err(Error::unsupported("cannot use column reference in DEFAULT expression"));
     }
     let schema = DFSchema::empty();
+    let expr = &super::routines::qualify_routines(ctx, expr, None)?;
     let planned = plan_expr(ctx, expr, &schema).map_err(|e| placed(e, "DEFAULT expression", "DEFAULT expressions"))?;
     let literal = matches!(&planned, Expr::Literal(value, _) if value.data_type().is_string());
     // What hangs on the clock is read now, once for all rows to come.
@@ -462,6 +460,7 @@ pub(super) fn add_check(
     column: Option<&str>,
 ) -> Result<String> {
     let schema = DFSchema::try_from(table.arrow_schema().as_ref().clone()).map_err(from_datafusion)?;
+    let expr = &super::routines::qualify_routines(ctx, expr, Some(table))?;
     let planned = plan_expr(ctx, expr, &schema).map_err(|e| placed(e, "check constraint", "check constraints"))?;
     let (_, field) = planned.to_field(&schema).map_err(from_datafusion)?;
     let ty = SqlType::of_field(&field);

@@ -73,7 +73,7 @@ pub(super) fn with_objects(
         let (op, needs) = match (catalog.object(ObjectId(*oid)), catalog.view(ViewId(*oid))) {
             (Some(def), _) => {
                 // As with views, nobody keeps the owner of a relation from dropping it.
-                if oids.contains(oid) || cascade && !def.trigger.parents().is_empty() && !def.kind.is_relation() {
+                if oids.contains(oid) || cascade && !def.trigger.parents().is_empty() && !def.kind.is_refreshed() {
                     authorize(&ctx.identity, Action::ChangeObject(def))?;
                 }
                 (
@@ -151,6 +151,9 @@ pub(super) fn shown(ctx: &QueryContext, oid: u32) -> String {
     let catalog = &ctx.snapshot.catalog;
     if let Some(def) = catalog.object(ObjectId(oid)) {
         return format!("{} {}", def.kind.noun(), quoted(&def.name));
+    }
+    if let Some(routine) = sightline_context::routine::describe_routine(ctx, oid) {
+        return routine;
     }
     if catalog.sequence(SequenceId(oid)).is_some() {
         return format!("sequence {}", relation_shown(ctx, oid));

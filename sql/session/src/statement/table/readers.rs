@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::logical_expr::LogicalPlan;
 use sightline_analysis::{ColumnRename, ColumnUses};
 use sightline_context::answer::Notice;
 use sightline_context::authorize::Allowed;
@@ -11,11 +13,12 @@ use sightline_context::catalog::qualified::replaced;
 use sightline_context::dependencies::named_relations;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
+use sightline_passes::walk::WalkNested;
 use sightline_plan::plan_query;
 use sightline_storage::catalog::{ObjectDef, TableDef, ViewDef};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
-use sightline_syntax::parser::object::Source;
+use sightline_syntax::parser::object::{Block, Source};
 use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{TableId, ViewId};
@@ -40,7 +43,8 @@ impl<'a> Reader<'a> {
     }
 
     fn of_object(ctx: &QueryContext, object: &'a Object) -> Result<Reader<'a>> {
-        Ok(Reader { ctx: as_owner(ctx, &object.def)?, chart: object.def.kind.has_parameters().then_some(object) })
+        let has_parameters = object.def.kind.has_parameters() || object.def.kind == ObjectKind::Dashboard;
+        Ok(Reader { ctx: as_owner(ctx, &object.def)?, chart: has_parameters.then_some(object) })
     }
 
     /// Parameters become NULL, so that they are not taken for columns.
@@ -129,12 +133,29 @@ pub(crate) fn follow_column(ctx: &QueryContext, rename: ColumnRename<'_>) -> Res
                 *column = rename.new.to_string();
             }
         };
+        if clauses.data.table.as_ref().is_some_and(|table| table.oid == rename.relation) {
+            let key = clauses.data.on_conflict.iter_mut().flat_map(|clause| &mut clause.key);
+            clauses.data.columns.iter_mut().flatten().chain(key).for_each(follow);
+        }
+        if let Some(condition) = &mut clauses.data.check {
+            let whole = object.query(catalog)?.unwrap_or_default();
+            let head = whole.strip_suffix(&format!("{condition}\n)")).unwrap_or(&whole);
+            let done = reader.rewrite(&whole, rename)?;
+            if let Some(new) = done.strip_prefix(head).and_then(|rest| rest.strip_suffix("\n)")) {
+                *condition = new.to_string();
+            }
+        }
         match &mut clauses.source {
             Some(Source::Static) if def.id.0 == rename.relation => clauses.key.iter_mut().flatten().for_each(follow),
             _ if def.id.0 == rename.relation => {
                 clauses.columns.insert(list_columns(ctx, rename.relation)).iter_mut().for_each(follow);
             }
             Some(Source::Query(query)) => *query = reader.rewrite(query, rename)?,
+            Some(Source::Blocks(blocks)) => {
+                for query in blocks.iter_mut().filter_map(Block::query_mut) {
+                    *query = reader.rewrite(query, rename)?;
+                }
+            }
             Some(Source::Where(predicate)) => {
                 let whole = object.query(catalog)?.unwrap_or_default();
                 let head = whole.strip_suffix(&format!("{predicate}\n)")).unwrap_or(&whole);
@@ -172,15 +193,23 @@ pub(super) fn find_static_segments(ctx: &QueryContext, table: TableId, column: &
     Ok(found)
 }
 
-/// A view takes its columns by position. Where new columns under a `*` would move them, the `*` is replaced by the old ones.
+/// A view has the columns that it was created with. Where new ones would appear under a `*`, it is replaced by the old ones.
 pub(super) fn pin_views(session: &mut Session, before: &QueryContext, allowed: Allowed, old: &TableDef) -> Result<()> {
     let (after, mut ops) = (session.context()?, Vec::new());
     if list_columns(&after, old.id.0).iter().all(|name| old.column(name).is_some()) {
         return Ok(());
     }
-    for view in list_views(before, old.id.0).filter(|view| !has_same_columns(before, &after, view)) {
-        let unchanged = ColumnRename { relation: old.id.0, old: "", new: "" };
-        let query = Reader::of_view(before, view)?.find_uses(&view.query, unchanged)?.expand_stars(&view.query);
+    for view in list_views(before, old.id.0) {
+        let (reader, unchanged) =
+            (Reader::of_view(before, view)?, ColumnRename { relation: old.id.0, old: "", new: "" });
+        let query = match (outline_view(before, view), outline_view(&after, view)) {
+            (then, now) if then == now => continue,
+            // PIVOT groups by the columns that it does not mention.
+            (Some(then), Some(now)) if then.group_keys != now.group_keys => {
+                reader.wrap_relation(&view.query, unchanged)?
+            }
+            _ => reader.find_uses(&view.query, unchanged)?.expand_stars(&view.query),
+        };
         ops.extend(query.map(|query| Op::PutView(ViewDef { query, ..ViewDef::clone(view) })));
     }
     if ops.is_empty() { Ok(()) } else { session.apply(allowed, ops) }
@@ -188,13 +217,56 @@ pub(super) fn pin_views(session: &mut Session, before: &QueryContext, allowed: A
 
 /// Whether the view's query has result columns of the same names in both catalogs.
 fn has_same_columns(before: &QueryContext, after: &QueryContext, view: &ViewDef) -> bool {
-    let list_names = |ctx: &QueryContext| {
-        let view = ctx.snapshot.catalog.view(view.id)?;
-        let query = parser::query(&view.query).ok()?;
-        let planned = plan_query(&Arc::new(ctx.of_view(view).ok()?), &query, &[]).ok()?;
-        Some(planned.columns.iter().take(view.columns.len()).map(|column| column.name.clone()).collect::<Vec<_>>())
-    };
+    let list_names =
+        |ctx| Some(outline_view(ctx, view)?.names.into_iter().take(view.columns.len()).collect::<Vec<_>>());
     list_names(before) == list_names(after)
+}
+
+/// What a new column of a table can change in the plan of a view.
+#[derive(PartialEq)]
+struct Outline {
+    names: Vec<String>,
+    group_keys: usize,
+}
+
+/// None if the view's query cannot be planned.
+fn outline_view(ctx: &QueryContext, view: &ViewDef) -> Option<Outline> {
+    let view = ctx.snapshot.catalog.view(view.id)?;
+    let query = parser::query(&view.query).ok()?;
+    let planned = plan_query(&Arc::new(ctx.of_view(view).ok()?), &query, &[]).ok()?;
+    let mut group_keys = 0;
+    let counted = planned.plan.apply_nested(|node| {
+        if let LogicalPlan::Aggregate(aggregate) = node {
+            group_keys += aggregate.group_expr.len();
+        }
+        Ok(TreeNodeRecursion::Continue)
+    });
+    counted.ok()?;
+    Some(Outline { names: planned.columns.iter().map(|column| column.name.clone()).collect(), group_keys })
+}
+
+fn refuse_drop(reader: &str, table: &TableDef, column: &str) -> Error {
+    let column = format!("column {} of table {}", quote_ident(column), quote_ident(&table.name));
+    still_needed(&column, &[format!("{reader} depends on {column}")]).hint(format!("Change or drop {reader} first."))
+}
+
+/// Fails with 2BP01 if a view needs a column that ALTER TABLE has dropped.
+pub(super) fn check_dropped_columns(
+    before: &QueryContext,
+    after: &QueryContext,
+    old: &TableDef,
+    new: &TableDef,
+) -> Result<()> {
+    for (position, column) in old.columns.iter().enumerate().filter(|(_, column)| new.column(&column.name).is_none()) {
+        for view in list_views(before, old.id.0) {
+            let unchanged = ColumnRename { relation: old.id.0, old: &column.name, new: &column.name };
+            let uses = Reader::of_view(before, view)?.find_uses(&view.query, unchanged)?;
+            if uses.is_named() || uses.reads(position) && !has_same_columns(before, after, view) {
+                return Err(refuse_drop(&format!("view {}", quote_ident(&view.name)), old, &column.name));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Looks at readers that still plan after ALTER TABLE, but may return something else.
@@ -214,20 +286,9 @@ pub(super) fn check_meanings(
         return Ok(());
     }
     let (after, catalog, table) = (session.context()?, &before.snapshot.catalog, quote_ident(&old.name));
-    let refuse = |reader: &str, column: &str| {
-        let column = format!("column {} of table {table}", quote_ident(column));
-        still_needed(&column, &[format!("{reader} depends on {column}")])
-            .hint(format!("Change or drop {reader} first."))
-    };
     let unchanged = |name| ColumnRename { relation: old.id.0, old: name, new: name };
     for view in list_views(before, old.id.0) {
         let shown = format!("view {}", quote_ident(&view.name));
-        for (position, column) in changed.iter().filter(|(_, column)| new.column(&column.name).is_none()) {
-            let uses = Reader::of_view(before, view)?.find_uses(&view.query, unchanged(&column.name))?;
-            if uses.is_named() || uses.reads(*position) && !has_same_columns(before, &after, view) {
-                return Err(refuse(&shown, &column.name));
-            }
-        }
         if grew && !has_same_columns(before, &after, view) {
             let message = format!("cannot add a column to table {table} because it would move the columns of {shown}");
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message)
@@ -249,13 +310,16 @@ pub(super) fn check_meanings(
         for (position, column) in &changed {
             let (uses, name) = (reader.find_uses(&text, unchanged(&column.name))?, quote_ident(&column.name));
             match new.column(&column.name) {
-                None if uses.is_named() => return Err(refuse(&shown, &column.name)),
+                None if uses.is_named() => return Err(refuse_drop(&shown, old, &column.name)),
                 _ if !uses.reads(*position) => {}
                 None => warn(format!("column {name} of table {table}, which is dropped")),
                 Some(now) => warn(format!("column {name} of table {table}, whose type is now {}", now.ty)),
             }
         }
-        if grew && def.kind.has_parameters() && reader.find_uses(&text, unchanged(""))?.has_star() {
+        if grew
+            && (def.kind.has_parameters() || def.kind == ObjectKind::Model)
+            && reader.find_uses(&text, unchanged(""))?.has_star()
+        {
             warn(format!("all columns of table {table}, including new ones"));
         }
     }

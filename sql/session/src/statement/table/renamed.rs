@@ -40,11 +40,17 @@ pub(crate) fn followers(ctx: &QueryContext, oid: u32, schema: SchemaId, name: &s
         let rewrite = |text: &str| renamed(&owner, text, oid, &schema.name, name);
         match &mut clauses.source {
             Some(Source::Query(query)) => *query = rewrite(query)?,
+            Some(Source::Blocks(blocks)) => {
+                for query in blocks.iter_mut().filter_map(|block| block.query_mut()) {
+                    *query = rewrite(query)?;
+                }
+            }
             // Only a query can give the segment's table its old name as an alias.
             Some(Source::Where(predicate)) if qualifies_by_table(ctx, &object, predicate, oid, name)? => {
                 clauses.source = Some(Source::Query(rewrite(&object.query(catalog)?.unwrap_or_default())?));
             }
             Some(Source::Where(predicate)) => rewrite_expression(predicate, rewrite)?,
+            Some(Source::Rows(_)) => {}
             _ => continue,
         }
         rewrite_levels(&mut clauses, rewrite)?;
@@ -68,8 +74,14 @@ fn qualifies_by_table(ctx: &QueryContext, segment: &Object, predicate: &str, oid
     Ok(found.is_break())
 }
 
-/// Applies a rewrite of queries to the subqueries in the WHEN clauses of an alert.
+/// Applies a rewrite of queries to the subqueries in the WHEN clauses of an alert, and to the controls of a dashboard.
 pub(super) fn rewrite_levels(clauses: &mut Clauses, rewrite: impl Fn(&str) -> Result<String>) -> Result<()> {
+    if matches!(clauses.source, Some(Source::Rows(_))) {
+        for parameter in clauses.parameters.iter_mut().flatten() {
+            parameter.options = parameter.options.as_deref().map(&rewrite).transpose()?;
+            parameter.default.iter_mut().try_for_each(|default| rewrite_expression(default, &rewrite))?;
+        }
+    }
     clauses.levels.iter_mut().flatten().try_for_each(|(condition, _)| rewrite_expression(condition, &rewrite))
 }
 

@@ -104,7 +104,7 @@ fn castable(
             .hint(format!("You might need to specify \"USING {shown}::{to}\".")));
     };
     let schema = DFSchema::try_from(old.arrow_schema().as_ref().clone()).map_err(from_datafusion)?;
-    let planned = plan_expr(ctx, using, &schema);
+    let planned = plan_expr(ctx, &super::routines::qualify_routines(ctx, using, Some(old))?, &schema);
     let planned = planned.map_err(|e| placed(e, "transform expression", "transform expressions"))?;
     let from = match &planned {
         Expr::Literal(value, _) if value.is_null() || value.data_type().is_string() => SqlType::Unknown,

@@ -85,6 +85,8 @@ fn add_check(
 ) -> Result<()> {
     let schema = Schema::new(vec![def.base.field(VALUE, true)]);
     let schema = DFSchema::try_from(schema).map_err(from_datafusion)?;
+    let (expr, _) =
+        &sightline_analysis::routine::qualify_calls(ctx, expr, ("", &[(VALUE.to_owned(), def.base.clone())]))?;
     let planned = plan_expr(ctx, expr, &schema).map_err(|e| match e.message() {
         "cannot use subquery in this expression" => Error::unsupported("cannot use subquery in check constraint"),
         _ => e,

@@ -1,5 +1,6 @@
 //! `FROM ONLY t` and `FROM t*`: without and with the tables that inherit from t
-//! (<https://www.postgresql.org/docs/15/sql-select.html#SQL-FROM>). There are none, so both are `FROM t`.
+//! (<https://www.postgresql.org/docs/15/sql-select.html#SQL-FROM>). Only partitions inherit, and their root
+//! stores their rows, so both are `FROM t`.
 
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};

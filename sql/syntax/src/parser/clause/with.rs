@@ -13,6 +13,8 @@ pub fn references(thing: &impl Visit, name: &str) -> usize {
         name: &'a str,
         found: usize,
         hidden: usize,
+        /// The next name is that of a function.
+        is_call: bool,
     }
     impl Visitor for Count<'_> {
         type Break = ();
@@ -27,8 +29,14 @@ pub fn references(thing: &impl Visit, name: &str) -> usize {
             ControlFlow::Continue(())
         }
 
+        fn pre_visit_table_factor(&mut self, factor: &ast::TableFactor) -> ControlFlow<()> {
+            self.is_call = matches!(factor, ast::TableFactor::Table { args: Some(_), .. });
+            ControlFlow::Continue(())
+        }
+
         fn pre_visit_relation(&mut self, relation: &ast::ObjectName) -> ControlFlow<()> {
-            self.found += usize::from(self.hidden == 0 && is(relation, self.name));
+            let is_call = std::mem::take(&mut self.is_call);
+            self.found += usize::from(self.hidden == 0 && !is_call && is(relation, self.name));
             ControlFlow::Continue(())
         }
     }
@@ -38,7 +46,7 @@ pub fn references(thing: &impl Visit, name: &str) -> usize {
             tables.into_iter().any(|cte| fold(&cte.alias.name) == self.name)
         }
     }
-    let mut count = Count { name, found: 0, hidden: 0 };
+    let mut count = Count { name, found: 0, hidden: 0, is_call: false };
     let _: ControlFlow<()> = walk::tree(thing, &mut count);
     count.found
 }

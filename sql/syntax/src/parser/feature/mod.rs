@@ -3,10 +3,14 @@
 pub mod backup;
 pub mod credential;
 pub mod default_roles;
+pub mod foreign;
+pub mod hypertable;
 pub mod mask;
 pub mod network;
+pub mod pack;
 pub mod policy;
 pub mod quota;
+pub mod routine;
 pub mod source;
 pub mod system;
 
@@ -50,8 +54,10 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     backup::parse_statement,
     credential::parse_statement,
     default_roles::parse_statement,
+    foreign::parse_statement,
     mask::parse_statement,
     network::parse_statement,
+    pack::parse_statement,
     policy::parse_statement,
     quota::parse_statement,
     source::parse_statement,

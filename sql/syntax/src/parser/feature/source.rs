@@ -1,4 +1,4 @@
-//! `CREATE`, `ALTER` and `DROP SOURCE`. The grammar is the same for every type; the handler decides which clauses a type takes.
+//! `CREATE`, `ALTER`, `DROP` and `EXECUTE SOURCE`. The grammar is the same for every type; the handler decides which clauses a type takes.
 
 use std::sync::Arc;
 
@@ -20,6 +20,10 @@ pub enum SourceStatement {
     Alter { name: ObjectName, if_exists: bool, change: SourceChange },
     Drop { names: Vec<ObjectName>, if_exists: bool, cascade: bool },
 }
+
+/// Tests the connection.
+#[derive(Debug)]
+pub struct ExecuteSource(pub ObjectName);
 
 #[derive(Debug)]
 pub struct CreateSource {
@@ -67,12 +71,24 @@ impl FeatureStatement for SourceStatement {
             return None;
         };
         let is_sensitive = |key: &str| ["secret", "password", "token", "key"].iter().any(|word| key.contains(word));
-        let reveals = options.iter().any(|(key, value)| matches!(value, OptionValue::Text(_)) && is_sensitive(key));
+        let format = if let Self::Create(create) = self { create.format.as_ref() } else { None };
+        let mut options = options.iter().chain(format.into_iter().flat_map(|(_, options)| options));
+        let reveals = options.any(|(key, value)| matches!(value, OptionValue::Text(_)) && is_sensitive(key));
         reveals.then(|| format!("{} {name} …", self.command()))
     }
 }
 
+impl FeatureStatement for ExecuteSource {
+    fn command(&self) -> &'static str {
+        "EXECUTE SOURCE"
+    }
+}
+
 pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
+    // Without a name it runs a prepared statement that is called `source`.
+    if matches!(p.peek_nth_token_ref(2).token, Token::Word(_)) && words(p, &["EXECUTE", "SOURCE"]) {
+        return Ok(Some(Arc::new(ExecuteSource(tokens::object(p)?))));
+    }
     let or_replace = words(p, &["CREATE", "OR", "REPLACE", "SOURCE"]);
     let statement = if or_replace || words(p, &["CREATE", "SOURCE"]) {
         SourceStatement::Create(parse_create(p, or_replace)?)

@@ -7,6 +7,10 @@ use sightline_types::secret::Secret;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
+use super::campaign::{self, CampaignClauses};
+use super::dashboard::{self, Click};
+use super::data::{self, DataClauses};
+use super::report::{Block, parse_block};
 use super::trigger::{TriggerClause, duration, trigger};
 use super::{Name, as_written, behind, expression, once, parts, query};
 use crate::parser::skip;
@@ -17,10 +21,12 @@ use crate::parser::tokens::{expect, is_word, name, optional, plain_value, string
 pub struct Clauses {
     /// Names for the columns of a materialized view.
     pub columns: Option<Vec<String>>,
-    /// Those of a chart or endpoint.
+    /// Those of a chart, dashboard or endpoint.
     pub parameters: Option<Vec<Parameter>>,
     /// REFRESH EVERY of a dashboard.
     pub refresh: Option<String>,
+    /// REFRESH ON CHANGE of a dashboard. It excludes `refresh`.
+    pub is_live: bool,
     /// What the mails of an alert show.
     pub chart: Option<Reference>,
     /// ON: the table of an entity; the entity or table of a segment.
@@ -29,7 +35,7 @@ pub struct Clauses {
     pub key: Option<Vec<String>>,
     pub mode: Option<Mode>,
     pub trigger: Option<TriggerClause>,
-    /// TYPE of a channel or probe.
+    /// TYPE of a channel, probe or model.
     pub of_type: Option<String>,
     /// Kinds of addresses of an entity, and their columns.
     pub contact: Option<Vec<(String, String)>>,
@@ -59,6 +65,10 @@ pub struct Clauses {
     pub group: Option<(Vec<String>, Option<String>)>,
     /// INHIBITED BY and its EQUAL.
     pub inhibited: Option<(Vec<Reference>, Vec<String>)>,
+    pub campaign: Option<Box<CampaignClauses>>,
+    pub data: DataClauses,
+    /// FOR CAMPAIGN of a template.
+    pub for_campaign: Option<()>,
     pub options: Vec<(String, OptionValue)>,
     pub comment: Option<String>,
     pub command: Option<Command>,
@@ -73,19 +83,25 @@ pub struct Reference {
     pub oid: u32,
 }
 
-/// A parameter of a chart or endpoint.
-#[derive(Clone, Debug, PartialEq)]
+/// A parameter of a chart, dashboard or endpoint.
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Parameter {
     pub name: String,
     pub ty: String,
     pub default: Option<String>,
+    /// The query that lists the choices of a dashboard's control.
+    pub options: Option<String>,
+    /// The caption of a dashboard's control, or of a report's parameter.
+    pub label: Option<String>,
 }
 
 /// Charts that stand side by side in a dashboard.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Row {
     /// Each with its WIDTH in twelfths, if that is said.
     pub charts: Vec<(Reference, Option<u64>)>,
+    /// Each ON CLICK, with the position of its chart.
+    pub clicks: Vec<(usize, Click)>,
     /// In pixels.
     pub height: Option<u64>,
 }
@@ -140,6 +156,8 @@ pub enum Source {
     Value(Secret),
     /// Those of a dashboard.
     Rows(Vec<Row>),
+    /// Those of a report.
+    Blocks(Vec<Block>),
 }
 
 /// How a segment or materialized view is to be refreshed.
@@ -159,16 +177,19 @@ impl Mode {
 type Reset = fn(&mut Clauses);
 
 /// The clauses that RESET takes away.
-const OPTIONAL: [(&str, Reset); 17] = [
+const OPTIONAL: &[(&str, Reset)] = &[
     ("CHART", |c| c.chart = None),
     ("REFRESH EVERY", |c| c.refresh = None),
+    ("REFRESH ON CHANGE", |c| c.is_live = false),
     ("WHEN", |c| (c.condition, c.levels) = (None, None)),
     ("KEYED BY", |c| c.key = None),
     ("SEVERITY", |c| c.severity = None),
     ("FOR", |c| c.pending = None),
     ("KEEP FIRING FOR", |c| c.keep = None),
     ("ON NO DATA", |c| c.on_no_data = None),
-    ("ON ERROR", |c| c.on_error = None),
+    ("ON ERROR", |c| (c.on_error, c.data.on_bad_row) = (None, None)),
+    ("ON VIOLATION", |c| c.data.on_bad_row = None),
+    ("ON CONFLICT", |c| c.data.on_conflict = None),
     ("LABELS", |c| c.labels = None),
     ("ANNOTATIONS", |c| c.annotations = None),
     ("NOTIFY", |c| c.notify = None),
@@ -177,17 +198,31 @@ const OPTIONAL: [(&str, Reset); 17] = [
     ("INHIBITED BY", |c| c.inhibited = None),
     ("SUBJECT", |c| c.subject = None),
     ("DO", |c| c.command = None),
+    ("REENTRY", |c| c.campaign.iter_mut().for_each(|c| c.reentry = None)),
+    ("EXCLUDE SEGMENT", |c| c.campaign.iter_mut().for_each(|c| c.exclude = None)),
+    ("EXIT WHEN", |c| c.campaign.iter_mut().for_each(|c| c.exit_when = None)),
+    ("RATE LIMIT", |c| c.campaign.iter_mut().for_each(|c| c.rate_limit = None)),
+    ("CAP", |c| c.campaign.iter_mut().for_each(|c| c.cap = None)),
+    ("SEND WINDOW", |c| c.campaign.iter_mut().for_each(|c| c.window = None)),
+    ("GOAL", |c| c.campaign.iter_mut().for_each(|c| c.goal = None)),
 ];
 
 impl Clauses {
     /// These with others laid over them.
-    pub fn with(mut self, new: Clauses) -> Clauses {
+    pub fn with(mut self, mut new: Clauses) -> Clauses {
+        if let Some(old) = self.campaign.take() {
+            new.campaign = Some(Box::new(old.merge(*new.campaign.unwrap_or_default())));
+        }
         self.options.retain(|(key, _)| new.options.iter().all(|(other, _)| key != other));
         self.options.extend(new.options);
+        let is_live = new.is_live || self.is_live && new.refresh.is_none();
+        self.refresh = self.refresh.filter(|_| !is_live);
+        let data = self.data.merge(new.data);
         macro_rules! laid_over {
-            ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options } };
+            ($($field:ident)+) => { Clauses { $($field: new.$field.or(self.$field),)+ options: self.options, is_live, data } };
         }
-        laid_over!(columns on key mode trigger of_type contact locale zone format subject body condition severity levels pending
+        laid_over!(campaign for_campaign
+            columns on key mode trigger of_type contact locale zone format subject body condition severity levels pending
             keep on_no_data on_error labels annotations notify repeat group inhibited comment command source parameters refresh chart)
     }
 
@@ -199,6 +234,7 @@ impl Clauses {
     /// All that they name beside the trigger, always in one order, and what each must be. In place of an entity a table may stand.
     pub fn references(&mut self) -> Vec<(ObjectKind, &mut Reference)> {
         let mut all = Vec::from_iter(self.on.as_mut().map(|on| (ObjectKind::Entity, on)));
+        all.extend(self.data.list_references().map(|table| (ObjectKind::Entity, table)));
         for route in self.notify.iter_mut().flatten() {
             all.push((ObjectKind::Channel, &mut route.channel));
             all.extend(route.template.as_mut().map(|template| (ObjectKind::Template, template)));
@@ -210,9 +246,13 @@ impl Clauses {
             }
         }
         all.extend(self.chart.as_mut().map(|chart| (ObjectKind::Chart, chart)));
-        if let Some(Source::Rows(rows)) = &mut self.source {
-            all.extend(rows.iter_mut().flat_map(|row| &mut row.charts).map(|(chart, _)| (ObjectKind::Chart, chart)));
-        }
+        all.extend(self.campaign.iter_mut().flat_map(|campaign| campaign.list_references()));
+        let rows = match &mut self.source {
+            Some(Source::Rows(rows)) => rows.iter_mut().collect(),
+            Some(Source::Blocks(blocks)) => blocks.iter_mut().filter_map(Block::row_mut).collect(),
+            _ => Vec::new(),
+        };
+        all.extend(rows.into_iter().flat_map(Row::list_references));
         all
     }
 }
@@ -235,7 +275,16 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
         && !p.consume_tokens(&[Token::LParen, Token::RParen])
         && p.peek_token_ref().token == Token::LParen
     {
-        all.parameters = Some(list(p, |p| parameter(p, text))?);
+        all.parameters = Some(list(p, |p| {
+            let own = parameter(p, text)?;
+            Ok(Parameter { label: if kind == ObjectKind::Report { behind(p, "LABEL", string)? } else { None }, ..own })
+        })?);
+    }
+    if kind == ObjectKind::Dashboard
+        && !p.consume_tokens(&[Token::LParen, Token::RParen])
+        && p.peek_token_ref().token == Token::LParen
+    {
+        all.parameters = Some(list(p, |p| parameter(p, text).and_then(|own| dashboard::parse_control(p, text, own)))?);
     }
     // The WHEN clauses without THEN; they take the alert's SEVERITY, which may follow them.
     let mut without_then = Vec::new();
@@ -263,12 +312,21 @@ pub(super) fn clauses(p: &mut Parser, kind: ObjectKind, text: &str) -> Result<Cl
 /// Reads a clause if one follows, and answers whether it had been said before.
 fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Result<Option<bool>, ParserError> {
     use sightline_types::object_kind::ObjectKind::{
-        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Probe, Schedule, Segment, Template,
+        Alert, Channel, Chart, Dashboard, Endpoint, Entity, MaterializedView, Model, Probe, Schedule, Segment, Template,
     };
+    if kind == ObjectKind::Campaign
+        && let Some(is_repeated) = campaign::parse_clause(p, text, c.campaign.get_or_insert_default())?
+    {
+        return Ok(Some(is_repeated));
+    }
     if kind.runs()
+        && kind != ObjectKind::Subscription
         && let Some(trigger) = trigger(p)?
     {
         return Ok(Some(set(&mut c.trigger, trigger)));
+    }
+    if let Some(is_repeated) = data::parse_clause(p, kind, text, &mut c.data)? {
+        return Ok(Some(is_repeated));
     }
     Ok(Some(match kind {
         _ if p.peek_nth_token_ref(1).token == Token::LParen && phrase(p, "WITH") => {
@@ -282,12 +340,26 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
             let mode = Mode::NAMES.iter().find(|(word, _)| phrase(p, word));
             mode.is_some_and(|(_, mode)| set(&mut c.mode, *mode))
         }
-        Alert | Segment | MaterializedView | Chart | Endpoint if phrase(p, "AS") => {
+        Model if phrase(p, "REFRESH") => match trigger(p)? {
+            Some(trigger) => set(&mut c.trigger, trigger),
+            None => return p.expected("EVERY, CRON, AT, ON CHANGE, AFTER or MANUAL", p.peek_token()),
+        },
+        Model if p.peek_nth_token_ref(1).token == Token::LParen && phrase(p, "OPTIONS") => bigquery_options(p, c)?,
+        Alert | Segment | MaterializedView | Chart | Endpoint | Model if phrase(p, "AS") => {
+            set(&mut c.source, Source::Query(query(p, text)?))
+        }
+        ObjectKind::Pipeline | ObjectKind::Expectation if phrase(p, "AS") => {
             set(&mut c.source, Source::Query(query(p, text)?))
         }
         ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),
-        Dashboard if phrase(p, "AS") => set(&mut c.source, Source::Rows(p.parse_comma_separated(row)?)),
-        Dashboard if phrase(p, "REFRESH EVERY") => set(&mut c.refresh, duration(p)?),
+        Dashboard if phrase(p, "AS") => {
+            set(&mut c.source, Source::Rows(p.parse_comma_separated(dashboard::parse_row)?))
+        }
+        Dashboard if phrase(p, "REFRESH EVERY") => set(&mut c.refresh, duration(p)?) || c.is_live,
+        Dashboard if phrase(p, "REFRESH ON CHANGE") => std::mem::replace(&mut c.is_live, true) || c.refresh.is_some(),
+        ObjectKind::Report if phrase(p, "AS") => {
+            set(&mut c.source, Source::Blocks(p.parse_comma_separated(|p| parse_block(p, text))?))
+        }
         Alert if phrase(p, "CHART") => set(&mut c.chart, reference(p)?),
         Segment if phrase(p, "WHERE") => set(&mut c.source, Source::Where(expression(p, text)?)),
         Segment if phrase(p, "STATIC") => set(&mut c.source, Source::Static),
@@ -296,8 +368,9 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         Entity if phrase(p, "CONTACT") => set(&mut c.contact, pairs(p, name)?),
         Entity if phrase(p, "LOCALE") => set(&mut c.locale, name(p)?),
         Entity if phrase(p, "TIME ZONE") => set(&mut c.zone, name(p)?),
-        Channel | Probe if phrase(p, "TYPE") => set(&mut c.of_type, name(p)?),
+        Channel | Probe | Model if phrase(p, "TYPE") => set(&mut c.of_type, name(p)?),
         Template if phrase(p, "FOR ALERT") => false,
+        Template if phrase(p, "FOR CAMPAIGN") => set(&mut c.for_campaign, ()),
         Template if phrase(p, "LOCALE") => set(&mut c.locale, string(p)?),
         Template if phrase(p, "FORMAT") => set(&mut c.format, name(p)?),
         Template if phrase(p, "SUBJECT") => set(&mut c.subject, string(p)?),
@@ -324,12 +397,12 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
 }
 
 /// Whether there was a value before.
-fn set<T>(place: &mut Option<T>, value: T) -> bool {
+pub(super) fn set<T>(place: &mut Option<T>, value: T) -> bool {
     place.replace(value).is_some()
 }
 
 /// Consumes all of the words, or none.
-fn phrase(p: &mut Parser, phrase: &str) -> bool {
+pub(super) fn phrase(p: &mut Parser, phrase: &str) -> bool {
     words(p, &phrase.split(' ').collect::<Vec<_>>())
 }
 
@@ -340,7 +413,10 @@ fn named<T: Copy>(p: &mut Parser, names: &[(&str, T)]) -> Result<T, ParserError>
     }
 }
 
-fn list<T>(p: &mut Parser, item: impl FnMut(&mut Parser) -> Result<T, ParserError>) -> Result<Vec<T>, ParserError> {
+pub(super) fn list<T>(
+    p: &mut Parser,
+    item: impl FnMut(&mut Parser) -> Result<T, ParserError>,
+) -> Result<Vec<T>, ParserError> {
     p.expect_token(&Token::LParen)?;
     let items = p.parse_comma_separated(item)?;
     p.expect_token(&Token::RParen)?;
@@ -373,19 +449,49 @@ pub(in crate::parser) fn options(p: &mut Parser) -> Result<Vec<(String, OptionVa
     })
 }
 
-fn reference(p: &mut Parser) -> Result<Reference, ParserError> {
+/// Reads BigQuery's `OPTIONS (model_type = 'linear_reg', input_label_cols = ['y'])` as TYPE and WITH. Returns whether either of
+/// those came before.
+fn bigquery_options(p: &mut Parser, clauses: &mut Clauses) -> Result<bool, ParserError> {
+    let mut is_repeated = !clauses.options.is_empty();
+    let value = |p: &mut Parser| -> Result<String, ParserError> {
+        let is_list = p.consume_token(&Token::LBracket);
+        let value = plain_value(p)?;
+        if is_list {
+            p.expect_token(&Token::RBracket)?;
+        }
+        Ok(value)
+    };
+    for (key, value) in pairs(p, value)? {
+        let (key, value) = match key.as_str() {
+            "model_type" => {
+                is_repeated |= set(&mut clauses.of_type, value.to_lowercase());
+                continue;
+            }
+            "input_label_cols" => ("label".to_string(), value),
+            "data_split_eval_fraction" => ("holdout".to_string(), value),
+            "data_split_method" if value.eq_ignore_ascii_case("no_split") => ("holdout".to_string(), "0".to_string()),
+            "data_split_method" if ["random", "auto_split"].contains(&value.to_lowercase().as_str()) => continue,
+            _ => (key, value),
+        };
+        clauses.options.push((key, OptionValue::Text(value)));
+    }
+    Ok(is_repeated)
+}
+
+pub(super) fn reference(p: &mut Parser) -> Result<Reference, ParserError> {
     Ok(Reference { name: parts(p)?, oid: 0 })
 }
 
 fn parameter(p: &mut Parser, text: &str) -> Result<Parameter, ParserError> {
     let (name, ty) = (name(p)?, as_written(p, text, |p| p.parse_data_type().map(drop))?);
-    Ok(Parameter { name, ty, default: behind(p, "DEFAULT", |p| expression(p, text))? })
+    Ok(Parameter { name, ty, default: behind(p, "DEFAULT", |p| expression(p, text))?, ..Parameter::default() })
 }
 
-fn row(p: &mut Parser) -> Result<Row, ParserError> {
+/// Parses a row without ON CLICK.
+pub fn row(p: &mut Parser) -> Result<Row, ParserError> {
     expect(p, "ROW")?;
     let charts = list(p, |p| Ok((reference(p)?, behind(p, "WIDTH", |p| p.parse_literal_uint())?)))?;
-    Ok(Row { charts, height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
+    Ok(Row { charts, clicks: Vec::new(), height: behind(p, "HEIGHT", |p| p.parse_literal_uint())? })
 }
 
 fn route(p: &mut Parser) -> Result<Route, ParserError> {

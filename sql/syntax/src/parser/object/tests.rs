@@ -171,21 +171,91 @@ impl Chance {
                 body: self.maybe(),
                 ..none
             },
+            ObjectKind::Model => Clauses { of_type: Some(self.word()), source: Some(self.query()), ..none },
+            ObjectKind::Campaign => {
+                let create_step = |c: &mut Chance, action, branches| {
+                    let when = c.some(Chance::condition);
+                    campaign::Step { name: c.word(), action, when, options: Vec::new(), branches }
+                };
+                let send = |c: &mut Chance| {
+                    let (template, channel, to) = (c.reference(), c.reference(), c.some(Chance::condition));
+                    create_step(c, campaign::StepAction::Send { template, channel, to }, Vec::new())
+                };
+                let choose = |c: &mut Chance| {
+                    let (condition, branches) = (c.condition(), vec![c.several(send), c.several(send)]);
+                    create_step(c, campaign::StepAction::If(condition), branches)
+                };
+                let campaign = campaign::CampaignClauses {
+                    entry: Some((campaign::Entry::Members, self.reference())),
+                    exit_when: self.some(Chance::condition),
+                    goal: self.some(|c| campaign::Goal { condition: c.condition(), within: c.maybe() }),
+                    steps: Some(self.several(choose)),
+                    ..Default::default()
+                };
+                Clauses { campaign: Some(Box::new(campaign)), ..none }
+            }
             ObjectKind::Secret => none,
+            ObjectKind::Pipeline => {
+                let data = data::DataClauses {
+                    table: Some(self.reference()),
+                    columns: key,
+                    on_conflict: self.some(|c| data::OnConflict { key: c.name(), updates: c.below(2) == 0 }),
+                    on_bad_row: on.map(data::BadRowAction::DeadLetter),
+                    ..Default::default()
+                };
+                Clauses { data, source: Some(self.query()), ..none }
+            }
+            ObjectKind::Subscription => {
+                let (server, tables) = (Some(self.word()), self.some(|c| c.several(Chance::name)));
+                Clauses { data: data::DataClauses { server, publications: key, tables, ..Default::default() }, ..none }
+            }
+            ObjectKind::Expectation => {
+                let (check, on_bad_row) = (Some(self.condition()), self.some(|_| data::BadRowAction::Warn));
+                Clauses { data: data::DataClauses { table: on, check, on_bad_row, ..Default::default() }, ..none }
+            }
+            ObjectKind::Report => {
+                let block = |c: &mut Chance| match c.below(3) {
+                    0 => Block::PageBreak,
+                    1 => Block::Text { template: c.word(), query: c.some(|_| "SELECT 1 -- one".to_string()) },
+                    _ => Block::Table(TableBlock {
+                        title: c.maybe(),
+                        query: "TABLE t".to_string(),
+                        groups: c.some(|c| c.several(Chance::word)).unwrap_or_default(),
+                        totals: c.some(|c| c.several(Chance::word)).unwrap_or_default(),
+                    }),
+                };
+                Clauses { source: Some(Source::Blocks(self.several(block))), ..none }
+            }
             ObjectKind::Chart | ObjectKind::Endpoint => {
                 let parameter = |c: &mut Chance| Parameter {
                     name: c.word(),
                     ty: "numeric(9, 2)".to_string(),
                     default: c.some(Chance::condition),
+                    ..Parameter::default()
                 };
                 Clauses { parameters: self.some(|c| c.several(parameter)), source: Some(self.query()), ..none }
             }
             ObjectKind::Dashboard => {
+                let click = |c: &mut Chance| {
+                    let action = c.one_of(&ClickAction::ALL);
+                    let target = (action != ClickAction::Set).then(|| c.reference());
+                    (0, Click { action, target, arguments: c.several(|c| (c.word(), c.word())) })
+                };
                 let row = |c: &mut Chance| Row {
                     charts: c.several(|c| (c.reference(), c.some(|_| 4))),
+                    clicks: Vec::from_iter(c.some(click)),
                     height: c.some(|_| 200),
                 };
-                Clauses { refresh: self.maybe(), source: Some(Source::Rows(self.several(row))), ..none }
+                let control = |c: &mut Chance| Parameter {
+                    name: c.word(),
+                    ty: "text".to_string(),
+                    default: c.some(Chance::condition),
+                    options: c.some(|_| "SELECT a FROM t -- )".to_string()),
+                    label: c.maybe(),
+                };
+                let (parameters, refresh) = (self.some(|c| c.several(control)), self.maybe());
+                let is_live = refresh.is_none() && self.below(2) == 0;
+                Clauses { parameters, refresh, is_live, source: Some(Source::Rows(self.several(row))), ..none }
             }
         }
     }
@@ -195,7 +265,7 @@ impl Chance {
         let (or_replace, if_not_exists) = self.one_of(&[(false, false), (true, false), (false, true)]);
         let value = |c: &mut Chance| c.maybe().map_or_else(|| OptionValue::Secret(c.reference()), OptionValue::Text);
         let clauses = Clauses {
-            trigger: kind.runs().then(|| self.trigger()),
+            trigger: (kind.runs() && kind != ObjectKind::Subscription).then(|| self.trigger()),
             options: (0..self.below(3)).map(|n| (format!("key{n}"), value(self))).collect(),
             comment: self.maybe(),
             ..self.clauses(kind)

@@ -29,6 +29,8 @@ impl Clauses {
         let text = |value: &Option<String>| value.as_deref().map(literal);
         let word = |value: &Option<String>| value.as_deref().map(name);
         let fallback = |value: Option<Fallback>| value.map(|v| name_of(&Fallback::NAMES, v).to_string());
+        line("FOR CAMPAIGN", self.for_campaign.map(|()| String::new()));
+        line("", self.campaign.as_ref().and_then(|campaign| campaign.write_entry()));
         // An entity called `change` is no ON CHANGE.
         line(
             "ON ",
@@ -42,9 +44,19 @@ impl Clauses {
             self.trigger.as_ref().map(ToString::to_string),
         ];
         let when = when.into_iter().flatten().reduce(|mode, trigger| format!("{mode} {trigger}"));
-        line(if kind.is_relation() { "REFRESH " } else { "" }, when);
+        let (type_first, type_later) = match kind {
+            ObjectKind::Model => (word(&self.of_type), None),
+            _ => (None, word(&self.of_type)),
+        };
+        line("TYPE ", type_first);
+        let mut data = self.data.write_clauses(kind).into_iter();
+        if kind == ObjectKind::Expectation {
+            line("", data.next());
+        }
+        line(if kind.is_refreshed() { "REFRESH " } else { "" }, when);
+        data.for_each(|clause| line("", Some(clause)));
         line(if kind == ObjectKind::Alert { "KEYED BY " } else { "KEY " }, self.key.as_deref().map(list));
-        line("TYPE ", word(&self.of_type));
+        line("TYPE ", type_later);
         line("CONTACT ", self.contact.as_deref().map(|contact| pairs(contact, |column| name(column))));
         line("LOCALE ", if kind == ObjectKind::Entity { word(&self.locale) } else { text(&self.locale) });
         line("TIME ZONE ", word(&self.zone));
@@ -66,6 +78,7 @@ impl Clauses {
         line("NOTIFY ", self.notify.as_deref().map(|routes| commas(routes, ToString::to_string)));
         line("CHART ", self.chart.as_ref().map(|chart| written(&chart.name)));
         line("REFRESH EVERY ", text(&self.refresh));
+        line("REFRESH ON CHANGE", self.is_live.then(String::new));
         line("REPEAT EVERY ", text(&self.repeat));
         line("GROUP BY ", self.group.as_ref().map(|(by, wait)| list(by) + &behind(" WAIT ", text(wait))));
         line(
@@ -74,8 +87,10 @@ impl Clauses {
                 commas(by, |alert| written(&alert.name)) + &behind(" EQUAL ", (!equal.is_empty()).then(|| list(equal)))
             }),
         );
+        self.campaign.iter().flat_map(|campaign| campaign.write_rules()).for_each(|rule| line("", Some(rule)));
         line("WITH ", (!self.options.is_empty()).then(|| pairs(&self.options, ToString::to_string)));
         line("COMMENT ", text(&self.comment));
+        out += &behind("\n", self.campaign.as_ref().and_then(|campaign| campaign.write_steps()));
         // Nothing can follow a command without quotes.
         let command = self.command.clone().map(|c| Command { script: c.script || self.source.is_some(), ..c });
         out + &behind("\n", command) + &behind("\n", self.source.as_ref())
@@ -88,6 +103,9 @@ impl Display for Source {
             Source::Query(query) => write!(f, "AS {query}"),
             Source::Where(predicate) => write!(f, "WHERE {predicate}"),
             Source::Rows(rows) => write!(f, "AS {}", commas(rows, ToString::to_string)),
+            Source::Blocks(blocks) => {
+                write!(f, "AS\n{}", Vec::from_iter(blocks.iter().map(ToString::to_string)).join(",\n"))
+            }
             Source::Static => f.write_str("STATIC"),
             Source::Value(_) => f.write_str("AS '********'"),
         }
@@ -97,13 +115,18 @@ impl Display for Source {
 impl Display for Parameter {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         let ended = |text: &String| if text.contains("--") { format!("{text}\n") } else { text.clone() };
-        write!(f, "{} {}{}", name(&self.name), ended(&self.ty), behind(" DEFAULT ", self.default.as_ref().map(ended)))
+        write!(f, "{} {}{}", name(&self.name), ended(&self.ty), behind(" DEFAULT ", self.default.as_ref().map(ended)))?;
+        let options = self.options.as_ref().map(|query| format!("({})", ended(query)));
+        write!(f, "{}{}", behind(" OPTIONS ", options), behind(" LABEL ", self.label.as_deref().map(literal)))
     }
 }
 
 impl Display for Row {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        let charts = commas(&self.charts, |(chart, width)| written(&chart.name) + &behind(" WIDTH ", *width));
+        let charts = commas(&Vec::from_iter(self.charts.iter().enumerate()), |(position, (chart, width))| {
+            let clicks = String::from_iter(self.list_clicks(*position).map(|click| format!(" {click}")));
+            written(&chart.name) + &behind(" WIDTH ", *width) + &clicks
+        });
         write!(f, "ROW ({charts}){}", behind(" HEIGHT ", self.height))
     }
 }

@@ -77,6 +77,7 @@ async fn hold(
     }
     let mut others = TenantSnapshot::clone(now);
     others.tables.insert(id, Arc::new(arrived));
+    let def = crate::exec::write::route::add_local_keys(ctx, &def, &written)?;
     let written = Arc::new(TableSnapshot::of_written(def.clone(), &written)?);
     let looking = Arc::new(ctx.with_snapshot(Arc::new(others), Some(written)));
     for index in def.unique_indexes() {

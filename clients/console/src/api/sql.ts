@@ -1,0 +1,49 @@
+// SQL over the HTTP API. Each call is one transaction. `bigint` and `numeric` values arrive as strings.
+
+import { Store } from "../store.ts";
+import { type ErrorFields, SqlError, createConnectionError } from "./error.ts";
+import { buildApiPath, request } from "./http.ts";
+import { parseExactly } from "./json.ts";
+
+export interface Column {
+  name: string;
+  type: string;
+}
+
+export type Row = Record<string, unknown>;
+
+export interface Result<R = Row> {
+  columns: Column[];
+  rows: R[];
+  command: string;
+  rowCount: number;
+  notices: ErrorFields[];
+}
+
+type Envelope<R> =
+  | { success: true; columns?: Column[]; data?: R[]; command: string; row_count?: number; notices?: ErrorFields[] }
+  | { success: false; error: ErrorFields };
+
+/** Increases after each write from this page, which makes every `useQuery` load again. */
+export const revision = new Store(0);
+
+export function reloadQueries(): void {
+  revision.set(revision.value + 1);
+}
+
+/** Runs a statement that only reads. Aborting the signal cancels it on the server. */
+export async function query<R = Row>(sql: string, params: unknown[] = [], signal?: AbortSignal): Promise<Result<R>> {
+  const response = await request(`${buildApiPath("query")}?numbers=string`, { json: { sql, params }, signal });
+  const body = parseExactly<Envelope<R>>(await response.text().catch(() => Promise.reject(createConnectionError())));
+  // A large result can fail after its status was sent.
+  if (!body.success) throw new SqlError(body.error);
+  const { columns = [], data = [], command, row_count, notices = [] } = body;
+  return { columns, rows: data, command, rowCount: row_count ?? 0, notices };
+}
+
+/** Runs statements that write. Several may be separated by semicolons if there are no parameters. */
+export async function execute<R = Row>(sql: string, params: unknown[] = [], signal?: AbortSignal): Promise<Result<R>> {
+  const result = await query<R>(sql, params, signal);
+  reloadQueries();
+  return result;
+}

@@ -1,0 +1,61 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  pages: {
+    home: "首页", sql: "SQL 编辑器", tables: "数据表", dashboards: "仪表板", reports: "报表", segments: "分群",
+    campaigns: "营销活动", models: "模型", alerts: "告警", schedules: "定时任务", admin: "管理", sources: "数据源",
+  },
+  sections: { data: "数据", analyse: "分析", engage: "运营", operate: "运维" },
+  kinds: {
+    table: "表", view: "视图", "materialized view": "物化视图", chart: "图表", dashboard: "仪表板",
+    report: "报表", segment: "分群", entity: "实体", campaign: "营销活动", model: "模型", alert: "告警",
+    probe: "探测", channel: "通知渠道", template: "模板", secret: "密钥", schedule: "定时任务", endpoint: "接口",
+    page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则",
+  },
+
+  cancel: "取消", close: "关闭", save: "保存", create: "创建", edit: "编辑", remove: "移除", retry: "重试",
+  run: "运行", copy: "复制", copied: "已复制", download: "下载", refresh: "刷新", search: "搜索", filter: "筛选",
+  more: "更多操作", actions: "操作", loading: "加载中…", yes: "是", no: "否", all: "全部", done: "完成",
+  name: "名称", schema: "模式", owner: "所有者", comment: "备注", type: "类型", status: "状态", time: "时间",
+  noRows: "暂无数据", noMatches: "没有匹配的结果",
+  showMore: (count) => `显示更多（还有 ${count.toLocaleString("zh")} 条）`,
+  statement: "语句", statementToRun: "将执行以下语句", incomplete: "填写表单后，这里会显示语句。",
+  openInEditor: "在 SQL 编辑器中打开", hint: "提示", chart: "图表", breadcrumb: "当前位置",
+
+  navigation: "主导航", openMenu: "打开菜单", skipToContent: "跳到正文",
+  searchEverything: "搜索页面和对象", settings: "偏好设置", language: "语言", theme: "主题",
+  themes: { system: "跟随系统", light: "浅色", dark: "深色" }, timeZone: "时区",
+  tenant: "租户", user: "用户", password: "密码", oneTimeCode: "动态验证码",
+  oneTimeCodeHint: "仅在启用了双重验证时填写。", logIn: "登录", logOut: "退出登录", logInTitle: "登录 Sightline",
+  sessionEnded: "会话已结束。重新登录后可继续之前的操作。",
+  notEncrypted: "此连接未加密，同一网络中的其他人可能看到你的密码。",
+  trusted: "此服务器尚未设置密码，本机上的任何人都是超级用户。",
+  reconnecting: "连接已断开，正在重连…",
+  pageNotFound: "页面不存在", pageNotFoundText: "请检查地址，或搜索你需要的内容。",
+  pageFailed: "无法显示此页面", reloadPage: "重新加载页面",
+
+  overview: "概览", sql: "SQL", history: "历史", grants: "权限",
+  objectNotFound: (name) => `未找到“${name}”`,
+  objectNotFoundText: "它可能已被删除或重命名，也可能是你的角色无权查看。",
+  version: (number) => `版本 ${number}`, currentVersion: "当前", noHistory: "暂无变更记录",
+  role: "角色", privilege: "权限", grantedBy: "授权者", grant: "授权", revoke: "撤销", everyone: "所有人（PUBLIC）",
+  withGrantOption: "可转授他人", noGrants: "仅所有者可以访问", chooseOne: "请选择…",
+  drop: "删除", dropTitle: (name) => `删除 ${name}？`, dropWarning: "此操作无法撤销。",
+  dependents: "以下对象依赖于它：", dropDependents: "同时删除依赖它的对象",
+  typeName: (name) => `输入“${name}”以确认`, dropped: (name) => `已删除 ${name}`,
+
+  errors: {
+    "08": "无法连接到服务器", "08007": "连接中断，无法确定语句是否已提交",
+    "0A": "不支持此功能", "21": "查询返回的行数过多", "22": "值无效",
+    "22012": "除数为零", "23": "违反了约束", "23502": "缺少必填的值",
+    "23503": "违反了外键约束", "23505": "该键已存在", "25": "当前事务不允许此操作",
+    "25P02": "事务已失败，请先回滚", "28": "登录失败", "2B": "有其他对象依赖于它",
+    "3D": "租户不存在", "3F": "模式不存在", "40": "与并发的修改冲突，请重试",
+    "42": "语句无效", "42501": "你的角色没有此权限", "42601": "语法错误",
+    "42703": "列不存在", "42704": "对象不存在", "42710": "该名称已被使用",
+    "42883": "函数或运算符不存在", "42P01": "表不存在",
+    "42P06": "该名称已被使用", "42P07": "该名称已被使用", "53": "配额或资源已用尽",
+    "54": "超出了限制", "55": "对象的当前状态不允许此操作", "57": "服务器暂不可用",
+    "57014": "语句已取消", other: "出错了",
+  },
+};

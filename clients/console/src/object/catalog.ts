@@ -1,0 +1,76 @@
+// What the catalog says about an object of any kind.
+
+import { USER_SCHEMAS } from "../api/login.ts";
+import type { QualifiedName } from "../api/quote.ts";
+import { query } from "../api/sql.ts";
+
+export interface CatalogObject extends QualifiedName {
+  id: number;
+  /** As in `sys.objects`, or `table` or `view`. */
+  kind: string;
+  owner: string;
+  comment: string | null;
+  /** Items such as `ann=r/bob`. */
+  privileges: string[] | null;
+  isOwner: boolean;
+}
+
+export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment">;
+
+/** Everything that the role can use, as `ListedObject`. */
+export const ALL_OBJECTS = `
+SELECT kind, schema_name::text AS schema, name::text AS name, comment FROM sys.objects
+UNION ALL
+SELECT CASE c.relkind WHEN 'v' THEN 'view' ELSE 'table' END, n.nspname::text, c.relname::text, obj_description(c.oid, 'pg_class')
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v') AND has_any_column_privilege(c.oid, 'SELECT')
+  AND c.oid NOT IN (SELECT object_id FROM sys.objects)
+ORDER BY 2, 3`;
+
+const RELATIONS = `
+SELECT c.oid::int8 AS id, CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind,
+       n.nspname AS schema, c.relname AS name, pg_get_userbyid(c.relowner) AS owner, obj_description(c.oid, 'pg_class') AS comment,
+       c.relacl::text[] AS privileges, pg_has_role(c.relowner, 'USAGE') AS "isOwner"
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relkind IN ('r', 'p', 'v', 'm') AND n.nspname = $1 AND c.relname = $2`;
+
+const OBJECTS = `
+SELECT object_id::int8 AS id, kind, schema_name AS schema, name, owner, comment, privileges, pg_has_role(owner, 'USAGE') AS "isOwner"
+FROM sys.objects WHERE schema_name = $1 AND name = $2 AND kind = $3`;
+
+export function isRelation(kind: string): boolean {
+  return kind === "table" || kind === "view" || kind === "materialized view";
+}
+
+/** For a table, view or materialized view it finds any of the three. */
+export async function findObject(kind: string, { schema, name }: QualifiedName, signal: AbortSignal): Promise<CatalogObject | null> {
+  const [sql, params] = isRelation(kind) ? [RELATIONS, [schema, name]] : [OBJECTS, [schema, name, kind]];
+  const [found] = (await query<CatalogObject>(sql, params, signal)).rows;
+  return found ? { ...found, id: Number(found.id) } : null;
+}
+
+export interface Dependent extends QualifiedName {
+  kind: string;
+  id: string;
+  target: string;
+}
+
+const DEPENDENCIES = `
+SELECT o.object_id::int8 AS id, d.depends_on_id::int8 AS target, o.kind, o.schema_name::text AS schema, o.name::text AS name
+FROM sys.object_dependencies d JOIN sys.objects o USING (object_id)
+UNION
+SELECT c.oid::int8, d.refobjid::int8, 'view', n.nspname::text, c.relname::text
+FROM pg_depend d JOIN pg_rewrite r ON r.oid = d.objid JOIN pg_class c ON c.oid = r.ev_class JOIN pg_namespace n ON n.oid = c.relnamespace
+WHERE d.classid = 'pg_rewrite'::regclass AND c.oid NOT IN (SELECT object_id FROM sys.objects)
+ORDER BY 3, 4, 5`;
+
+/** The objects that depend on one, directly or through others. */
+export async function listDependents(id: number, signal: AbortSignal): Promise<Dependent[]> {
+  const { rows } = await query<Dependent>(DEPENDENCIES, [], signal);
+  const found = new Map<string, Dependent | null>([[String(id), null]]);
+  // The iterator of a Map also visits the entries that are added meanwhile.
+  for (const target of found.keys()) {
+    for (const row of rows) if (row.target === target && !found.has(row.id)) found.set(row.id, row);
+  }
+  return [...found.values()].filter((row) => row !== null);
+}

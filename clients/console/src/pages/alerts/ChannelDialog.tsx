@@ -1,0 +1,99 @@
+// Creates or edits a channel, together with the secrets that it needs.
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { useQuery } from "../../api/hooks.ts";
+import { type QualifiedName, displayName, quoteLiteral } from "../../api/quote.ts";
+import { type Definition, joinStatements, writeAlter, writeCreate, writeName } from "../../automation/definition.ts";
+import { words } from "../../automation/messages.ts";
+import { common } from "../../i18n/index.ts";
+import { getLanguage } from "../../preferences.ts";
+import { NameField, SelectField, StatementDialog, TextField, proposeName, showToast } from "../../ui/index.ts";
+import { t } from "./messages.ts";
+
+type Option = keyof typeof t.options;
+
+export interface Channel extends QualifiedName {
+  type: string;
+  /** A secret is `SECRET name`. */
+  options: Record<string, string>;
+}
+
+const CHATS = ["slack", "teams", "wecom", "dingtalk", "feishu"];
+
+/** The required options of each type, and its others. */
+const OPTIONS: Record<string, [Option[], Option[]]> = {
+  email: [["host", "sender"], ["recipients", "port", "tls", "username", "password"]],
+  webhook: [["url"], ["authorization", "sign_secret"]],
+  dingtalk: [["url"], ["sign_secret"]],
+  feishu: [["url"], ["sign_secret"]],
+  pagerduty: [["routing_key"], []],
+  sms: [["url"], ["recipients", "authorization"]],
+  whatsapp: [["url"], ["recipients", "authorization"]],
+  log: [[], []],
+};
+
+const PLACEHOLDERS: Partial<Record<Option, string>> = { host: "smtp.example.com", sender: "shop@example.com", url: "https://", rate_limit: "20/min" };
+const CHOICES: Partial<Record<Option, [string, string][]>> = {
+  tls: [["starttls", "STARTTLS"], ["implicit", "TLS"], ["none", ""]],
+  locale: [["en", "English"], ["zh-CN", "简体中文"]],
+};
+
+export function ChannelDialog({ channel, onClose, onSaved }: { channel?: Channel; onClose: () => void; onSaved?: (name: QualifiedName) => void }): JSX.Element {
+  const stored = channel?.options ?? {};
+  const [name, setName] = useState<QualifiedName>(channel ?? proposeName());
+  const [type, setType] = useState(channel?.type ?? "email");
+  const [typed, setTyped] = useState<Record<string, string>>(channel || getLanguage() === "en" ? {} : { locale: "zh-CN" });
+  const secretNames = useQuery<{ name: string }>("SELECT name FROM sys.secrets WHERE schema_name = $1", [name.schema]).data?.rows.map((row) => row.name);
+  const [required, others] = OPTIONS[type] ?? [["url"], []];
+  const keys: Option[] = [...required, ...others, "locale", "rate_limit"];
+  const isStoredSecret = (key: string): boolean => stored[key]?.startsWith("SECRET ") ?? false;
+  const isSecret = (key: string): boolean => (
+    isStoredSecret(key) || ["password", "authorization", "routing_key", "sign_secret"].includes(key) || (key === "url" && CHATS.includes(type))
+  );
+  const readValue = (key: string): string => typed[key] ?? (isSecret(key) ? "" : (stored[key] ?? ""));
+
+  // The secret of a dropped channel outlives it, and others may still use it.
+  const nameSecret = (key: string): string => {
+    let candidate = `${[...name.name].slice(0, 15).join("")}_${key}`;
+    for (let n = 2; secretNames?.includes(candidate); n++) candidate = candidate.replace(/(_\d+)?$/, `_${n}`);
+    return writeName({ schema: name.schema, name: candidate });
+  };
+  const writeSecret = (key: string, value: string): string => (
+    `${isStoredSecret(key) ? `ALTER ${stored[key]}` : `CREATE SECRET ${nameSecret(key)}`} AS ${quoteLiteral(value)}`
+  );
+  const writeOption = (key: string, value: string): string => (
+    isStoredSecret(key) ? stored[key] : value && (isSecret(key) ? `SECRET ${nameSecret(key)}` : quoteLiteral(value))
+  );
+  const define = (read: (key: string) => string): Definition => (
+    { clauses: { TYPE: `TYPE ${type}` }, options: Object.fromEntries(keys.map((key) => [key, writeOption(key, read(key))])) }
+  );
+  const main = channel ? writeAlter("channel", name, define((key) => stored[key] ?? ""), define(readValue)) : writeCreate("channel", name, define(readValue));
+  const write = (hides: boolean): string => joinStatements(
+    [...keys.filter((key) => isSecret(key) && typed[key]).map((key) => writeSecret(key, hides ? "********" : typed[key])), main],
+  );
+  const isComplete = name.name !== "" && required.every((key) => readValue(key) || isStoredSecret(key));
+
+  const renderField = (key: Option): JSX.Element => {
+    const field = { label: t.options[key], value: readValue(key), onChange: (value: string) => setTyped({ ...typed, [key]: value }) };
+    const choices = CHOICES[key]?.map(([value, label]) => [value, label || words.none] as const);
+    if (choices) return <SelectField key={key} {...field} options={[["", t.byDefault], ...choices]} />;
+    const hint = isStoredSecret(key) ? t.keepSecret : isSecret(key) ? t.secretHint : key === "recipients" ? t.recipientsHint : undefined;
+    return (
+      <TextField key={key} {...field} hint={hint} placeholder={PLACEHOLDERS[key]} required={required.includes(key) && !isStoredSecret(key)}
+        type={isSecret(key) ? "password" : "text"} autocomplete={isSecret(key) ? "new-password" : "off"} />
+    );
+  };
+  const finish = (): void => {
+    showToast(channel ? words.saved : words.created(displayName(name)));
+    onSaved?.(name);
+  };
+  return (
+    <StatementDialog title={channel ? words.editTitle(displayName(name)) : t.newChannel} submitLabel={channel ? common.save : common.create} onClose={onClose}
+      statement={isComplete ? write(false) : null} shownStatement={write(true) || words.unchanged} disabled={!write(false)} onDone={finish}>
+      {!channel && <NameField value={name} onChange={setName} />}
+      {!channel && <SelectField label={common.type} value={type} onChange={setType} options={Object.entries(t.channelTypes)} />}
+      <div class="field-row">{keys.map(renderField)}</div>
+    </StatementDialog>
+  );
+}

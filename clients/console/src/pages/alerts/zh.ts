@@ -1,0 +1,56 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  description: "反复执行查询，满足条件时通知你。",
+  active: "当前告警", rules: "告警规则", silences: "静默", channels: "通知渠道", notifications: "通知记录",
+  newAlert: "新建告警", newSilence: "新建静默", newChannel: "新建通知渠道",
+  noAlerts: "还没有告警", noAlertsText: "告警会持续检查一个查询，并在满足条件时通知指定的渠道。",
+  allClear: "当前没有告警", allClearText: "所有告警规则均未触发。",
+  alert: "告警", severity: "级别", labels: "标签", values: "数值", since: "开始于", instances: "实例",
+  unacknowledged: "未确认", silenced: "已静默", acknowledged: "已确认", health: "运行状况",
+  acknowledgedBy: (role) => `${role} 已确认`,
+  firingCount: (count) => `${count} 个告警中`,
+  acknowledge: "确认", unacknowledge: "取消确认", silence: "静默", endSilence: "结束静默",
+  acknowledgeText: "不再重复提醒。告警升级或恢复时仍会通知你。",
+  silenceText: "静默期间不发送消息，告警仍会照常评估。",
+  endsAllSilences: "没有条件的静默无法单独结束：此操作会结束同一对象的所有静默。",
+  untilResolved: "留空表示直到恢复为止。", forDuration: "时长", allAlerts: "所有告警",
+  matcher: "仅限这些标签", matcherHint: "留空表示所有实例。", recurs: "按 cron 表达式重复",
+  noSilences: "没有静默", noSilencesText: "静默可以暂停发送消息，例如在维护期间。",
+  ends: "结束时间", expired: "已结束", author: "创建者", matched: "匹配数", recurring: (cron) => `重复：${cron}`,
+  lastEvaluation: "上次评估", nextEvaluation: "下次评估", evaluations: "评估记录", evaluateNow: "立即评估",
+  condition: "条件", conditions: "条件", timeline: "最近 24 小时", stateChanges: "状态变化", change: "变化",
+  noChanges: "最近 90 天内没有状态变化", newest: (count) => `仅列出最近的 ${count} 条。`,
+  reasons: {
+    acknowledged: "已确认", unacknowledged: "已取消确认", missing: "数据行缺失", definition: "定义已更改",
+    dropped: "已删除", nodata: "无数据", error: "出错",
+  },
+  events: {
+    firing: "触发", escalated: "升级", deescalated: "降级", repeat: "重复提醒", resolved: "恢复",
+    nodata: "无数据", error: "出错", message: "消息",
+  },
+
+  whatToWatch: "监控什么", whenToFire: "何时触发", whomToNotify: "通知谁",
+  queryHint: "now() 是本次评估的时间。", keys: "分组列", keysHint: "每个不同的取值都有独立的状态。多列用英文逗号分隔。",
+  addCondition: "添加条件", noConditions: "没有条件时，查询返回的每一行都会触发告警。",
+  pendingFor: "持续多久才触发", keepFiring: "恢复前再观察", repeat: "重复提醒间隔", repeatHint: "默认 4 小时。",
+  onNoData: "没有数据时", onError: "查询失败时",
+  fallbacks: { KEEP: "保持状态并通知一次", OK: "视为正常", FIRING: "触发告警" },
+  defaultSeverity: "无条件时的级别", notifies: "将通知", noInstances: "查询没有返回任何行，因此不会触发。",
+
+  noChannels: "还没有通知渠道", noChannelsText: "通知渠道通过邮件、群聊、短信或 Webhook 发送消息。",
+  channelTypes: {
+    email: "邮件", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "企业微信", dingtalk: "钉钉",
+    feishu: "飞书", pagerduty: "PagerDuty", sms: "短信", whatsapp: "WhatsApp", log: "服务器日志",
+  },
+  options: {
+    host: "邮件服务器", port: "端口", tls: "加密方式", username: "用户名", password: "密码", sender: "发件人",
+    recipients: "收件人", url: "URL", authorization: "Authorization 请求头", sign_secret: "签名密钥",
+    routing_key: "路由密钥", locale: "消息语言", rate_limit: "速率限制",
+  },
+  recipientsHint: "用英文逗号分隔。仅用于营销活动时可不填。", secretHint: "加密保存，之后不再显示。",
+  keepSecret: "留空则保留已保存的值。", byDefault: "默认",
+  sendTest: "发送测试消息", testMessage: "这是一条来自 Sightline 的测试消息。", testQueued: "测试消息已加入队列",
+  lastDelivery: "上次送达", event: "事件", source: "来源", channel: "渠道", attempts: "尝试次数",
+  noNotifications: "最近 30 天内没有发送过通知",
+};

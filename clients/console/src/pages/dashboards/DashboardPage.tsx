@@ -1,0 +1,80 @@
+// One dashboard. Its filters, clicks and live updates are the script of the server's own dashboard pages.
+
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Board, fetchDescription } from "../../../../../server/src/http/dashboard/board.js";
+import { createConnectionError } from "../../api/error.ts";
+import { useAction, useLoad } from "../../api/hooks.ts";
+import { download } from "../../api/http.ts";
+import { type QualifiedName, formatName } from "../../api/quote.ts";
+import { common } from "../../i18n/index.ts";
+import { ObjectPage } from "../../object/ObjectPage.tsx";
+import { preferences } from "../../preferences.ts";
+import { buildObjectHref } from "../../registry.ts";
+import { buildHref, route, useRoute } from "../../router.ts";
+import { useStore } from "../../store.ts";
+import { Button, ErrorBox, type MenuItem, Spinner, getChartOptions } from "../../ui/index.ts";
+import { useDashboards } from "./catalog.ts";
+import { buildServerPath, createHost, readAddress } from "./host.ts";
+import { t } from "./messages.ts";
+import { ShareDialog } from "./ShareDialog.tsx";
+
+const FRAME_ID = "dashboards-frame";
+
+function BoardView({ name }: { name: QualifiedName }): JSX.Element {
+  const root = useRef<HTMLDivElement>(null);
+  useStore(preferences);
+  const host = createHost("dashboard", name);
+  const [options, address] = [JSON.stringify(host.options), String(readAddress())];
+  const load = () => fetchDescription(host, readAddress()).catch((error) => Promise.reject(error instanceof TypeError ? createConnectionError() : error));
+  const { data: description, error, reload } = useLoad(load, [options]);
+  useEffect(() => void (error && reload()), [address]);
+  useEffect(() => {
+    if (!description) return;
+    const board = new Board(root.current!, host, description, readAddress());
+    const path = location.pathname;
+    const unsubscribe = route.subscribe(() => location.pathname === path && board.setAddress(readAddress()));
+    return () => {
+      unsubscribe();
+      board.destroy();
+    };
+  }, [description]);
+  return (
+    <>
+      <ErrorBox error={error} onRetry={reload} />
+      {error && address && <div class="row"><Button href={buildObjectHref("dashboard", name)}>{t.resetFilters}</Button></div>}
+      {!description && !error && <Spinner />}
+      <div ref={root} id={FRAME_ID} class="dashboards-frame" />
+    </>
+  );
+}
+
+export function DashboardPage({ name }: { name: QualifiedName }): JSX.Element {
+  const dashboard = useDashboards(name).data?.[0];
+  const isOverview = !useRoute().query.has("tab");
+  const [isSharing, setSharing] = useState(false);
+  const saving = useAction();
+  const save = (extension: string): Promise<void> => {
+    const search = new URLSearchParams([...readAddress(), ...Object.entries({ ...getChartOptions(), theme: "light", scale: "2" })]);
+    return download(`${buildServerPath("dashboard", name, extension)}?${search}`, `${name.name}.${extension}`);
+  };
+  const menuItems = ["pdf", "png"].map((extension): MenuItem => (
+    { label: t.downloadAs(extension.toUpperCase()), icon: "download", onSelect: () => void saving.run(() => save(extension)) }
+  ));
+  if (isOverview && document.fullscreenEnabled) {
+    menuItems.unshift({ label: t.fullScreen, icon: "dashboards", onSelect: () => void document.getElementById(FRAME_ID)?.requestFullscreen() });
+  }
+  const actions = dashboard && (
+    <>
+      <Button icon="share" onClick={() => setSharing(true)}>{t.share}</Button>
+      {dashboard.isOwner && <Button icon="edit" href={buildHref(["dashboards", formatName(name), "edit"])}>{common.edit}</Button>}
+    </>
+  );
+  return (
+    <>
+      <ObjectPage page="dashboards" kind="dashboard" name={name} title={dashboard?.title || undefined} isWide actions={actions} menuItems={menuItems}
+        overview={() => <><ErrorBox error={saving.error} /><BoardView name={name} /></>} />
+      {isSharing && dashboard && <ShareDialog dashboard={dashboard} onClose={() => setSharing(false)} />}
+    </>
+  );
+}

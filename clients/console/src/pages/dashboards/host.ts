@@ -1,0 +1,48 @@
+// Connects the script of the server's own dashboard pages to the console's login, router and preferences.
+
+import type { Host } from "../../../../../server/src/http/dashboard/board.js";
+import { SqlError } from "../../api/error.ts";
+import { credential, getTenant, request } from "../../api/http.ts";
+import { type QualifiedName, parseName } from "../../api/quote.ts";
+import { buildObjectHref } from "../../registry.ts";
+import { navigate, route } from "../../router.ts";
+import { getChartOptions } from "../../ui/index.ts";
+
+/** The query parameters that belong to the console. */
+const OWN_PARAMETERS = ["tenant", "tab"];
+
+/** The filters and drills in the current address. */
+export function readAddress(): URLSearchParams {
+  return new URLSearchParams([...route.value.query].filter(([name]) => !OWN_PARAMETERS.includes(name)));
+}
+
+/** Unlike `buildHref`, it keeps an empty value, which means NULL. */
+function appendAddress(href: string, address: URLSearchParams): string {
+  return String(address) ? `${href}${href.includes("?") ? "&" : "?"}${address}` : href;
+}
+
+/** The server's URL of a chart or dashboard. */
+export function buildServerPath(kind: "chart" | "dashboard", { schema, name }: QualifiedName, extension: string): string {
+  return `/${kind}s/${[getTenant(), `${schema}.${name}`].map(encodeURIComponent).join("/")}.${extension}`;
+}
+
+async function fetchPage(url: string): Promise<Response> {
+  try {
+    return await request(url, { cache: "no-cache" });
+  } catch (error) {
+    // The script recognises an unreachable server by the error that `fetch` throws.
+    throw error instanceof SqlError && /^(08|57P)/.test(error.code) ? new TypeError(error.message) : error;
+  }
+}
+
+export function createHost(kind: "chart" | "dashboard", name: QualifiedName): Host {
+  return {
+    path: buildServerPath(kind, name, "html"),
+    socketPath: `/ws/${encodeURIComponent(getTenant())}`,
+    options: getChartOptions(),
+    fetch: fetchPage,
+    describeCredential: () => ({ token: credential.accessToken }),
+    navigate: (address) => navigate(appendAddress(buildObjectHref(kind, name), address)),
+    openDashboard: (target, address) => navigate(appendAddress(buildObjectHref("dashboard", parseName(target)), address)),
+  };
+}

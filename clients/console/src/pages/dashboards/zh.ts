@@ -1,0 +1,38 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  description: "并排展示图表，支持筛选、下钻和实时更新。",
+  charts: "图表", newDashboard: "新建仪表板", newChart: "新建图表", live: "实时", parameters: "参数", usedBy: "所在仪表板",
+  countCharts: (count) => `${count} 个图表`,
+  noDashboards: "还没有仪表板", noDashboardsText: "仪表板把已保存的图表按行排列。",
+  noCharts: "还没有图表", noChartsText: "在 SQL 编辑器中运行查询，再保存为图表。",
+
+  share: "分享", fullScreen: "全屏", downloadAs: (format) => `下载 ${format}`, resetFilters: "重置筛选",
+  shareTitle: "分享此仪表板", validFor: "有效期",
+  shareText: "获得链接的人无需登录，即可看到与你相同的内容。链接过期或你修改密码后即失效。",
+  durations: { "1 hour": "1 小时", "1 day": "1 天", "7 days": "7 天", "30 days": "30 天", "365 days": "1 年" },
+  freeFilters: "允许查看者修改的筛选条件", freeFiltersHint: "其余条件固定为当前值。",
+  createLink: "生成链接", link: "链接", embedCode: "嵌入代码", copyLink: "复制链接", grantInstead: "改为授权给角色",
+
+  editTitle: (name) => `编辑 ${name}`, settings: "设置", title: "标题", updates: "更新方式",
+  refreshes: {
+    "on change": "数据变化时实时更新", "10 seconds": "每 10 秒", "1 minute": "每分钟", "5 minutes": "每 5 分钟", "1 hour": "每小时",
+  },
+  saved: "仪表板已保存", restored: "已恢复你未保存的修改。", discard: "放弃修改", preview: "预览",
+  emptyPreview: "添加图表后在此预览", layout: "布局", row: (number) => `第 ${number} 行`, height: "高度",
+  addRow: "添加一行", addChart: "添加图表", pickChart: "选择图表", moveRowUp: "上移此行", moveRowDown: "下移此行",
+  width: "宽度", automatic: "自动", moveEarlier: "左移或移到上一行", moveLater: "右移或移到下一行",
+  tooWide: "一行的宽度之和不能超过 12，且每个图表至少为 2。",
+
+  filters: "筛选条件", noFilters: "筛选条件会传给图表的同名参数。", addFilter: "添加筛选条件", filter: "筛选条件",
+  parameter: "参数", label: "显示名称", defaultValue: "默认值", defaultHint: "SQL 表达式，NULL 表示全部。",
+  options: "可选项", optionsHint: "返回可选值的查询，第二列可作为显示名称。",
+
+  onClick: "点击行为", source: "取值来源", target: "目标", clause: "子句",
+  sourceHint: "x、y、color、facet 或图表中的列名。",
+  clickActions: {
+    none: "无", SET: "筛选仪表板", "REPLACE WITH": "就地下钻", "OPEN CHART": "打开图表",
+    "OPEN DASHBOARD": "打开仪表板", custom: "手写子句",
+  },
+  noParameter: "无", needsFilter: "请先添加筛选条件。",
+};

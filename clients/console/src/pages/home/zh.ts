@@ -1,0 +1,28 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  welcome: "欢迎使用 Sightline",
+  welcomeText: "数据库还是空的，选一种方式开始吧。",
+  uploadTitle: "上传文件",
+  uploadText: "支持 CSV、Excel、JSON 和 Parquet。导入前可以先核对识别出的类型。",
+  shopTitle: "体验示例商店",
+  shopText: "一家模拟的网店，包含客户、订单和实时仪表板，安装在独立的模式中。",
+  installShop: "安装示例商店",
+  install: "安装",
+  installText: "将创建模式 shop，生成一周的历史数据，并持续产生新的访问和订单。",
+  sqlTitle: "编写 SQL",
+  sqlText: "Sightline 兼容 PostgreSQL。可以使用这里的编辑器，也可以用 psql 或任意驱动连接。",
+  nothingShared: "还没有与你共享的内容",
+  nothingSharedText: "请向管理员申请仪表板或数据表的访问权限。",
+  newQuery: "新建查询",
+  firingAlerts: "正在触发的告警",
+  noFiringAlerts: "当前没有告警",
+  instances: (count) => `${count} 个实例`,
+  severities: { info: "提示", warning: "警告", critical: "严重", p0: "P0" },
+  failingJobs: "失败的任务",
+  noFailingJobs: "没有失败的任务",
+  failures: (count) => `连续失败 ${count} 次`,
+  recentDashboards: "最近的仪表板",
+  recentData: "数据表与图表",
+  seeAll: "查看全部",
+};

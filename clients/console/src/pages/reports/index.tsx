@@ -1,0 +1,65 @@
+// /console/reports and /console/reports/{name}.
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { useQuery } from "../../api/hooks.ts";
+import { getCaller } from "../../api/login.ts";
+import { type QualifiedName, displayName, parseName, quoteName } from "../../api/quote.ts";
+import { common } from "../../i18n/index.ts";
+import { ObjectPage } from "../../object/ObjectPage.tsx";
+import { type PageProps, buildObjectHref } from "../../registry.ts";
+import type { Route } from "../../router.ts";
+import { Button, DataTable, EmptyState, Loaded, PageLayout } from "../../ui/index.ts";
+import { t } from "./messages.ts";
+import { Preview } from "./Preview.tsx";
+import { REPORTS, type Report, isComplete, labelParameter, readArguments } from "./report.ts";
+import "./reports.css";
+import { Runs } from "./Runs.tsx";
+import { ScheduleDialog } from "./ScheduleDialog.tsx";
+
+const EXAMPLE = `CREATE REPORT inventory WITH (title = 'Inventory') AS
+TEXT $$There are **{{ n }}** tables.$$ USING (SELECT count(*) AS n FROM pg_tables),
+TABLE 'Tables' (SELECT schemaname, tablename FROM pg_tables ORDER BY 1, 2) GROUP BY (schemaname);`;
+
+export default function Reports({ route }: PageProps): JSX.Element {
+  if (route.path.length === 0) return <ReportList />;
+  const name = parseName(route.path[0]);
+  return <ReportPage key={quoteName(name)} name={name} route={route} />;
+}
+
+function ReportList(): JSX.Element {
+  const state = useQuery<Report>(`${REPORTS} ORDER BY title, 2, 3`);
+  return (
+    <PageLayout title={common.pages.reports} description={t.description}>
+      <Loaded state={state}>
+        {({ rows }) => (
+          <DataTable label={common.pages.reports} rows={rows} empty={<EmptyState icon="reports" title={t.none} text={t.noneText} statement={EXAMPLE} />}
+            columns={[
+              { title: t.title, render: (report) => <a href={buildObjectHref("report", report)}>{report.title}</a> },
+              { title: common.name, render: displayName },
+              { title: t.parameters, isOptional: true, render: (report) => report.parameters.map(labelParameter).join(", ") },
+              { title: common.owner, isOptional: true, render: (report) => report.owner },
+              { title: common.comment, isOptional: true, render: (report) => report.comment },
+            ]} />
+        )}
+      </Loaded>
+    </PageLayout>
+  );
+}
+
+function ReportPage({ name, route }: { name: QualifiedName; route: Route }): JSX.Element {
+  const state = useQuery<Report>(`${REPORTS} WHERE schema_name = $1 AND name = $2`, [name.schema, name.name]);
+  const [isScheduling, setScheduling] = useState(false);
+  const report = state.data?.rows[0];
+  const values = report ? readArguments(report, route) : {};
+  const maySchedule = report && getCaller().writableSchemas.length > 0;
+  return (
+    <>
+      <ObjectPage page="reports" kind="report" name={name} title={report?.title}
+        actions={maySchedule && <Button icon="schedules" disabled={!isComplete(report, values)} onClick={() => setScheduling(true)}>{t.schedule}</Button>}
+        overview={() => <Loaded state={state}>{() => report && <Preview report={report} values={values} />}</Loaded>}
+        tabs={[{ id: "runs", label: t.runs, render: () => report && <Runs report={report} /> }]} />
+      {isScheduling && report && <ScheduleDialog report={report} values={values} onClose={() => setScheduling(false)} />}
+    </>
+  );
+}

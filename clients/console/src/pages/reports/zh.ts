@@ -1,0 +1,37 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  description: "由文字、图表和表格组成的文档，可下载或通过邮件发送。",
+  none: "还没有报表",
+  noneText: "报表可以把查询结果生成 PDF 或 Excel 工作簿。",
+  title: "标题",
+  parameters: "参数",
+  defaultValue: "默认值",
+  fillIn: "填写必填参数后即可查看报表。",
+  preview: "预览",
+  downloadPdf: "下载 PDF",
+  downloadExcel: "下载 Excel",
+  otherFormats: "其他格式",
+  warnings: "该文件有以下警告：",
+
+  runs: "发送记录",
+  noRuns: "最近 30 天没有发送记录",
+  file: "文件",
+  size: "大小",
+  channel: "通知渠道",
+  statuses: { delivered: "已送达", failed: "失败", queued: "排队中", sending: "发送中", retrying: "重试中" },
+  asLink: "以链接发送",
+  downloadFile: (name) => `下载 ${name}`,
+
+  schedule: "定时发送邮件",
+  createSchedule: "创建定时任务",
+  scheduled: "已创建定时邮件",
+  noChannel: "还没有邮件渠道",
+  noChannelText: "通知渠道用于指定邮件服务器和收件人。",
+  frequency: "频率",
+  frequencies: { daily: "每天", weekly: "每周一", monthly: "每月 1 日" },
+  timeIn: (zone) => `时间（${zone}）`,
+  attachments: "附件",
+  message: "正文",
+  fixedParameters: "已填写的参数保持不变，其余参数在每次运行时取默认值。",
+};

@@ -1,0 +1,114 @@
+// The page of a pipeline or subscription: its state, lag, dead letters and runs.
+
+import type { JSX } from "preact";
+import { useLoad, useQuery } from "../../api/hooks.ts";
+import { type QualifiedName, displayName } from "../../api/quote.ts";
+import { query } from "../../api/sql.ts";
+import { readName, writeName } from "../../automation/definition.ts";
+import { PauseButton, RunButton, useDialogs } from "../../automation/dialogs.tsx";
+import { words } from "../../automation/messages.ts";
+import { FilteredTable, LastError, ObjectName, POLL, ServerMessage, Status } from "../../automation/parts.tsx";
+import { Runs } from "../../automation/Runs.tsx";
+import { describeTrigger } from "../../automation/trigger.tsx";
+import { formatBytes, formatDuration, formatNumber } from "../../i18n/format.ts";
+import { common } from "../../i18n/index.ts";
+import { ObjectPage } from "../../object/ObjectPage.tsx";
+import { buildEditorHref } from "../../registry.ts";
+import { Button, Card, EmptyState, Facts, Loaded, Notice, RelativeTime, Stat } from "../../ui/index.ts";
+import { LOADERS, type Loader, type LoaderKind } from "./catalog.ts";
+import { t } from "./messages.ts";
+
+interface DeadLetter {
+  received_at: string;
+  position: string | null;
+  code: string;
+  reason: string;
+  line: string | null;
+}
+
+const LETTERS_MAX = 200;
+const LINE_CHARACTERS_MAX = 300;
+
+export function formatLag({ kind, lag }: Loader): string {
+  return kind === "subscription" ? formatBytes(lag) : formatNumber(lag);
+}
+
+export function describeOrigin({ kind, origin }: Loader): string | null {
+  return kind === "pipeline" && origin ? displayName(readName(origin)) : origin;
+}
+
+/** A follower loads continuously, and has no runs. */
+function isFollower({ kind, trigger }: Loader): boolean {
+  return kind === "subscription" || trigger === "ON CHANGE";
+}
+
+function DeadLetters({ loader, table }: { loader: Loader; table: string }): JSX.Element {
+  // Several objects can share a table.
+  const sql = `SELECT received_at, "position", code, reason, left(line, ${LINE_CHARACTERS_MAX}) AS line FROM ${table}
+    WHERE protocol = $1 AND source = $2 ORDER BY received_at DESC, "position" LIMIT ${LETTERS_MAX}`;
+  const params = [loader.kind, loader.name];
+  const state = useLoad((signal) => query<DeadLetter>(sql, params, signal), [sql, params, loader.dead_letters]);
+  return (
+    <FilteredTable label={t.deadLetters} state={state} searchIn={(row) => [row.position, row.code, row.reason, row.line]}
+      actions={<Button icon="sql" href={buildEditorHref(`SELECT * FROM ${table} ORDER BY received_at DESC;`)}>{common.openInEditor}</Button>}
+      empty={<EmptyState icon="check" title={t.noDeadLetters} />} columns={[
+        { title: common.time, isOptional: true, render: (row) => <RelativeTime time={row.received_at} /> },
+        { title: t.position, isOptional: true, render: (row) => <ServerMessage text={row.position} /> },
+        { title: t.reason, render: (row) => <ServerMessage text={`${row.code} ${row.reason}`} /> },
+        { title: t.input, render: (row) => <code class="auto-message">{row.line}</code> },
+      ]} />
+  );
+}
+
+function Overview({ id, loader }: { id: number; loader: Loader }): JSX.Element {
+  const { kind, state, reason, target, trigger, position, dead_letter_table: deadLetterTable } = loader;
+  const linkTable = (table: string | null): JSX.Element | null => (table ? <ObjectName kind="table" object={readName(table)} /> : null);
+  return (
+    <>
+      {state !== "paused" ? <LastError text={reason} /> : reason && (
+        <Notice tone="warning"><strong>{t.pausedBecause}</strong><p class="server-text" lang="en">{reason}</p></Notice>
+      )}
+      <div class="stats">
+        <Stat label={t.lag} value={formatLag(loader)} note={loader.lag_ms ? t.behind(formatDuration(loader.lag_ms)) : null} />
+        <Stat label={t.rowsLoaded} value={formatNumber(loader.rows_written)} />
+        <Stat label={t.deadLetters} value={formatNumber(loader.dead_letters)} />
+        <Stat label={t.lastBatch} value={<RelativeTime time={loader.last_batch_at} />} />
+      </div>
+      <Card>
+        <Facts items={[
+          [kind === "pipeline" ? t.source : t.server, describeOrigin(loader)], [t.target, linkTable(target)], [words.trigger, trigger && describeTrigger(trigger)],
+          [t.deadLetterTable, linkTable(deadLetterTable)], [t.position, position && <code class="auto-message">{position}</code>],
+        ]} />
+      </Card>
+      {!isFollower(loader) && <Runs id={id} />}
+    </>
+  );
+}
+
+export function LoaderPage({ kind, name }: { kind: LoaderKind; name: QualifiedName }): JSX.Element {
+  const state = useQuery<Loader>(LOADERS, [], POLL);
+  const dialogs = useDialogs();
+  const loader = state.data?.rows.find((row) => row.kind === kind && row.schema === name.schema && row.name === name.name);
+  const restart = (): void => dialogs.confirm({
+    action: t.restart, subject: displayName(name), statement: `ALTER ${kind.toUpperCase()} ${writeName(name)} RESTART`, text: t.restartTexts[kind], isDanger: true,
+  });
+  const renderLetters = (): JSX.Element => (
+    <Loaded state={state}>
+      {() => loader?.dead_letter_table ? <DeadLetters loader={loader} table={loader.dead_letter_table} /> : <EmptyState title={t.noDeadLetters} text={t.pausesInstead} />}
+    </Loaded>
+  );
+  return (
+    <>
+      <ObjectPage page="sources" kind={kind} name={name} badges={loader && <Status value={loader.state} />}
+        actions={loader && (
+          <>
+            {!isFollower(loader) && <RunButton kind={kind} name={name} dialogs={dialogs} />}
+            <PauseButton kind={kind} name={name} dialogs={dialogs} isPaused={loader.state === "paused"} />
+          </>
+        )}
+        menuItems={[{ label: t.restart, icon: "refresh", onSelect: restart }]} tabs={[{ id: "letters", label: t.deadLetters, render: renderLetters }]}
+        overview={({ id }) => <Loaded state={state}>{() => loader && <Overview id={id} loader={loader} />}</Loaded>} />
+      {dialogs.element}
+    </>
+  );
+}

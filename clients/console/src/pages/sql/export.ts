@@ -1,0 +1,40 @@
+// Takes the rows of a result out of the page.
+
+import { createConnectionError } from "../../api/error.ts";
+import { buildApiPath, request, saveFile } from "../../api/http.ts";
+import { getCaller } from "../../api/login.ts";
+import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
+import type { Column } from "../../api/sql.ts";
+import { formatValue } from "./Grid.tsx";
+import type { EditorSession } from "./session.ts";
+
+export const FORMATS = { csv: "CSV", ndjson: "NDJSON", parquet: "Parquet" };
+
+const SETTINGS = "SELECT current_user, current_schemas(false)::text[], current_setting('TimeZone')";
+
+/** Runs the query again over HTTP, which has no limit on rows, with the settings that decide what it reads. */
+export async function downloadRows(session: EditorSession, sql: string, format: string): Promise<void> {
+  const [role, schemas, zone] = (await session.inspect(SETTINGS)).rows[0] as [string, string[], string];
+  const statements = [
+    ...(role === getCaller().user ? [] : [`SET ROLE ${quoteIdentifier(role)}`]),
+    `SET search_path = ${schemas.map(quoteIdentifier).join(", ") || "''"}`,
+    `SET TIME ZONE ${quoteLiteral(zone)}`,
+    sql,
+  ].map((text) => ({ sql: text }));
+  const response = await request(`${buildApiPath("query")}?format=${format}`, { json: { statements } });
+  const content = await response.blob().catch(() => Promise.reject(createConnectionError()));
+  // Without a byte order mark, Excel misreads Chinese.
+  saveFile(format === "csv" ? new Blob(["\ufeff", content]) : content, `query.${format}`);
+}
+
+function quoteCell(text: string): string {
+  const isFormula = /^[=+\-@\t\r]/.test(text) && Number.isNaN(Number(text));
+  const safe = isFormula ? `'${text}` : text;
+  return /[\t\r\n"]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+}
+
+/** With tabs between the cells, for pasting into a spreadsheet. */
+export function formatForClipboard(columns: Column[], rows: unknown[][]): string {
+  const cells = rows.map((row) => row.map((value, n) => (value === null ? "" : formatValue(value, columns[n]))));
+  return [columns.map(({ name }) => name), ...cells].map((row) => row.map(quoteCell).join("\t")).join("\n");
+}

@@ -1,0 +1,143 @@
+// The SQL editor, at /console/sql/{tab}. `?sql=…` opens a text in a tab, and `?new` an empty tab.
+
+import "./sql.css";
+
+import type { EditorView } from "@codemirror/view";
+import type { JSX, RefObject } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLoad } from "../../api/hooks.ts";
+import { formatDuration } from "../../i18n/format.ts";
+import { common } from "../../i18n/index.ts";
+import type { PageProps } from "../../registry.ts";
+import { buildHref, navigate } from "../../router.ts";
+import { MODIFIER_KEY } from "../../shell/Navigation.tsx";
+import { useStore } from "../../store.ts";
+import { Badge, Button, Dialog, EmptyState, Notice, Spinner, useTitle } from "../../ui/index.ts";
+import { type Catalog, loadCatalog } from "./catalog.ts";
+import { CodeEditor, editorStates, insertText, runText } from "./CodeEditor.tsx";
+import { t } from "./messages.ts";
+import { Results } from "./Results.tsx";
+import { closeSession, getSession, isBusy } from "./session.ts";
+import { SidePanel } from "./SidePanel.tsx";
+import { type Draft, addDraft, drafts, isStorageFull, removeDraft } from "./storage.ts";
+
+let lastOpenedId: string | undefined;
+
+function findOrAddDraft(sql: string): Draft {
+  return drafts.value.find((draft) => draft.sql === sql) ?? addDraft(sql);
+}
+
+function openDraft({ id }: Draft): void {
+  navigate(buildHref(["sql", id]));
+}
+
+function Progress({ since }: { since: number }): JSX.Element {
+  const [now, setNow] = useState(since);
+  useEffect(() => {
+    const timer = setInterval(() => setNow(Date.now()), 100);
+    return () => clearInterval(timer);
+  }, []);
+  return <div class="loading" aria-busy="true"><span class="spinner" />{t.running} {now - since >= 1000 && formatDuration(now - since)}</div>;
+}
+
+function DraftTabs({ current }: { current: Draft }): JSX.Element {
+  const [closing, setClosing] = useState<Draft>();
+  const close = ({ id }: Draft): void => {
+    setClosing(undefined);
+    closeSession(id);
+    editorStates.delete(id);
+    removeDraft(id);
+  };
+  return (
+    <nav class="sql-tabs" aria-label={t.queries}>
+      {useStore(drafts).map((draft) => (
+        <div key={draft.id} class={draft.id === current.id ? "current" : undefined}>
+          <a href={buildHref(["sql", draft.id])} title={draft.sql.slice(0, 200)} aria-current={draft.id === current.id ? "page" : undefined}>{t.untitled(draft.number)}</a>
+          <Button variant="quiet" isSmall icon="close" label={t.closeTab(t.untitled(draft.number))}
+            onClick={() => (isBusy(getSession(draft.id).state.value) ? setClosing(draft) : close(draft))} />
+        </div>
+      ))}
+      <Button variant="quiet" isSmall icon="plus" label={t.newTab} onClick={() => openDraft(addDraft(""))} />
+      {closing && (
+        <Dialog title={t.closeTitle} onClose={() => setClosing(undefined)}>
+          <p>{t.closeText}</p>
+          <div class="form-actions">
+            <Button onClick={() => setClosing(undefined)}>{common.cancel}</Button>
+            <Button variant="danger" onClick={() => close(closing)}>{t.rollBack}</Button>
+          </div>
+        </Dialog>
+      )}
+    </nav>
+  );
+}
+
+interface WorkbenchProps {
+  draft: Draft;
+  catalog?: Catalog;
+  view: RefObject<EditorView | null>;
+  onBrowse: () => void;
+}
+
+function Workbench({ draft, catalog, view, onBrowse }: WorkbenchProps): JSX.Element {
+  const session = getSession(draft.id);
+  const { outcomes, run, startedAt, transaction, lost } = useStore(session.state);
+  const warnings = [lost && (lost === "session" ? t.sessionLost : t.transactionLost), useStore(isStorageFull) && t.notStored].filter(Boolean);
+  const isRunning = startedAt !== undefined;
+  const end = (text: string): void => void session.run([{ text, start: 0 }]);
+  return (
+    <>
+      <CodeEditor draft={draft} catalog={catalog} outcome={outcomes.at(-1)} view={view} />
+      <div class="row sql-toolbar">
+        <Button variant="primary" icon="play" isBusy={isRunning} onClick={() => runText(view.current!, draft.id, false)}>{common.run}</Button>
+        <Button disabled={isRunning} onClick={() => runText(view.current!, draft.id, true)}>{t.runAll}</Button>
+        {isRunning && <Button icon="stop" onClick={() => session.cancel()}>{t.stop}</Button>}
+        <span class="sql-browse"><Button icon="tables" onClick={onBrowse}>{t.catalog}</Button></span>
+        {transaction !== "idle" && (
+          <div class="row sql-transaction">
+            <Badge tone={transaction === "open" ? "warning" : "danger"}>{transaction === "open" ? t.inTransaction : t.failedTransaction}</Badge>
+            {transaction === "open" && <Button isSmall disabled={isRunning} onClick={() => end("COMMIT")}>{t.commit}</Button>}
+            <Button isSmall disabled={isRunning} onClick={() => end("ROLLBACK")}>{t.rollBack}</Button>
+          </div>
+        )}
+      </div>
+      {warnings.map((text) => <div class="sql-pane sql-messages" role="status"><Notice tone="warning">{text}</Notice></div>)}
+      {isRunning ? <Progress since={startedAt} />
+        : outcomes.length > 0 ? <Results key={run} session={session} outcomes={outcomes} />
+        : <EmptyState icon="sql" title={t.noResult} text={t.runHint(MODIFIER_KEY)} />}
+    </>
+  );
+}
+
+export default function SqlEditor({ route: { path, query } }: PageProps): JSX.Element {
+  useTitle(common.pages.sql);
+  const draft = useStore(drafts).find(({ id }) => id === path[0]);
+  const catalog = useLoad(loadCatalog, []);
+  const view = useRef<EditorView | null>(null);
+  const [isBrowsing, setBrowsing] = useState(false);
+  useLayoutEffect(() => {
+    if (draft) {
+      lastOpenedId = draft.id;
+      return;
+    }
+    const sql = query.get("sql") ?? (query.has("new") ? "" : null);
+    const known = drafts.value.find(({ id }) => id === lastOpenedId) ?? drafts.value.at(-1);
+    const { id } = sql === null && known ? known : findOrAddDraft(sql ?? "");
+    navigate(buildHref(["sql", id], { view: query.get("view") }), { replace: true });
+  }, [draft?.id, query]);
+  if (!draft) return <Spinner />;
+  const panel = (): JSX.Element => (
+    <SidePanel catalog={catalog} onOpen={(sql) => { setBrowsing(false); openDraft(findOrAddDraft(sql)); }}
+      onInsert={(text) => { setBrowsing(false); insertText(view.current!, text); }} />
+  );
+  return (
+    <div class="sql-page">
+      <h1 class="visually-hidden">{common.pages.sql}</h1>
+      <aside>{panel()}</aside>
+      <div class="sql-main">
+        <DraftTabs current={draft} />
+        <Workbench key={draft.id} draft={draft} catalog={catalog.data} view={view} onBrowse={() => setBrowsing(true)} />
+      </div>
+      {isBrowsing && <Dialog title={common.pages.sql} onClose={() => setBrowsing(false)}>{panel()}</Dialog>}
+    </div>
+  );
+}

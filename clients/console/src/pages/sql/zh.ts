@@ -1,0 +1,33 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  queries: "已打开的查询", untitled: (number) => `查询 ${number}`, newTab: "新建查询",
+  closeTab: (title) => `关闭${title}`, closeTitle: "关闭此查询？",
+  closeText: "它的事务尚未结束，或语句仍在运行。关闭后将回滚。",
+  editor: "SQL 文本", placeholder: "SELECT …", runAll: "全部运行", stop: "取消查询", running: "运行中…",
+  runHint: (key) => `按 ${key} Enter 运行选中的内容或光标所在的语句。`,
+  inTransaction: "事务进行中", failedTransaction: "事务已失败", commit: "提交", rollBack: "回滚",
+  sessionLost: "连接已断开。下一条语句将开启新会话，原会话的设置和临时表不再保留。",
+  transactionLost: "连接已断开，进行中的事务已丢失。下一条语句将开启新会话。",
+  notStored: "浏览器无法保存这段文本，刷新页面后它将丢失。",
+  catalog: "目录", findTable: "查找表或列", noTables: "还没有表",
+  moreTables: (count) => `还有 ${count} 张表，请搜索查找`,
+  insertName: (name) => `插入 ${name}`, noHistory: "运行过的语句会显示在这里", clearHistory: "清空历史",
+  noResult: "结果将显示在这里", result: "结果", statementNumber: (number, tag) => `${number}. ${tag}`,
+  table: "表格", plan: "执行计划", analyze: "实际运行并显示耗时",
+  rowCount: (count) => `${count.toLocaleString("zh")} 行`,
+  firstRows: (count) => `前 ${count.toLocaleString("zh")} 行`,
+  noRows: "查询没有返回任何行",
+  copyRows: "复制显示的行", downloadAs: (format) => `全部行（${format}）`,
+  chartType: "图表类型",
+  marks: { auto: "自动", bar: "柱状图", line: "折线图", area: "面积图", scatter: "散点图", pie: "饼图", histogram: "直方图", heatmap: "热力图", kpi: "指标卡" },
+  saveAs: "另存为", saveTitles: { chart: "保存为图表", view: "保存为视图", alert: "保存为告警", segment: "保存为分群" },
+  saved: (name) => `已创建 ${name}`, every: "运行间隔", key: "键列", noKey: "无：只有一行",
+  condition: "触发条件", conditionHint: "针对各列的条件。留空时，返回的每一行都会触发。",
+  severity: "严重程度", severities: { INFO: "提示", WARNING: "警告", CRITICAL: "严重" },
+  intervals: { "1 minute": "1 分钟", "5 minutes": "5 分钟", "1 hour": "1 小时", "1 day": "1 天" },
+  phrases: {
+    Find: "查找", Replace: "替换为", next: "下一个", previous: "上一个", all: "全选", "match case": "区分大小写", regexp: "正则表达式",
+    "by word": "全字匹配", replace: "替换", "replace all": "全部替换", close: "关闭", Completions: "补全",
+  },
+};

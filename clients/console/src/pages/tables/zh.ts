@@ -1,0 +1,28 @@
+import type { en } from "./en.ts";
+
+export const zh: typeof en = {
+  upload: "上传文件", addRows: "从文件追加数据", query: "查询", findTable: "查找表",
+  noTables: "还没有表", noTablesText: "上传一个文件，或用语句创建表。", allSchemas: "全部模式",
+  rows: "数据", rowCount: "行数", columnCount: "列数", size: "大小", columns: "列", column: "列", parts: "分片", profile: "统计",
+  attributes: "属性", defaultValue: "默认值", primaryKey: "主键", notNull: "非空", masked: "已脱敏",
+  filterable: "可在规则构建器中使用", notFilterable: "不可筛选", personal: "个人信息", displayName: "显示名称",
+  classes: { public: "公开", confidential: "机密", secret: "绝密" },
+  editColumn: (name) => `编辑列 ${name}`,
+  filterColumn: "按列筛选", contains: "包含", sortBy: "排序", unsorted: "不排序",
+  ascending: (name) => `${name}（升序）`, descending: (name) => `${name}（降序）`,
+  previous: "上一页", next: "下一页", rowRange: (first, last) => `第 ${first} 至 ${last} 行`,
+  nulls: "空值", distinct: "不同值", minimum: "最小值", median: "中位数", mean: "平均值", maximum: "最大值",
+  sampled: (count) => `以下数字基于前 ${count} 行。`, profileAll: "统计全部行",
+  tier: "存储层", tiers: { hot: "近期数据", cold: "Parquet" }, partition: "分区", deleted: "已删除的行", created: "创建时间",
+  chooseFile: "选择文件", dropHere: "将文件拖到这里", formats: "CSV、Excel（.xlsx）、JSON 或 Parquet",
+  otherFile: "换一个文件", options: "读取选项", automatic: "自动识别",
+  header: "首行是列名", delimiter: "分隔符", encoding: "编码", sheet: "工作表",
+  delimiters: { ",": "逗号", ";": "分号", "\t": "制表符", "|": "竖线" },
+  detected: "识别出的列", typeOf: (name) => `${name} 的类型`, samples: "示例值",
+  exists: (name) => `${name} 已存在。文件中的行将按列名追加到该表。`,
+  createsTable: "将按以下定义建表", skipInvalid: "跳过含无效值的行，并列出它们", load: "导入",
+  loaded: (count, name) => `已将 ${count.toLocaleString("zh")} 行导入“${name}”`,
+  openTable: "打开表", makeChart: "制作图表",
+  rejected: (count) => `${count.toLocaleString("zh")} 行被拒绝`,
+  firstRejected: (count) => `仅列出前 ${count} 行。`, reason: "原因", content: "行内容",
+};

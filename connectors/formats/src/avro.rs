@@ -1,0 +1,88 @@
+//! Avro messages, with a schema from an option or from a schema registry.
+
+pub(crate) mod container;
+mod datum;
+mod registry;
+
+use sightline_connectors::Context;
+use sightline_connectors::stream::SourceSpec;
+use sightline_types::codec::scalar::text_of;
+use sightline_types::error::Result;
+
+use self::datum::{Input, WriterSchema};
+use self::registry::{Registry, split_header};
+use crate::json::JsonDecoder;
+use crate::row::Row;
+use crate::{refuse_definition, refuse_message};
+
+pub(crate) struct AvroDecoder {
+    schemas: Schemas,
+    json: JsonDecoder,
+    /// The current message as JSON.
+    text: String,
+}
+
+enum Schemas {
+    Inline(Box<WriterSchema>),
+    Registry(Box<Registry>),
+}
+
+impl AvroDecoder {
+    pub(crate) fn new(spec: &SourceSpec) -> Result<AvroDecoder> {
+        let options = &spec.format_options;
+        let schemas = match (options.get("schema"), options.get("registry_url")) {
+            (Some(text), None) => {
+                let schema = WriterSchema::parse(text, &[]).map_err(|error| refuse_definition(error.message()))?;
+                Schemas::Inline(Box::new(schema))
+            }
+            (None, Some(url)) => Schemas::Registry(Box::new(Registry::new(url, options)?)),
+            _ => {
+                return Err(refuse_definition("FORMAT avro needs either the option schema or the option registry_url"));
+            }
+        };
+        Ok(AvroDecoder { schemas, json: JsonDecoder::new(spec)?, text: String::new() })
+    }
+
+    pub(crate) fn needs_schema(&self, message: &[u8]) -> bool {
+        let Schemas::Registry(registry) = &self.schemas else { return false };
+        split_header(message).is_some_and(|(id, _)| !registry.has_result(id))
+    }
+
+    pub(crate) async fn fetch_schema(&mut self, context: &Context, message: &[u8]) -> Result<()> {
+        match (&mut self.schemas, split_header(message)) {
+            (Schemas::Registry(registry), Some((id, _))) if !registry.has_result(id) => {
+                registry.fetch(context, id).await
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn decode(&mut self, message: &[u8], row: &mut Row) -> Result<()> {
+        self.write_json(message)?;
+        self.json.decode(&self.text, row)
+    }
+
+    /// A key has a schema only through the registry. Any other is text or JSON.
+    pub(crate) fn decode_key(&mut self, key: &[u8], column: Option<usize>, row: &mut Row) -> Result<()> {
+        if matches!(self.schemas, Schemas::Inline(_)) || split_header(key).is_none() {
+            return self.json.decode_key(text_of(key)?, column, row);
+        }
+        self.write_json(key)?;
+        self.json.decode_key(&self.text, column, row)
+    }
+
+    fn write_json(&mut self, message: &[u8]) -> Result<()> {
+        let (schema, datum) = match &self.schemas {
+            Schemas::Inline(schema) => (&**schema, message),
+            Schemas::Registry(registry) => {
+                let unframed = || refuse_message("the Avro message does not start with a zero byte and a schema id");
+                let (id, datum) = split_header(message).ok_or_else(unframed)?;
+                (registry.get_schema(id)?, datum)
+            }
+        };
+        let mut input = Input(datum);
+        self.text.clear();
+        schema.write_json(&mut input, &mut self.text)?;
+        if input.0.is_empty() { Ok(()) } else { Err(refuse_message("invalid Avro data: bytes remain after the value")) }
+    }
+}

@@ -1,0 +1,192 @@
+//! Decoders of messages and lines: JSON, CSV, Avro and patterns.
+//!
+//! A [`Decoder`] turns each message into one row of text values, or into a reject with the message's bytes. Avro is first
+//! written as JSON, so that paths and conversions are the same for both.
+
+mod avro;
+mod csv;
+mod dates;
+mod json;
+mod path;
+mod pattern;
+mod row;
+mod validation;
+
+use sightline_connectors::Context;
+use sightline_connectors::chunk::ChunkBuilder;
+use sightline_connectors::options::OptionSpec;
+use sightline_connectors::stream::SourceSpec;
+use sightline_types::codec::scalar::text_of;
+use sightline_types::error::{Error, Result, SqlState};
+
+use self::avro::AvroDecoder;
+pub use self::avro::container::{AvroBlock, AvroContainer};
+use self::csv::CsvDecoder;
+use self::dates::DateRewriter;
+use self::json::JsonDecoder;
+pub use self::path::{JsonPath, find_field_name};
+use self::pattern::PatternDecoder;
+use self::row::Row;
+
+const JSON_OPTIONS: &[OptionSpec] =
+    &[OptionSpec::plain("json_schema"), OptionSpec::plain("epoch_unit"), OptionSpec::plain("date_order")];
+const CSV_OPTIONS: &[OptionSpec] = &[
+    OptionSpec::plain("delimiter"),
+    OptionSpec::plain("quote"),
+    OptionSpec::plain("escape"),
+    OptionSpec::plain("null"),
+    OptionSpec::plain("null_padding"),
+    OptionSpec::plain("header"),
+    OptionSpec::plain("skip"),
+    OptionSpec::plain("trim_spaces"),
+    OptionSpec::plain("decimal_separator"),
+    OptionSpec::plain("date_order"),
+    OptionSpec::plain("detect_totals"),
+];
+const AVRO_OPTIONS: &[OptionSpec] = &[
+    OptionSpec::plain("schema"),
+    OptionSpec::destination("registry_url"),
+    OptionSpec::plain("registry_user"),
+    OptionSpec::secret("registry_password"),
+    OptionSpec::plain("epoch_unit"),
+    OptionSpec::plain("date_order"),
+];
+const PATTERN_OPTIONS: &[OptionSpec] = &[
+    OptionSpec::plain("pattern"),
+    OptionSpec::plain("preset"),
+    OptionSpec::plain("null"),
+    OptionSpec::plain("epoch_unit"),
+    OptionSpec::plain("date_order"),
+];
+
+/// Returns the options of a format; none if it is unknown. Only files can be Parquet.
+pub fn list_format_options(format: &str) -> Option<&'static [OptionSpec]> {
+    match format {
+        "json" => Some(JSON_OPTIONS),
+        "csv" => Some(CSV_OPTIONS),
+        "avro" => Some(AVRO_OPTIONS),
+        "pattern" => Some(PATTERN_OPTIONS),
+        "parquet" => Some(&[]),
+        _ => None,
+    }
+}
+
+/// Checks the names of a source's format and of its options, and returns the format's.
+///
+/// # Errors
+/// 22023.
+pub fn check_format(spec: &SourceSpec) -> Result<&str> {
+    let format = spec.format.as_deref().unwrap_or("json");
+    let Some(known) = list_format_options(format) else {
+        let error = refuse_definition(format!("unrecognized format \"{format}\""));
+        return Err(error.hint("The formats are json, csv, avro, pattern and, for files, parquet."));
+    };
+    match spec.format_options.iter().find(|(name, _)| known.iter().all(|option| option.name != *name)) {
+        Some((name, _)) => Err(refuse_definition(format!("FORMAT {format} has no option \"{name}\""))),
+        None => Ok(format),
+    }
+}
+
+/// Decodes the messages of one source.
+pub struct Decoder {
+    format: Format,
+    dates: DateRewriter,
+    row: Row,
+}
+
+enum Format {
+    Json(JsonDecoder),
+    Csv(CsvDecoder),
+    Avro(Box<AvroDecoder>),
+    Pattern(PatternDecoder),
+}
+
+impl Decoder {
+    /// Validates the columns and the format's options, without connecting.
+    ///
+    /// # Errors
+    /// 22023.
+    pub fn new(spec: &SourceSpec) -> Result<Decoder> {
+        let format = match check_format(spec)? {
+            "json" => Format::Json(JsonDecoder::new(spec)?),
+            "csv" => Format::Csv(CsvDecoder::new(spec)?),
+            "avro" => Format::Avro(Box::new(AvroDecoder::new(spec)?)),
+            "pattern" => Format::Pattern(PatternDecoder::new(spec)?),
+            other => return Err(refuse_definition(format!("FORMAT {other} is available only for TYPE file"))),
+        };
+        Ok(Decoder { format, dates: DateRewriter::new(spec)?, row: Row::new(spec.columns.len()) })
+    }
+
+    /// Whether [`prepare`](Self::prepare) must run before this message is decoded.
+    pub fn needs_schema(&self, message: &[u8]) -> bool {
+        matches!(&self.format, Format::Avro(avro) if avro.needs_schema(message))
+    }
+
+    /// Fetches the schema of a message from the registry. If the registry does not know it, the message will be rejected.
+    ///
+    /// # Errors
+    /// Those of a registry that is down or refuses the request.
+    pub async fn prepare(&mut self, context: &Context, message: &[u8]) -> Result<()> {
+        match &mut self.format {
+            Format::Avro(avro) => avro.fetch_schema(context, message).await,
+            _ => Ok(()),
+        }
+    }
+
+    /// Adds one row, which has the declared columns and then `hidden`, or one reject.
+    pub fn decode(&mut self, message: &[u8], origin: &str, hidden: &[Option<&str>], chunk: &mut ChunkBuilder) {
+        self.row.clear();
+        let decoded = match &mut self.format {
+            Format::Json(json) => text_of(message).and_then(|text| json.decode(text, &mut self.row)),
+            Format::Csv(csv) => text_of(message).and_then(|text| csv.decode(text, &mut self.row)),
+            Format::Avro(avro) => avro.decode(message, &mut self.row),
+            Format::Pattern(pattern) => text_of(message).and_then(|text| pattern.decode(text, &mut self.row)),
+        };
+        match decoded.and_then(|()| self.dates.rewrite_row(&mut self.row)) {
+            Ok(()) => {
+                self.row.push_values(hidden, chunk);
+                chunk.end_message(origin, message);
+            }
+            Err(error) => chunk.reject(origin, message, error),
+        }
+    }
+
+    /// Adds one tombstone or one reject. A key with fields sets the columns that it has; any other sets `key_column`.
+    pub fn decode_tombstone(
+        &mut self,
+        key: &[u8],
+        key_column: Option<usize>,
+        origin: &str,
+        hidden: &[Option<&str>],
+        chunk: &mut ChunkBuilder,
+    ) {
+        self.row.clear();
+        let row = &mut self.row;
+        let decoded = match &mut self.format {
+            Format::Json(json) => text_of(key).and_then(|text| json.decode_key(text, key_column, row)),
+            Format::Csv(csv) => text_of(key).and_then(|text| csv.decode_key(text, key_column, row)),
+            Format::Avro(avro) => avro.decode_key(key, key_column, row),
+            Format::Pattern(_) => text_of(key).map(|text| row.set_key(key_column, text)),
+        };
+        match decoded.and_then(|()| self.dates.rewrite_row(&mut self.row)) {
+            Ok(()) if self.row.has_values() => {
+                self.row.push_values(hidden, chunk);
+                chunk.end_tombstone(origin, key);
+            }
+            Ok(()) => {
+                chunk.reject(origin, key, refuse_message("the key of a tombstone has none of the source's columns"))
+            }
+            Err(error) => chunk.reject(origin, key, error),
+        }
+    }
+}
+
+/// 22023.
+fn refuse_definition(message: impl Into<String>) -> Error {
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+}
+
+/// 22P04.
+fn refuse_message(message: impl Into<String>) -> Error {
+    Error::new(SqlState::BAD_COPY_FILE_FORMAT, message)
+}

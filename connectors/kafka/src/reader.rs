@@ -1,0 +1,144 @@
+//! Reads a topic: fetches ahead while earlier batches are decoded, and reports the position and the lag.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use sightline_connectors::Context;
+use sightline_connectors::failure::report_lost_connection;
+use sightline_connectors::stream::{Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec};
+use sightline_formats::Decoder;
+use sightline_types::error::{Error, Result};
+use tokio::time::{Instant, timeout};
+
+use crate::HIDDEN_COLUMNS;
+use crate::backlog::{Backlog, RowWriter};
+use crate::cluster::Cluster;
+use crate::fetcher::{Fetcher, retry_transient};
+use crate::position::{Offsets, Position};
+use crate::settings::Settings;
+
+/// No fetch starts while this much is queued.
+const BACKLOG_BYTES_MAX: usize = 4 << 20;
+/// The least that a read waits for messages that are known to exist.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
+const WAIT_MAX: Duration = Duration::from_secs(3600);
+/// Offsets are reported only for monitoring, so that must not hold up loading for long.
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct TopicReader {
+    context: Context,
+    cluster: Arc<Cluster>,
+    fetcher: Fetcher,
+    /// None while a read has it, and after a read that failed.
+    backlog: Option<Box<Backlog>>,
+    /// The ends of the partitions when the reader was opened or last reached the end.
+    goals: Offsets,
+    is_preview: bool,
+    has_returned: bool,
+}
+
+impl TopicReader {
+    pub(crate) async fn open(context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<TopicReader> {
+        let settings = Settings::parse(spec)?;
+        let rows = RowWriter::new(Decoder::new(spec)?, spec.columns.len() + HIDDEN_COLUMNS.len(), settings.on_null);
+        let cluster = Arc::new(Cluster::new(context.clone(), settings));
+        let is_preview = request.is_preview;
+        let fetcher = Fetcher::open(cluster.clone(), &request.start, is_preview).await?;
+        let goals = list_ends(&fetcher);
+        let backlog = Some(Box::new(Backlog::new(rows, is_preview.then(|| goals.clone()), context.memory.clone())));
+        Ok(TopicReader { context: context.clone(), cluster, fetcher, backlog, goals, is_preview, has_returned: false })
+    }
+
+    /// Returns when the backlog has a batch, or the wait is over.
+    async fn fill(&mut self, backlog: &mut Backlog, wait: Duration) -> Result<()> {
+        self.add_partitions(backlog);
+        let wait = if !self.has_reached_goals(backlog) {
+            wait.max(CATCH_UP_WAIT)
+        } else if self.is_preview || !self.has_returned {
+            // The caller learns the initial position at once, which fixes what `start = 'latest'` means.
+            return Ok(());
+        } else {
+            wait
+        };
+        let deadline = Instant::now() + wait.min(WAIT_MAX);
+        loop {
+            backlog.extend(self.fetcher.collect()?);
+            if backlog.count_bytes() < BACKLOG_BYTES_MAX {
+                self.fetcher.start_fetches().await?;
+                self.add_partitions(backlog);
+            }
+            if !backlog.is_empty() || Instant::now() >= deadline {
+                return Ok(());
+            }
+            backlog.extend(self.fetcher.receive(deadline).await?);
+        }
+    }
+
+    fn add_partitions(&self, backlog: &mut Backlog) {
+        if backlog.offsets.len() < self.fetcher.partitions.len() {
+            for (index, partition) in &self.fetcher.partitions {
+                backlog.offsets.entry(*index).or_insert(partition.start);
+            }
+        }
+    }
+
+    fn has_reached_goals(&self, backlog: &Backlog) -> bool {
+        self.goals.iter().all(|(index, goal)| backlog.offsets.get(index).is_some_and(|offset| offset >= goal))
+    }
+
+    fn finish_batch(&mut self, backlog: &mut Backlog) -> Batch {
+        let is_at_end = self.has_reached_goals(backlog);
+        let ends = list_ends(&self.fetcher);
+        let count_unread = |(index, end): (&i32, &i64)| (end - backlog.offsets.get(index).unwrap_or(end)).max(0) as u64;
+        let lag = ends.iter().map(count_unread).fold(0, u64::saturating_add);
+        if is_at_end {
+            self.goals = ends;
+        }
+        self.has_returned = true;
+        let (topic, topic_id) = (self.cluster.settings.topic.clone(), self.fetcher.topic_id.clone());
+        Batch {
+            source_time: backlog.rows.time_us.filter(|_| !backlog.rows.chunk.is_empty()),
+            chunk: backlog.rows.chunk.finish(),
+            position: Position { topic, topic_id, offsets: backlog.offsets.clone() }.format(),
+            is_at_end,
+            lag: Some(lag),
+            rotated_secrets: RotatedSecrets::default(),
+        }
+    }
+}
+
+#[async_trait]
+impl Reader for TopicReader {
+    async fn read(&mut self, wait: Duration) -> Result<Batch> {
+        let mut backlog =
+            self.backlog.take().ok_or_else(|| Error::internal("a Kafka reader was used after a failure"))?;
+        self.fill(&mut backlog, wait).await?;
+        while !backlog.is_empty() && !backlog.rows.chunk.is_full() {
+            let decoding =
+                tokio::task::spawn_blocking(move || backlog.decode().map(|unprepared| (backlog, unprepared)));
+            let (returned, unprepared) = decoding.await.map_err(|cause| Error::internal(cause.to_string()))??;
+            backlog = returned;
+            if let Some(message) = unprepared {
+                backlog.rows.decoder.prepare(&self.context, &message).await?;
+            }
+        }
+        let batch = self.finish_batch(&mut backlog);
+        self.backlog = Some(backlog);
+        Ok(batch)
+    }
+
+    async fn acknowledge(&mut self, position: &str) -> Result<()> {
+        let cluster = self.cluster.as_ref();
+        let Some(group) = cluster.settings.group.as_deref().filter(|_| !self.is_preview) else { return Ok(()) };
+        let offsets = Position::parse(position)?.offsets;
+        let commit = retry_transient(COMMIT_TIMEOUT / 2, || cluster.commit_offsets(group, &offsets));
+        timeout(COMMIT_TIMEOUT, commit)
+            .await
+            .map_err(|_| report_lost_connection("the offsets were not reported in time"))?
+    }
+}
+
+fn list_ends(fetcher: &Fetcher) -> Offsets {
+    fetcher.partitions.iter().map(|(index, partition)| (*index, partition.end)).collect()
+}

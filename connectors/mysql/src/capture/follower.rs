@@ -1,0 +1,422 @@
+//! Reads the binary log as a replica does, and turns it into events.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use sightline_connectors::Context;
+use sightline_connectors::chunk::{CHUNK_BYTES, CHUNK_ROWS};
+use sightline_connectors::database::{Cell, Event};
+use sightline_connectors::failure::{POSITION_LOST, is_row_error, report_bad_response, report_lost_connection};
+use sightline_connectors::memory::Reservation;
+use sightline_types::error::{Error, Result};
+use tokio::time::Instant;
+
+use super::image::{Format, read_formats};
+use super::statements::{Effect, NewColumn, Target, classify};
+use super::tables::{Captured, compute_checksum, read_capturable, report_change};
+use super::{Position, Settings, refuse_log};
+use crate::connection::{Connection, Server};
+use crate::reader::{Reader, is_bit_set};
+use crate::select::quote_table;
+use crate::tokens::{Token, split_tokens};
+
+const COM_BINLOG_DUMP: u8 = 0x12;
+/// Asks for checksums, a heartbeat every 5 seconds, and MariaDB's own events.
+const REPLICA_SETTINGS: &str = "SET @master_binlog_checksum = @@global.binlog_checksum, \
+    @source_binlog_checksum = @@global.binlog_checksum, @master_heartbeat_period = 5000000000, \
+    @source_heartbeat_period = 5000000000, @mariadb_slave_capability = 4";
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// Tokens take many times the memory of their text. Only a statement that writes rows is longer, and its table comes first.
+const STATEMENT_BYTES_MAX: usize = 1 << 20;
+const HEADER_BYTES: usize = 19;
+
+const QUERY: u8 = 2;
+const ROTATE: u8 = 4;
+const FORMAT_DESCRIPTION: u8 = 15;
+const XID: u8 = 16;
+const EXECUTE_LOAD_QUERY: u8 = 18;
+const TABLE_MAP: u8 = 19;
+const WRITE_ROWS_V1: u8 = 23;
+const UPDATE_ROWS_V1: u8 = 24;
+const DELETE_ROWS_V1: u8 = 25;
+const INCIDENT: u8 = 26;
+const WRITE_ROWS: u8 = 30;
+const UPDATE_ROWS: u8 = 31;
+const DELETE_ROWS: u8 = 32;
+const XA_PREPARE: u8 = 38;
+const PARTIAL_UPDATE_ROWS: u8 = 39;
+const TRANSACTION_PAYLOAD: u8 = 40;
+const MARIADB_GTID: u8 = 162;
+const MARIADB_COMPRESSED: std::ops::RangeInclusive<u8> = 165..=171;
+
+#[derive(Clone, Copy)]
+struct Header {
+    /// In seconds since 1970.
+    time: u32,
+    kind: u8,
+    /// The offset after the event.
+    end: u32,
+}
+
+pub(super) struct Follower {
+    pub(super) tables: Vec<Captured>,
+    pub(super) position: Position,
+    context: Context,
+    server: Arc<Server>,
+    replica_id: u32,
+    ignores_case: bool,
+    /// Is opened by the first read.
+    connection: Option<Connection>,
+    has_checksums: bool,
+    silence: Duration,
+    /// The captured tables that the current transaction has announced, by the log's id.
+    mapped: HashMap<u64, (usize, Vec<Format>)>,
+    is_in_transaction: bool,
+    has_changes: bool,
+    events: Vec<Event>,
+    event_bytes: usize,
+    reservation: Box<dyn Reservation>,
+    /// Is reported after the transactions that precede it.
+    failure: Option<Error>,
+}
+
+impl Follower {
+    pub(super) fn new(
+        connection: &Connection,
+        settings: &Settings,
+        slot: &str,
+        tables: Vec<Captured>,
+        position: Position,
+    ) -> Follower {
+        Follower {
+            tables,
+            position,
+            context: connection.context.clone(),
+            server: connection.server.clone(),
+            // The server disconnects an earlier reader with the same id. Real replicas usually have small ones.
+            replica_id: crc32fast::hash(slot.as_bytes()) | (1 << 31),
+            ignores_case: settings.get("lower_case_table_names") != "0",
+            connection: None,
+            has_checksums: false,
+            silence: Duration::ZERO,
+            mapped: HashMap::new(),
+            is_in_transaction: false,
+            has_changes: false,
+            events: Vec::new(),
+            event_bytes: 0,
+            reservation: connection.context.memory.open_reservation(),
+            failure: None,
+        }
+    }
+
+    pub(super) async fn read(&mut self, wait: Duration) -> Result<Vec<Event>> {
+        if let Some(error) = self.failure.take() {
+            return Err(error);
+        }
+        self.event_bytes = 0;
+        self.reservation.resize(0)?;
+        if let Err(error) = Box::pin(self.collect_events(wait)).await {
+            let Some(last) = self.events.iter().rposition(|event| matches!(event, Event::Commit { .. })) else {
+                return Err(error);
+            };
+            self.events.truncate(last + 1);
+            self.failure = Some(error);
+        }
+        Ok(std::mem::take(&mut self.events))
+    }
+
+    async fn collect_events(&mut self, wait: Duration) -> Result<()> {
+        let mut connection = match self.connection.take() {
+            Some(connection) => connection,
+            None => self.request_log().await?,
+        };
+        let (deadline, mut log_bytes) = (Instant::now() + wait, 0);
+        while self.events.len() < CHUNK_ROWS && log_bytes < CHUNK_BYTES {
+            let until = if self.events.is_empty() { deadline } else { Instant::now() };
+            let Ok(packet) = tokio::time::timeout_at(until, connection.read_item()).await else { break };
+            let packet = packet?.ok_or_else(|| report_lost_connection("the server ended the binary log"))?;
+            log_bytes += packet.len();
+            self.apply_event(&packet[1..]).await?;
+        }
+        self.silence = if log_bytes == 0 { self.silence + wait } else { Duration::ZERO };
+        if self.silence > SILENCE_MAX {
+            return Err(report_lost_connection("the server sends no heartbeats"));
+        }
+        self.connection = Some(connection);
+        Ok(())
+    }
+
+    async fn request_log(&self) -> Result<Connection> {
+        let mut connection = Connection::open(&self.context, &self.server).await?;
+        connection.query(REPLICA_SETTINGS).await?;
+        let Position { file, offset, .. } = &self.position;
+        let request = [&offset.to_le_bytes()[..], &[0, 0], &self.replica_id.to_le_bytes(), file.as_bytes()].concat();
+        connection.send(COM_BINLOG_DUMP, &request).await?;
+        Ok(connection)
+    }
+
+    async fn apply_event(&mut self, event: &[u8]) -> Result<()> {
+        let (header, mut body) = self.split_event(event)?;
+        match header.kind {
+            ROTATE => self.rotate(body),
+            FORMAT_DESCRIPTION => self.start_file(header, body),
+            MARIADB_GTID => {
+                let is_standalone = body.take(13)?[12] & 1 != 0;
+                self.is_in_transaction = !is_standalone;
+                Ok(())
+            }
+            QUERY | EXECUTE_LOAD_QUERY => self.apply_statement(header, body).await,
+            TABLE_MAP => self.map_table(body),
+            WRITE_ROWS_V1..=DELETE_ROWS_V1 | WRITE_ROWS..=DELETE_ROWS | PARTIAL_UPDATE_ROWS => {
+                self.read_rows(header.kind, body)
+            }
+            XA_PREPARE if self.has_changes => Err(Error::unsupported("an XA transaction changed a captured table")),
+            XID | XA_PREPARE => self.commit(header),
+            INCIDENT => Err(Error::new(POSITION_LOST, "the source reports that its binary log lacks changes")),
+            kind if kind == TRANSACTION_PAYLOAD || MARIADB_COMPRESSED.contains(&kind) => {
+                Err(refuse_log("It has compressed events; turn compression off."))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Verifies and removes the checksum.
+    fn split_event<'a>(&self, event: &'a [u8]) -> Result<(Header, Reader<'a>)> {
+        let mut reader = Reader(event);
+        let (time, kind) = (reader.read_unsigned(4)? as u32, reader.read_byte()?);
+        reader.take(8)?;
+        let header = Header { time, kind, end: reader.read_unsigned(4)? as u32 };
+        let verified = event.split_last_chunk::<4>().filter(|(data, sum)| crc32fast::hash(data).to_le_bytes() == **sum);
+        let mut body = Reader(match (kind, verified) {
+            (FORMAT_DESCRIPTION, _) | (ROTATE, None) => event,
+            // A rotation precedes the description that tells whether there are checksums.
+            (ROTATE, Some((data, _))) => data,
+            _ if !self.has_checksums => event,
+            (_, Some((data, _))) => data,
+            (_, None) => return Err(report_bad_response("an event of the binary log has a wrong checksum")),
+        });
+        body.take(HEADER_BYTES)?;
+        Ok((header, body))
+    }
+
+    fn rotate(&mut self, mut body: Reader<'_>) -> Result<()> {
+        let offset = body.read_unsigned(8)? as u32;
+        let file = String::from_utf8_lossy(&body.0[..body.0.len().min(512)]);
+        if file != self.position.file {
+            if self.has_changes {
+                return Err(Error::new(POSITION_LOST, "a file of the binary log ends inside a transaction"));
+            }
+            self.position = Position { file: file.into_owned(), offset, created: None, ..self.position.clone() };
+            self.is_in_transaction = false;
+        }
+        Ok(())
+    }
+
+    fn start_file(&mut self, header: Header, body: Reader<'_>) -> Result<()> {
+        self.has_checksums = body.0.iter().rev().nth(4) == Some(&1);
+        match self.position.created.replace(header.time) {
+            Some(created) if created != header.time => {
+                Err(Error::new(POSITION_LOST, "the source's binary log was reset"))
+            }
+            Some(_) => Ok(()),
+            None => {
+                // Leaves the earlier file, which may then be purged.
+                self.push_commit(None);
+                Ok(())
+            }
+        }
+    }
+
+    fn commit(&mut self, header: Header) -> Result<()> {
+        if header.end < self.position.offset {
+            return Err(Error::new(POSITION_LOST, "a file of the binary log is larger than 4 GiB"));
+        }
+        self.position.offset = header.end;
+        self.push_commit(Some(i64::from(header.time) * 1_000_000));
+        (self.is_in_transaction, self.has_changes) = (false, false);
+        self.mapped.clear();
+        Ok(())
+    }
+
+    fn push_commit(&mut self, time: Option<i64>) {
+        // Transactions on other tables only move the position.
+        if matches!(self.events.last(), Some(Event::Commit { .. })) {
+            self.events.pop();
+        }
+        self.events.push(self.position.to_commit(time));
+    }
+
+    fn push_change(&mut self, event: Event) {
+        self.has_changes = true;
+        self.events.push(event);
+    }
+
+    fn get_target(&self, index: usize) -> Target<'_> {
+        let table = &self.tables[index];
+        Target { schema: &table.schema, name: &table.known.name.name, ignores_case: self.ignores_case }
+    }
+
+    async fn apply_statement(&mut self, header: Header, body: Reader<'_>) -> Result<()> {
+        let (database, tokens) = parse_statement(header.kind, body)?;
+        match &tokens[..] {
+            [first, ..] if first.is("BEGIN") => self.is_in_transaction = true,
+            [first, second, ..] if first.is("XA") && second.is("START") => self.is_in_transaction = true,
+            // It is logged if the transaction also changed a table without transactions.
+            [first, ..] if first.is("ROLLBACK") && self.has_changes => {
+                return Err(Error::unsupported("the binary log has changes of a captured table that were rolled back"));
+            }
+            [only] if only.is_any(&["COMMIT", "ROLLBACK"]) => self.is_in_transaction = false,
+            _ => {}
+        }
+        for index in 0..self.tables.len() {
+            match classify(&tokens, &database, self.get_target(index)) {
+                Effect::None => {}
+                Effect::Truncate => self.push_change(Event::Truncate { table: index }),
+                Effect::AddColumns(columns) => self.add_columns(index, &columns).await?,
+                Effect::Write => {
+                    return Err(refuse_log(
+                        "A session logged a statement instead of rows; set binlog_format to 'ROW'.",
+                    ));
+                }
+                Effect::Other(change) => {
+                    return Err(report_change(&quote_table(&self.tables[index].known.name), &change));
+                }
+            }
+        }
+        if self.is_in_transaction { Ok(()) } else { self.commit(header) }
+    }
+
+    async fn add_columns(&mut self, index: usize, columns: &[NewColumn]) -> Result<()> {
+        let name = self.tables[index].known.name.clone();
+        let refuse = |change: &str| report_change(&quote_table(&name), change);
+        let table = read_capturable(&mut Connection::open(&self.context, &self.server).await?, &name).await?;
+        let current = Captured::new(self.tables[index].known.clone(), &table)?;
+        if compute_checksum(&[current]) != compute_checksum(&self.tables[index..=index]) {
+            return Err(refuse("the definition of a column has changed"));
+        }
+        let mut added = Vec::new();
+        for new in columns {
+            let column = table.columns.iter().find(|column| column.name.eq_ignore_ascii_case(&new.name));
+            let column = column.ok_or_else(|| refuse("a column was added, then dropped or renamed"))?;
+            if !self.tables[index].has_column(&column.name) {
+                let unknown =
+                    || refuse(&format!("the log does not have the values of the new column `{}`", column.name));
+                added.push((column.describe(), new.compute_default(column).ok_or_else(unknown)?));
+            }
+        }
+        if !added.is_empty() {
+            let event = self.tables[index].add_columns(index, &table, added)?;
+            self.push_change(event);
+            self.position.columns = compute_checksum(&self.tables);
+        }
+        Ok(())
+    }
+
+    fn map_table(&mut self, mut body: Reader<'_>) -> Result<()> {
+        let id = body.read_unsigned(6)?;
+        body.take(2)?;
+        let schema = String::from_utf8_lossy(body.read_prefixed(1)?);
+        body.take(1)?;
+        let name = String::from_utf8_lossy(body.read_prefixed(1)?);
+        body.take(1)?;
+        self.mapped.remove(&id);
+        let Some(index) = (0..self.tables.len()).find(|index| self.get_target(*index).is(&schema, &name)) else {
+            return Ok(());
+        };
+        let (table, codes) = (&self.tables[index], body.read_string()?);
+        if codes.len() != table.layout.len() {
+            let change = format!("its rows in the log have {} columns instead of {}", codes.len(), table.layout.len());
+            return Err(report_change(&quote_table(&table.known.name), &change));
+        }
+        self.mapped.retain(|_, (table, _)| *table != index);
+        self.mapped.insert(id, (index, read_formats(codes, Reader(body.read_string()?))?));
+        Ok(())
+    }
+
+    fn read_rows(&mut self, kind: u8, mut body: Reader<'_>) -> Result<()> {
+        let Some((index, formats)) = self.mapped.get(&body.read_unsigned(6)?) else { return Ok(()) };
+        if kind == PARTIAL_UPDATE_ROWS {
+            return Err(refuse_log("It has partial JSON updates; set binlog_row_value_options to ''."));
+        }
+        body.take(2)?;
+        if kind >= WRITE_ROWS {
+            let extra = body.read_size(2)?;
+            body.take(extra.saturating_sub(2))?;
+        }
+        let (width, is_update) = (body.read_length()?, matches!(kind, UPDATE_ROWS | UPDATE_ROWS_V1));
+        for _ in 0..=usize::from(is_update) {
+            let present = body.take(width.div_ceil(8))?;
+            if width != formats.len() || !(0..width).all(|column| is_bit_set(present, column)) {
+                return Err(refuse_log("A row lacks columns; set binlog_row_image to 'FULL' in all sessions."));
+            }
+        }
+        self.has_changes = true;
+        while !body.0.is_empty() {
+            let remaining = body.0.len();
+            self.events.push(read_change(kind, *index, &self.tables[*index], formats, &mut body)?);
+            self.event_bytes += size_of::<Event>() + width * size_of::<Cell>() + 2 * (remaining - body.0.len());
+            self.reservation.resize(self.event_bytes.next_multiple_of(64 << 10))?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the session's default database and the statement.
+fn parse_statement(kind: u8, mut body: Reader<'_>) -> Result<(String, Vec<Token>)> {
+    let database_bytes = usize::from(body.take(11)?[8]);
+    let status_bytes = body.read_size(2)?;
+    body.take(status_bytes + if kind == EXECUTE_LOAD_QUERY { 13 } else { 0 })?;
+    let database = String::from_utf8_lossy(&body.take(database_bytes + 1)?[..database_bytes]).into_owned();
+    Ok((database, split_tokens(&String::from_utf8_lossy(&body.0[..body.0.len().min(STATEMENT_BYTES_MAX)]))))
+}
+
+fn read_change(
+    kind: u8,
+    table: usize,
+    captured: &Captured,
+    formats: &[Format],
+    body: &mut Reader<'_>,
+) -> Result<Event> {
+    let start = body.0;
+    let key = &captured.known.key;
+    let select_key = |row: &[Cell]| key.iter().map(|index| row[*index].clone()).collect::<Vec<_>>();
+    let (mut old_key, mut row, mut failure) = (None, None, None);
+    if !matches!(kind, WRITE_ROWS | WRITE_ROWS_V1) {
+        // An invalid value in the old row must not block its repair or deletion.
+        old_key = Some(select_key(&read_image(captured, formats, body, |index| key.contains(&index), &mut failure)?));
+    }
+    if !matches!(kind, DELETE_ROWS | DELETE_ROWS_V1) {
+        row = Some(read_image(captured, formats, body, |_| true, &mut failure)?);
+    }
+    Ok(match (failure, row) {
+        (Some(error), _) => Event::Reject { table, raw: start[..start.len() - body.0.len()].to_vec(), error },
+        (None, Some(row)) => Event::Upsert { table, old_key: old_key.filter(|old| *old != select_key(&row)), row },
+        (None, None) => Event::Delete { table, key: old_key.unwrap_or_default() },
+    })
+}
+
+/// Decodes the wanted columns of one row. An invalid value sets `failure`, and the rest of the row is still consumed.
+fn read_image(
+    captured: &Captured,
+    formats: &[Format],
+    body: &mut Reader<'_>,
+    is_wanted: impl Fn(usize) -> bool,
+    failure: &mut Option<Error>,
+) -> Result<Vec<Cell>> {
+    let nulls = body.take(formats.len().div_ceil(8))?;
+    let mut row = vec![Cell::Null; formats.len()];
+    for (column, (format, (decoder, index))) in formats.iter().zip(&captured.layout).enumerate() {
+        if is_bit_set(nulls, column) {
+            continue;
+        }
+        let bytes = format.take_value(body)?;
+        match is_wanted(*index).then(|| decoder.decode(*format, bytes)) {
+            None => {}
+            Some(Ok(text)) => row[*index] = Cell::Text(text),
+            Some(Err(error)) if is_row_error(&error) => *failure = Some(error),
+            Some(Err(error)) => return Err(error),
+        }
+    }
+    Ok(row)
+}

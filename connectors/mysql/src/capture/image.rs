@@ -1,0 +1,247 @@
+//! Decodes the values of the binary log, which are in the storage format and in the column's character set.
+
+use encoding_rs::Encoding;
+use sightline_connectors::failure::report_bad_response;
+use sightline_types::civil::civil_from_days;
+use sightline_types::error::{Error, Result};
+use sightline_types::sql_type::SqlType;
+
+use super::json::push_json;
+use crate::catalog::Column;
+use crate::reader::Reader;
+use crate::values::{code, push_bytea, push_date, push_display, push_hex, push_time, report_bad_text};
+
+/// How a column is stored, from the log's table map.
+#[derive(Clone, Copy)]
+pub(super) struct Format {
+    code: u8,
+    /// The bytes of a value, or of its length if `has_length`.
+    width: usize,
+    has_length: bool,
+    /// The digits of a decimal, or the bytes of a BINARY.
+    size: usize,
+    scale: usize,
+}
+
+pub(super) fn read_formats(codes: &[u8], mut metadata: Reader<'_>) -> Result<Vec<Format>> {
+    codes.iter().map(|code| Format::read(*code, &mut metadata)).collect()
+}
+
+impl Format {
+    fn read(code: u8, metadata: &mut Reader<'_>) -> Result<Format> {
+        let fixed = |width| Format { code, width, has_length: false, size: 0, scale: 0 };
+        let variable = |width| Format { has_length: true, ..fixed(width) };
+        let string = |size: usize| Format { size, ..variable(if size < 256 { 1 } else { 2 }) };
+        Ok(match code {
+            code::TINY | code::YEAR => fixed(1),
+            code::SHORT => fixed(2),
+            code::INT24 | code::DATE => fixed(3),
+            code::LONG => fixed(4),
+            code::LONGLONG => fixed(8),
+            code::FLOAT | code::DOUBLE => fixed(metadata.read_size(1)?),
+            code::TIME2 => fixed(3 + metadata.read_size(1)?.min(6).div_ceil(2)),
+            code::TIMESTAMP2 => fixed(4 + metadata.read_size(1)?.min(6).div_ceil(2)),
+            code::DATETIME2 => fixed(5 + metadata.read_size(1)?.min(6).div_ceil(2)),
+            code::BIT => fixed(metadata.read_size(1)?.div_ceil(8) + metadata.read_size(1)?),
+            code::DECIMAL => {
+                let (size, scale) = (metadata.read_size(1)?, metadata.read_size(1)?);
+                Format {
+                    size,
+                    scale,
+                    ..fixed(count_decimal_bytes(size.saturating_sub(scale)) + count_decimal_bytes(scale))
+                }
+            }
+            code::BLOB | code::GEOMETRY | code::JSON | code::VECTOR => variable(metadata.read_size(1)?),
+            code::VARCHAR => string(metadata.read_size(2)?),
+            code::STRING => match (metadata.read_byte()?, metadata.read_size(1)?) {
+                (real @ (code::ENUM | code::SET), width) => Format { code: real, ..fixed(width) },
+                // Two bits of the real type hold the high bits of the length, inverted.
+                (real, low) => string(low | (usize::from(!real & 0x30) << 4)),
+            },
+            _ => {
+                let error =
+                    Error::unsupported(format!("the binary log has a column of type {code}, which cannot be decoded"));
+                return Err(
+                    error.hint("Rebuild tables with old date and time formats, and do not use compressed columns.")
+                );
+            }
+        })
+    }
+
+    pub(super) fn take_value<'a>(&self, body: &mut Reader<'a>) -> Result<&'a [u8]> {
+        if self.has_length { body.read_prefixed(self.width) } else { body.take(self.width) }
+    }
+}
+
+/// Converts the values of one column to text.
+pub(super) struct Decoder {
+    pub(super) column: Column,
+    encoding: &'static Encoding,
+}
+
+impl Decoder {
+    pub(super) fn new(column: &Column) -> Result<Decoder> {
+        let refuse = |what: String| Error::unsupported(format!("column `{}` cannot be captured: {what}", column.name));
+        let encoding = match column.character_set.as_str() {
+            "" if column.ty == SqlType::Text => {
+                return Err(refuse(format!("type {} is not supported", column.type_name)));
+            }
+            "" | "binary" | "utf8mb4" | "utf8mb3" | "utf8" | "ascii" => encoding_rs::UTF_8,
+            // The labels come from the catalog. It shows a character outside the BMP as a question mark.
+            _ if !column.labels.is_empty() => encoding_rs::UTF_8,
+            "latin1" => encoding_rs::WINDOWS_1252,
+            "latin2" => encoding_rs::ISO_8859_2,
+            "cp1250" => encoding_rs::WINDOWS_1250,
+            "cp1251" => encoding_rs::WINDOWS_1251,
+            "koi8r" => encoding_rs::KOI8_R,
+            "gbk" | "gb18030" => encoding_rs::GB18030,
+            "euckr" => encoding_rs::EUC_KR,
+            "cp932" => encoding_rs::SHIFT_JIS,
+            "ucs2" | "utf16" => encoding_rs::UTF_16BE,
+            other => return Err(refuse(format!("character set {other} is not supported"))),
+        };
+        Ok(Decoder { column: column.clone(), encoding })
+    }
+
+    pub(super) fn decode(&self, format: Format, bytes: &[u8]) -> Result<String> {
+        let (mut text, mut reader) = (String::new(), Reader(bytes));
+        let out = &mut text;
+        match format.code {
+            code::TINY | code::SHORT | code::INT24 | code::LONG | code::LONGLONG => {
+                if self.column.is_unsigned {
+                    push_display(out, reader.read_unsigned(bytes.len())?);
+                } else {
+                    push_display(out, reader.read_signed(bytes.len())?);
+                }
+            }
+            code::YEAR => {
+                push_display(out, reader.read_unsigned(1).map(|year| if year == 0 { 0 } else { 1900 + year })?)
+            }
+            code::BIT => push_display(out, reader.read_big_endian(bytes.len())?),
+            code::FLOAT => push_display(out, f32::from_bits(reader.read_unsigned(4)? as u32)),
+            code::DOUBLE => push_display(out, f64::from_bits(reader.read_unsigned(8)?)),
+            code::DECIMAL => push_decimal(out, bytes, format.size, format.scale)?,
+            code::DATE => {
+                let date = reader.read_unsigned(3)?;
+                push_date(out, date >> 9, (date >> 5) & 15, date & 31);
+            }
+            code::TIME2 => push_packed_time(out, unpack_temporal(bytes, 3)?),
+            code::DATETIME2 => push_packed_datetime(out, unpack_temporal(bytes, 5)?),
+            code::TIMESTAMP2 => push_timestamp(out, reader)?,
+            code::ENUM => {
+                // 0 is the empty string that replaces an invalid value.
+                if let Some(index) = reader.read_size(bytes.len())?.checked_sub(1) {
+                    out.push_str(self.get_label(index)?);
+                }
+            }
+            code::SET => {
+                let bits = reader.read_unsigned(bytes.len())?;
+                let labels = (0..64).filter(|index| (bits >> index) & 1 == 1).map(|index| self.get_label(index));
+                out.push_str(&labels.collect::<Result<Vec<_>>>()?.join(","));
+            }
+            code::JSON => push_json(out, bytes)?,
+            _ => self.push_string(out, format, bytes)?,
+        }
+        Ok(text)
+    }
+
+    fn get_label(&self, index: usize) -> Result<&str> {
+        self.column
+            .labels
+            .get(index)
+            .map(String::as_str)
+            .ok_or_else(|| report_bad_response("an enum or set has no such member"))
+    }
+
+    fn push_string(&self, out: &mut String, format: Format, bytes: &[u8]) -> Result<()> {
+        // The log omits the trailing zeros of a value of fixed length.
+        let padding = if format.code == code::STRING { format.size.saturating_sub(bytes.len()) } else { 0 };
+        match self.column.ty {
+            SqlType::Bytea => {
+                push_bytea(out, bytes);
+                out.push_str(&"00".repeat(padding));
+            }
+            SqlType::Uuid => {
+                push_hex(out, bytes);
+                out.push_str(&"00".repeat(padding));
+                for position in [8, 13, 18, 23] {
+                    out.insert(position.min(out.len()), '-');
+                }
+            }
+            _ => {
+                let text = self.encoding.decode_without_bom_handling_and_without_replacement(bytes);
+                out.push_str(&text.ok_or_else(|| report_bad_text(&self.column.character_set))?);
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Nine digits take four bytes.
+fn count_decimal_bytes(digits: usize) -> usize {
+    digits / 9 * 4 + (digits % 9).div_ceil(2)
+}
+
+/// The digits are in big-endian groups of nine, counted from the point. A negative number has all bits inverted.
+pub(super) fn push_decimal(out: &mut String, bytes: &[u8], precision: usize, scale: usize) -> Result<()> {
+    let is_negative = Reader(bytes).read_byte()? & 0x80 == 0;
+    let mut plain: Vec<u8> = bytes.iter().take(128).map(|byte| if is_negative { !byte } else { *byte }).collect();
+    plain[0] ^= 0x80;
+    let whole = precision.saturating_sub(scale);
+    let nines = std::iter::repeat_n(9, whole / 9 + scale / 9);
+    let (mut reader, mut digits) = (Reader(&plain), String::new());
+    for width in std::iter::once(whole % 9).chain(nines).chain([scale % 9]).filter(|width| *width > 0) {
+        let group = reader.read_big_endian(count_decimal_bytes(width))?;
+        push_display(&mut digits, format_args!("{group:0width$}"));
+    }
+    let (integer, fraction) = digits.split_at(whole);
+    let integer = integer.trim_start_matches('0');
+    out.push_str(if is_negative { "-" } else { "" });
+    out.push_str(if integer.is_empty() { "0" } else { integer });
+    out.push_str(if scale > 0 { "." } else { "" });
+    out.push_str(fraction);
+    Ok(())
+}
+
+/// A fraction of 1, 2 or 3 bytes has 2, 4 or 6 digits.
+fn scale_fraction(fraction: u64, width: usize) -> u64 {
+    fraction * 100u64.pow(3 - width as u32)
+}
+
+/// Converts a stored TIME or DATETIME to MySQL's packed form: the fields, then 24 bits of microseconds, with a sign.
+fn unpack_temporal(bytes: &[u8], whole_bytes: usize) -> Result<i64> {
+    let fraction_bytes = bytes.len() - whole_bytes;
+    let signed = Reader(bytes).read_big_endian(bytes.len())?.wrapping_sub(1 << (8 * bytes.len() - 1)) as i64;
+    let (magnitude, bits) = (signed.unsigned_abs(), 8 * fraction_bytes);
+    let packed = ((magnitude >> bits) << 24) + scale_fraction(magnitude & ((1 << bits) - 1), fraction_bytes);
+    Ok((packed as i64).wrapping_mul(signed.signum()))
+}
+
+pub(super) fn push_packed_time(out: &mut String, packed: i64) {
+    out.push_str(if packed < 0 { "-" } else { "" });
+    let (time, microsecond) = (packed.unsigned_abs() >> 24, packed.unsigned_abs() & 0xff_ffff);
+    push_time(out, time >> 12, (time >> 6) & 63, time & 63, microsecond);
+}
+
+pub(super) fn push_packed_date(out: &mut String, packed: i64) {
+    let date = packed.unsigned_abs() >> 41;
+    push_date(out, (date >> 5) / 13, (date >> 5) % 13, date & 31);
+}
+
+pub(super) fn push_packed_datetime(out: &mut String, packed: i64) {
+    push_packed_date(out, packed);
+    out.push(' ');
+    push_packed_time(out, packed & ((1 << 41) - 1));
+}
+
+fn push_timestamp(out: &mut String, mut reader: Reader<'_>) -> Result<()> {
+    let (seconds, width) = (reader.read_big_endian(4)?, reader.0.len());
+    let microsecond = scale_fraction(reader.read_big_endian(width)?, width);
+    let is_zero = seconds == 0 && microsecond == 0;
+    let (year, month, day) = if is_zero { (0, 0, 0) } else { civil_from_days((seconds / 86_400) as i64) };
+    push_date(out, year as u64, u64::from(month), u64::from(day));
+    out.push(' ');
+    push_time(out, seconds / 3600 % 24, seconds / 60 % 60, seconds % 60, microsecond);
+    out.push_str("+00");
+    Ok(())
+}

@@ -1,0 +1,238 @@
+//! Decides what a logged statement does to a captured table. A clause of ALTER TABLE that is not known to be harmless is a change.
+
+use sightline_connectors::database::Cell;
+use sightline_types::sql_type::SqlType;
+
+use crate::catalog::Column;
+use crate::select::{is_decimal, is_iso_time};
+use crate::tokens::Token;
+
+/// The words after ADD or DROP that name something without rows.
+const CONSTRAINT_WORDS: &[&str] = &["INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK", "CONSTRAINT"];
+/// The first words of clauses that change neither columns nor rows.
+const HARMLESS_WORDS: &[&str] = &[
+    "ALGORITHM",
+    "ALTER",
+    "AUTO_INCREMENT",
+    "COMMENT",
+    "DISABLE",
+    "ENABLE",
+    "FORCE",
+    "LOCK",
+    "ROW_FORMAT",
+    "STATS_PERSISTENT",
+];
+
+#[derive(Clone, Copy)]
+pub(super) struct Target<'a> {
+    pub(super) schema: &'a str,
+    pub(super) name: &'a str,
+    pub(super) ignores_case: bool,
+}
+
+impl Target<'_> {
+    pub(super) fn is(&self, schema: &str, name: &str) -> bool {
+        self.is_same(schema, self.schema) && self.is_same(name, self.name)
+    }
+
+    fn is_same(&self, left: &str, right: &str) -> bool {
+        left == right || (self.ignores_case && left.to_lowercase() == right.to_lowercase())
+    }
+
+    /// If the tokens begin with the table's name, returns the rest.
+    fn strip_name<'t>(&self, tokens: &'t [Token], database: &str) -> Option<&'t [Token]> {
+        match tokens {
+            [schema, Token::Symbol('.'), name, rest @ ..] => {
+                self.is(schema.get_text()?, name.get_text()?).then_some(rest)
+            }
+            [name, rest @ ..] => self.is(database, name.get_text()?).then_some(rest),
+            [] => None,
+        }
+    }
+
+    fn is_mentioned(&self, tokens: &[Token], database: &str) -> bool {
+        let mut starts = (0..tokens.len()).filter(|index| *index == 0 || tokens[index - 1] != Token::Symbol('.'));
+        starts.any(|index| self.strip_name(&tokens[index..], database).is_some())
+    }
+}
+
+pub(super) enum Effect {
+    None,
+    Truncate,
+    AddColumns(Vec<NewColumn>),
+    /// The statement may have written rows, which the log does not have.
+    Write,
+    /// Has a description.
+    Other(String),
+}
+
+/// `database` is the default of the session that ran the statement.
+pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>) -> Effect {
+    // MariaDB's SET STATEMENT … FOR statement.
+    if tokens.first().is_some_and(|first| first.is("SET")) {
+        tokens = tokens.iter().position(|token| token.is("FOR")).map_or(&[][..], |index| &tokens[index + 1..]);
+    }
+    let Some((verb, rest)) = tokens.split_first() else { return Effect::None };
+    if verb.is_any(&["INSERT", "REPLACE", "UPDATE", "DELETE", "LOAD", "WITH"]) {
+        return if target.is_mentioned(rest, database) { Effect::Write } else { Effect::None };
+    }
+    if verb.is("TRUNCATE") {
+        return target.strip_name(skip_words(rest, &["TABLE"]), database).map_or(Effect::None, |_| Effect::Truncate);
+    }
+    let has_modifier = |word: &str| rest.iter().take(2).any(|token| token.is(word));
+    let Some((object, rest)) = skip_words(rest, &["ONLINE", "IGNORE", "OR", "REPLACE"]).split_first() else {
+        return Effect::None;
+    };
+    let (rest, is_table) = (skip_words(rest, &["IF", "EXISTS"]), object.is_any(&["TABLE", "TABLES"]));
+    let replaces = verb.is("CREATE") && has_modifier("REPLACE");
+    let is_removed = if object.is_any(&["DATABASE", "SCHEMA"]) {
+        let name = rest.first().and_then(Token::get_text);
+        (verb.is("DROP") || replaces) && name.is_some_and(|name| target.is_same(name, target.schema))
+    } else if !is_table {
+        false
+    } else if verb.is("ALTER") {
+        match target.strip_name(rest, database) {
+            Some(_) if has_modifier("IGNORE") => {
+                return Effect::Other("ALTER IGNORE TABLE may delete rows".to_string());
+            }
+            Some(clauses) => return classify_clauses(clauses),
+            // EXCHANGE PARTITION … WITH TABLE.
+            None => {
+                (1..rest.len()).any(|at| rest[at - 1].is("TABLE") && target.strip_name(&rest[at..], database).is_some())
+            }
+        }
+    } else {
+        (verb.is_any(&["DROP", "RENAME"]) && target.is_mentioned(rest, database))
+            || (replaces && target.strip_name(rest, database).is_some())
+    };
+    if is_removed { Effect::Other("it was dropped, renamed or replaced".to_string()) } else { Effect::None }
+}
+
+fn skip_words<'t>(tokens: &'t [Token], words: &[&str]) -> &'t [Token] {
+    &tokens[tokens.iter().take_while(|token| token.is_any(words)).count()..]
+}
+
+/// Splits at the commas outside parentheses.
+fn split_list(tokens: &[Token]) -> Vec<&[Token]> {
+    let mut depth = 0;
+    let is_separator = |token: &Token| {
+        depth += i32::from(*token == Token::Symbol('(')) - i32::from(*token == Token::Symbol(')'));
+        depth == 0 && matches!(token, Token::Symbol(',' | ';'))
+    };
+    tokens.split(is_separator).collect()
+}
+
+fn classify_clauses(tokens: &[Token]) -> Effect {
+    let mut added = Vec::new();
+    for clause in split_list(tokens) {
+        let changes_key =
+            clause.iter().any(|token| token.is("PRIMARY") || *token == Token::Name("PRIMARY".to_string()));
+        let refuse = || {
+            let words: Vec<&str> = clause.iter().take(3).filter_map(Token::get_text).collect();
+            Effect::Other(format!("ALTER TABLE … {}", words.join(" ")))
+        };
+        match clause {
+            [] => {}
+            _ if changes_key => return refuse(),
+            // Existing rows would get this default instead of the one in ADD.
+            [verb, ..] if verb.is("ALTER") && added.iter().any(|new: &NewColumn| new.is_named_in(clause)) => {
+                return refuse();
+            }
+            [verb, ..] if verb.is_any(HARMLESS_WORDS) => {}
+            [verb, .., engine] if verb.is("ENGINE") && engine.is("InnoDB") => {}
+            [verb, object, ..] if verb.is_any(&["ADD", "DROP", "RENAME"]) && object.is_any(CONSTRAINT_WORDS) => {}
+            [verb, object, ..] if verb.is_any(&["ADD", "REORGANIZE"]) && object.is("PARTITION") => {}
+            [verb, rest @ ..] if verb.is("ADD") => {
+                let definitions = match skip_words(rest, &["COLUMN", "IF", "NOT", "EXISTS"]) {
+                    [Token::Symbol('('), list @ .., Token::Symbol(')')] => split_list(list),
+                    definition => vec![definition],
+                };
+                for definition in definitions {
+                    let Some(name) = definition.first().and_then(Token::get_text) else { return refuse() };
+                    added.push(NewColumn { name: name.to_string(), definition: definition[1..].to_vec() });
+                }
+            }
+            _ => return refuse(),
+        }
+    }
+    // Even without columns, that makes the follower read the table again, and find a key that cascades.
+    let adds_foreign_key = tokens.iter().any(|token| token.is("REFERENCES"));
+    if added.is_empty() && !adds_foreign_key { Effect::None } else { Effect::AddColumns(added) }
+}
+
+pub(super) struct NewColumn {
+    pub(super) name: String,
+    definition: Vec<Token>,
+}
+
+impl NewColumn {
+    fn is_named_in(&self, clause: &[Token]) -> bool {
+        clause.iter().filter_map(Token::get_text).any(|word| word.eq_ignore_ascii_case(&self.name))
+    }
+
+    /// The value that existing rows received, if it is certain.
+    /// It comes from the statement, since migration tools often drop the default from the catalog at once.
+    pub(super) fn compute_default(&self, column: &Column) -> Option<Cell> {
+        if self.definition.iter().any(|token| token.is_any(&["AS", "AUTO_INCREMENT", "SERIAL"])) {
+            return None;
+        }
+        let is_number = matches!(
+            column.ty,
+            SqlType::Boolean
+                | SqlType::SmallInt
+                | SqlType::Integer
+                | SqlType::BigInt
+                | SqlType::Numeric(_)
+                | SqlType::Real
+                | SqlType::Double
+        );
+        let literal = match self.definition.iter().position(|token| token.is("DEFAULT")) {
+            Some(index) if self.definition.get(index + 1)?.is("NULL") => return Some(Cell::Null),
+            Some(index) => read_literal(&self.definition[index + 1..])?,
+            None if column.is_nullable => return Some(Cell::Null),
+            None if is_number => "0".to_string(),
+            None if column.type_name == "enum" => column.labels.first()?.clone(),
+            None => String::new(),
+        };
+        let is_certain = match (column.type_name.as_str(), &column.ty) {
+            ("year", _) => literal.len() == 4 && is_decimal(&literal),
+            // A string is stored as its bytes.
+            ("bit", _) => matches!(&*literal, "0" | "1") && !self.definition.contains(&Token::Text(literal.clone())),
+            ("enum", _) => column.labels.contains(&literal),
+            ("set", _) => literal.is_empty() || column.labels.contains(&literal),
+            // `float(5,1)` rounds.
+            ("float" | "double", _) if column.full_type.contains(',') && literal.contains('.') => false,
+            ("decimal" | "float" | "double", _) => is_decimal(&literal),
+            _ if is_number => literal.parse::<i128>().is_ok(),
+            (_, SqlType::Date | SqlType::Timestamp) => {
+                is_iso_time(&literal) && literal.len() <= 19 && !literal.contains("-00")
+            }
+            // The number 007 is stored as '7'.
+            (_, SqlType::Text)
+                if literal.len() > 1
+                    && literal.trim_start_matches('-').starts_with('0')
+                    && !self.definition.contains(&Token::Text(literal.clone())) =>
+            {
+                false
+            }
+            // The replacement character shows that the client's character set was not UTF-8.
+            (name, SqlType::Text) => !(literal.contains('\u{fffd}') || (name == "char" && literal.ends_with(' '))),
+            _ => false,
+        };
+        is_certain.then_some(Cell::Text(literal))
+    }
+}
+
+fn read_literal(tokens: &[Token]) -> Option<String> {
+    let (sign, tokens) = tokens.strip_prefix(&[Token::Symbol('-')]).map_or(("", tokens), |rest| ("-", rest));
+    let number = match tokens {
+        [Token::Text(_), Token::Text(_), ..] => return None,
+        [Token::Text(text), ..] => return Some(format!("{sign}{text}")),
+        [prefix, Token::Text(bit), ..] if prefix.is("b") && bit.len() == 1 => bit.clone(),
+        [word, ..] if word.is_any(&["TRUE", "FALSE"]) => u8::from(word.is("TRUE")).to_string(),
+        [Token::Word(whole), Token::Symbol('.'), Token::Word(fraction), ..] => format!("{whole}.{fraction}"),
+        [Token::Word(whole), ..] => whole.clone(),
+        _ => return None,
+    };
+    is_decimal(&number).then(|| format!("{sign}{number}"))
+}

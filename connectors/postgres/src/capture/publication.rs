@@ -1,0 +1,127 @@
+//! The tables, columns and rows that a subscription's publications cover.
+
+use std::collections::HashMap;
+
+use sightline_connectors::database::{CaptureSpec, RemoteName, RemoteTable};
+use sightline_connectors::failure::report_bad_response;
+use sightline_types::error::{Error, Result, SqlState};
+
+use super::report_schema_change;
+use crate::catalog::{self, Attribute, Table, get_schema, quote_array, quote_columns, quote_table};
+use crate::connection::Connection;
+
+pub(crate) struct Published {
+    pub(crate) table: RemoteTable,
+    pub(super) oid: u32,
+    is_partitioned: bool,
+    pub(super) file: u32,
+    pub(super) attributes: Vec<Attribute>,
+    /// A condition in SQL.
+    pub(super) row_filter: Option<String>,
+}
+
+/// What one publication says about a table.
+struct Entry {
+    columns: Option<Vec<String>>,
+    row_filter: Option<String>,
+}
+
+impl Published {
+    /// Inheritance children are published separately; partitions are not.
+    pub(super) fn write_from(&self) -> String {
+        format!("FROM {}{}", if self.is_partitioned { "" } else { "ONLY " }, quote_table(&self.table.name))
+    }
+
+    pub(super) fn write_select(&self) -> String {
+        let filter = self.row_filter.as_deref().unwrap_or("true");
+        format!("SELECT {} {} WHERE {filter}", quote_columns(&self.table.columns), self.write_from())
+    }
+}
+
+pub(crate) async fn list_published(connection: &mut Connection, spec: &CaptureSpec) -> Result<Vec<Published>> {
+    if spec.publications.is_empty() || !spec.tables.is_empty() {
+        let message = "a subscription to PostgreSQL needs PUBLICATION instead of TABLES";
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    }
+    let names = quote_array(&spec.publications);
+    let sql = format!("SELECT unnest({names}) EXCEPT SELECT pubname::text FROM pg_publication");
+    if let Some(row) = connection.query(&sql).await?.pop() {
+        let message = format!("publication \"{}\" does not exist on the remote server", row.parse::<String>(0)?);
+        return Err(Error::new(SqlState::UNDEFINED_OBJECT, message));
+    }
+    let entries = load_entries(connection, &names).await?;
+    let oids = entries.keys().map(u32::to_string).collect::<Vec<_>>().join(",");
+    let tables = catalog::load_tables(connection, &format!("c.oid = ANY ('{{{oids}}}'::oid[])")).await?;
+    let publish = |table: Table| {
+        let entries = entries.get(&table.oid).map(Vec::as_slice).unwrap_or_default();
+        apply_entries(table, entries)
+    };
+    tables.into_iter().map(publish).collect()
+}
+
+async fn load_entries(connection: &mut Connection, names: &str) -> Result<HashMap<u32, Vec<Entry>>> {
+    // Column lists and row filters are read through JSON, because versions before 15 lack them.
+    // The changes of a partition are sent as those of its topmost published ancestor.
+    let sql = format!(
+        "WITH published AS (
+             SELECT c.oid, t.pubname, to_jsonb(t) AS entry FROM pg_publication_tables t
+             JOIN pg_namespace n ON n.nspname = t.schemaname
+             JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
+             WHERE t.pubname = ANY ({names}))
+         SELECT oid, entry ->> 'attnames', entry ->> 'rowfilter' FROM published p
+         WHERE NOT EXISTS (SELECT FROM pg_partition_ancestors(p.oid) a
+                           WHERE a.relid <> p.oid AND a.relid IN (SELECT oid FROM published))
+         ORDER BY pubname"
+    );
+    let mut entries: HashMap<u32, Vec<Entry>> = HashMap::new();
+    for row in connection.query(&sql).await? {
+        let columns = row.get(1).map(serde_json::from_str::<Vec<String>>).transpose().map_err(report_bad_response)?;
+        entries.entry(row.parse(0)?).or_default().push(Entry { columns, row_filter: row.get(2).map(str::to_string) });
+    }
+    Ok(entries)
+}
+
+fn apply_entries(mut table: Table, entries: &[Entry]) -> Result<Published> {
+    let columns = entries.first().and_then(|entry| entry.columns.as_ref());
+    if entries.iter().any(|entry| entry.columns.as_ref() != columns) {
+        let name = quote_table(&table.name);
+        return Err(Error::unsupported(format!("the publications have different column lists for table {name}")));
+    }
+    let is_sent =
+        |attribute: &Attribute| !attribute.is_generated && columns.is_none_or(|names| names.contains(&attribute.name));
+    let has_whole_key = table.attributes.iter().all(|attribute| !attribute.is_key || is_sent(attribute));
+    table.attributes.retain(is_sent);
+    let mut described = table.describe();
+    if !has_whole_key {
+        described.key.clear();
+    }
+    // A row is sent if any publication accepts it.
+    let filters = entries.iter().map(|entry| entry.row_filter.as_ref().map(|filter| format!("({filter})")));
+    let row_filter = filters.collect::<Option<Vec<_>>>().map(|filters| filters.join(" OR "));
+    let Table { oid, name: _, is_partitioned, file, attributes } = table;
+    Ok(Published { table: described, oid, is_partitioned, file, attributes, row_filter })
+}
+
+pub(super) fn is_same_table(left: &RemoteName, right: &RemoteName) -> bool {
+    get_schema(left) == get_schema(right) && left.name == right.name
+}
+
+/// Returns the entry of each of the receiver's tables, in their order.
+pub(super) fn match_tables(mut published: Vec<Published>, tables: &[RemoteTable]) -> Result<Vec<Published>> {
+    let take = |table: &RemoteTable| {
+        let found = published.iter().position(|entry| is_same_table(&entry.table.name, &table.name));
+        let found = found.ok_or_else(|| report_schema_change(&table.name, "is no longer published"))?;
+        Ok(published.swap_remove(found))
+    };
+    let matched = tables.iter().map(take).collect::<Result<_>>()?;
+    match published.first() {
+        Some(new) => Err(report_schema_change(&new.table.name, "is new in the publication")),
+        None => Ok(matched),
+    }
+}
+
+/// Changes when a table is replaced or gets another row filter. It is stored with the position, since the log shows neither.
+pub(super) fn compute_checksum(published: &[Published]) -> u32 {
+    let describe = |entry: &Published| format!("{} {}", entry.oid, entry.row_filter.as_deref().unwrap_or_default());
+    published.iter().map(|entry| crc32fast::hash(describe(entry).as_bytes())).fold(0, u32::wrapping_add)
+}

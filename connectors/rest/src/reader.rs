@@ -1,0 +1,212 @@
+//! Reads one pass over an API: paces and retries the requests, and refuses pages that loop.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use reqwest::StatusCode;
+use sightline_connectors::Context;
+use sightline_connectors::chunk::{Chunk, ChunkBuilder};
+use sightline_connectors::failure::REMOTE_ERROR;
+use sightline_connectors::stream::{Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec, Start};
+use sightline_types::error::{Error, Result, SqlState};
+use tokio::time::{Instant, sleep_until};
+use url::Url;
+
+use crate::auth::Authenticator;
+use crate::http::{self, Response};
+use crate::page::{DecodedPage, compute_digest, decode_page};
+use crate::paging::refuse_page;
+use crate::position::{Position, report_lost_position};
+use crate::settings::Settings;
+
+const PAGE_BYTES_MAX: usize = 32 << 20;
+/// How often a page is requested again after a passing failure: without Retry-After, and with it.
+const RETRIES_MAX: u32 = 2;
+const ANNOUNCED_RETRIES_MAX: u32 = 10;
+/// Doubles with each retry.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(200);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(3600);
+/// A longer delay is spent in several reads, so that the caller can commit the pages that it has.
+const SLEEP_MAX: Duration = Duration::from_secs(1);
+const RECENT_DIGESTS_MAX: usize = 4;
+
+pub(crate) struct ApiReader {
+    context: Context,
+    spec: Arc<SourceSpec>,
+    settings: Arc<Settings>,
+    authenticator: Authenticator,
+    position: Position,
+    cursor: Option<String>,
+    digests: HashSet<u64>,
+    next_request_at: Instant,
+    /// Of the current page.
+    retries: u32,
+    was_unauthorized: bool,
+    /// A new token is used at least once, however short its life.
+    has_unused_token: bool,
+    /// Whether the next page is one that an earlier reader stored, which may have expired.
+    is_resuming: bool,
+    is_at_end: bool,
+}
+
+impl ApiReader {
+    pub(crate) fn open(context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<ApiReader> {
+        let settings = Settings::parse(spec)?;
+        let position = match &request.start {
+            Start::Initial => Position::default(),
+            Start::After(position) => Position::parse(position)?,
+            Start::At(_) => return Err(Error::unsupported("a source of type http cannot start at a time")),
+        };
+        let is_resuming = position.next.is_some();
+        Ok(ApiReader {
+            context: context.clone(),
+            spec: Arc::new(spec.clone()),
+            authenticator: Authenticator::new(&settings.credentials)?,
+            settings: Arc::new(settings),
+            cursor: if is_resuming { position.cursor.clone() } else { request.cursor },
+            digests: position.recent.iter().copied().collect(),
+            position,
+            next_request_at: Instant::now(),
+            retries: 0,
+            was_unauthorized: false,
+            has_unused_token: false,
+            is_resuming,
+            is_at_end: false,
+        })
+    }
+
+    async fn request_page(&mut self) -> Result<(Url, Response)> {
+        let settings = &self.settings;
+        let (mut url, mut body) = settings.template.render(self.cursor.as_deref())?;
+        settings.paging.select_page(self.position.next.as_deref(), &mut url, &mut body)?;
+        let request = self.context.network.start_request(settings.method.clone(), url.clone()).await?;
+        let mut request =
+            self.authenticator.authorize(request.headers(settings.headers.clone())).timeout(settings.timeout);
+        if let Some(body) = body {
+            request = request.body(body.to_string());
+        }
+        self.next_request_at = Instant::now() + settings.interval;
+        self.has_unused_token = false;
+        Ok((url, http::send(&self.context, request, PAGE_BYTES_MAX).await?))
+    }
+
+    /// Schedules another attempt, or returns the error for a response that is not a success.
+    fn handle_failure(&mut self, response: &Response) -> Result<()> {
+        let status = response.status;
+        if status == StatusCode::UNAUTHORIZED && self.authenticator.uses_oauth() && !self.was_unauthorized {
+            self.was_unauthorized = true;
+            self.authenticator.discard_token();
+            return Ok(());
+        }
+        let message = format!("the API responded with {status}");
+        let error = if response.is_transient() {
+            let announced = response.find_retry_delay((self.context.clock)());
+            let delay = announced.unwrap_or(FIRST_RETRY_DELAY * (1 << self.retries)).max(FIRST_RETRY_DELAY);
+            if delay > RETRY_DELAY_MAX {
+                refuse_page(format!("{message}, and asks to wait {} seconds", delay.as_secs()))
+            } else if self.retries < if announced.is_some() { ANNOUNCED_RETRIES_MAX } else { RETRIES_MAX } {
+                self.retries += 1;
+                self.next_request_at = self.next_request_at.max(Instant::now() + delay);
+                return Ok(());
+            } else {
+                Error::new(REMOTE_ERROR, message)
+            }
+        } else {
+            match status.as_u16() {
+                401 => Error::new(SqlState::INVALID_AUTHORIZATION, message),
+                403 => Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message),
+                300..400 => {
+                    refuse_page(message).hint("Redirects are not followed. Set the option url to the final address.")
+                }
+                400 | 404 | 410 if self.is_resuming => report_lost_position(format!("{message} for the stored page")),
+                _ => refuse_page(message),
+            }
+        };
+        Err(self.authenticator.attach_excerpt(error, &String::from_utf8_lossy(&response.body)))
+    }
+
+    async fn decode(&self, url: Url, response: Response) -> Result<DecodedPage> {
+        let (spec, settings) = (self.spec.clone(), self.settings.clone());
+        let (authenticator, position) = (self.authenticator.clone(), self.position.clone());
+        let decoding = move || decode_page(&spec, &settings, &authenticator, &position, &url, response);
+        tokio::task::spawn_blocking(decoding).await.map_err(|cause| Error::internal(cause.to_string()))?
+    }
+
+    /// Moves the position past a page. After an error its rows are not returned, so a later attempt does not repeat them.
+    fn advance(&mut self, url: &Url, page: &DecodedPage) -> Result<()> {
+        (self.retries, self.was_unauthorized, self.is_resuming) = (0, false, false);
+        let Some(next) = &page.next else {
+            (self.position, self.is_at_end) = (Position::default(), true);
+            return Ok(());
+        };
+        if self.position.pages == 0 {
+            self.record_digest(compute_digest(&[url.as_str()]));
+        }
+        if !self.record_digest(page.digest) {
+            return Err(
+                refuse_page("the API returned a page that it had returned before").hint("Check the paging options.")
+            );
+        }
+        if self.authenticator.contains_secret(next) {
+            return Err(refuse_page("the address of the next page contains a credential, so it cannot be stored"));
+        }
+        self.position.pages = self.position.pages.saturating_add(1);
+        if self.position.pages >= self.settings.pages_max {
+            let message = format!("the API has more than {} pages", self.settings.pages_max);
+            return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint("Raise the option max_pages."));
+        }
+        self.position.next = Some(next.clone());
+        self.position.cursor = self.cursor.clone();
+        Ok(())
+    }
+
+    /// Returns whether the digest is new.
+    fn record_digest(&mut self, digest: u64) -> bool {
+        self.position.recent.insert(0, digest);
+        self.position.recent.truncate(RECENT_DIGESTS_MAX);
+        self.digests.insert(digest)
+    }
+
+    fn build_batch(&self, chunk: Option<Chunk>, rotated_secrets: RotatedSecrets) -> Batch {
+        Batch {
+            chunk: chunk.unwrap_or_else(|| ChunkBuilder::new(self.spec.columns.len()).finish()),
+            position: self.position.format(),
+            is_at_end: self.is_at_end,
+            lag: self.is_at_end.then_some(0),
+            source_time: None,
+            rotated_secrets,
+        }
+    }
+}
+
+#[async_trait]
+impl Reader for ApiReader {
+    async fn read(&mut self, _wait: Duration) -> Result<Batch> {
+        let deadline = Instant::now() + SLEEP_MAX;
+        while !self.is_at_end {
+            if self.next_request_at > Instant::now() {
+                sleep_until(self.next_request_at.min(deadline)).await;
+                if self.next_request_at > deadline {
+                    break;
+                }
+            }
+            if self.authenticator.needs_token() && !self.has_unused_token {
+                let rotated = self.authenticator.fetch_token(&self.context, self.settings.timeout).await?;
+                self.has_unused_token = true;
+                if rotated.iter().next().is_some() {
+                    return Ok(self.build_batch(None, rotated));
+                }
+            }
+            let (url, response) = self.request_page().await?;
+            if response.status.is_success() {
+                let page = self.decode(url.clone(), response).await?;
+                self.advance(&url, &page)?;
+                return Ok(self.build_batch(Some(page.chunk), RotatedSecrets::default()));
+            }
+            self.handle_failure(&response)?;
+        }
+        Ok(self.build_batch(None, RotatedSecrets::default()))
+    }
+}

@@ -1,0 +1,212 @@
+//! Other databases: their tables, queries on them, and their changes.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use futures::stream::BoxStream;
+use sightline_types::error::{Error, Result};
+use sightline_types::sql_type::SqlType;
+
+use crate::Context;
+use crate::chunk::Chunk;
+use crate::options::{OptionSpec, Options};
+
+pub type Chunks = BoxStream<'static, Result<Chunk>>;
+
+/// A name after `FOREIGN DATA WRAPPER`. `server` is always the options of `CREATE SERVER`. Each call opens its own connection.
+#[async_trait]
+pub trait Wrapper: Send + Sync {
+    fn name(&self) -> &'static str;
+
+    fn list_options(&self) -> &'static [OptionSpec];
+
+    /// Validates the options without connecting.
+    fn check(&self, server: &Options) -> Result<()>;
+
+    /// Logs in, and reports the version and what change capture still needs.
+    async fn probe(&self, context: &Context, server: &Options) -> Result<Probe>;
+
+    /// Describes the tables and views of a schema (in MySQL and MongoDB, a database), by name. `only` limits them.
+    async fn list_tables(
+        &self,
+        context: &Context,
+        server: &Options,
+        schema: &str,
+        only: Option<&[String]>,
+    ) -> Result<Vec<RemoteTable>>;
+
+    /// Returns the text that `scan` would send, for EXPLAIN.
+    fn explain_scan(&self, server: &Options, scan: &Scan) -> Result<String>;
+
+    /// Reads a table in one read-only snapshot. It may return more rows than the conditions and the limit allow, never fewer.
+    async fn scan(&self, context: &Context, server: &Options, scan: &Scan) -> Result<Chunks>;
+
+    /// Describes the result of a query in the other side's language, without running it where that is possible.
+    async fn describe_query(&self, context: &Context, server: &Options, query: &str) -> Result<Vec<RemoteColumn>>;
+
+    /// Runs one read-only query, whose result must have `columns`.
+    async fn run_query(
+        &self,
+        context: &Context,
+        server: &Options,
+        query: &str,
+        columns: &[RemoteColumn],
+    ) -> Result<Chunks>;
+
+    /// Describes the tables that a capture covers.
+    async fn list_captured(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<Vec<RemoteTable>>;
+
+    /// Resumes after a committed position. Without one it replaces any earlier slot, and begins with a copy of all tables.
+    /// `tables` are the columns that the receiver has, by which rows are laid out.
+    async fn start_capture(
+        &self,
+        context: &Context,
+        server: &Options,
+        spec: &CaptureSpec,
+        tables: &[RemoteTable],
+        position: Option<&str>,
+    ) -> Result<Box<dyn Capture>>;
+
+    /// Removes what the source stores for a capture, such as a replication slot. Succeeds if there is nothing.
+    async fn remove_capture(&self, context: &Context, server: &Options, spec: &CaptureSpec) -> Result<()>;
+}
+
+#[derive(Clone, Debug)]
+pub struct Probe {
+    pub version: String,
+    /// What keeps change capture from working, each as a sentence with the remedy.
+    pub missing: Vec<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteName {
+    /// None is the server's default.
+    pub schema: Option<String>,
+    pub name: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteTable {
+    pub name: RemoteName,
+    pub columns: Vec<RemoteColumn>,
+    /// Positions of the columns that identify a row; empty if there is no key.
+    pub key: Vec<usize>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemoteColumn {
+    /// In MongoDB a dotted path, or `doc` for the whole document.
+    pub name: String,
+    /// A built-in type. What has no counterpart is text.
+    pub ty: SqlType,
+    pub is_nullable: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Scan {
+    pub table: RemoteName,
+    /// May be empty, for a count. The types are the declared ones, which may differ from the other side's.
+    pub columns: Vec<RemoteColumn>,
+    /// All must hold. The connector sends those for which the other side returns a superset, and the caller filters again.
+    pub conditions: Vec<Condition>,
+    /// Set only if `conditions` is all that the query asks. The connector sends it only if it sent each of them exactly.
+    pub limit: Option<u64>,
+}
+
+/// Negation is already pushed into the leaves. Values are text in PostgreSQL's syntax, of the column's type; times have offsets.
+#[derive(Clone, Debug)]
+pub enum Condition {
+    Compare { column: RemoteColumn, operator: Comparison, value: String },
+    In { column: RemoteColumn, values: Vec<String> },
+    IsNull(RemoteColumn),
+    IsNotNull(RemoteColumn),
+    StartsWith { column: RemoteColumn, prefix: String },
+    And(Vec<Condition>),
+    Or(Vec<Condition>),
+}
+
+/// Text compares by bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Comparison {
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+}
+
+#[derive(Clone, Debug)]
+pub struct CaptureSpec {
+    /// Unique to the subscription; lower-case letters, digits and underscores. The name of PostgreSQL's slot.
+    pub slot: String,
+    /// For PostgreSQL.
+    pub publications: Vec<String>,
+    /// For MySQL and MongoDB.
+    pub tables: Vec<RemoteName>,
+}
+
+/// The changes of some tables, in commit order. After an error or a dropped call it is dropped.
+#[async_trait]
+pub trait Capture: Send {
+    /// Returns the next events; none if nothing happened within `wait`.
+    async fn read(&mut self, wait: Duration) -> Result<Vec<Event>>;
+
+    /// Reports that a position is committed, so the source may discard what precedes it.
+    /// It also keeps the connection alive, so the receiver repeats it during long work.
+    async fn acknowledge(&mut self, position: &str) -> Result<()>;
+
+    /// How many bytes of log the source holds beyond the acknowledged position, if known.
+    fn count_held_bytes(&self) -> Option<u64>;
+}
+
+/// `table` is a position in the tables of [`Wrapper::start_capture`].
+#[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "events are handled one at a time")]
+pub enum Event {
+    /// Rows of the first copy. The copy of all tables ends with the first `Commit`.
+    Copy {
+        table: usize,
+        chunk: Chunk,
+    },
+    /// An insert or update. `old_key` is set if the key changed.
+    Upsert {
+        table: usize,
+        old_key: Option<Vec<Cell>>,
+        row: Vec<Cell>,
+    },
+    Delete {
+        table: usize,
+        key: Vec<Cell>,
+    },
+    Truncate {
+        table: usize,
+    },
+    /// A change that cannot be decoded; the error is of class 22.
+    Reject {
+        table: usize,
+        raw: Vec<u8>,
+        error: Error,
+    },
+    /// The table has new columns, which later rows have after the others. Any other change is an error.
+    /// `defaults` are their values in existing rows.
+    AddColumns {
+        table: usize,
+        columns: Vec<RemoteColumn>,
+        defaults: Vec<Cell>,
+    },
+    /// Ends a transaction, or without changes only moves the position. `time` is in microseconds since 1970.
+    Commit {
+        position: String,
+        time: Option<i64>,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Cell {
+    Null,
+    /// In PostgreSQL's input syntax.
+    Text(String),
+    /// A large value that an update did not change, and that the source did not send.
+    Unchanged,
+}

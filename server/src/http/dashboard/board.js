@@ -1,0 +1,263 @@
+// A dashboard in a page: it lays out controls and panels from the server's description, and derives their state from the address.
+import { word } from "../../../../functions/chart/src/write/page.js";
+import { readDrill, readValue, removeDrills, writeDrill, writeValues } from "./address.js";
+import { ControlBar } from "./controls.js";
+import { createElement, extractElement } from "./dom.js";
+import { Feed } from "./feed.js";
+import { Panel } from "./panel.js";
+
+/** @import { Description, Step } from "./address.js" */
+/** @import { PanelState } from "./panel.js" */
+
+/**
+ * @typedef {object} Host The page around a dashboard.
+ * @property {string} path The dashboard's URL without a query string.
+ * @property {string} socketPath
+ * @property {Record<string, string>} options Arguments of every request that are not part of the address, such as the theme.
+ * @property {(url: string) => Promise<Response>} fetch
+ * @property {() => object} describeCredential The fields of the socket's `auth` message.
+ * @property {(address: URLSearchParams) => void} navigate Adds a history entry, and calls `setAddress`.
+ * @property {(name: string, address: URLSearchParams) => void} openDashboard
+ */
+
+/**
+ * @param {Pick<Host, "path" | "fetch">} host
+ * @param {URLSearchParams} request
+ * @returns {Promise<string>}
+ * @throws {TypeError} If the server is unreachable, as `fetch` does.
+ */
+export async function fetchHtml(host, request) {
+  const response = await host.fetch(`${host.path}?${request}`);
+  const text = await response.text();
+  if (response.ok) return text;
+  const isJson = response.headers.get("content-type")?.includes("json");
+  /** @type {{code?: string, message: string}} */
+  const error = isJson ? JSON.parse(text).error : { message: response.statusText };
+  // A proxy responds for a server that is down, and a server that starts or stops has class 57P.
+  const isDown = response.status >= 502 && response.status <= 504 && /^(57P|08)/.test(error.code ?? "08");
+  throw Object.assign(isDown ? new TypeError(error.message) : new Error(error.message), { code: error.code });
+}
+
+/**
+ * @param {Host} host
+ * @param {URLSearchParams} address
+ * @returns {Promise<Description>}
+ */
+export async function fetchDescription(host, address) {
+  const request = new URLSearchParams([...removeDrills(address), ...Object.entries(host.options), ["panel", "none"]]);
+  return JSON.parse(extractElement(await fetchHtml(host, request), "[data-dashboard]").dataset.dashboard ?? "");
+}
+
+export class Board {
+  /** @type {Panel[]} */
+  panels = [];
+  /** @type {Step[][]} The charts that each panel can show. */
+  steps = [];
+  describedAt = Date.now();
+  descriptionTurn = 0;
+
+  /**
+   * @param {HTMLElement} root
+   * @param {Host} host
+   * @param {Description} description
+   * @param {URLSearchParams} address
+   * @param {HTMLElement[]} figures The pictures that came with the page, if any.
+   */
+  constructor(root, host, description, address, figures = []) {
+    this.host = host;
+    this.description = description;
+    this.address = address;
+    this.controls = new ControlBar(
+      (name, value) => this.setValues(new Map([[name, value]])),
+      () => this.navigate(this.writeInitialAddress()),
+    );
+    this.feed = new Feed(this);
+    this.rows = createElement("div", { className: "board-rows" });
+    const zone = createElement("span", { className: "board-zone", title: word("Time zone", "时区") }, description.timezone);
+    const facts = createElement("div", { className: "board-facts" }, this.feed.status, zone);
+    this.element = createElement("div", { className: "board" }, createElement("div", { className: "board-bar" }, this.controls.element, facts), this.rows);
+    root.append(this.element);
+    this.buildRows(figures);
+    this.render();
+    this.feed.tick();
+  }
+
+  /** @param {HTMLElement[]} figures */
+  buildRows(figures) {
+    for (const panel of this.panels) {
+      this.feed.unsubscribe(panel);
+      panel.destroy();
+    }
+    [this.panels, this.steps] = [[], []];
+    const rows = this.description.rows.map(({ height, panels }) => {
+      const cards = panels.map(({ share, steps }) => {
+        const panel = new Panel(this, this.panels.length, height, figures[this.panels.length]);
+        this.panels.push(panel);
+        this.steps.push(steps);
+        panel.card.style.flexGrow = String(share * 12);
+        return panel.card;
+      });
+      return createElement("div", { className: "board-row" }, ...cards);
+    });
+    this.rows.replaceChildren(...rows);
+  }
+
+  /** @param {URLSearchParams} address */
+  setAddress(address) {
+    const sources = this.description.controls.flatMap((control) => control.depends_on ?? []);
+    const changesOptions = sources.some((name) => address.get(name) !== this.address.get(name));
+    this.address = address;
+    this.render();
+    if (changesOptions) void this.reloadDescription(0);
+  }
+
+  render() {
+    this.controls.render(this.description.controls, this.address, String(this.writeInitialAddress()) !== String(this.address));
+    const opened = this.panels.find((panel) => this.isOpened(panel));
+    for (const panel of this.panels) {
+      panel.card.hidden = !!opened && panel !== opened;
+      panel.setState(this.describePanel(panel));
+    }
+    for (const panel of this.panels) panel.loadIfChanged();
+  }
+
+  /** @param {number} ageMs */
+  async reloadDescription(ageMs) {
+    if (Date.now() - this.describedAt < ageMs) return;
+    const turn = ++this.descriptionTurn;
+    this.describedAt = Date.now();
+    // The panels report what is wrong.
+    const description = await fetchDescription(this.host, this.address).catch(() => undefined);
+    if (!description || turn !== this.descriptionTurn) return;
+    const hasNewLayout = JSON.stringify(description.rows) !== JSON.stringify(this.description.rows);
+    this.description = description;
+    if (hasNewLayout) this.buildRows([]);
+    this.render();
+  }
+
+  /**
+   * The clicks that a panel has followed, and the chart that it shows now.
+   * @param {Panel} panel
+   * @returns {{steps: Step[], clicks: string[][], step: Step}}
+   */
+  followDrill(panel) {
+    const steps = this.steps[panel.number] ?? [];
+    const clicks = readDrill(this.address, panel.number, steps);
+    return { steps, clicks, step: steps[clicks.length] ?? { chart: "", parameters: [], click: null } };
+  }
+
+  /** @param {Panel} panel */
+  isOpened(panel) {
+    const { steps, clicks } = this.followDrill(panel);
+    return clicks.some((_, depth) => steps[depth]?.click?.action === "OPEN CHART");
+  }
+
+  /**
+   * @param {Panel} panel
+   * @returns {PanelState}
+   */
+  describePanel(panel) {
+    const { steps, clicks, step } = this.followDrill(panel);
+    const crumbs = clicks.map((values, depth) => values.map(String).join(", ") || (steps[depth + 1]?.chart ?? ""));
+    const root = this.isOpened(panel) ? this.description.title : word("All", "全部");
+    const read = (/** @type {[string, string]} */ [name]) => {
+      const control = this.description.controls.find((control) => control.name === name);
+      return control ? readValue(this.address, control) : "";
+    };
+    const values = step.click?.action === "SET" ? step.click.arguments.map(read) : [""];
+    return { chart: step.chart, click: step.click, selection: values.every(Boolean) ? values : null, trail: crumbs.length ? [root, ...crumbs] : [] };
+  }
+
+  /** The address without anything that the viewer has chosen. */
+  writeInitialAddress() {
+    const free = this.description.controls.filter((control) => !control.fixed);
+    return writeValues(removeDrills(this.address), [], new Map(free.map((control) => [control.name, null])));
+  }
+
+  /**
+   * It omits the filters that the chart ignores, so that the panel stays as it is and more viewers share its drawing.
+   * @param {Panel} panel
+   * @returns {URLSearchParams}
+   */
+  writeRequest(panel) {
+    const { clicks, step } = this.followDrill(panel);
+    const request = writeDrill(this.writeInitialAddress(), panel.number, clicks);
+    for (const { name, fixed } of this.description.controls) {
+      const value = this.address.get(name);
+      if (!fixed && value !== null && step.parameters.includes(name)) request.set(name, value);
+    }
+    request.delete("width");
+    const own = { ...this.host.options, panel: panel.number, w: Math.max(100, panel.section.clientWidth), x0: panel.range?.[0], x1: panel.range?.[1] };
+    for (const [name, value] of Object.entries(own)) if (value !== undefined) request.set(name, String(value));
+    return request;
+  }
+
+  /** @param {URLSearchParams} request */
+  fetchPage(request) {
+    return fetchHtml(this.host, request);
+  }
+
+  describeSocket() {
+    const url = new URL(this.host.socketPath, location.href.replace(/^http/, "ws")).href;
+    const signature = this.address.get("signature");
+    const params = Object.fromEntries([...this.writeInitialAddress()].filter(([name]) => name !== "signature"));
+    return { url, auth: signature ? { signature, dashboard: this.description.name, params } : this.host.describeCredential() };
+  }
+
+  /** @param {Panel} panel */
+  handleLoad(panel) {
+    this.feed.handleLoad(panel);
+  }
+
+  /**
+   * @param {Panel} panel
+   * @param {string[]} values
+   */
+  handleClick(panel, values) {
+    const { clicks, step } = this.followDrill(panel);
+    const names = step.click?.arguments.map(([name]) => name) ?? [];
+    const target = step.click?.dashboard;
+    if (step.click?.action === "SET") {
+      const isRepeated = panel.state.selection?.every((value, n) => value === values[n]);
+      // Clearing a default takes an explicit NULL.
+      const clear = (/** @type {string} */ name) => (this.address.has(name) ? null : "");
+      this.setValues(new Map(names.map((name, n) => [name, isRepeated ? clear(name) : (values[n] ?? null)])));
+    } else if (target) {
+      const address = new URLSearchParams([...this.address].filter(([name]) => target.parameters.includes(name)));
+      names.forEach((name, n) => address.set(name, values[n] ?? ""));
+      this.host.openDashboard(target.name, address);
+    } else {
+      // A signature may fix a value, and then the server ignores the clicked one.
+      const { free } = this.description;
+      const shown = values.map((value, n) => (free && !free.includes(names[n] ?? "") && this.address.get(names[n] ?? "")) || value);
+      this.navigate(writeDrill(this.address, panel.number, [...clicks, shown]));
+      panel.card.scrollIntoView({ block: "nearest" });
+    }
+  }
+
+  /**
+   * @param {Panel} panel
+   * @param {number} depth
+   */
+  leaveDrill(panel, depth) {
+    this.navigate(writeDrill(this.address, panel.number, this.followDrill(panel).clicks.slice(0, depth)));
+    panel.card.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @param {Map<string, string | null>} values */
+  setValues(values) {
+    this.navigate(writeValues(this.address, this.description.controls, values));
+  }
+
+  /** @param {URLSearchParams} address */
+  navigate(address) {
+    if (String(address) !== String(this.address)) this.host.navigate(address);
+  }
+
+  destroy() {
+    this.descriptionTurn++;
+    this.feed.destroy();
+    for (const panel of this.panels) panel.destroy();
+    this.element.remove();
+  }
+}

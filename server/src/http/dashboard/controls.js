@@ -1,0 +1,153 @@
+// The controls above a dashboard: one field for each parameter, chosen by its type and its OPTIONS.
+import { word } from "../../../../functions/chart/src/write/page.js";
+import { readValue } from "./address.js";
+import { createElement } from "./dom.js";
+
+/** @import { Control } from "./address.js" */
+
+/** A date field reports every typed digit of the year as a change. */
+const TYPING_DELAY_MS = 400;
+
+/** @type {[RegExp, string][]} */
+const INPUT_TYPES = [
+  [/[[\]]|\barray\b/, "text"],
+  [/^date\b/, "date"],
+  [/^timestamp/, "datetime-local"],
+  [/^time\b/, "time"],
+  [/^(smallint|integer|bigint|int[248]?|numeric|decimal|real|double|float[48]?)\b/, "number"],
+];
+
+/**
+ * The choices of a control as values and labels; none if any value can be typed.
+ * @param {Control} control
+ * @returns {[string, string][] | undefined}
+ */
+function listChoices(control) {
+  if (/^bool(ean)?$/i.test(control.type)) {
+    return [
+      ["true", word("Yes", "是")],
+      ["false", word("No", "否")],
+    ];
+  }
+  /** @type {Map<string, string>} */
+  const choices = new Map(control.options?.map(([value, label]) => [value ?? "", label ?? value ?? ""]));
+  const collator = new Intl.Collator(document.documentElement.lang, { numeric: true });
+  const listed = control.ordered ? [...choices] : [...choices].sort((a, b) => collator.compare(a[1], b[1]));
+  return control.options && listed;
+}
+
+/**
+ * @param {Control} control
+ * @param {[string, string][]} choices
+ * @param {string} value
+ * @returns {HTMLSelectElement}
+ */
+function createSelect(control, choices, value) {
+  const options = choices.map(([choice, label]) => new Option(label, choice));
+  if (control.default === null || !value) options.unshift(new Option(word("All", "全部"), ""));
+  if (!options.some((option) => option.value === value)) options.push(new Option(value, value));
+  return Object.assign(createElement("select", {}, ...options), { value });
+}
+
+/**
+ * @param {Control} control
+ * @param {string} value
+ * @returns {HTMLInputElement}
+ */
+function createInput(control, value) {
+  const type = INPUT_TYPES.find(([pattern]) => pattern.test(control.type.toLowerCase()))?.[1] ?? "text";
+  const input = createElement("input", { type, placeholder: control.default === null ? word("All", "全部") : "" });
+  if (type === "number") input.step = "any";
+  if (type === "date") input.value = value.slice(0, 10);
+  else if (type === "datetime-local") input.value = value.length === 10 ? `${value}T00:00` : value.replace(" ", "T").slice(0, 16);
+  else input.value = value;
+  // A field of a special type would hide a value that it cannot represent.
+  if (value && !input.value) Object.assign(input, { type: "text", value });
+  return input;
+}
+
+export class ControlBar {
+  /** @type {Map<string, {element: HTMLElement, state: string}>} */
+  fields = new Map();
+
+  /**
+   * @param {(name: string, value: string | null) => void} change Null restores the default.
+   * @param {() => void} reset
+   */
+  constructor(change, reset) {
+    this.change = change;
+    this.list = createElement("div", { className: "board-fields" });
+    this.reset = createElement("button", { type: "button", className: "board-reset", onclick: reset }, word("Reset", "重置"));
+    this.element = createElement("div", { className: "board-controls", role: "group", ariaLabel: word("Filters", "筛选") }, this.list, this.reset);
+  }
+
+  /**
+   * Replaces only the fields that differ, so that the others keep their focus and what is being typed.
+   * @param {Control[]} controls
+   * @param {URLSearchParams} address
+   * @param {boolean} canReset
+   */
+  render(controls, address, canReset) {
+    const shown = controls.filter((control) => !control.fixed || readValue(address, control));
+    if (shown.map((control) => control.name).join() !== [...this.fields.keys()].join()) {
+      this.fields.clear();
+      this.list.replaceChildren();
+    }
+    for (const control of shown) {
+      const [value, old] = [readValue(address, control), this.fields.get(control.name)];
+      const state = JSON.stringify([control, value]);
+      if (old?.state !== state) this.placeField(control, value, state, old?.element);
+      this.fields.get(control.name)?.element.classList.toggle("board-active", !control.fixed && address.has(control.name));
+    }
+    this.reset.hidden = !canReset;
+    this.element.hidden = !shown.length;
+  }
+
+  /**
+   * @param {Control} control
+   * @param {string} value
+   * @param {string} state
+   * @param {HTMLElement | undefined} old
+   */
+  placeField(control, value, state, old) {
+    const focused = old?.contains(document.activeElement) ? document.activeElement : null;
+    const isInUse = (focused instanceof HTMLInputElement || focused instanceof HTMLSelectElement) && focused.value === value;
+    const element = old && isInUse ? old : this.createField(control, value);
+    this.fields.set(control.name, { element, state: element === old ? "" : state });
+    if (element === old) return;
+    if (old) old.replaceWith(element);
+    else this.list.append(element);
+    if (focused) /** @type {HTMLElement | null} */ (element.querySelector("input, select"))?.focus();
+  }
+
+  /**
+   * @param {Control} control
+   * @param {string} value
+   * @returns {HTMLElement}
+   */
+  createField(control, value) {
+    const field = createElement("label", { className: "board-field" }, createElement("span", {}, control.label));
+    if (control.fixed) {
+      field.append(createElement("input", { value, readOnly: true, ariaLabel: control.label }));
+      return field;
+    }
+    const choices = listChoices(control);
+    const input = choices && control.complete !== false ? createSelect(control, choices, value) : createInput(control, value);
+    input.ariaLabel = control.label;
+    field.append(input);
+    if (choices && input instanceof HTMLInputElement) {
+      const id = `board-options-${encodeURIComponent(control.name)}`;
+      input.setAttribute("list", id);
+      field.append(createElement("datalist", { id }, ...choices.map(([choice, label]) => new Option(label, choice))));
+    }
+    if (control.error) field.append(createElement("small", {}, control.error));
+    let timer = 0;
+    input.onchange = () => {
+      clearTimeout(timer);
+      const delay = input.type.startsWith("date") ? TYPING_DELAY_MS : 0;
+      if (input instanceof HTMLInputElement && input.validity.badInput) return;
+      timer = window.setTimeout(() => this.change(control.name, input.value || null), delay);
+    };
+    return field;
+  }
+}

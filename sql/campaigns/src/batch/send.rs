@@ -1,0 +1,323 @@
+//! The SEND step: decides who gets a message, and renders it.
+
+use std::collections::HashMap;
+
+use serde_json::{Value as Json, json};
+use sightline_context::object::Object;
+use sightline_context::object::mailbox::parse_mailboxes;
+use sightline_context::query::run_blocking;
+use sightline_storage::catalog::TenantCatalog;
+use sightline_syntax::parser::object::Clauses;
+use sightline_syntax::parser::object::campaign::{Step, StepAction};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
+use sightline_watch::campaign::{ACTIONS, CONSENT_LOG};
+use sightline_watch::template::{in_locale, language, render_batch};
+
+use super::Batch;
+use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
+use crate::consent::list_permitted;
+use crate::query::{Row, Table, provide_keys, read_rows, write_object, write_time};
+use crate::queue::{Content, LIFETIME_US, Message, Outcome, list_messages};
+use crate::rows::{Action, SENT, UNKNOWN};
+use crate::scope::{Output, TRAITS, write_column, write_expression};
+use crate::unsubscribe::{Link, find_public_url};
+use crate::window::{Opening, Window};
+
+/// Bounds the rendered text that is held before it counts against the queue.
+const RENDERED_AT_ONCE: usize = 16;
+const PHONE_NUMBER_BYTES_MAX: usize = 64;
+
+/// An enrolment that has passed the checks of its entity.
+struct Recipient {
+    enrolment: usize,
+    to: Option<String>,
+    locale: String,
+    /// JSON objects.
+    entity: String,
+    traits: String,
+    expires_at: i64,
+}
+
+impl Batch<'_> {
+    pub(super) async fn send_messages(&mut self, step: &Step, here: Vec<usize>) -> Result<()> {
+        let StepAction::Send { template, channel, to } = &step.action else { return Ok(()) };
+        let (catalog, campaign) = (self.ctx.snapshot.catalog.clone(), self.campaign);
+        // An older version of the campaign does not keep these from being dropped.
+        let found = Object::by_oid(&catalog, channel.oid).and_then(|c| Ok((c, list_sources(&catalog, template.oid)?)));
+        let (channel, sources) = match found {
+            Ok(found) => found,
+            Err(error) => return self.finish_all(&step.name, here, &Action::failed(&error)),
+        };
+        if here.is_empty() || self.room.count_free(channel.def.id.0) == 0 {
+            return Ok(());
+        }
+        if !self.is_dry && sources.contains("unsubscribe_url") && find_public_url(&self.ctx.database).is_none() {
+            let message = format!("the template of step \"{}\" needs the setting public_url", step.name);
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
+        }
+        let text_of =
+            |column: Option<&String>| format!("{}::text", column.map_or("NULL".into(), |c| write_column(campaign, c)));
+        let entity = &campaign.entity.object.clauses;
+        let outputs = [
+            match to {
+                Some(to) => format!("{}::text", write_expression(to)?),
+                None => text_of(campaign.entity.find_contact(channel.of_type())),
+            },
+            text_of(entity.locale.as_ref()),
+            text_of(entity.zone.as_ref()),
+            write_entity(campaign, &sources),
+            TRAITS.to_string(),
+        ];
+        let candidates = self.evaluate(here, Some(&step.name), &outputs.map(Output::Value)).await?;
+        let recipients = Box::pin(self.select_recipients(&step.name, &channel, candidates)).await?;
+        Box::pin(self.load_recent_messages()).await?;
+        self.queue_messages(&step.name, template.oid, &channel, recipients)
+    }
+
+    /// Checks consent, the address and the window.
+    async fn select_recipients(
+        &mut self,
+        step: &str,
+        channel: &Object,
+        all: Vec<(usize, Row)>,
+    ) -> Result<Vec<Recipient>> {
+        let (campaign, now_us) = (self.campaign, self.ctx.now_us);
+        let keys = all.iter().map(|(n, _)| self.enrolments[*n].key.clone()).collect();
+        let permitted = list_permitted(&self.ctx, campaign, keys).await?;
+        let window = campaign.clauses.window.as_ref().filter(|_| !self.is_dry);
+        let window = window.map(|window| Window::parse(window, &campaign.def().time_zone)).transpose()?;
+        let mut recipients = Vec::new();
+        for (n, row) in all {
+            let [to, locale, zone, entity, traits] = std::array::from_fn(|column| row[column].text());
+            let cursor = self.find_cursor(n, step)?.clone();
+            let to = to.map(str::trim).filter(|to| is_address(channel.of_type(), to));
+            let refusal = if !permitted.contains(&self.enrolments[n].key) {
+                Some(Action::skipped("consent"))
+            } else if to.is_none() && !list_contact_kinds(channel.of_type()).is_empty() {
+                Some(Action::skipped("contact"))
+            } else if self.precedes_restore(&cursor) && !channel.says("idempotent", "true") {
+                let error = Some("it was due before the restore, and the original may have sent it".to_string());
+                Some(Action { error, sent_at: cursor.due, ..Action::new(UNKNOWN) })
+            } else {
+                None
+            };
+            if let Some(action) = refusal {
+                self.finish_step(n, step, action, &[])?;
+                continue;
+            }
+            let closes_at = match window.as_ref().map(|window| window.find_opening(now_us, zone)) {
+                Some(Opening::ClosedUntil(at)) => {
+                    self.find_cursor(n, step)?.due = Some(at);
+                    continue;
+                }
+                Some(Opening::OpenUntil(at)) => at,
+                None => i64::MAX,
+            };
+            recipients.push(Recipient {
+                enrolment: n,
+                to: to.map(str::to_string),
+                locale: locale.or(channel.option("locale")).unwrap_or_default().to_string(),
+                entity: entity.unwrap_or_default().to_string(),
+                traits: traits.unwrap_or(&self.enrolments[n].traits).to_string(),
+                expires_at: closes_at.min(self.ctx.database.engine.clock().now_us() + LIFETIME_US),
+            });
+        }
+        Ok(recipients)
+    }
+
+    /// Counts what all campaigns of the entity have sent within the period of CAP, or are about to send.
+    async fn load_recent_messages(&mut self) -> Result<()> {
+        let Some(cap) = self.campaign.clauses.cap.as_ref().filter(|_| self.recent_messages.is_none()) else {
+            return Ok(());
+        };
+        let (snapshot, since) = (self.ctx.snapshot.clone(), write_time(self.ctx.now_us - parse_rate(cap)?.1));
+        let (mut counts, mut scans) = (HashMap::<String, i64>::new(), Vec::new());
+        for def in snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign) {
+            if Campaign::load(&snapshot.catalog, def.id).is_ok_and(|c| c.segment.entity == self.campaign.segment.entity)
+            {
+                let actions = Table::find(&self.ctx, &ACTIONS, def)?.name();
+                scans.push(format!("SELECT entity_key FROM {actions} WHERE sent_at > {since}"));
+                for message in list_messages(&snapshot, def.id) {
+                    let message = message?;
+                    // An attempt that is being repeated is the same message.
+                    let is_repeated = def.id == self.campaign.id() && self.is_rescheduled(&message);
+                    *counts.entry(message.key.clone()).or_default() +=
+                        i64::from(message.counts_for_cap() && !is_repeated);
+                }
+            }
+        }
+        let (ctx, is_wanted) = provide_keys(&self.ctx, self.enrolments.iter().map(|enrolment| &enrolment.key))?;
+        let sql = format!(
+            "SELECT entity_key, count(*) FROM ({}) AS a WHERE {is_wanted} GROUP BY 1",
+            scans.join(" UNION ALL ")
+        );
+        for row in read_rows(&ctx, &sql).await? {
+            *counts.entry(row[0].text().unwrap_or_default().to_string()).or_default() +=
+                row[1].int().unwrap_or_default();
+        }
+        self.recent_messages = Some(counts);
+        Ok(())
+    }
+
+    fn is_rescheduled(&self, message: &Message) -> bool {
+        let is_failed = matches!(message.outcome, Some(Outcome::Failed(_)));
+        let mut own = self.enrolments.iter().filter(|e| e.key == message.key && e.number == message.number);
+        is_failed && own.any(|enrolment| enrolment.cursors.iter().any(|cursor| cursor.step == message.step))
+    }
+
+    /// Applies CAP, renders, and queues as many messages as there is room for. The other steps stay due.
+    fn queue_messages(
+        &mut self,
+        step: &str,
+        template: u32,
+        channel: &Object,
+        recipients: Vec<Recipient>,
+    ) -> Result<()> {
+        let cap = self.campaign.clauses.cap.as_ref().map(parse_rate).transpose()?.map(|(count, _)| count);
+        let (mut templates, mut rest) = (HashMap::new(), recipients.as_slice());
+        while let count @ 1.. = rest.len().min(RENDERED_AT_ONCE).min(self.room.count_free(channel.def.id.0)) {
+            self.ctx.limits.check()?;
+            let (chunk, mut drafts) = (&rest[..count], Vec::new());
+            rest = &rest[count..];
+            for recipient in chunk {
+                if !templates.contains_key(&recipient.locale) {
+                    let found = in_locale(&self.ctx.snapshot.catalog, template, &recipient.locale)?;
+                    templates.insert(&recipient.locale, found.map(|template| template.clauses).unwrap_or_default());
+                }
+            }
+            for recipient in chunk {
+                let template = &templates[&recipient.locale];
+                let message = self.draft_message(step, channel, template, recipient)?;
+                let fields = self.build_fields(&message, recipient);
+                drafts.push((message, (template, fields)));
+            }
+            let (messages, inputs): (Vec<_>, Vec<_>) = drafts.into_iter().unzip();
+            let texts = run_blocking(true, || render_batch(channel.of_type(), &inputs))?;
+            for ((recipient, mut message), text) in chunk.iter().zip(messages).zip(texts) {
+                let recent = self.recent_messages.get_or_insert_default().entry(message.key.clone()).or_default();
+                let refusal = match text {
+                    _ if cap.is_some_and(|cap| *recent >= cap) => Action::skipped("cap"),
+                    Err(error) => {
+                        check_fields(self.campaign, step, &templates[&recipient.locale])?;
+                        Action { error: Some(error.message().to_string()), ..Action::skipped("template") }
+                    }
+                    Ok(text) => {
+                        *recent += 1;
+                        (message.content.subject, message.content.body) = text;
+                        self.queue_message(recipient.enrolment, message)?;
+                        continue;
+                    }
+                };
+                self.finish_step(recipient.enrolment, step, refusal, &[])?;
+            }
+        }
+        Ok(())
+    }
+
+    fn queue_message(&mut self, n: usize, message: Message) -> Result<()> {
+        if self.is_dry {
+            self.finish_step(n, &message.step, Action::new(SENT), &[])?;
+        } else {
+            self.find_cursor(n, &message.step)?.due = None;
+            self.room.take(message.channel, message.content.subject.len() + message.content.body.len());
+        }
+        if !self.is_dry || self.messages.len() < self.samples_max {
+            self.messages.push(message);
+        }
+        Ok(())
+    }
+
+    /// A message without its subject and body.
+    fn draft_message(&mut self, step: &str, channel: &Object, template: &Clauses, to: &Recipient) -> Result<Message> {
+        let cursor = self.find_cursor(to.enrolment, step)?.clone();
+        let (ctx, campaign, enrolment) = (&self.ctx, self.campaign, &self.enrolments[to.enrolment]);
+        let link = Link {
+            tenant: ctx.identity.tenant.0,
+            entity: campaign.segment.entity.0,
+            campaign: self.state.uid.clone(),
+            purpose: campaign.purpose().to_string(),
+            key: enrolment.key.clone(),
+            is_chinese: language(&to.locale) == "zh",
+        };
+        let unsubscribe_url = if self.is_dry { Some(Link::write_sample(ctx)) } else { link.write_url(ctx)? };
+        let format = template.format.clone().unwrap_or_else(|| "text".to_string());
+        Ok(Message {
+            id: self.state.compute_action_id(enrolment, step),
+            key: enrolment.key.clone(),
+            number: enrolment.number,
+            step: step.to_string(),
+            channel: channel.def.id.0,
+            due_at: cursor.due.unwrap_or(cursor.since),
+            expires_at: to.expires_at,
+            attempts: cursor.attempts,
+            is_idempotent: channel.says("idempotent", "true"),
+            consent_rows: CONSENT_LOG.count_rows(&ctx.snapshot, &campaign.entity.object.def),
+            is_leased: false,
+            content: Content { to: to.to.clone(), format, unsubscribe_url, ..Content::default() },
+            outcome: None,
+        })
+    }
+
+    fn build_fields(&self, message: &Message, recipient: &Recipient) -> Json {
+        let mut fields = message.build_fields(&self.ctx.identity.tenant_name, &self.campaign.def().name);
+        for (name, text) in [("entity", &recipient.entity), ("traits", &recipient.traits)] {
+            let mut object: Json = serde_json::from_str(text).unwrap_or_else(|_| json!({}));
+            // A template would print "none".
+            let values = object.as_object_mut().into_iter().flat_map(|members| members.values_mut());
+            values
+                .filter(|value| value.is_null() && message.content.format != "json")
+                .for_each(|value| *value = json!(""));
+            fields[name] = object;
+        }
+        fields
+    }
+}
+
+/// The text of a template in all its locales.
+fn list_sources(catalog: &TenantCatalog, template: u32) -> Result<String> {
+    let def = Object::by_oid(catalog, template)?.def;
+    Ok(catalog.objects_named(def.kind, def.schema, &def.name).into_iter().map(|def| def.clauses.as_str()).collect())
+}
+
+/// The columns that templates may name, as a JSON object. Reading no others needs no privilege on them.
+fn write_entity(campaign: &Campaign, sources: &str) -> String {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let needs_all = sources.split("entity").skip(1).any(|rest| !rest.starts_with(|c| c == '.' || is_word(c)));
+    let names = campaign.entity.table.columns.iter().map(|column| column.name.as_str());
+    let names = names.filter(|name| needs_all || sources.contains(&format!("entity.{name}")));
+    write_object(names.map(|name| (name, write_column(campaign, name))))
+}
+
+/// Fails if a template names a column or trait that does not exist. Skipping its messages would use up the audience.
+fn check_fields(campaign: &Campaign, step: &str, template: &Clauses) -> Result<()> {
+    let columns = campaign.entity.table.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>();
+    let traits = campaign.segment.list_traits().collect::<Vec<_>>();
+    let texts = [&template.subject, &template.body].into_iter().flatten();
+    let tags = texts.flat_map(|text| text.split('{').skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
+    for path in tags.flat_map(|tag| tag.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.')) {
+        let mut parts = path.split('.');
+        let is_known = match (parts.next(), parts.next()) {
+            (Some("entity"), Some(name)) => columns.contains(&name),
+            (Some("traits"), Some(name)) => traits.contains(&name),
+            _ => true,
+        };
+        if !is_known {
+            let message = format!("the template of step \"{step}\" uses {path}, which does not exist");
+            return Err(Error::new(SqlState::UNDEFINED_COLUMN, message));
+        }
+    }
+    Ok(())
+}
+
+/// Whether a value is exactly one address, so that a column cannot add recipients.
+fn is_address(channel_type: &str, text: &str) -> bool {
+    match channel_type {
+        "email" => parse_mailboxes(text).is_some_and(|all| all.len() == 1),
+        "sms" | "whatsapp" => {
+            let is_plain = |c: char| c.is_alphanumeric() || " +-().:".contains(c);
+            (1..=PHONE_NUMBER_BYTES_MAX).contains(&text.len()) && text.chars().all(is_plain)
+        }
+        _ => !text.is_empty(),
+    }
+}

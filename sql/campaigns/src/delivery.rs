@@ -1,0 +1,240 @@
+//! Hands the queued messages of a campaign to its sender, and stores their outcomes.
+//!
+//! A campaign has one sender at a time, which records each lease before it takes the next. So a message that is found
+//! leased belongs to a sender that has ended.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use sightline_context::database::Database;
+use sightline_context::object::Object;
+use sightline_context::stored::{decode_value, encode_value};
+use sightline_storage::cluster::Tenure;
+use sightline_storage::command::Op;
+use sightline_storage::records::{RecordKey, RecordKind};
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::parser::object::OptionValue;
+use sightline_types::error::Result;
+use sightline_types::ids::{ObjectId, TenantId};
+use sightline_watch::campaign::CONSENT_LOG;
+use sightline_watch::outbox::{Delivery, Failure, try_ops, update_channel_status};
+use sightline_watch::secret::Endpoint;
+use sightline_watch::template;
+use sightline_watch::work::tenant_name;
+
+use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
+use crate::consent::list_permitted;
+use crate::queue::{Content, FailedAttempt, Message, Outcome};
+use crate::state::{OUTCOME, PACE, Records};
+use crate::tick::open_session;
+
+/// The sender of one campaign.
+#[derive(Debug)]
+pub struct Sender {
+    pub database: Arc<Database>,
+    pub tenure: Tenure,
+    pub tenant: TenantId,
+    pub campaign: ObjectId,
+}
+
+/// A message that is recorded as being sent.
+#[derive(Debug)]
+pub struct Lease {
+    pub delivery: Delivery,
+    key: RecordKey,
+    message: Message,
+}
+
+/// The status from the receiver, or why the attempt failed.
+pub type SendResult = Result<Option<u16>, Failure>;
+
+impl Sender {
+    fn now_us(&self) -> i64 {
+        self.database.engine.clock().now_us()
+    }
+
+    /// Leases the messages that may be sent now. `admit` counts one against the rate limit of its channel, or refuses it.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub async fn lease_messages(&self, admit: &mut (dyn FnMut(&Endpoint) -> bool + Send)) -> Result<Vec<Lease>> {
+        let (snapshot, now_us) = (self.database.engine.snapshot(self.tenant)?, self.now_us());
+        if snapshot.records.of(RecordKind::Notification, self.campaign).next().is_none() {
+            return Ok(Vec::new());
+        }
+        let (campaign, records) =
+            (Campaign::load(&snapshot.catalog, self.campaign)?, Records(&snapshot, self.campaign));
+        let (burst, spacing_us) = compute_pace(&campaign)?;
+        let burst = if records.get::<i64>(PACE)?.is_some_and(|at| now_us < at && spacing_us > 0) { 0 } else { burst };
+        let (mut ops, mut leases, mut refused) = (Vec::new(), Vec::new(), HashSet::new());
+        for (key, record) in snapshot.records.of(RecordKind::Notification, self.campaign) {
+            let message: Message = decode_value(&record.value)?;
+            let failed = |error: String| FailedAttempt { at: now_us, error, ..FailedAttempt::default() };
+            let outcome = if message.is_leased {
+                let failed = failed("the server stopped while it was sending the message".to_string());
+                Outcome::Failed(FailedAttempt { may_have_arrived: true, is_interrupted: true, ..failed })
+            } else if campaign.def().paused.is_some() || message.expires_at <= now_us {
+                Outcome::Returned
+            } else if leases.len() == burst {
+                break;
+            } else if refused.contains(&message.channel) {
+                continue;
+            } else {
+                match self.build_delivery(&snapshot, &campaign, &message) {
+                    Err(error) => Outcome::Failed(failed(error.message().to_string())),
+                    Ok(delivery) if admit(&delivery.channel) => {
+                        let message = Message { is_leased: true, content: Content::default(), ..message };
+                        ops.push(Op::PutRecord(snapshot.records.change(key.clone(), Some(encode_value(&message)))));
+                        leases.push(Lease { delivery, key: key.clone(), message });
+                        continue;
+                    }
+                    Ok(_) => {
+                        refused.insert(message.channel);
+                        continue;
+                    }
+                }
+            };
+            ops.extend(self.finish_message(&snapshot, key, &message, outcome));
+        }
+        ops.extend((spacing_us > 0 && !leases.is_empty()).then(|| records.put(PACE, &(now_us + spacing_us))));
+        if ops.is_empty() || !try_ops(&self.database, Some(&self.tenure), &snapshot, ops).await? {
+            return Ok(Vec::new());
+        }
+        Box::pin(self.confirm_leases(leases)).await
+    }
+
+    /// Returns the leases that may still be sent, and gives the others back. Coming after the lease, it sees every
+    /// withdrawal and PAUSE that was acknowledged before the message was committed to.
+    async fn confirm_leases(&self, leases: Vec<Lease>) -> Result<Vec<Lease>> {
+        let permitted = Box::pin(self.list_permitted_keys(&leases)).await;
+        let is_permitted = |lease: &Lease| permitted.as_ref().is_ok_and(|keys| keys.contains(&lease.message.key));
+        let (confirmed, refused): (Vec<_>, Vec<_>) = leases.into_iter().partition(is_permitted);
+        if !refused.is_empty() {
+            self.commit(|snapshot| {
+                let finish =
+                    |lease: &Lease| self.finish_message(snapshot, &lease.key, &lease.message, Outcome::Returned);
+                Ok(refused.iter().flat_map(finish).collect())
+            })
+            .await?;
+        }
+        permitted.map(|_| confirmed)
+    }
+
+    async fn list_permitted_keys(&self, leases: &[Lease]) -> Result<HashSet<String>> {
+        let snapshot = self.database.engine.snapshot(self.tenant)?;
+        let campaign = Campaign::load(&snapshot.catalog, self.campaign)?;
+        let keys = leases.iter().map(|lease| lease.message.key.clone()).collect();
+        let consent_rows = CONSENT_LOG.count_rows(&snapshot, &campaign.entity.object.def);
+        if campaign.def().paused.is_some() {
+            Ok(HashSet::new())
+        } else if leases.iter().all(|lease| lease.message.consent_rows == consent_rows) {
+            Ok(keys)
+        } else {
+            let mut session = Box::pin(open_session(&self.database, self.tenant, campaign.def())).await?;
+            list_permitted(&session.context()?, &campaign, keys).await
+        }
+    }
+
+    /// Stores the outcomes of leased messages.
+    ///
+    /// # Errors
+    /// Those of the log.
+    pub async fn record_results(&self, results: &[(Lease, SendResult)]) -> Result<()> {
+        self.commit(|snapshot| {
+            let (at, mut ops, mut statuses) = (self.now_us(), Vec::new(), BTreeMap::new());
+            let Ok(campaign) = Campaign::load(&snapshot.catalog, self.campaign) else { return Ok(ops) };
+            for (lease, result) in results {
+                let outcome = match result {
+                    Ok(status) => Outcome::Sent { at, status: *status },
+                    Err(failure) => Outcome::Failed(FailedAttempt {
+                        at,
+                        status: failure.status,
+                        error: failure.error.clone(),
+                        is_permanent: failure.permanent,
+                        may_have_arrived: failure.unsure,
+                        is_interrupted: false,
+                        retry_after_us: failure.retry_after_us.unwrap_or_default(),
+                    }),
+                };
+                ops.extend(self.finish_message(snapshot, &lease.key, &lease.message, outcome));
+                // An error may quote an address, which those who only see the channel must not learn.
+                let status =
+                    result.as_ref().map(|_| at).map_err(|_| "a message of a campaign was not sent".to_string());
+                statuses.insert(lease.message.channel, (status, lease.delivery.recent.lock().clone()));
+            }
+            for (channel, (status, recent)) in statuses {
+                ops.extend(update_channel_status(snapshot, ObjectId(channel), status, recent)?);
+            }
+            // The receiver may have counted the messages as late as now.
+            let (_, spacing_us) = compute_pace(&campaign)?;
+            ops.extend((spacing_us > 0).then(|| Records(snapshot, self.campaign).put(PACE, &(at + spacing_us))));
+            Ok(ops)
+        })
+        .await
+    }
+
+    async fn commit(&self, build: impl Fn(&TenantSnapshot) -> Result<Vec<Op>>) -> Result<()> {
+        loop {
+            let snapshot = self.database.engine.snapshot(self.tenant)?;
+            let ops = build(&snapshot)?;
+            if ops.is_empty() || try_ops(&self.database, Some(&self.tenure), &snapshot, ops).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// The operations that replace a queued message with its outcome; none if it is gone.
+    fn finish_message(
+        &self,
+        snapshot: &TenantSnapshot,
+        key: &RecordKey,
+        message: &Message,
+        outcome: Outcome,
+    ) -> Vec<Op> {
+        if snapshot.records.get(key).is_none() {
+            return Vec::new();
+        }
+        let finished = Message { content: Content::default(), outcome: Some(outcome), ..message.clone() };
+        let outcome = Records(snapshot, self.campaign).put(&format!("{OUTCOME}{}", message.id), &finished);
+        vec![Op::PutRecord(snapshot.records.change(key.clone(), None)), outcome]
+    }
+
+    fn build_delivery(&self, snapshot: &TenantSnapshot, campaign: &Campaign, message: &Message) -> Result<Delivery> {
+        let (mut channel, content) = (Object::by_oid(&snapshot.catalog, message.channel)?, &message.content);
+        channel.clauses.options.retain(|(key, _)| key != "recipients" && key != "payload");
+        if let Some(to) = content.to.clone().filter(|_| !list_contact_kinds(channel.of_type()).is_empty()) {
+            channel.clauses.options.push(("recipients".to_string(), OptionValue::Text(to)));
+        }
+        // Personal data stays out of the server's log.
+        let (subject, body) = match channel.of_type() {
+            "log" => (format!("campaign {}, step {}", campaign.def().name, message.step), String::new()),
+            _ => (content.subject.clone(), content.body.clone()),
+        };
+        let rendered = template::Message {
+            id: message.id.clone(),
+            subject,
+            text: body.clone(),
+            body,
+            format: content.format.clone(),
+            fields: message.build_fields(&tenant_name(&self.database, self.tenant), &campaign.def().name),
+            ..template::Message::default()
+        };
+        let channel = Endpoint::open(&self.database.options.secret_key, snapshot, channel)?;
+        Ok(Delivery::new(channel, rendered, self.tenure.clone(), self.tenant))
+    }
+}
+
+/// How many messages are sent at once, and the microseconds from one such burst to the next.
+///
+/// The size of a burst divides the count of RATE LIMIT, so that no period, wherever it starts, holds more messages.
+fn compute_pace(campaign: &Campaign) -> Result<(usize, i64)> {
+    const BURST_US_MAX: i64 = 1_000_000;
+    let concurrency = campaign.object.number("concurrency").unwrap_or(1_i64);
+    let Some((count, per_us)) = campaign.clauses.rate_limit.as_ref().map(parse_rate).transpose()? else {
+        return Ok((concurrency as usize, 0));
+    };
+    let compute_spacing = |burst: i64| (per_us + count / burst - 1) / (count / burst);
+    let burst =
+        (2..=concurrency).rfind(|burst| count % burst == 0 && compute_spacing(*burst) <= BURST_US_MAX).unwrap_or(1);
+    Ok((burst as usize, compute_spacing(burst)))
+}

@@ -1,0 +1,126 @@
+//! Unsubscribe links. A link is sealed with the server's key and stored nowhere, and can only withdraw consent.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
+use sightline_context::database::{Database, find_tenant};
+use sightline_context::query::QueryContext;
+use sightline_context::stored::{decode_value, encode_value};
+use sightline_storage::catalog::ObjectDef;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::{ObjectId, TenantId};
+use sightline_types::object_kind::ObjectKind;
+use url::Url;
+
+use crate::campaign::Campaign;
+use crate::consent::{ConsentEntry, append_consents, read_consents};
+use crate::state::Records;
+use crate::tick::open_session;
+
+/// No other sealed value opens as a link.
+const SEAL_PURPOSE: &[u8] = b"unsubscribe link";
+
+pub(crate) fn find_public_url(database: &Database) -> Option<Url> {
+    Url::parse(&database.configuration.get().find_parameter("public_url")?.value).ok()
+}
+
+/// What a link stands for. Links outlive releases, so their encoding must not change.
+#[derive(Debug)]
+pub(crate) struct Link {
+    /// These two find the entity after the campaign is dropped.
+    pub(crate) tenant: u32,
+    pub(crate) entity: u32,
+    /// The campaign's uid, which finds the entity after a restore.
+    pub(crate) campaign: String,
+    pub(crate) purpose: String,
+    pub(crate) key: String,
+    pub(crate) is_chinese: bool,
+}
+
+impl Link {
+    /// None without `public_url`.
+    pub(crate) fn write_url(&self, ctx: &QueryContext) -> Result<Option<String>> {
+        let Some(base) = find_public_url(&ctx.database) else { return Ok(None) };
+        let fields = (self.tenant, self.entity, &self.campaign, &self.purpose, &self.key, self.is_chinese);
+        let sealed = ctx.database.options.secret_key.sealed(SEAL_PURPOSE, encode_value(&fields).to_vec())?;
+        Ok(Some(join_url(base, &ctx.identity.tenant_name, &BASE64_URL_SAFE_NO_PAD.encode(sealed))))
+    }
+
+    /// A link that does nothing, for DRY RUN.
+    pub(crate) fn write_sample(ctx: &QueryContext) -> String {
+        let base = find_public_url(&ctx.database);
+        base.map_or_else(
+            || "(public_url is not set)".to_string(),
+            |base| join_url(base, &ctx.identity.tenant_name, "sample"),
+        )
+    }
+
+    fn open(database: &Database, token: &str) -> Option<Link> {
+        let bytes = database.options.secret_key.opened(SEAL_PURPOSE, BASE64_URL_SAFE_NO_PAD.decode(token).ok()?)?;
+        let (tenant, entity, campaign, purpose, key, is_chinese) = decode_value(&bytes).ok()?;
+        Some(Link { tenant, entity, campaign, purpose, key, is_chinese })
+    }
+
+    fn find_entity(&self, snapshot: &TenantSnapshot) -> Option<Arc<ObjectDef>> {
+        let catalog = &snapshot.catalog;
+        if snapshot.tenant.0 == self.tenant {
+            let entity = catalog.object(ObjectId(self.entity)).filter(|def| def.kind == ObjectKind::Entity);
+            if entity.is_some() {
+                return entity.cloned();
+            }
+        }
+        let mut campaigns = catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign);
+        let def = campaigns.find(|def| Records(snapshot, def.id).load_state().is_ok_and(|s| s.uid == self.campaign))?;
+        Some(Campaign::load(catalog, def.id).ok()?.entity.object.def)
+    }
+}
+
+fn join_url(mut base: Url, tenant: &str, token: &str) -> String {
+    if let Ok(mut segments) = base.path_segments_mut() {
+        segments.pop_if_empty().extend(["unsubscribe", tenant, token]);
+    }
+    base.into()
+}
+
+/// The consent that a valid link can withdraw.
+#[derive(Debug)]
+pub struct Subscription {
+    tenant: TenantId,
+    entity: Arc<ObjectDef>,
+    link: Link,
+}
+
+impl Subscription {
+    /// # Errors
+    /// 42704 for any token or tenant that is not valid.
+    pub fn open(database: &Database, tenant: &str, token: &str) -> Result<Subscription> {
+        let find = || {
+            let link = Link::open(database, token)?;
+            let snapshot = database.engine.snapshot(find_tenant(&database.engine.meta(), tenant)?.id).ok()?;
+            Some(Subscription { tenant: snapshot.tenant, entity: link.find_entity(&snapshot)?, link })
+        };
+        find().ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, "the link is not valid"))
+    }
+
+    /// Whether the recipient's locale is Chinese.
+    pub fn is_chinese(&self) -> bool {
+        self.link.is_chinese
+    }
+
+    /// Withdraws the consent durably. Repeating it adds no entry.
+    ///
+    /// # Errors
+    /// Those of a commit.
+    pub async fn withdraw(&self, database: &Arc<Database>) -> Result<()> {
+        let Link { key, purpose, .. } = &self.link;
+        let mut session = Box::pin(open_session(database, self.tenant, &self.entity)).await?;
+        let consents = read_consents(&session.context()?, &self.entity, purpose, &HashSet::from([key.clone()])).await?;
+        if consents.get(key) == Some(&false) {
+            return Ok(());
+        }
+        let entry = ConsentEntry { key: key.clone(), purpose: purpose.clone(), is_granted: false };
+        Box::pin(append_consents(&mut session, &self.entity, &[entry], None)).await
+    }
+}

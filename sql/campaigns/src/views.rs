@@ -1,0 +1,322 @@
+//! The views of `sys` about campaigns and consent.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use arrow::array::RecordBatch;
+use datafusion::common::Result as PlanResult;
+use datafusion::datasource::{MemTable, provider_as_source};
+use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col, lit};
+use datafusion::scalar::ScalarValue;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::internal::{StoredRows, scan_internal};
+use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::relation::{self, Relation};
+use sightline_context::catalog::rows::Value;
+use sightline_context::derived::check_history;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{Registry, SystemRelation};
+use sightline_functions::error::to_datafusion;
+use sightline_storage::catalog::ObjectDef;
+use sightline_syntax::parser::object::campaign::{Entry, StepAction};
+use sightline_types::error::Result;
+use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
+use sightline_watch::campaign::{ACTIONS, CONSENT_LOG, ENROLMENTS, HiddenTable, show_definition};
+
+use crate::campaign::{Campaign, Entity};
+use crate::consent::authorize_consent;
+use crate::flow::{Flow, name_arm};
+use crate::query::Row;
+use crate::queue::{Outcome, list_messages};
+use crate::rows::{
+    self, ACTIVE, CANCELLED, COMPLETED, CONVERTED, DEAD, DONE, EXITED, HOLDOUT, SENT, SKIPPED, TREATMENT, UNKNOWN,
+};
+use crate::state::{FAILURE, Records, State, TickError, WAITING};
+
+const ENROLMENT_STATES: [&str; 5] = [ACTIVE, COMPLETED, CONVERTED, EXITED, CANCELLED];
+
+macro_rules! shape_of_actions {
+    ($head:literal) => {
+        concat!(
+            $head,
+            "\tv\tcampaign_id:int8 name:text action_id:text entity_key:text enrolment_no:int8 step:text channel:text \
+             state:text skip_reason:text branch:text attempts:int8 due_at:timestamptz sent_at:timestamptz \
+             ended_at:timestamptz provider_status:int8 error:text"
+        )
+    };
+}
+
+const RELATIONS: [SystemRelation; 7] = [
+    SystemRelation::new(
+        "15680\tsys\tcampaigns\tv\tcampaign_id:oid schema_name:name name:name owner:name segment:text entity:text \
+         trigger:text state:text purpose:text consumed_version:int8 pending:int8 enrolled:int8 active:int8 \
+         completed:int8 converted:int8 exited:int8 sent:int8 dead_letters:int8 next_due_at:timestamptz \
+         last_error:text comment:text",
+        build_campaigns,
+        "[Campaigns](campaigns.md), with their state and totals.",
+    ),
+    SystemRelation::new(
+        "15681\tsys\tcampaign_steps\tv\tcampaign_id:oid name:name position:int4 step:text parent:text branch:text \
+         depth:int4 kind:text definition:text waiting:int8 sent:int8 done:int8 skipped:int8 dead:int8",
+        build_steps,
+        "The steps of each campaign in written order, with their counts.",
+    ),
+    SystemRelation::new(
+        "15682\tsys\tcampaign_results\tv\tcampaign_id:oid name:name arm:text enrolled:int8 sent:int8 converted:int8 \
+         conversion_rate:float8 lift:float8 p_value:float8",
+        build_results,
+        "The conversions of each arm of a campaign, compared with its holdout.",
+    ),
+    SystemRelation::new(
+        "15683\tsys\tcampaign_enrolments\tv\tcampaign_id:int8 name:text entity_key:text enrolment_no:int8 \
+         campaign_version:int8 arm:text step:text state:text exit_reason:text enrolled_at:timestamptz \
+         next_due_at:timestamptz ended_at:timestamptz",
+        |_, relation| relation.of([]),
+        "Each enrolment of an entity in a campaign, and the step that it is at.",
+    ),
+    SystemRelation::new(
+        shape_of_actions!("15684\tsys\tcampaign_actions"),
+        build_queued_actions,
+        "What became of each step of each enrolment, and the messages that are on their way.",
+    ),
+    SystemRelation::new(
+        shape_of_actions!("15685\tsys\tcampaign_dead_letters"),
+        |_, relation| relation.of([]),
+        "The actions of campaigns that have failed, or may or may not have been sent.",
+    ),
+    SystemRelation::new(
+        "15686\tsys\tconsents\tv\tentity_id:int8 entity:text entity_key:text purpose:text granted:bool seq:int8 \
+         changed_at:timestamptz changed_by:text source:text",
+        |_, relation| relation.of([]),
+        "The log of [consent](campaigns.md#consent) given and withdrawn.",
+    ),
+];
+
+pub(crate) fn register(registry: &mut Registry) {
+    RELATIONS.into_iter().for_each(|relation| registry.add(relation));
+    registry.add(StoredRows {
+        relation: "campaign_enrolments",
+        plan: |ctx| scan_tables(ctx, "campaign_enrolments", &ENROLMENTS, list_readable(ctx))?.build().map(Some),
+    });
+    registry.add(StoredRows {
+        relation: "campaign_actions",
+        plan: |ctx| scan_tables(ctx, "campaign_actions", &ACTIONS, list_readable(ctx))?.build().map(Some),
+    });
+    registry.add(StoredRows { relation: "campaign_dead_letters", plan: plan_dead_letters });
+    registry.add(StoredRows { relation: "consents", plan: plan_consents });
+}
+
+fn list_visible(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
+    let all = ctx.snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign);
+    all.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok())
+}
+
+/// The visible campaigns whose rows reveal nothing that a policy or mask hides from the role.
+fn list_readable(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
+    list_visible(ctx).filter(|def| check_history(ctx, def).is_ok())
+}
+
+/// The rows that a view builds, and those of the objects' hidden tables. Its first columns are the object's OID and name.
+fn scan_tables<'a>(
+    ctx: &QueryContext,
+    view: &str,
+    hidden: &HiddenTable,
+    objects: impl Iterator<Item = &'a Arc<ObjectDef>>,
+) -> PlanResult<LogicalPlanBuilder> {
+    ctx.timed.store(true, Ordering::Relaxed);
+    let relation = relation::find("sys", view).expect("it is registered");
+    let built = relation.build.map_or_else(|| relation.of([]), |build| build(ctx, relation)).map_err(to_datafusion)?;
+    let built = provider_as_source(Arc::new(MemTable::try_new(built.schema(), vec![vec![built]])?));
+    let mut plan = LogicalPlanBuilder::scan(view, built, None)?;
+    for def in objects {
+        let Some(table) = hidden.find(&ctx.snapshot.catalog, def) else { continue };
+        let Some(scan) = scan_internal(ctx, table.id)? else { continue };
+        let own = [lit(i64::from(def.id.0)), lit(ScalarValue::Utf8View(Some(def.name.clone())))];
+        let own = own.into_iter().zip(&relation.columns).map(|(value, column)| value.alias(column.name));
+        let stored = relation.columns[2..].iter().map(|column| col(column.name));
+        plan = plan.union(scan.project(own.chain(stored))?.build()?)?;
+    }
+    Ok(plan)
+}
+
+fn plan_dead_letters(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
+    let states = [DEAD, UNKNOWN].map(|state| lit(ScalarValue::Utf8View(Some(state.to_string()))));
+    let all = scan_tables(ctx, "campaign_dead_letters", &ACTIONS, list_readable(ctx))?;
+    all.filter(col("state").in_list(states.to_vec(), false))?.build().map(Some)
+}
+
+fn plan_consents(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
+    let catalog = &ctx.snapshot.catalog;
+    let entities = catalog.objects.values().filter(|def| def.kind == ObjectKind::Entity);
+    let entities =
+        entities.filter(|def| Entity::load(catalog, def).and_then(|e| authorize_consent(ctx, &e, false)).is_ok());
+    scan_tables(ctx, "consents", &CONSENT_LOG, entities)?.build().map(Some)
+}
+
+fn build_queued_actions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    relation.of(list_readable(ctx).flat_map(|def| {
+        list_messages(&ctx.snapshot, def.id).map(move |message| {
+            let message = message?;
+            let (state, sent_at) = match message.outcome {
+                Some(Outcome::Sent { at, .. }) => (SENT, Some(at)),
+                _ => (if message.is_leased { "sending" } else { "queued" }, None),
+            };
+            let action = rows::Action {
+                id: message.id,
+                key: message.key,
+                number: message.number,
+                step: message.step,
+                channel: ctx.snapshot.catalog.object(ObjectId(message.channel)).map(|channel| channel.name.clone()),
+                attempts: message.attempts + u32::from(message.is_leased),
+                due_at: message.due_at,
+                sent_at,
+                ..rows::Action::new(state)
+            };
+            Ok([vec![def.id.0.into(), (&def.name).into()], action.encode()].concat())
+        })
+    }))
+}
+
+/// The rows of a view that has some for each visible campaign.
+fn build_rows(
+    ctx: &QueryContext,
+    relation: &Relation,
+    list_rows: impl Fn(&Campaign, &State) -> Result<Vec<Row>>,
+) -> Result<RecordBatch> {
+    let mut rows = Vec::new();
+    for def in list_visible(ctx) {
+        let (campaign, state) =
+            (Campaign::load(&ctx.snapshot.catalog, def.id)?, Records(&ctx.snapshot, def.id).load_state()?);
+        rows.extend(list_rows(&campaign, &state)?.into_iter().map(|row| Ok([vec![def.id.0.into()], row].concat())));
+    }
+    relation.of(rows)
+}
+
+fn build_campaigns(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    build_rows(ctx, relation, |campaign, state| {
+        let def = campaign.def();
+        let failure = Records(&ctx.snapshot, def.id).get::<TickError>(FAILURE)?.map(|failure| failure.message);
+        let error = failure.or(state.goal_error.clone());
+        let status = match error {
+            _ if def.paused.is_some() => "paused",
+            Some(_) => "failing",
+            None if state.pending > 0 => "pending_confirmation",
+            None => "active",
+        };
+        let trigger = match campaign.entry {
+            Entry::Enter => Some("ENTER".to_string()),
+            Entry::Exit => Some("EXIT".to_string()),
+            Entry::Members => show_definition(ctx, def)?.clauses.trigger.map(|trigger| trigger.to_string()),
+        };
+        let (arms, steps) = (&state.counts.arms, &state.counts.steps);
+        let count = |names: &[&str]| Value::from(arms.sum(HOLDOUT, names) + arms.sum(TREATMENT, names));
+        let next_due_at = state.next_send_at.values().copied().chain(state.next_step_at).min();
+        Ok(vec![vec![
+            schema_name(ctx, def.schema.0).map(str::to_string).into(),
+            (&def.name).into(),
+            role_name(ctx, def.owner.0).into_owned().into(),
+            (&campaign.segment.table.name).into(),
+            (&campaign.entity.object.def.name).into(),
+            trigger.into(),
+            status.into(),
+            campaign.purpose().to_string().into(),
+            state.consumed_version.into(),
+            state.pending.into(),
+            count(&ENROLMENT_STATES),
+            count(&[ACTIVE]),
+            count(&[COMPLETED]),
+            count(&[CONVERTED]),
+            count(&[EXITED, CANCELLED]),
+            count(&[SENT]),
+            steps.0.keys().map(|step| steps.sum(step, &[DEAD, UNKNOWN])).sum::<i64>().into(),
+            next_due_at.filter(|_| def.paused.is_none()).map(|at| at.max(ctx.now_us)).into(),
+            error.filter(|_| check_history(ctx, def).is_ok()).into(),
+            def.comment.clone().into(),
+        ]])
+    })
+}
+
+fn build_steps(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    build_rows(ctx, relation, |campaign, state| {
+        let shown = show_definition(ctx, campaign.def())?.clauses.campaign.and_then(|clauses| clauses.steps);
+        let flow = Flow::new(&shown.unwrap_or_default());
+        let rows = flow.nodes.iter().enumerate().map(|(position, node)| {
+            let count = |names: &[&str]| Value::from(state.counts.steps.sum(&node.step.name, names));
+            vec![
+                (&campaign.def().name).into(),
+                (position as i64 + 1).into(),
+                (&node.step.name).into(),
+                node.parent.map(|(parent, _)| &flow.nodes[parent].step.name).into(),
+                node.parent.map(|(parent, branch)| flow.nodes[parent].name_branch(branch)).into(),
+                (flow.list_ancestors(position).count() as i64).into(),
+                name_kind(&node.step.action).into(),
+                node.step.write_summary().into(),
+                count(&[WAITING]),
+                count(&[SENT]),
+                count(&[DONE]),
+                count(&[SKIPPED]),
+                count(&[DEAD, UNKNOWN]),
+            ]
+        });
+        Ok(rows.collect())
+    })
+}
+
+fn name_kind(action: &StepAction) -> &'static str {
+    match action {
+        StepAction::Send { .. } => "send",
+        StepAction::Wait(_) => "wait",
+        StepAction::WaitUntil { .. } => "wait_until",
+        StepAction::Run(_) => "run",
+        StepAction::AddTo(_) => "add",
+        StepAction::RemoveFrom(_) => "remove",
+        StepAction::If(_) => "if",
+        StepAction::Split(_) => "split",
+        StepAction::Parallel => "parallel",
+        StepAction::Exit => "exit",
+    }
+}
+
+fn build_results(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    build_rows(ctx, relation, |campaign, state| {
+        let counters = &state.counts.arms;
+        let mut arms = vec![HOLDOUT.to_string(), TREATMENT.to_string()];
+        for node in Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default()).nodes {
+            let branches = (0..node.branches.len()).filter(|_| matches!(node.step.action, StepAction::Split(_)));
+            arms.extend(branches.map(|branch| name_arm(&node.step.name, branch)));
+        }
+        let of_older_versions = counters.0.keys().filter(|arm| !arms.contains(arm)).cloned().collect::<Vec<_>>();
+        let sample =
+            |arm: &str| Sample { size: counters.sum(arm, &ENROLMENT_STATES), hits: counters.sum(arm, &[CONVERTED]) };
+        let rows = arms.iter().chain(&of_older_versions).map(|arm| {
+            let (own, holdout) = (sample(arm), Some(sample(HOLDOUT)).filter(|_| arm != HOLDOUT));
+            let lift = holdout.and_then(|holdout| Some(own.compute_rate()? - holdout.compute_rate()?));
+            let p_value = holdout.zip(lift).and_then(|(holdout, lift)| own.test_difference(holdout, lift));
+            let [rate, lift, p_value] =
+                [own.compute_rate(), lift, p_value].map(|n| n.map_or(Value::Null, Value::Float));
+            let (name, sent) = (&campaign.def().name, counters.sum(arm, &[SENT]));
+            vec![name.into(), arm.into(), own.size.into(), sent.into(), own.hits.into(), rate, lift, p_value]
+        });
+        Ok(rows.collect())
+    })
+}
+
+#[derive(Clone, Copy)]
+struct Sample {
+    size: i64,
+    hits: i64,
+}
+
+impl Sample {
+    fn compute_rate(self) -> Option<f64> {
+        (self.size > 0).then(|| self.hits as f64 / self.size as f64)
+    }
+
+    /// The two-sided p-value of a z-test with pooled variance; none if nobody or everybody has converted.
+    fn test_difference(self, other: Sample, difference: f64) -> Option<f64> {
+        let pooled = Sample { size: self.size + other.size, hits: self.hits + other.hits }.compute_rate()?;
+        let variance = pooled * (1.0 - pooled) * (1.0 / self.size as f64 + 1.0 / other.size as f64);
+        (variance > 0.0).then(|| statrs::function::erf::erfc(difference.abs() / (2.0 * variance).sqrt()))
+    }
+}

@@ -1,0 +1,161 @@
+//! Gives one type to values that are compared or merged with a value of an extension type. DataFusion cannot coerce these.
+
+use std::sync::Arc;
+
+use datafusion::common::tree_node::Transformed;
+use datafusion::common::{DFSchema, Result};
+use datafusion::logical_expr::{Expr, Join, LogicalPlan, Union};
+use sightline_types::extension::ExtensionType;
+use sightline_types::sql_type::SqlType;
+
+use super::resolve::{convert, find_type, has_extension, holds_extension, measure_cast, strip_modifier};
+use crate::coerce::common_type::is_literal_column;
+use crate::coerce::unknown_literals::with_column;
+use crate::traverse::over_node;
+use crate::walk::{Walk, WalkNested};
+
+pub(super) const CITEXT: SqlType = ExtensionType::Citext.sql();
+
+/// The type to which all others are cast implicitly. Text comes first, since some types can be cast both ways.
+pub(super) fn find_common_type(types: &[SqlType]) -> Option<SqlType> {
+    let known = || types.iter().filter(|ty| **ty != SqlType::Unknown);
+    let first = known().next()?;
+    let text = (known().any(|ty| ty != first)).then_some(&SqlType::Text);
+    text.into_iter().chain(known()).find(|to| known().all(|from| measure_cast(from, to).is_some())).cloned()
+}
+
+/// Casts the expressions to their common type, if one has an extension type. Returns whether it did.
+pub(crate) fn unify<'a>(exprs: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
+    let exprs = Vec::from_iter(exprs);
+    if !exprs.iter().any(|expr| has_extension(expr, schema)) {
+        return false;
+    }
+    let Some(types) = exprs.iter().map(|expr| find_type(expr, schema)).collect::<Option<Vec<_>>>() else {
+        return false;
+    };
+    let Some(common) = find_common_type(&types) else { return false };
+    exprs.into_iter().zip(&types).for_each(|(expr, from)| convert(expr, from, &common));
+    true
+}
+
+/// Casts each `citext` to `text`. Returns whether there was one.
+pub(super) fn convert_citexts<'a>(exprs: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
+    let mut changed = false;
+    for expr in exprs.into_iter().filter(|expr| has_extension(expr, schema)) {
+        match find_type(expr, schema) {
+            Some(CITEXT) => convert(expr, &CITEXT, &SqlType::Text),
+            Some(ref from @ SqlType::Array(ref item)) if **item == CITEXT => {
+                convert(expr, from, &SqlType::Array(Box::new(SqlType::Text)));
+            }
+            _ => continue,
+        }
+        changed = true;
+    }
+    changed
+}
+
+/// Coerces the operands of predicates, joins and unions in a plan fresh from the planner.
+pub fn coerce_extension_types(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let mut is_stale = false;
+    let coerced = plan.transform_up_nested(|node| {
+        let node = if is_stale { node.recompute_schema()? } else { node };
+        let mut coerced = over_node(node, coerce_predicate)?.transform_data(|node| match node {
+            LogicalPlan::Join(join) => Ok(coerce_join(join)),
+            LogicalPlan::Union(union) => coerce_union(union).inspect(|union| is_stale |= union.transformed),
+            other => Ok(Transformed::no(other)),
+        })?;
+        coerced.transformed |= is_stale;
+        Ok(coerced)
+    });
+    Ok(coerced?.data)
+}
+
+/// As [`coerce_extension_types`], for one expression.
+pub fn coerce_extension_types_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    Ok(expr.transform_up(|expr| coerce_predicate(expr, schema))?.data)
+}
+
+fn coerce_predicate(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let changed = match &mut expr {
+        Expr::InList(test) => unify(std::iter::once(test.expr.as_mut()).chain(&mut test.list), schema),
+        Expr::Between(test) => unify([test.expr.as_mut(), test.low.as_mut(), test.high.as_mut()], schema),
+        Expr::Like(like) => {
+            let ignores_case = convert_citexts([like.expr.as_mut()], schema);
+            like.case_insensitive |= ignores_case;
+            convert_citexts([like.pattern.as_mut()], schema) || ignores_case
+        }
+        Expr::InSubquery(test) => coerce_subquery(&mut test.expr, &mut test.subquery.subquery, schema)?,
+        Expr::SetComparison(test) => coerce_subquery(&mut test.expr, &mut test.subquery.subquery, schema)?,
+        _ => false,
+    };
+    Ok(Transformed::new_transformed(expr, changed))
+}
+
+fn find_column_type(plan: &LogicalPlan, n: usize) -> SqlType {
+    match plan.schema().fields().get(n) {
+        Some(field) if holds_extension(field.data_type()) || !is_literal_column(plan, n) => {
+            strip_modifier(&SqlType::of_field(field))
+        }
+        _ => SqlType::Unknown,
+    }
+}
+
+fn coerce_subquery(value: &mut Expr, query: &mut Arc<LogicalPlan>, schema: &DFSchema) -> Result<bool> {
+    if !has_extension(value, schema) && !query.schema().fields().iter().any(|field| holds_extension(field.data_type()))
+    {
+        return Ok(false);
+    }
+    let Some(types) = find_type(value, schema).map(|ty| [ty, find_column_type(query, 0)]) else { return Ok(false) };
+    let Some(common) = find_common_type(&types) else { return Ok(false) };
+    convert(value, &types[0], &common);
+    if types[1] != common {
+        *query = Arc::new(with_column(query.as_ref().clone(), 0, &common)?);
+    }
+    Ok(true)
+}
+
+fn find_key_type(key: &Expr, side: &LogicalPlan) -> Option<SqlType> {
+    match key {
+        Expr::Column(column) => Some(find_column_type(side, side.schema().maybe_index_of_column(column)?)),
+        other => find_type(other, side.schema()),
+    }
+}
+
+/// The keys of USING, EXCEPT and INTERSECT.
+fn coerce_join(mut join: Join) -> Transformed<LogicalPlan> {
+    let mut changed = false;
+    for (left, right) in &mut join.on {
+        let (left_schema, right_schema) = (join.left.schema(), join.right.schema());
+        if (has_extension(left, left_schema) || has_extension(right, right_schema))
+            && let Some(types) =
+                find_key_type(left, &join.left).zip(find_key_type(right, &join.right)).map(<[_; 2]>::from)
+            && types[0] != types[1]
+            && let Some(common) = find_common_type(&types)
+        {
+            convert(left, &types[0], &common);
+            convert(right, &types[1], &common);
+            changed = true;
+        }
+    }
+    Transformed::new_transformed(LogicalPlan::Join(join), changed)
+}
+
+fn coerce_union(mut union: Union) -> Result<Transformed<LogicalPlan>> {
+    let mut changed = false;
+    for n in 0..union.schema.fields().len() {
+        let is_extension = |arm: &Arc<LogicalPlan>| {
+            arm.schema().fields().get(n).is_some_and(|field| holds_extension(field.data_type()))
+        };
+        if !union.inputs.iter().any(is_extension) {
+            continue;
+        }
+        let types = Vec::from_iter(union.inputs.iter().map(|arm| find_column_type(arm, n)));
+        let Some(common) = find_common_type(&types) else { continue };
+        for (arm, _) in union.inputs.iter_mut().zip(&types).filter(|(_, ty)| **ty != common) {
+            *arm = Arc::new(with_column(arm.as_ref().clone(), n, &common)?);
+            changed = true;
+        }
+    }
+    let union = if changed { Union::try_new_with_loose_types(union.inputs)? } else { union };
+    Ok(Transformed::new_transformed(LogicalPlan::Union(union), changed))
+}

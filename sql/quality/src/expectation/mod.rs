@@ -1,0 +1,116 @@
+//! Expectations. `sql/watch` stores and schedules them, and this module gives them their meaning.
+//!
+//! One with CHECK is a [`rule`] for each written row: the write path enforces those that fail the statement, and a [`screen`]
+//! applies the others. One with a query has runs ([`run`]). Both report to `sys.expectation_results` ([`views`]).
+
+mod rule;
+mod run;
+mod screen;
+mod views;
+
+use std::sync::Arc;
+
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::object::{Object, as_owner};
+use sightline_context::query::{QueryContext, Relation};
+use sightline_context::registry::Registry;
+use sightline_session::dead_letters;
+use sightline_session::exec::write::expect::Expectations;
+use sightline_session::session::Session;
+use sightline_storage::catalog::{ObjectDef, TableDef, TableKind, TenantCatalog, Trigger};
+use sightline_syntax::parser::object::data::BadRowAction;
+use sightline_syntax::parser::object::{Clauses, object_name};
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TableId;
+use sightline_types::object_kind::ObjectKind;
+use sightline_types::sql_type::SqlType;
+use sightline_watch::runner::ObjectRunner;
+
+pub(crate) fn register(registry: &mut Registry) {
+    registry.add(ObjectRunner {
+        before_define: |session, def, clauses| Box::pin(create_dead_letter_table(session, def, clauses)),
+        ..ObjectRunner::new(ObjectKind::Expectation, check_definition, |task| Box::pin(run::run_expectation(task)))
+    });
+    registry.add(Expectations { compile_enforced: rule::compile_enforced, open_screen: screen::open_screen });
+    views::register(registry);
+}
+
+/// What a violation does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum OnViolation {
+    Warn,
+    Fail,
+    DeadLetter(TableId),
+}
+
+impl OnViolation {
+    fn of(object: &Object) -> OnViolation {
+        match &object.clauses.data.on_bad_row {
+            None | Some(BadRowAction::Warn) => OnViolation::Warn,
+            Some(BadRowAction::Fail) => OnViolation::Fail,
+            Some(BadRowAction::DeadLetter(table)) => OnViolation::DeadLetter(TableId(table.oid)),
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            OnViolation::Warn => "warn",
+            OnViolation::Fail => "fail",
+            OnViolation::DeadLetter(_) => "dead letter",
+        }
+    }
+}
+
+fn find_table(catalog: &TenantCatalog, id: TableId) -> Result<&Arc<TableDef>> {
+    catalog.table(id).ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, "a table of the expectation does not exist"))
+}
+
+/// Returns the table that ON names.
+fn find_subject<'a>(catalog: &'a TenantCatalog, object: &Object) -> Result<&'a Arc<TableDef>> {
+    find_table(catalog, TableId(object.clauses.data.table.as_ref().map_or(0, |table| table.oid)))
+}
+
+async fn create_dead_letter_table(session: &mut Session, _: &ObjectDef, clauses: &Clauses) -> Result<()> {
+    match clauses.data.find_dead_letter_table().filter(|table| table.oid == 0 && clauses.data.check.is_some()) {
+        Some(table) => Box::pin(dead_letters::prepare_table(session, &object_name(&table.name))).await.map(drop),
+        None => Ok(()),
+    }
+}
+
+fn check_definition(ctx: &QueryContext, object: &mut Object, columns: &[Column]) -> Result<()> {
+    let table = find_subject(&ctx.snapshot.catalog, object)?;
+    if object.clauses.data.check.is_some() {
+        return check_rule(ctx, object, table);
+    }
+    authorize(&ctx.identity, Action::Read(&Relation::Table(table.clone())))?;
+    if matches!(OnViolation::of(object), OnViolation::DeadLetter(_)) {
+        return Err(refuse_definition("only an expectation with CHECK can have dead letters"));
+    }
+    match columns {
+        [only] if *only.ty.base() == SqlType::Boolean => Ok(()),
+        _ => Err(Error::new(SqlState::DATATYPE_MISMATCH, "the query of an expectation must return one boolean column")),
+    }
+}
+
+fn check_rule(ctx: &QueryContext, object: &Object, table: &Arc<TableDef>) -> Result<()> {
+    if table.kind != TableKind::Ordinary {
+        let message = format!("{} \"{}\" cannot have an expectation with CHECK", table.kind.noun(), table.name);
+        return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message).hint("Use an expectation with a query."));
+    }
+    if object.def.trigger != Trigger::Manual {
+        return Err(refuse_definition("an expectation with CHECK applies to each write, and has no trigger"));
+    }
+    let owner = as_owner(ctx, &object.def)?;
+    rule::compile_condition(&owner, object.clauses.data.check.as_deref().unwrap_or_default(), table)?;
+    if let OnViolation::DeadLetter(letters) = OnViolation::of(object) {
+        screen::check_dead_letter_table(&owner, table, find_table(&ctx.snapshot.catalog, letters)?)?;
+    }
+    // A rule sees the rows of all writers, and can reject or copy them. This comes last because the check after an ALTER TABLE
+    // ignores a missing privilege.
+    authorize(&ctx.identity, Action::ChangeTable(table)).map(drop)
+}
+
+fn refuse_definition(message: &str) -> Error {
+    Error::new(SqlState::INVALID_OBJECT_DEFINITION, message)
+}

@@ -1,0 +1,110 @@
+//! `sys.expectations` and `sys.expectation_results`.
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::history::EXPECTATIONS;
+use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::Value;
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{Registry, SystemRelation};
+use sightline_storage::catalog::TableDef;
+use sightline_storage::command::Op;
+use sightline_types::error::Result;
+use sightline_types::keywords::quote_ident;
+use sightline_types::object_kind::ObjectKind;
+use sightline_watch::runner::{Progress, show_trigger};
+
+use super::run::read_last_violations;
+use super::{OnViolation, find_subject, find_table};
+
+pub(super) fn register(registry: &mut Registry) {
+    registry.add(SystemRelation::new(
+        "15840\tsys\texpectations\tv\texpectation_id:oid schema_name:name name:name owner:name table_name:text rule:text \
+         trigger:text on_violation:text dead_letter_table:text state:text reason:text last_run_at:timestamptz \
+         last_violations:int8 last_error:text comment:text",
+        build_expectations,
+        "[Expectations](quality.md#expectations), with the result of their last run.",
+    ));
+    registry.add(SystemRelation::new(
+        "15841\tsys\texpectation_results\tv\texpectation_id:int8 name:text table_name:text at:timestamptz origin:text \
+         on_violation:text rows_checked:int8 violations:int8",
+        |_, relation| relation.of([]),
+        "Each run of an expectation, and each write that violated one, for 90 days.",
+    ));
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Counts {
+    pub(super) checked: u64,
+    pub(super) violations: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, checked: usize, violations: usize) {
+        self.checked += checked as u64;
+        self.violations += violations as u64;
+    }
+}
+
+/// Returns the operations that add rows to `sys.expectation_results`.
+pub(super) fn record_results<'a>(
+    ctx: &QueryContext,
+    origin: &'static str,
+    results: impl Iterator<Item = (&'a Object, Counts)>,
+) -> Result<Vec<Op>> {
+    let mut rows = Vec::new();
+    for (object, counts) in results {
+        rows.push(vec![
+            object.def.id.0.into(),
+            (&object.def.name).into(),
+            show_table(ctx, find_subject(&ctx.snapshot.catalog, object)?),
+            ctx.now_us.into(),
+            origin.into(),
+            OnViolation::of(object).name().into(),
+            counts.checked.cast_signed().into(),
+            counts.violations.cast_signed().into(),
+        ]);
+    }
+    Ok(Vec::from_iter(EXPECTATIONS.append(&ctx.snapshot, rows)?))
+}
+
+fn show_table(ctx: &QueryContext, table: &TableDef) -> Value {
+    let schema = schema_name(ctx, table.schema.0).unwrap_or_default();
+    format!("{}.{}", quote_ident(schema), quote_ident(&table.name)).into()
+}
+
+fn build_expectations(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let all = ctx.snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Expectation);
+    let visible = all.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok());
+    relation.of(visible.map(|def| build_row(ctx, &Object::load(def)?)))
+}
+
+fn build_row(ctx: &QueryContext, object: &Object) -> Result<Vec<Value>> {
+    let (catalog, def, action) = (&ctx.snapshot.catalog, &object.def, OnViolation::of(object));
+    let (check, progress) = (&object.clauses.data.check, Progress::load(&ctx.snapshot, def.id)?);
+    let letters = match action {
+        OnViolation::DeadLetter(letters) => show_table(ctx, find_table(catalog, letters)?),
+        OnViolation::Warn | OnViolation::Fail => Value::Null,
+    };
+    // An error may quote a value that the owner's query has read.
+    let is_owner = authorize(&ctx.identity, Action::ChangeObject(def)).is_ok();
+    Ok(vec![
+        def.id.0.into(),
+        schema_name(ctx, def.schema.0).map(str::to_string).into(),
+        (&def.name).into(),
+        role_name(ctx, def.owner.0).into_owned().into(),
+        show_table(ctx, find_subject(catalog, object)?),
+        if check.is_some() { check.clone() } else { object.query(catalog)? }.into(),
+        check.is_none().then(|| show_trigger(ctx, def)).into(),
+        action.name().into(),
+        letters,
+        if def.paused.is_some() { "paused" } else { "active" }.into(),
+        def.paused.as_ref().and_then(|paused| paused.reason.clone()).into(),
+        progress.committed_at.into(),
+        read_last_violations(&progress).into(),
+        progress.last_error.filter(|_| is_owner).into(),
+        def.comment.clone().into(),
+    ])
+}

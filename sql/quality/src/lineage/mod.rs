@@ -1,0 +1,68 @@
+//! Column lineage: which stored columns a column is computed from.
+//!
+//! [`trace`] reads it from an unoptimised plan. Views and objects are planned when `sys.column_lineage` is read ([`view`]).
+//! INSERT … SELECT and CREATE TABLE AS leave no definition, so their lineage is stored with their rows ([`stored`]).
+
+mod stored;
+mod trace;
+mod view;
+
+use serde::{Deserialize, Serialize};
+use sightline_context::registry::Registry;
+use sightline_session::hooks::LineageTracer;
+use sightline_storage::catalog::ViewDef;
+use sightline_types::ids::{RoleId, SchemaId, ViewId};
+
+pub(crate) fn register(registry: &mut Registry) {
+    registry.add(LineageTracer(stored::record_statement));
+    view::register(registry);
+}
+
+/// How a source column affects a result. The names are stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Usage {
+    Copy,
+    Computed,
+    /// It selects, joins or groups rows.
+    Filter,
+}
+
+impl Usage {
+    fn name(self) -> &'static str {
+        match self {
+            Usage::Copy => "copy",
+            Usage::Computed => "computed",
+            Usage::Filter => "filter",
+        }
+    }
+}
+
+/// A column of a table, and its use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Origin {
+    table: u32,
+    column: u16,
+    usage: Usage,
+}
+
+/// The number of a target's column and one of its origins. A filter affects all columns, and has the number [`ALL_COLUMNS`].
+type Edge = (u16, Origin);
+
+const ALL_COLUMNS: u16 = 0;
+
+/// Describes how the names in a query are resolved, in the form that the planner takes.
+fn build_scope(owner: RoleId, search_path: Vec<String>, depends_on: Vec<u32>) -> ViewDef {
+    ViewDef {
+        id: ViewId(0),
+        schema: SchemaId(0),
+        name: String::new(),
+        owner,
+        query: String::new(),
+        search_path,
+        columns: Vec::new(),
+        depends_on,
+        comment: None,
+        column_comments: Vec::new(),
+    }
+}

@@ -1,0 +1,35 @@
+//! `sys.functions`.
+
+use arrow::array::RecordBatch;
+use sightline_context::catalog::objects;
+use sightline_context::catalog::relation::Relation;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::SystemRelation;
+use sightline_context::routine::Routine;
+use sightline_system::routines::{format_arguments, format_definition, format_result};
+use sightline_types::error::Result;
+
+const SHAPE: &str = "15450\tsys\tfunctions\tv\toid:oid schema_name:name name:name arguments:text result:text kind:text \
+                     language:text volatility:text owner:name comment:text definition:text";
+
+pub(crate) const FUNCTIONS: SystemRelation =
+    SystemRelation::new(SHAPE, build, "User-defined functions and aggregates, with the statements that create them.");
+
+fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let catalog = &ctx.snapshot.catalog;
+    relation.of(Routine::list(catalog)?.iter().map(|routine| {
+        Ok(vec![
+            routine.id.into(),
+            routine.schema_name(catalog).to_owned().into(),
+            (&routine.name).into(),
+            format_arguments(ctx, routine, true).into(),
+            format_result(ctx, routine).into(),
+            routine.noun().into(),
+            routine.language().into(),
+            routine.attributes.volatility.name().into(),
+            objects::role_name(ctx, routine.owner).into_owned().into(),
+            routine.comment.clone().into(),
+            format_definition(ctx, routine).into(),
+        ])
+    }))
+}

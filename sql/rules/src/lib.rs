@@ -1,0 +1,61 @@
+//! Segment rules as JSON, compiled to SQL.
+//!
+//! `tree` parses a rule, `resolve` looks up its names, and `query` and `preview` write SQL from the result. `fields` lists what a
+//! rule builder can offer.
+
+mod comparison;
+mod entity;
+mod fields;
+mod nested;
+mod place;
+mod preview;
+mod query;
+mod resolve;
+mod system;
+mod tree;
+
+use sightline_context::catalog::rows::Value;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::Registry;
+use sightline_system::functions::{Arg, Function, register_in_sys, returns};
+use sightline_types::error::Result;
+use sightline_types::sql_type::SqlType;
+use sightline_watch::rule::RuleCompiler;
+
+use self::entity::Entity;
+
+const FUNCTIONS: &[Function] = &[
+    Function::new("segment_query", &[Arg::Text, Arg::Text], returns::text, call_query),
+    Function::new("segment_preview", &[Arg::Text, Arg::Text, Arg::Text], || SqlType::Jsonb, call_preview).required(2),
+    Function::new("segment_fields", &[Arg::Text], || SqlType::Jsonb, call_fields),
+    Function::new("segment_values", &[Arg::Text, Arg::Text, Arg::Text], returns::texts, call_values).required(2),
+];
+
+/// Registers the compiler of the option `rule`, the functions for rule builders and `sys.segment_rules`.
+pub fn register(registry: &mut Registry) {
+    registry.add(RuleCompiler { check: |rule| tree::parse_rule(rule).map(drop), compile: query::compile_segment });
+    registry.add(system::SEGMENT_RULES);
+    register_in_sys(registry, FUNCTIONS);
+}
+
+/// The text of an argument; empty if it was left out.
+fn get_text(args: &[Value], index: usize) -> &str {
+    args.get(index).and_then(Value::text).unwrap_or_default()
+}
+
+fn call_query(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    Ok(query::compile_rule(ctx, &Entity::find(ctx, get_text(args, 0))?, get_text(args, 1))?.into())
+}
+
+fn call_preview(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let (entity, saved) = (Entity::find(ctx, get_text(args, 0))?, args.get(2).and_then(Value::text));
+    Ok(Value::json(&preview::preview_rule(ctx, &entity, get_text(args, 1), saved)?))
+}
+
+fn call_fields(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    Ok(Value::json(&fields::describe_entity(ctx, &Entity::find(ctx, get_text(args, 0))?)?))
+}
+
+fn call_values(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    Ok(fields::suggest_values(ctx, get_text(args, 0), get_text(args, 1), get_text(args, 2))?.into())
+}

@@ -1,0 +1,146 @@
+//! One series: its rows, and its values on a grid of equal steps.
+
+use arrow::array::{Array, AsArray, RecordBatch};
+use arrow::compute::cast;
+use arrow::datatypes::{DataType, Float64Type, Int64Type};
+use arrow::util::display::array_value_to_string;
+use sightline_context::answer::Notice;
+use sightline_plan::relation_function::Run;
+use sightline_types::civil::DAY_US;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::zone::{Zone, is_infinite};
+
+use super::step::{Clock, Step};
+use crate::method::season::Periods;
+
+/// The working memory for a row or a step of the grid, in any of the methods.
+pub(super) const ROW_BYTES: usize = 200;
+pub(super) const POINTS_MIN: usize = 6;
+const GRID_MAX: usize = 1_000_000;
+/// A grid may have this many steps for each known value.
+const SPARSITY_MAX: usize = 10;
+
+/// A position on the grid, from 0, and a value.
+pub(super) type Point = (usize, f64);
+
+pub(super) struct Series {
+    /// Of the rows that have a finite time, ascending.
+    pub times: Vec<i64>,
+    pub values: Vec<Option<f64>>,
+    /// The rows that have a finite value.
+    pub known_rows: Vec<usize>,
+    /// One for each known row. Rows less than half a step apart share a position.
+    pub points: Vec<Point>,
+    pub step: Option<Step>,
+}
+
+impl Series {
+    /// Reads rows of a key, a time and a value, sorted by time.
+    ///
+    /// # Errors
+    /// 22023 for a repeated time.
+    pub(super) fn read(batch: &RecordBatch, zone: Zone) -> Result<Series> {
+        let (clock, unit) = match batch.column(1).data_type() {
+            DataType::Date32 => (Clock::Local, DAY_US),
+            DataType::Timestamp(_, None) => (Clock::Local, 1),
+            DataType::Timestamp(_, Some(_)) => (Clock::Zoned(zone), 1),
+            _ => (Clock::Integers, 1),
+        };
+        let integers = cast(batch.column(1), &DataType::Int64)?;
+        let rows = integers.as_primitive::<Int64Type>().iter().zip(batch.column(2).as_primitive::<Float64Type>());
+        let (mut times, mut values) = (Vec::new(), Vec::new());
+        for (row, (time, value)) in rows.enumerate() {
+            let time = time.and_then(|time| time.checked_mul(unit));
+            let Some(time) = time.filter(|time| matches!(clock, Clock::Integers) || !is_infinite(*time)) else {
+                continue;
+            };
+            if times.last() == Some(&time) {
+                return Err(reject_repeated_time(batch, row));
+            }
+            times.push(time);
+            values.push(value);
+        }
+
+        let step = Step::infer(&times, clock);
+        let (mut known_rows, mut points) = (Vec::new(), Vec::new());
+        let (mut position, mut anchor) = (0_usize, None);
+        for (row, value) in values.iter().enumerate() {
+            let Some(value) = value.filter(|value| value.is_finite()) else { continue };
+            let from = *anchor.get_or_insert(times[row]);
+            let steps = step.map_or(0, |step| step.count_between(from, times[row]));
+            if steps > 0 {
+                (position, anchor) = (position.saturating_add(steps), Some(times[row]));
+            }
+            known_rows.push(row);
+            points.push((position, value));
+        }
+        Ok(Series { times, values, known_rows, points, step })
+    }
+
+    /// The given periods, or else the candidates of the step.
+    pub(super) fn choose_periods(&self, given: Option<&[usize]>) -> Periods {
+        match given {
+            Some(periods) => Periods::Given(periods.to_vec()),
+            None => Periods::Candidates(self.step.iter().flat_map(Step::list_candidate_periods).collect()),
+        }
+    }
+
+    /// One value for each row, from one for each point.
+    pub(super) fn spread_over_rows<T: Clone>(&self, values: impl IntoIterator<Item = Option<T>>) -> Vec<Option<T>> {
+        let mut rows = vec![None; self.times.len()];
+        for (row, value) in self.known_rows.iter().zip(values) {
+            rows[*row] = value;
+        }
+        rows
+    }
+
+    /// A value for each position up to that of the last of `points`, or a note that says why there are none.
+    ///
+    /// # Errors
+    /// 53200.
+    pub(super) fn fill_grid(&self, points: &[Point], run: &Run) -> Result<Result<Vec<f64>, String>> {
+        let positions = || points.chunk_by(|a, b| a.0 == b.0);
+        let (known, length) = (positions().count(), points.last().map_or(0, |last| last.0.saturating_add(1)));
+        if known < POINTS_MIN {
+            return Ok(Err(explain_shortage(known, POINTS_MIN)));
+        } else if length > GRID_MAX {
+            return Ok(Err(format!("too long: the series spans more than {GRID_MAX} steps")));
+        } else if length > SPARSITY_MAX * known {
+            return Ok(Err(format!("too sparse: only {known} of {length} steps have a value")));
+        }
+        let notify = |message: &str| run.notice(Notice::new(SqlState::new("00000"), message));
+        if length > known {
+            notify("missing values of a series were interpolated");
+        }
+        if points.len() > known {
+            notify("values of a series that are less than half a step apart were averaged");
+        }
+        run.reserve((self.times.len() + length) * ROW_BYTES)?;
+        let mut grid: Vec<f64> = Vec::with_capacity(length);
+        for shared in positions() {
+            let value = shared.iter().map(|(_, value)| value / shared.len() as f64).sum::<f64>();
+            let (previous, steps) = (grid.last().copied().unwrap_or(value), shared[0].0 + 1 - grid.len());
+            let interpolate = |n: usize| previous + (value / steps as f64 - previous / steps as f64) * n as f64;
+            grid.extend((1..steps).map(interpolate).chain([value]));
+        }
+        Ok(Ok(grid))
+    }
+}
+
+pub(super) fn explain_shortage(count: usize, least: usize) -> String {
+    format!("too few points: {count}, and at least {least} are needed")
+}
+
+/// A note about the given periods that are too long for a grid.
+pub(super) fn explain_ignored_periods(given: Option<&[usize]>, length: usize) -> Option<String> {
+    let period = given?.iter().find(|period| 2 * **period > length)?;
+    Some(format!("period {period} was ignored: it needs {} points", 2 * period))
+}
+
+fn reject_repeated_time(batch: &RecordBatch, row: usize) -> Error {
+    let show = |column: usize| array_value_to_string(batch.column(column), row).unwrap_or_default();
+    let series =
+        if batch.column(0).is_valid(row) { format!("series \"{}\"", show(0)) } else { "the series".to_string() };
+    Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{series} has more than one row at time {}", show(1)))
+        .hint("Aggregate the rows by time, or pass the column that tells the series apart as \"series\".")
+}

@@ -1,0 +1,83 @@
+//! `TYPE file`: the files of a folder or bucket, each read once, and logs that grow.
+//!
+//! The [`reader`] lists the files, and asks its tracker which are due: [`whole`] for files that never change, [`logs`] for
+//! those that grow and are rotated. The tracker's state is the position. [`records`] turns an open file into rows.
+
+mod input;
+mod json;
+mod logs;
+mod reader;
+mod records;
+mod settings;
+mod tracker;
+mod whole;
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use sightline_connectors::Context;
+use sightline_connectors::options::OptionSpec;
+use sightline_connectors::stream::{ReadRequest, Reader, SourceColumn, SourceSpec, SourceType};
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::identity::Identity;
+use sightline_context::query::QueryContext;
+use sightline_files::Root;
+use sightline_types::error::Result;
+use sightline_types::sql_type::SqlType;
+
+use self::reader::FileReader;
+use self::records::Format;
+use self::settings::{OPTIONS, Settings};
+
+struct FileType {
+    ctx: Arc<QueryContext>,
+}
+
+/// Returns the type for the role of a context, which needs the privilege to read files.
+pub(crate) fn create_source_type(ctx: &Arc<QueryContext>) -> Arc<dyn SourceType> {
+    Arc::new(FileType { ctx: ctx.clone() })
+}
+
+impl FileType {
+    fn parse_spec(&self, spec: &SourceSpec) -> Result<(Settings, Format)> {
+        authorize_reading(&self.ctx.identity)?;
+        let settings = Settings::parse(spec)?;
+        Root::of(&self.ctx).check_pattern(&settings.path)?;
+        Ok((settings, Format::new(spec)?))
+    }
+}
+
+#[async_trait]
+impl SourceType for FileType {
+    fn name(&self) -> &'static str {
+        "file"
+    }
+
+    fn list_options(&self) -> &'static [OptionSpec] {
+        OPTIONS
+    }
+
+    fn list_hidden_columns(&self) -> Vec<SourceColumn> {
+        let columns = [("_file", SqlType::Text), ("_line", SqlType::BigInt)];
+        columns.into_iter().map(|(name, ty)| SourceColumn { name: name.to_string(), ty, path: None }).collect()
+    }
+
+    fn can_follow(&self) -> bool {
+        true
+    }
+
+    fn check(&self, spec: &SourceSpec) -> Result<()> {
+        self.parse_spec(spec).map(drop)
+    }
+
+    async fn open(&self, context: &Context, spec: &SourceSpec, request: ReadRequest) -> Result<Box<dyn Reader>> {
+        let (mut settings, format) = self.parse_spec(spec)?;
+        settings.is_preview = request.is_preview;
+        let width = spec.columns.len() + self.list_hidden_columns().len();
+        Ok(Box::new(FileReader::new(&self.ctx, context, settings, format, width, request.start)?))
+    }
+}
+
+fn authorize_reading(identity: &Identity) -> Result<()> {
+    authorize(identity, Action::ReadFiles("use a source of type file")).map(drop)
+}

@@ -1,0 +1,152 @@
+//! The loop of a run or follower: gathers a batch, writes it, and commits it with the position.
+
+use sightline_context::meter::Weight;
+use sightline_context::query::run_blocking;
+use sightline_session::dead_letters::{self, DeadLetter, Sender};
+use sightline_session::session::Session;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_watch::runner::{Progress, Task};
+
+use super::batch::{Batch, Part};
+use super::definition::Pipeline;
+use super::reader::{Reader, report_changed_input};
+use super::sql::run_statement;
+use super::state::State;
+use super::write::write_rows;
+use crate::source::qualify_table;
+
+/// From this size a batch makes other writers of a keyed table wait, since it would lose every race against them.
+const EXCLUSIVE_ROWS_MIN: usize = 2048;
+
+struct Loader<'a> {
+    task: &'a mut Task,
+    /// As the reader was opened with.
+    pipeline: Pipeline,
+    /// Both include what is not committed yet.
+    progress: Progress,
+    state: State,
+    /// The transaction of the next commit.
+    session: Option<Session>,
+}
+
+pub(super) async fn run(task: &mut Task) -> Result<()> {
+    let (progress, state) = (task.progress.clone(), State::load(&task.progress)?);
+    let (mut reader, pipeline) = Box::pin(Reader::open(task, &state)).await?;
+    let mut loader = Loader { task, pipeline, progress, state, session: None };
+    loop {
+        let (batch, mut failure) = Box::pin(reader.gather()).await;
+        let is_atomic = loader.pipeline.is_atomic();
+        if let Some(error) = failure.take_if(|_| is_atomic || batch.entries == 0) {
+            return Err(error);
+        }
+        let is_at_end = batch.summary.is_at_end;
+        let has_skipped_files = loader.pipeline.input.column("_file").is_some() && batch.summary.lag > Some(0);
+        if is_at_end && loader.pipeline.replaces && has_skipped_files {
+            return Err(Error::new(SqlState::new("55P03"), "a file of the source is still being written")
+                .detail("The table was not replaced."));
+        }
+        let is_last = is_at_end && failure.is_none() && !loader.task.is_follower();
+        Box::pin(loader.load(batch)).await?;
+        if (is_at_end || !is_atomic)
+            && Box::pin(loader.commit(is_last)).await?
+            && let Some(position) = &loader.progress.position
+        {
+            Box::pin(reader.acknowledge(position)).await;
+        }
+        if is_last || failure.is_some() {
+            return failure.map_or(Ok(()), Err);
+        }
+    }
+}
+
+impl Loader<'_> {
+    async fn load(&mut self, mut batch: Batch) -> Result<()> {
+        let part =
+            run_blocking(batch.entries > 0, || batch.take_rows()?.map(|part| self.apply_cursor(part)).transpose())?;
+        let (part, summary) = (part.filter(|part| part.count_rows() > 0), std::mem::take(&mut batch.summary));
+        if part.is_some() || !summary.rejects.is_empty() || self.pipeline.replaces {
+            Box::pin(self.write(part, summary.rejects)).await?;
+        }
+        if summary.position.is_some() {
+            (self.progress.position, self.state.start_at) = (summary.position, None);
+        }
+        if summary.is_at_end {
+            self.state.cursor = self.state.pending_cursor.take().or(self.state.cursor.take());
+        }
+        self.progress.lag = summary.lag;
+        self.progress.source_time = summary.source_time.or(self.progress.source_time);
+        Ok(())
+    }
+
+    /// Notes the largest value. Without ON CONFLICT, it also drops the rows that an earlier pass has loaded.
+    fn apply_cursor(&mut self, part: Part) -> Result<Part> {
+        let Some(cursor) = &self.pipeline.cursor else { return Ok(part) };
+        let (state, can_repeat) = (&mut self.state, self.pipeline.conflict.is_some());
+        let now_us = can_repeat.then(|| self.task.database.engine.clock().now_us());
+        let largest = state.pending_cursor.as_deref().or(state.cursor.as_deref());
+        state.pending_cursor = cursor.find_largest(&part.rows, largest, now_us)?;
+        match state.cursor.as_deref().filter(|_| !can_repeat) {
+            Some(last) => part.filter(&cursor.find_later_rows(&part.rows, last)?),
+            None => Ok(part),
+        }
+    }
+
+    async fn write(&mut self, part: Option<Part>, rejects: Vec<DeadLetter>) -> Result<()> {
+        let (mut session, is_first) = match self.session.take() {
+            Some(session) => (session, false),
+            None => (Box::pin(self.task.open_session()).await?, true),
+        };
+        session.begin_statement(&self.pipeline.insert);
+        session.admit_work(Weight::Query).await?;
+        if is_first {
+            Box::pin(self.begin(&mut session, part.as_ref().map_or(0, Part::count_rows))).await?;
+        }
+        let ctx = session.write_context()?;
+        let pipeline = run_blocking(true, || Pipeline::resolve(&ctx, &self.task.object))?;
+        drop(ctx);
+        if pipeline.input.id != self.pipeline.input.id || pipeline.input.columns != self.pipeline.input.columns {
+            return Err(report_changed_input());
+        }
+        let (rows, letters) = Box::pin(write_rows(&mut session, &pipeline, part, rejects)).await?;
+        self.progress.rows += rows;
+        if let Some(table) = pipeline.dead_letters {
+            let def = &self.task.object.def;
+            let sender = Sender { protocol: def.kind.noun(), name: &def.name, oid: def.id.0 };
+            self.progress.dead_letters += Box::pin(dead_letters::store(&mut session, table, &sender, &letters)).await?;
+        }
+        self.session = Some(session);
+        Ok(())
+    }
+
+    async fn begin(&mut self, session: &mut Session, rows: usize) -> Result<()> {
+        let ctx = session.write_context()?;
+        let catalog = &ctx.snapshot.catalog;
+        let target = catalog.table(self.pipeline.target.id).ok_or_else(report_changed_input)?;
+        let (root, has_keys) = (catalog.find_root(target.id), target.unique_indexes().next().is_some());
+        if self.pipeline.replaces {
+            run_statement(session, &format!("TRUNCATE {}", qualify_table(&ctx, target))).await?;
+        } else if has_keys && rows >= EXCLUSIVE_ROWS_MIN {
+            session.take_exclusive_turn(root).await?;
+        } else {
+            session.take_turn(root).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns false if there was nothing to commit.
+    async fn commit(&mut self, is_last: bool) -> Result<bool> {
+        let stored = &self.task.progress;
+        let has_moved = self.progress.position != stored.position || self.state != State::load(stored)?;
+        let mut session = match self.session.take() {
+            Some(session) => session,
+            None if has_moved => Box::pin(self.task.open_session()).await?,
+            None => return self.task.report_healthy(self.progress.lag).await.map(|()| false),
+        };
+        let progress = Progress { extra: self.state.encode(), ..self.progress.clone() };
+        match is_last {
+            true => Box::pin(self.task.finish(&mut session, progress)).await?,
+            false => Box::pin(self.task.commit(&mut session, progress)).await?,
+        }
+        Ok(true)
+    }
+}

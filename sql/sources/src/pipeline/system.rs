@@ -1,0 +1,73 @@
+//! `sys.pipelines`.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::Value;
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::SystemRelation;
+use sightline_storage::catalog::ObjectDef;
+use sightline_syntax::parser::object::Reference;
+use sightline_types::codec::json;
+use sightline_types::error::Result;
+use sightline_types::ids::TableId;
+use sightline_types::object_kind::ObjectKind;
+use sightline_watch::runner::{Progress, describe_state, read_lag, show_trigger};
+
+use super::local::count_waiting_rows;
+use super::query::find_input_of;
+use super::state::State;
+use crate::source::qualify_table;
+
+pub(super) const RELATION: SystemRelation = SystemRelation::new(
+    "15820\tsys\tpipelines\tv\tpipeline_id:oid schema_name:name name:name owner:name source:text target:text \
+     dead_letter_table:text trigger:text state:text reason:text position:jsonb cursor:text lag:int8 lag_time:interval \
+     rows_written:int8 dead_letters:int8 batches:int8 last_batch_at:timestamptz",
+    build,
+    "The pipelines that the role has a privilege on. `lag` counts the messages, files or rows that wait, and `lag_time` \
+     is then the age of the last one loaded.",
+);
+
+fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let pipelines = ctx.snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Pipeline);
+    let visible = pipelines.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok());
+    relation.of(visible.map(|def| build_row(ctx, def)))
+}
+
+fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
+    let (object, progress) = (Object::load(def)?, Progress::load(&ctx.snapshot, def.id)?);
+    let (input, position) = (find_input_of(ctx, &object).ok(), progress.position.as_deref());
+    let name_table = |table: Option<&Reference>| {
+        table.and_then(|table| ctx.snapshot.catalog.table(TableId(table.oid))).map(|table| qualify_table(ctx, table))
+    };
+    let lag = match input.as_ref().filter(|input| !input.kind.is_external()) {
+        Some(table) => count_waiting_rows(ctx, table.id, position),
+        None => read_lag(ctx, def, &progress),
+    };
+    let age = progress.source_time.map(|time| ctx.now_us.saturating_sub(time).max(0));
+    let (state, reason) = describe_state(&ctx.snapshot, def, &progress);
+    Ok(vec![
+        def.id.0.into(),
+        schema_name(ctx, def.schema.0).map(str::to_string).into(),
+        Value::from(&def.name),
+        role_name(ctx, def.owner.0).into_owned().into(),
+        input.map(|input| qualify_table(ctx, &input)).into(),
+        name_table(object.clauses.data.table.as_ref()).into(),
+        name_table(object.clauses.data.find_dead_letter_table()).into(),
+        show_trigger(ctx, def).into(),
+        state.into(),
+        reason.into(),
+        position.and_then(|text| json::normalize(text).ok()).into(),
+        State::load(&progress)?.cursor.into(),
+        lag.map(u64::cast_signed).into(),
+        lag.and_then(|lag| if lag == 0 { Some(0) } else { age }).into(),
+        progress.rows.cast_signed().into(),
+        progress.dead_letters.cast_signed().into(),
+        progress.batches.cast_signed().into(),
+        progress.committed_at.into(),
+    ])
+}

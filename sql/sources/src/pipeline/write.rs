@@ -1,0 +1,297 @@
+//! Runs the query over a batch and writes its result. A range of rows that fails is halved until the bad row is found.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use arrow::array::{Array, AsArray, BooleanArray, RecordBatch};
+use arrow::compute::{concat_batches, filter_record_batch};
+use arrow::row::{RowConverter, SortField};
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use futures::TryStreamExt;
+use sightline_connectors::failure::is_row_error;
+use sightline_context::error::from_datafusion;
+use sightline_context::meter::estimate_batch_bytes;
+use sightline_context::object::Object;
+use sightline_context::query::{QueryContext, run_blocking};
+use sightline_context::settings::Settings;
+use sightline_context::transient_relation::TransientRelation;
+use sightline_plan::{plan_query, run};
+use sightline_session::dead_letters::DeadLetter;
+use sightline_session::exec::write::TableWriter;
+use sightline_session::session::Session;
+use sightline_session::statement::insert::given::{delete_rows, insert_rows};
+use sightline_session::statement::table::typed;
+use sightline_storage::catalog::TableDef;
+use sightline_storage::command::Op;
+use sightline_storage::snapshot::TableSnapshot;
+use sightline_syntax::parser::Body;
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TableId;
+use sightline_types::object_kind::ObjectKind;
+use sqlparser::ast::Query;
+
+use super::batch::Part;
+use super::definition::{Pipeline, Tombstones, get_insert};
+use super::local::replace_rows;
+use super::reader::report_changed_input;
+
+/// The search for a row that does not fit starts again after each one, so it looks at few rows at a time.
+const SCREEN_ROWS: usize = 1024;
+
+/// Adds the rows to the session's transaction. Returns how many rows of the target changed, and all dead letters.
+pub(super) async fn write_rows(
+    session: &mut Session,
+    pipeline: &Pipeline,
+    part: Option<Part>,
+    rejects: Vec<DeadLetter>,
+) -> Result<(u64, Vec<DeadLetter>)> {
+    let mut writer = Writer { session, pipeline, rows: 0, letters: Vec::new() };
+    for mut letter in rejects {
+        if pipeline.is_restricted {
+            letter.error = Error::new(letter.error.code(), "the input could not be decoded");
+        }
+        writer.reject(letter)?;
+    }
+    match part {
+        Some(part) if part.get_tombstones().true_count() > 0 => {
+            let tombstones = pipeline.tombstones.as_ref().ok_or_else(report_changed_input)?;
+            let (deleted, remaining) = (part.filter(part.get_tombstones())?, part.filter(&find_remaining_rows(&part))?);
+            writer.write_halving(deleted, Some(tombstones)).await?;
+            writer.write_halving(remaining, None).await?;
+        }
+        Some(part) => writer.write_halving(part, None).await?,
+        None => {}
+    }
+    Ok((writer.rows, writer.letters))
+}
+
+/// Besides data and constraint errors: a subquery with several rows, and an exception that a function raises.
+pub(super) fn is_caused_by_row(error: &Error) -> bool {
+    is_row_error(error) || matches!(&error.code().as_str()[..2], "21" | "P0")
+}
+
+/// Makes plans run in one partition, which preserves the order of rows.
+pub(super) fn force_serial(ctx: &QueryContext) -> QueryContext {
+    let mut settings = Settings::clone(&ctx.settings);
+    settings.force("force_parallel_mode", "serial");
+    QueryContext { settings: Arc::new(settings), ..ctx.with_snapshot(ctx.snapshot.clone(), None) }
+}
+
+struct Writer<'a> {
+    session: &'a mut Session,
+    pipeline: &'a Pipeline,
+    rows: u64,
+    letters: Vec<DeadLetter>,
+}
+
+impl Writer<'_> {
+    async fn write_halving(&mut self, part: Part, tombstones: Option<&Tombstones>) -> Result<()> {
+        let mut pending = vec![(part, tombstones.is_none() && self.pipeline.is_row_by_row)];
+        while let Some((part, may_screen)) = pending.pop() {
+            let count = part.count_rows();
+            let written = match tombstones {
+                _ if count == 0 => continue,
+                Some(tombstones) => Box::pin(self.delete(&part.rows, tombstones)).await,
+                None => Box::pin(self.insert(&part.rows)).await,
+            };
+            match written {
+                Ok(rows) => self.rows += rows,
+                Err(error) if !is_caused_by_row(&error) => return Err(error),
+                Err(error) if count == 1 => self.reject(part.reject_first(&self.pipeline.input, error)?)?,
+                Err(_) => {
+                    let screened = if may_screen { Box::pin(self.screen(&part)).await? } else { None };
+                    match screened {
+                        Some(rest) => pending.push((rest, false)),
+                        None => {
+                            let halves = [part.slice(count / 2, count - count / 2), part.slice(0, count / 2)];
+                            pending.extend(halves.map(|half| (half, may_screen)));
+                        }
+                    }
+                }
+            }
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// Rejects the rows that do not fit the target's types and checks, and returns the rest. That takes one plan, where halving
+    /// takes several for each such row. Returns none unless the query has a result for every row.
+    async fn screen(&mut self, part: &Part) -> Result<Option<Part>> {
+        let pipeline = self.pipeline;
+        let (batches, _memory) = match self.evaluate(&pipeline.query, &part.rows, true).await {
+            Err(error) if is_caused_by_row(&error) => return Ok(None),
+            result => result?,
+        };
+        if batches.iter().map(RecordBatch::num_rows).sum::<usize>() != part.count_rows() {
+            return Ok(None);
+        }
+        let ctx = self.session.write_context()?;
+        let misfits = run_blocking(true, || find_misfits(&ctx, pipeline, batches))?;
+        let mut wanted = vec![true; part.count_rows()];
+        for (row, error) in misfits {
+            wanted[row] = false;
+            self.reject(part.slice(row, 1).reject_first(&pipeline.input, error)?)?;
+        }
+        part.filter(&wanted.into()).map(Some)
+    }
+
+    /// Without a table of dead letters, a bad row fails the batch.
+    fn reject(&mut self, mut letter: DeadLetter) -> Result<()> {
+        if self.pipeline.dead_letters.is_none() {
+            let DeadLetter { position, error, .. } = letter;
+            let place = if position.is_empty() { String::new() } else { format!(" ({position})") };
+            return Err(Error::new(error.code(), format!("{}{place}", error.message()))
+                .hint("Correct the row or the pipeline, or add ON ERROR DEAD LETTER INTO a table."));
+        }
+        if self.pipeline.is_restricted {
+            letter.raw = Vec::new();
+        }
+        self.letters.push(letter);
+        Ok(())
+    }
+
+    async fn insert(&mut self, input: &RecordBatch) -> Result<u64> {
+        let pipeline = self.pipeline;
+        let (mut batches, _memory) =
+            self.evaluate(&pipeline.query, input, pipeline.conflict.is_some() && pipeline.is_ordered).await?;
+        let Some(schema) = batches.first().map(RecordBatch::schema) else { return Ok(0) };
+        if let Some(key) = pipeline.conflict.as_ref().filter(|c| c.updates).and_then(|c| c.key.as_deref()) {
+            let all = concat_batches(&schema, &batches)?;
+            let last = run_blocking(true, || find_last_rows(&all.project(key)?))?;
+            if last.false_count() > 0 {
+                if input.num_rows() > 1 && (!pipeline.is_ordered || self.may_divert_rows()?) {
+                    // Halving restores the order of the input, and keeps an earlier row if the last becomes a dead letter.
+                    return Err(Error::new(SqlState::CARDINALITY_VIOLATION, "several rows have the same key"));
+                }
+                batches = vec![filter_record_batch(&all, &last)?];
+            }
+        }
+        let insert = get_insert(&pipeline.insert)?;
+        Box::pin(insert_rows(self.session, insert, &pipeline.columns, &batches)).await
+    }
+
+    /// Whether an expectation of the target can turn rows into dead letters.
+    fn may_divert_rows(&mut self) -> Result<bool> {
+        let ctx = self.session.context()?;
+        let catalog = &ctx.snapshot.catalog;
+        let root = catalog.find_root(self.pipeline.target.id);
+        for def in catalog.objects.values().filter(|def| def.kind == ObjectKind::Expectation && def.paused.is_none()) {
+            if def.named.first().is_some_and(|table| catalog.find_root(TableId(*table)) == root)
+                && Object::load(def)?.clauses.data.find_dead_letter_table().is_some()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    async fn delete(&mut self, input: &RecordBatch, tombstones: &Tombstones) -> Result<u64> {
+        let (batches, memory) = self.evaluate(&tombstones.query, input, false).await?;
+        let keys = batches.iter().map(|batch| batch.project(&tombstones.key)).collect::<Result<Vec<_>, _>>()?;
+        if keys.iter().flat_map(RecordBatch::columns).any(|column| column.logical_null_count() > 0) {
+            return Err(Error::new(SqlState::NOT_NULL_VIOLATION, "the key of a tombstone is incomplete"));
+        }
+        let name = |(number, at): (usize, &usize)| Column {
+            name: format!("key{number}"),
+            ..self.pipeline.columns[*at].clone()
+        };
+        let columns = tombstones.key.iter().enumerate().map(name).collect::<Vec<_>>();
+        let keys = Arc::new(TransientRelation::of_query("tombstones", &columns, keys, Some(memory))?);
+        let Body::Change(delete) = &tombstones.delete.body else {
+            return Err(Error::internal("the statement for tombstones is not a DELETE"));
+        };
+        Box::pin(delete_rows(self.session, delete, &keys)).await
+    }
+
+    /// Runs a query while the input has only these rows.
+    async fn evaluate(
+        &mut self,
+        query: &Query,
+        rows: &RecordBatch,
+        is_serial: bool,
+    ) -> Result<(Vec<RecordBatch>, MemoryReservation)> {
+        let mut ctx = self.session.context()?;
+        if is_serial {
+            ctx = Arc::new(force_serial(&ctx));
+        }
+        let input = &self.pipeline.input;
+        let (ctx, planned) = run_blocking(true, || {
+            let ctx = substitute_input(&ctx, input, rows)?;
+            plan_query(&ctx, query, &[]).map(|planned| (ctx, planned))
+        })?;
+        let mut stream = Box::pin(run(&ctx, planned, Vec::new())).await?;
+        let (mut batches, memory) = (Vec::new(), MemoryConsumer::new("pipeline result").register(&ctx.memory.loads()));
+        while let Some(batch) = stream.try_next().await? {
+            if batch.num_rows() > 0 {
+                memory.try_grow(estimate_batch_bytes(&batch) as usize).map_err(from_datafusion)?;
+                batches.push(batch);
+            }
+        }
+        Ok((batches, memory))
+    }
+}
+
+fn substitute_input(ctx: &QueryContext, input: &Arc<TableDef>, rows: &RecordBatch) -> Result<Arc<QueryContext>> {
+    if input.kind.is_external() {
+        return Ok(ctx
+            .with_given(Arc::new(TransientRelation::new(TableDef::clone(input), vec![rows.clone()], None)?))
+            .0);
+    }
+    let rows = RecordBatch::try_new(input.arrow_schema(), rows.columns().to_vec())?;
+    let append = Op::Append { table: input.id, version: input.version, rows };
+    Ok(Arc::new(replace_rows(ctx, TableSnapshot::of_written(input.clone(), &[append])?)))
+}
+
+/// Returns the positions of the query's rows that the target would refuse, with the reasons.
+fn find_misfits(
+    ctx: &Arc<QueryContext>,
+    pipeline: &Pipeline,
+    batches: Vec<RecordBatch>,
+) -> Result<Vec<(usize, Error)>> {
+    let mut writer = TableWriter::new(ctx, &pipeline.target, pipeline.targets.clone())?;
+    let (mut misfits, mut offset) = (Vec::new(), 0);
+    for batch in batches {
+        let (rows, mut start) = (typed(batch, &pipeline.columns)?, 0);
+        while start < rows.num_rows() {
+            ctx.limits.check()?;
+            let count = SCREEN_ROWS.min(rows.num_rows() - start);
+            match writer.first_wrong(&rows.slice(start, count)) {
+                Some((_, error)) if !is_caused_by_row(&error) => return Err(error),
+                Some((row, error)) => {
+                    misfits.push((offset + start + row, error));
+                    start += row + 1;
+                }
+                None => start += count,
+            }
+        }
+        offset += rows.num_rows();
+    }
+    Ok(misfits)
+}
+
+/// Marks the last row of each key. A key with a NULL equals no other.
+fn find_last_rows(keys: &RecordBatch) -> Result<BooleanArray> {
+    let fields = keys.columns().iter().map(|column| SortField::new(column.data_type().clone()));
+    let rows = RowConverter::new(fields.collect())?.convert_columns(keys.columns())?;
+    let (mut later, mut last) = (HashSet::new(), vec![false; keys.num_rows()]);
+    for (at, is_last) in last.iter_mut().enumerate().rev() {
+        *is_last = keys.columns().iter().any(|column| column.is_null(at)) || later.insert(rows.row(at).data());
+    }
+    Ok(last.into())
+}
+
+/// Marks the rows that no later tombstone of the same message key deletes. All tombstones can then be applied first.
+fn find_remaining_rows(part: &Part) -> BooleanArray {
+    let keys = part.rows.column_by_name("_key").and_then(|keys| keys.as_string_view_opt());
+    let (mut deleted, mut remaining) = (HashSet::new(), vec![false; part.count_rows()]);
+    for (at, remains) in remaining.iter_mut().enumerate().rev() {
+        let key = keys.filter(|keys| keys.is_valid(at)).map(|keys| keys.value(at));
+        if part.get_tombstones().value(at) {
+            deleted.extend(key);
+        } else {
+            *remains = key.is_none_or(|key| !deleted.contains(key));
+        }
+    }
+    remaining.into()
+}

@@ -1,0 +1,115 @@
+//! A reader of a source, opened as the source's owner. It removes secrets from errors, and stores the secrets that the other
+//! side replaces.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use sightline_connectors::options::Options;
+use sightline_connectors::stream::{Batch, ReadRequest, Reader, SourceSpec};
+use sightline_context::database::Database;
+use sightline_context::query::QueryContext;
+use sightline_foreign::options::{Setting, resolve_settings};
+use sightline_storage::catalog::{ObjectDef, TableDef};
+use sightline_storage::command::Op;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::{ObjectId, TenantId};
+use sightline_types::secret::Secret;
+use sightline_types::sql_type::SqlType;
+use sightline_watch::outbox::try_ops;
+use tracing::warn;
+
+use super::Source;
+
+/// How often a new secret is proposed if other changes of the catalog come first.
+const ROTATION_TRIES_MAX: usize = 20;
+
+pub(crate) struct Connection {
+    reader: Box<dyn Reader>,
+    database: Arc<Database>,
+    tenant: TenantId,
+    table: Arc<TableDef>,
+    source: Source,
+    spec: SourceSpec,
+    /// The columns of its chunks.
+    pub(crate) columns: Vec<(String, SqlType)>,
+}
+
+impl Connection {
+    pub(crate) async fn open(ctx: &QueryContext, table: &Arc<TableDef>, request: ReadRequest) -> Result<Connection> {
+        // Only the home can store a replaced secret.
+        ctx.limits.require_home("reading a source")?;
+        let source = Source::load(&ctx.snapshot.catalog, table)?;
+        let spec = source.build_spec(table, |settings| resolve_settings(ctx, settings))?;
+        // A reader may live for months, and must not pin the parts of tables.
+        let mut snapshot = TenantSnapshot::clone(&ctx.snapshot);
+        snapshot.tables.clear();
+        let identity = ctx.identity_of(table.owner)?;
+        let owner = Arc::new(QueryContext { identity, ..ctx.with_snapshot(Arc::new(snapshot), None) });
+        let (source_type, context) = (source.find_type(&owner)?, sightline_foreign::build_context(&owner));
+        let reader = source_type.open(&context, &spec, request).await.map_err(|error| redact(&spec, error))?;
+        let columns = spec.columns.iter().cloned().chain(source_type.list_hidden_columns());
+        let columns = columns.map(|column| (column.name, column.ty)).collect();
+        let (database, tenant) = (ctx.database.clone(), ctx.identity.tenant);
+        Ok(Connection { reader, database, tenant, table: table.clone(), source, spec, columns })
+    }
+
+    /// Whether the source and its secrets are still those that it was opened with.
+    pub(crate) fn is_current(&self, ctx: &QueryContext, table: &TableDef) -> Result<bool> {
+        let source = Source::load(&ctx.snapshot.catalog, table)?;
+        let spec = source.build_spec(table, |settings| resolve_settings(ctx, settings))?;
+        Ok(*self.table == *table
+            && source.columns == self.source.columns
+            && spec.format == self.spec.format
+            && spec.format_options == self.spec.format_options
+            && spec.options == self.spec.options)
+    }
+
+    pub(crate) async fn read(&mut self, wait: Duration) -> Result<Batch> {
+        let batch = self.reader.read(wait).await.map_err(|error| redact(&self.spec, error))?;
+        let rotated = self.list_rotated(&batch.rotated_secrets);
+        if !rotated.is_empty() {
+            // The old values are void, so the new ones are stored even if the statement is cancelled now.
+            let storing = tokio::spawn(store_secrets(self.database.clone(), self.tenant, rotated));
+            storing.await.map_err(|cause| Error::internal("storing a replaced secret failed").source(cause))??;
+        }
+        Ok(batch)
+    }
+
+    pub(crate) async fn acknowledge(&mut self, position: &str) {
+        if let Err(error) = self.reader.acknowledge(position).await {
+            let error = redact(&self.spec, error);
+            warn!(%error, source = self.table.name, "a position could not be reported to its source");
+        }
+    }
+
+    fn list_rotated(&self, rotated: &Options) -> Vec<(ObjectId, Secret)> {
+        let named = rotated.iter().filter_map(|(option, value)| match self.source.options.get(option)? {
+            Setting::Secret(oid) => Some((ObjectId(*oid), Secret::new(value))),
+            Setting::Text(_) => None,
+        });
+        named.collect()
+    }
+}
+
+fn redact(spec: &SourceSpec, error: Error) -> Error {
+    spec.format_options.redact(spec.options.redact(error))
+}
+
+/// Commits by itself, whatever becomes of the transaction that reads.
+async fn store_secrets(database: Arc<Database>, tenant: TenantId, rotated: Vec<(ObjectId, Secret)>) -> Result<()> {
+    for _ in 0..ROTATION_TRIES_MAX {
+        let (snapshot, mut ops) = (database.engine.snapshot(tenant)?, Vec::new());
+        for (id, value) in &rotated {
+            if let Some(def) = snapshot.catalog.object(*id) {
+                let (clauses, since) =
+                    (database.options.secret_key.seal(tenant, value)?, database.engine.clock().now_us());
+                ops.push(Op::PutObject(ObjectDef { clauses, since, ..ObjectDef::clone(def) }));
+            }
+        }
+        if ops.is_empty() || try_ops(&database, None, &snapshot, ops).await? {
+            return Ok(());
+        }
+    }
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "a replaced secret could not be stored"))
+}

@@ -1,0 +1,254 @@
+//! Writes copied rows and changes in the transaction of one batch.
+
+use std::sync::Arc;
+
+use arrow::array::{Array, AsArray};
+use arrow::datatypes::{Int64Type, Schema, SchemaRef};
+use futures::TryStreamExt;
+use sightline_connectors::chunk::{Chunk, ChunkBuilder};
+use sightline_connectors::database::Cell;
+use sightline_connectors::failure::is_row_error;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_foreign::convert::{Converted, build_style, convert_chunk};
+use sightline_session::dead_letters::{self, DeadLetter, Sender};
+use sightline_session::exec::write::{OrphanPartsGuard, TableWriter, Written};
+use sightline_session::session::{PendingWrite, Session};
+use sightline_storage::command::Op;
+use sightline_types::codec::{Cells, Style};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::TableId;
+use sightline_types::sql_type::SqlType;
+use sightline_watch::runner::{Progress, Task};
+
+use crate::changes::{Changes, Row};
+use crate::lookup::{Lookup, read_text};
+use crate::subscription::{Extra, authorize_server, show_remote_name};
+use crate::tables::Subscribed;
+
+/// The transaction that becomes one command.
+pub(crate) struct Batch {
+    pub(crate) session: Session,
+    object: Object,
+    /// Completes the position of a dead letter, after the table's name.
+    origin: String,
+    /// Copied rows and changes.
+    pub(crate) rows: u64,
+    dead_letters: u64,
+}
+
+/// Adds rows of text to one table.
+pub(crate) struct Loader {
+    writer: TableWriter,
+    remote_name: String,
+    schema: SchemaRef,
+    types: Vec<SqlType>,
+    style: Style,
+}
+
+impl Batch {
+    /// `position` is the committed one; none for the first copy.
+    pub(crate) async fn begin(task: &Task, position: Option<&str>) -> Result<Batch> {
+        let mut session = task.open_session().await?;
+        let transaction = session.transaction();
+        (transaction.applies_subscription, transaction.holds_rows) = (true, true);
+        authorize_server(&*session.context()?, &task.object)?;
+        let origin = position.map_or_else(|| "in the first copy".to_string(), |position| format!("after {position}"));
+        Ok(Batch { session, object: task.object.clone(), origin, rows: 0, dead_letters: 0 })
+    }
+
+    /// `time` is when the source committed the last transaction.
+    pub(crate) async fn commit(
+        mut self,
+        task: &mut Task,
+        slot: &str,
+        (position, time): (String, Option<i64>),
+        held_bytes: Option<u64>,
+    ) -> Result<()> {
+        let now_us = task.database.engine.clock().now_us();
+        let lag_us = Some(time.map_or(0, |time| now_us.saturating_sub(time).max(0)));
+        let progress = Progress {
+            position: Some(position),
+            extra: Extra { slot: slot.to_string(), lag_us, ..Extra::default() }.encode(),
+            rows: task.progress.rows + self.rows,
+            dead_letters: task.progress.dead_letters + self.dead_letters,
+            lag: held_bytes,
+            source_time: time.or(task.progress.source_time),
+            ..Progress::default()
+        };
+        Box::pin(task.commit(&mut self.session, progress)).await
+    }
+
+    /// Returns what the transaction sees, if its role owns the table.
+    fn authorize_table(&mut self, subscribed: &Subscribed) -> Result<Arc<QueryContext>> {
+        let ctx = self.session.context()?;
+        authorize(&ctx.identity, Action::ChangeTable(subscribed.find_table(&ctx.snapshot.catalog)?))?;
+        Ok(ctx)
+    }
+
+    pub(crate) fn truncate(&mut self, subscribed: &Subscribed) -> Result<()> {
+        match has_rows(&*self.authorize_table(subscribed)?, subscribed) {
+            true => self.session.transaction().push(vec![Op::Truncate(subscribed.id)], 0, None),
+            false => Ok(()),
+        }
+    }
+
+    pub(crate) fn open_loader(&mut self, subscribed: &Subscribed) -> Result<Loader> {
+        let (ctx, columns) = (self.authorize_table(subscribed)?, &subscribed.remote.columns);
+        let table = subscribed.find_table(&ctx.snapshot.catalog)?;
+        let fields = columns.iter().map(|column| column.ty.field(&column.name, true)).collect::<Vec<_>>();
+        Ok(Loader {
+            writer: TableWriter::new(&ctx, table, subscribed.find_targets(table)?)?,
+            remote_name: show_remote_name(&subscribed.remote.name),
+            schema: Arc::new(Schema::new(fields)),
+            types: columns.iter().map(|column| column.ty.clone()).collect(),
+            style: build_style(&ctx),
+        })
+    }
+
+    /// Writes the rows that fit the table, and rejects the others.
+    pub(crate) async fn load_chunk(&mut self, loader: &mut Loader, mut chunk: Chunk) -> Result<()> {
+        let Converted { batch, rows, rejects } =
+            convert_chunk(&mut chunk, &loader.schema, &loader.types, &loader.style)?;
+        let mut rejects = rejects.into_iter().map(|reject| (reject.raw, reject.error)).collect::<Vec<_>>();
+        let mut done = 0;
+        loop {
+            let rest = batch.slice(done, batch.num_rows() - done);
+            let error = match Box::pin(loader.writer.write(rest.clone())).await {
+                Ok(()) => break,
+                Err(error) if is_row_error(&error) => error,
+                Err(error) => return Err(error),
+            };
+            let (good, error) = loader.writer.first_wrong(&rest).ok_or(error)?;
+            Box::pin(loader.writer.write(rest.slice(0, good))).await?;
+            let row = rows.as_ref().map_or(done + good, |rows| rows[done + good] as usize);
+            let values = chunk.columns.iter().map(|texts| texts.is_valid(row).then(|| texts.value(row)));
+            rejects.push((write_json(&loader.schema, values), error));
+            if self.object.clauses.data.find_dead_letter_table().is_none() {
+                break;
+            }
+            done += good + 1;
+        }
+        self.reject(&loader.remote_name, rejects).await
+    }
+
+    pub(crate) async fn close_loader(&mut self, loader: Loader) -> Result<()> {
+        let written = Box::pin(loader.writer.finish()).await?;
+        self.take(written)
+    }
+
+    fn take(&mut self, written: Written) -> Result<()> {
+        let PendingWrite { ops, bytes, reservation } = written.arrived;
+        let unclaimed = OrphanPartsGuard::new(&self.session.database.engine, &ops);
+        self.session.transaction().push(ops, bytes, reservation)?;
+        unclaimed.claim();
+        Ok(())
+    }
+
+    /// Stores dead letters. Without a table for them the first is an error.
+    pub(crate) async fn reject(&mut self, remote_name: &str, rejects: Vec<(Vec<u8>, Error)>) -> Result<()> {
+        let Some(table) = self.object.clauses.data.find_dead_letter_table() else {
+            let Some((_, error)) = rejects.into_iter().next() else { return Ok(()) };
+            let message = format!("a row of remote table \"{remote_name}\" cannot be stored: {}", error.message());
+            return Err(Error::new(error.code(), message)
+                .hint("Add ON ERROR DEAD LETTER INTO and resume, or correct the row at the source and restart."));
+        };
+        let position = format!("{remote_name} {}", self.origin);
+        let letters = rejects.into_iter().map(|(raw, error)| DeadLetter { position: position.clone(), raw, error });
+        let letters = letters.collect::<Vec<_>>();
+        let sender = Sender { protocol: "subscription", name: &self.object.def.name, oid: self.object.def.id.0 };
+        let stored = Box::pin(dead_letters::store(&mut self.session, TableId(table.oid), &sender, &letters)).await?;
+        self.dead_letters += stored;
+        Ok(())
+    }
+
+    /// Deletes the stored rows of all changed keys, and inserts their last versions.
+    pub(crate) async fn apply_changes(&mut self, subscribed: &Subscribed, changes: Changes) -> Result<()> {
+        if changes.is_truncated {
+            self.truncate(subscribed)?;
+        }
+        let before = self.authorize_table(subscribed)?;
+        if !changes.keys.is_empty() && has_rows(&before, subscribed) {
+            let lookup = Lookup::new(&before, subscribed, &changes.keys.keys().collect::<Vec<_>>())?;
+            let deleted = lookup.delete_rows().await?;
+            self.take(deleted)?;
+        }
+        let (mut loader, mut partial) = (self.open_loader(subscribed)?, Vec::new());
+        let mut builder = ChunkBuilder::new(loader.types.len());
+        for row in changes.rows.into_iter().flatten() {
+            match row.stored_key {
+                Some(_) => partial.push(row),
+                None => self.load_row(&mut loader, &mut builder, &row.cells).await?,
+            }
+        }
+        if !partial.is_empty() {
+            Box::pin(self.complete_rows(&before, subscribed, partial, (&mut loader, &mut builder))).await?;
+        }
+        self.load_chunk(&mut loader, builder.finish()).await?;
+        self.close_loader(loader).await
+    }
+
+    async fn load_row(&mut self, loader: &mut Loader, builder: &mut ChunkBuilder, cells: &[Cell]) -> Result<()> {
+        cells.iter().for_each(|cell| builder.push_value(read_text(cell)));
+        builder.end_row();
+        if builder.is_full() { Box::pin(self.load_chunk(loader, builder.finish())).await } else { Ok(()) }
+    }
+
+    /// Loads rows with the unchanged values that the source has omitted, taken from the table as `before` sees it.
+    /// These values are large, so only one chunk of them is in memory at a time.
+    async fn complete_rows(
+        &mut self,
+        before: &QueryContext,
+        subscribed: &Subscribed,
+        rows: Vec<Row>,
+        (loader, builder): (&mut Loader, &mut ChunkBuilder),
+    ) -> Result<()> {
+        let is_omitted = |position: &usize| rows.iter().any(|row| row.cells[*position] == Cell::Unchanged);
+        let omitted = (0..loader.types.len()).filter(is_omitted).collect::<Vec<_>>();
+        let keys = rows.iter().filter_map(|row| row.stored_key.as_ref()).collect::<Vec<_>>();
+        let mut found = Lookup::new(before, subscribed, &keys)?.read_rows(subscribed, &omitted).await?;
+        let mut rows = rows.into_iter().map(|row| Some(row.cells)).collect::<Vec<_>>();
+        while let Some(stored) = found.try_next().await? {
+            let mut columns = Vec::new();
+            for (position, values) in omitted.iter().zip(&stored.columns()[1..]) {
+                columns.push((*position, Cells::new(values, &loader.types[*position])?));
+            }
+            for (index, number) in stored.column(0).as_primitive::<Int64Type>().values().iter().enumerate() {
+                let Some(mut cells) = rows[*number as usize].take() else { continue };
+                for (position, values) in &columns {
+                    if cells[*position] == Cell::Unchanged {
+                        cells[*position] = read_cell(values, index, &loader.style);
+                    }
+                }
+                self.load_row(loader, builder, &cells).await?;
+            }
+        }
+        let mut rejects = Vec::new();
+        for cells in rows.into_iter().flatten() {
+            let message = "an update omits a large value, and the table lacks the row that had it";
+            let raw = write_json(&loader.schema, cells.iter().map(read_text));
+            rejects.push((raw, Error::new(SqlState::new("22000"), message)));
+        }
+        self.reject(&loader.remote_name, rejects).await
+    }
+}
+
+fn has_rows(ctx: &QueryContext, subscribed: &Subscribed) -> bool {
+    ctx.snapshot.tables.get(&subscribed.id).is_some_and(|stored| stored.rows() > 0)
+}
+
+fn read_cell(values: &Cells, row: usize, style: &Style) -> Cell {
+    if values.is_null(row) {
+        return Cell::Null;
+    }
+    let mut text = Vec::new();
+    values.write_text(row, style, &mut text);
+    Cell::Text(String::from_utf8_lossy(&text).into_owned())
+}
+
+/// Returns a row as a JSON object, for a dead letter.
+fn write_json<'a>(schema: &Schema, values: impl Iterator<Item = Option<&'a str>>) -> Vec<u8> {
+    let members = schema.fields().iter().map(|field| field.name().clone()).zip(values);
+    members.collect::<serde_json::Value>().to_string().into_bytes()
+}

@@ -1,0 +1,99 @@
+//! What a subscription's definition and progress mean: its server, its slot and its position.
+
+use serde::{Deserialize, Serialize};
+use sightline_connectors::database::{CaptureSpec, RemoteName, RemoteTable};
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_context::stored::decode_value;
+use sightline_foreign::server::{Remote, Server, check_usage};
+use sightline_storage::catalog::{ObjectDef, TenantCatalog};
+use sightline_storage::records::RecordKey;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_watch::runner::Progress;
+
+pub(crate) const SCHEMA_OPTION: &str = "schema";
+
+/// The value of [`Progress::extra`].
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Extra {
+    /// The slot that the position belongs to.
+    pub(crate) slot: String,
+    /// How long after its commit at the source the last transaction was applied.
+    pub(crate) lag_us: Option<i64>,
+    /// The schemas and names of the tables in a dump, whose rows the next copy may replace.
+    pub(crate) dumped_tables: Vec<(String, String)>,
+}
+
+impl Extra {
+    pub(crate) fn read(progress: &Progress) -> Extra {
+        Extra::deserialize(&progress.extra).unwrap_or_default()
+    }
+
+    pub(crate) fn encode(&self) -> serde_json::Value {
+        serde_json::to_value(self).expect("it has no map")
+    }
+}
+
+/// A restored subscription gets a name of its own, since the original may still use its slot.
+pub(crate) fn name_slot(snapshot: &TenantSnapshot, def: &ObjectDef) -> Result<String> {
+    let restore = snapshot.records.get(&RecordKey::of_restore(def.id));
+    let since: i64 = restore.map_or(Ok(def.created_at), |record| decode_value(&record.value))?;
+    Ok(format!("sightline_{}_{since:x}", def.id.0))
+}
+
+/// Returns none if the tables have to be copied.
+pub(crate) fn find_position<'a>(progress: &'a Progress, slot: &str) -> Option<&'a str> {
+    progress.position.as_deref().filter(|_| Extra::read(progress).slot == slot)
+}
+
+pub(crate) fn find_stored_server(catalog: &TenantCatalog, def: &ObjectDef) -> Option<Server> {
+    def.named.iter().find_map(|oid| Server::find_by_id(catalog, *oid).ok())
+}
+
+/// Looks up the name only if there is no OID, as after a restore that preceded that of the server.
+pub(crate) fn find_server(catalog: &TenantCatalog, object: &Object) -> Result<Server> {
+    let name = object.clauses.data.server.as_deref().unwrap_or_default();
+    find_stored_server(catalog, &object.def).map_or_else(|| Server::find_named(catalog, name), Ok)
+}
+
+/// Returns the server, if the session may use it.
+pub(crate) fn authorize_server(ctx: &QueryContext, object: &Object) -> Result<Server> {
+    let server = find_server(&ctx.snapshot.catalog, object)?;
+    check_usage(&ctx.identity, &server)?;
+    Ok(server)
+}
+
+pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<CaptureSpec> {
+    let data = &object.clauses.data;
+    let tables = data.tables.iter().flatten().map(|name| match name.as_slice() {
+        [name] => Ok(RemoteName { schema: None, name: name.clone() }),
+        [schema, name] => Ok(RemoteName { schema: Some(schema.clone()), name: name.clone() }),
+        _ => Err(Error::new(
+            SqlState::SYNTAX_ERROR,
+            format!("improper qualified name (too many dotted names): {}", name.join(".")),
+        )),
+    });
+    Ok(CaptureSpec {
+        slot: name_slot(snapshot, &object.def)?,
+        publications: data.publications.clone().unwrap_or_default(),
+        tables: tables.collect::<Result<_>>()?,
+    })
+}
+
+/// Asks the source for its tables.
+pub(crate) async fn list_remote_tables(remote: &Remote, spec: &CaptureSpec) -> Result<Vec<RemoteTable>> {
+    let tables = remote.call_unthrottled(remote.wrapper.list_captured(&remote.context, &remote.options, spec)).await?;
+    let refuse = |message: String| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
+    match tables.iter().find(|table| table.key.is_empty()) {
+        Some(table) => Err(refuse(format!("remote table \"{}\" has no key", show_remote_name(&table.name)))
+            .hint("Give it a primary key, or load it with a pipeline.")),
+        None if tables.is_empty() => Err(refuse("the subscription covers no table".to_string())),
+        None => Ok(tables),
+    }
+}
+
+pub(crate) fn show_remote_name(name: &RemoteName) -> String {
+    name.schema.as_ref().map_or_else(|| name.name.clone(), |schema| format!("{schema}.{}", name.name))
+}

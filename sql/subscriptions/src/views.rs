@@ -1,0 +1,98 @@
+//! `sys.subscriptions` and `sys.subscription_tables`.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use arrow::array::RecordBatch;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::relation::Relation;
+use sightline_context::catalog::rows::Value;
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_context::registry::{Registry, SystemRelation};
+use sightline_storage::catalog::ObjectDef;
+use sightline_types::error::Result;
+use sightline_types::ids::TableId;
+use sightline_types::keywords::quote_ident;
+use sightline_types::object_kind::ObjectKind;
+use sightline_watch::runner::{Progress, describe_state, read_lag};
+
+use crate::subscription::{Extra, find_position, find_server, name_slot};
+use crate::tables::Subscribed;
+
+pub(crate) fn register(registry: &mut Registry) {
+    registry.add(SystemRelation::new(
+        "15800\tsys\tsubscriptions\tv\tsubscription_id:oid schema_name:name name:name owner:name server:name \
+         slot_name:text state:text reason:text position:text held_bytes:int8 lag_time:interval tables:int8 \
+         rows_loaded:int8 dead_letters:int8 dead_letter_table:text last_batch_at:timestamptz comment:text",
+        build_subscriptions,
+        "[Subscriptions](subscriptions.md), with their state, position and totals.",
+    ));
+    registry.add(SystemRelation::new(
+        "15801\tsys\tsubscription_tables\tv\tsubscription_id:oid schema_name:name name:name table_name:text \
+         remote_schema:text remote_table:text key:_text",
+        build_tables,
+        "The tables of each subscription, and the remote tables that they copy.",
+    ));
+}
+
+fn list_visible(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
+    let all = ctx.snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Subscription);
+    all.filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_ok())
+}
+
+fn build_subscriptions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    // The held bytes change without a commit.
+    ctx.timed.store(true, Ordering::Relaxed);
+    relation.of(list_visible(ctx).map(|def| build_row(ctx, def)))
+}
+
+fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
+    let (catalog, object) = (&ctx.snapshot.catalog, Object::load(def)?);
+    let (progress, slot) = (Progress::load(&ctx.snapshot, def.id)?, name_slot(&ctx.snapshot, def)?);
+    let position = find_position(&progress, &slot).map(str::to_string);
+    let (state, reason) = describe_state(&ctx.snapshot, def, &progress);
+    let state = if state == "running" && position.is_none() { "copying" } else { state };
+    let mut row = identify(ctx, def);
+    row.extend([
+        role_name(ctx, def.owner.0).into_owned().into(),
+        find_server(catalog, &object).ok().map(|server| server.name).into(),
+        object.clauses.data.publications.is_some().then_some(slot).into(),
+        state.into(),
+        reason.into(),
+        position.into(),
+        read_lag(ctx, def, &progress).map(u64::cast_signed).into(),
+        Extra::read(&progress).lag_us.into(),
+        Value::Int(Subscribed::list(catalog, def.id)?.len() as i64),
+        progress.rows.cast_signed().into(),
+        progress.dead_letters.cast_signed().into(),
+        object.clauses.data.find_dead_letter_table().and_then(|table| qualify_table(ctx, TableId(table.oid))).into(),
+        progress.committed_at.into(),
+        def.comment.clone().into(),
+    ]);
+    Ok(row)
+}
+
+fn build_tables(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+    let mut rows = Vec::new();
+    for def in list_visible(ctx) {
+        for table in Subscribed::list(&ctx.snapshot.catalog, def.id)? {
+            let key = table.list_key().map(|column| column.name.clone()).collect::<Vec<_>>();
+            let (mut row, name) = (identify(ctx, def), table.remote.name);
+            row.extend([qualify_table(ctx, table.id).into(), name.schema.into(), name.name.into(), key.into()]);
+            rows.push(Ok(row));
+        }
+    }
+    relation.of(rows)
+}
+
+/// The first columns of both views.
+fn identify(ctx: &QueryContext, def: &ObjectDef) -> Vec<Value> {
+    vec![def.id.0.into(), schema_name(ctx, def.schema.0).map(str::to_string).into(), Value::from(&def.name)]
+}
+
+fn qualify_table(ctx: &QueryContext, id: TableId) -> Option<String> {
+    let table = ctx.snapshot.catalog.table(id)?;
+    Some(format!("{}.{}", quote_ident(schema_name(ctx, table.schema.0)?), quote_ident(&table.name)))
+}

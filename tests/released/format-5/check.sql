@@ -1,0 +1,10 @@
+SET TimeZone = 'UTC';
+INSERT INTO things (name) VALUES ('COLD'), ('hot') ON CONFLICT DO NOTHING;
+SELECT name, ip, net, opens, sizes, prices, valid, query, embedding, st_astext(place), cell FROM things ORDER BY name;
+SELECT name FROM things WHERE words @@ to_tsquery('chinese', '机壳 & ships');
+SELECT (SELECT count(*) FROM january), total(times(n)) FROM others;
+SELECT round(predict('line', 100)), predict('trees', 2), predict('trees', 39);
+SELECT item FROM ml.recommend(MODEL picks, (VALUES (2)));
+SELECT hll_sketch_estimate(hll) FROM sketches;
+REFRESH MATERIALIZED VIEW daily FULL;
+SELECT count(*) FROM daily;

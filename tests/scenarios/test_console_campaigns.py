@@ -1,0 +1,85 @@
+"""The Campaigns page of the console."""
+
+import email
+import email.policy
+import re
+
+from console import ConsoleTest
+from console_user import User
+from mocks import SmtpMock
+from playwright.sync_api import expect
+
+MARKUP = "<img src=x onerror=alert(1)>"
+SHOP = f"""
+CREATE TABLE customers (id bigint PRIMARY KEY, name text, email text, spent numeric, city text);
+INSERT INTO customers VALUES (1, '李雷', 'li@example.cn', 2000, '北京'), (2, '{MARKUP}', 'ann@example.com', 50, '北京'),
+  (3, 'Bob', 'bob@example.com', 50, 'Oslo'), (4, 'No consent', 'no@example.com', 50, '北京');
+CREATE TABLE orders (customer_id bigint REFERENCES customers, at timestamptz, amount numeric);
+CREATE ENTITY customer ON customers CONTACT (email = email)
+"""
+
+
+class CampaignsTest(ConsoleTest):
+    @classmethod
+    def settings(cls):
+        return {"outbound_allow": "127.0.0.0/8", "public_url": "http://localhost"}
+
+    def setUp(self):
+        super().setUp()
+        self.db.run(SHOP)
+
+
+class Campaigns(CampaignsTest):
+    def walk_from_rule_to_mail(self, language, theme, width):
+        receiver = SmtpMock()
+        self.addCleanup(receiver.close)
+        for key in (1, 2, 3):
+            self.db.run(f"SELECT sys.set_consent('customer', {key}, 'marketing', true)")
+        page = self.open("segments/new", language, theme, width)
+        user = User(page, language, "segments", "campaigns", "alerts")
+        user.click("Attribute")
+        user.fill({"Attribute": "city"})
+        user.find("combobox", "Value").click()
+        user.click("北京", role="option")
+        page.keyboard.press("Escape")
+        user.click("Save segment")
+        user.submit({"Name": "北京客户"})
+        self.assertEqual(self.db.run("SELECT count(*) FROM 北京客户"), "3")
+
+        page.goto(self.build_url("campaigns/new"))
+        user.fill({"Name": "欢迎", "Segment": "北京客户"})
+        user.find("checkbox", "Also enrol the current members").check()
+        user.click("New template")
+        user.fill({"Name": "greeting", "Subject": "你好", "Text": "It's for "}, user.dialog)
+        user.click("name", user.dialog)
+        user.submit()
+        user.click("New channel")
+        mail_server = {"Mail server": "127.0.0.1", "Port": str(receiver.port), "Encryption": "none"}
+        user.submit({"Name": "mail", "Sender": "shop@example.com", **mail_server})
+        user.choose_from_menu("If / else", menu="Add a step")
+        branching = page.get_by_role("listitem", name="if_1")
+        user.fill({"Attribute": "spent", "Comparison": ">", "Value": "1000"}, branching)
+        user.choose_from_menu("Wait", user.find("group", "If yes"), menu="Add a step")
+        user.fill({"Count a conversion on": "activity", "A new row in": "orders"})
+
+        self.check_page(page, f"campaigns-form.{language}.{theme}.{width}")
+        user.click("Preview")
+        expect(user.dialog.get_by_role("article").filter(has_text=f"It's for {MARKUP}")).to_have_count(1)
+        expect(user.dialog.get_by_text(user.translate("No consent"))).to_be_visible()
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.campaigns"), "0")
+        user.close_dialog()
+        user.click("Create")
+        expect(page.get_by_role("listitem", name="send_1")).to_contain_text(re.compile("(Sent|已发送) 2"))
+        expect(page.get_by_role("listitem", name="wait_1")).to_contain_text(re.compile("(Waiting|等待中) 1"))
+        self.check_page(page, f"campaigns-sent.{language}.{theme}.{width}")
+        mails = {to[0]: email.message_from_bytes(raw, policy=email.policy.default) for to, raw in receiver.mails}
+        texts = {to: (mail["Subject"], mail.get_body(["plain"]).get_content().strip()) for to, mail in mails.items()}
+        expected = {"li@example.cn": ("你好", "It's for 李雷"), "ann@example.com": ("你好", f"It's for {MARKUP}")}
+        self.assertEqual((texts, len(receiver.mails)), (expected, 2))
+        self.assertEqual(self.db.run("SELECT enrolled, sent FROM sys.campaigns"), "3|2")
+
+    def test_rule_to_mail_in_english(self):
+        self.walk_from_rule_to_mail("en", "light", 1440)
+
+    def test_rule_to_mail_in_chinese(self):
+        self.walk_from_rule_to_mail("zh", "dark", 390)

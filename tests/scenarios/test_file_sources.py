@@ -1,0 +1,444 @@
+"""Sources of TYPE file: formats, new and modified files, growing and rotated logs, buckets and privileges."""
+
+import datetime
+import decimal
+import gzip
+import io
+import json
+import os
+import shutil
+
+import fastavro
+import pyarrow
+import pyarrow.parquet
+from bucket import NAME, Bucket
+from harness import ServerTest, wait_for
+
+COLUMNS = "id int, name text"
+# More than a chunk of 8,192 rows.
+MANY = 9000
+
+
+def json_lines(*ids):
+    return "".join(json.dumps({"id": n, "name": f"n{n}"}) + "\n" for n in ids)
+
+
+def avro_file(fields, records, **options):
+    schema = {"type": "record", "name": "row", "fields": [{"name": n, "type": t} for n, t in fields.items()]}
+    fastavro.writer(out := io.BytesIO(), schema, records, **options)
+    return out.getvalue()
+
+
+def parquet_file(**columns):
+    pyarrow.parquet.write_table(pyarrow.table(columns), out := io.BytesIO(), row_group_size=5000)
+    return out.getvalue()
+
+
+class FileSources(ServerTest):
+    @classmethod
+    def settings(cls):
+        cls.bucket = Bucket()
+        cls.addClassCleanup(cls.bucket.close)
+        return cls.bucket.settings | {"parts_url": "", "s3_files": f"s3://{NAME}/in"}
+
+    def setUp(self):
+        super().setUp()
+        self.folder = self.server.files / self.tenant
+        self.folder.mkdir()
+
+    def write(self, name, content):
+        """Replaces a file in one step."""
+        (self.folder / ".new").write_bytes(content.encode() if isinstance(content, str) else content)
+        (self.folder / ".new").rename(self.folder / name)
+
+    def append(self, name, text):
+        with (self.folder / name).open("a") as file:
+            file.write(text)
+
+    def rename(self, old, new):
+        (self.folder / old).rename(self.folder / new)
+
+    def define(self, form="json", columns=COLUMNS, path="", options="", settle="0 s"):
+        path = path if path.startswith("s3:") else f"{self.tenant}/{path}"
+        options = f"path = '{path}', settle_time = '{settle}', poll_interval = '20 ms'{options and ', '}{options}"
+        return f"CREATE OR REPLACE SOURCE s ({columns}) TYPE file FORMAT {form} WITH ({options})"
+
+    def select(self, content, form="json", columns=COLUMNS, options="", fields="*"):
+        self.write("data", content)
+        self.db.run("DROP SOURCE IF EXISTS s")
+        self.db.run(self.define(form, columns, "data", options))
+        return self.db.run(f"SELECT {fields} FROM s")
+
+    def create_pipeline(self, *source, trigger="MANUAL", on_error="ON ERROR DEAD LETTER INTO bad", **options):
+        self.db.run(self.define(*source, **options))
+        self.db.run("CREATE TABLE t (id int, name text, file text, line bigint)")
+        self.db.run(f"CREATE PIPELINE p {trigger} INTO t {on_error} AS SELECT id, name, _file, _line FROM s")
+
+    def ids(self):
+        return [int(n) for (n,) in self.db.rows("SELECT id FROM t ORDER BY id")]
+
+    def run_pipeline(self):
+        """Returns the status and the SQLSTATE of one run."""
+        run = self.db.run("EXECUTE PIPELINE p")
+        self.db.run(f"SELECT wait_run({run})")
+        return self.db.run(f"SELECT status, sqlstate FROM sys.job_runs WHERE run_id = {run}")
+
+    def load(self):
+        """Runs the pipeline, and returns all ids in its table."""
+        self.assertEqual(self.run_pipeline(), "succeeded|")
+        return self.ids()
+
+    def letters(self):
+        rows = self.db.rows("SELECT position, code, line FROM bad")
+        return sorted("|".join(row).replace(f"{self.tenant}/", "") for row in rows)
+
+    def wait_for_pause(self):
+        return wait_for(lambda: self.db.run("SELECT reason FROM sys.pipelines WHERE state = 'paused'"))
+
+    def test_a_recursive_schema_cannot_exhaust_the_stack(self):
+        steps = {f"d{n}": {"allOf": [{"allOf": [{"$ref": f"#/$defs/d{n + 1}"}]}]} for n in range(250)}
+        steps["d250"] = {"properties": {"a": {"$ref": "#/$defs/d0"}}}
+        self.create_pipeline(f"json (json_schema = '{json.dumps({'$defs': steps, '$ref': '#/$defs/d0'})}')")
+        self.write("deep", '{"id": 1}\n{"id": 2, "a": ' + '{"a": ' * 120 + "1" + "}" * 121 + "\n")
+        self.assertEqual(self.load(), [1])
+        self.assertIn("nested too deeply", self.db.run("SELECT reason FROM bad"))
+
+    def test_replace_waits_for_a_file_that_is_being_written(self):
+        self.write("data", json_lines(1, 2))
+        os.utime(self.folder / "data", (0, 1e9))
+        self.db.run(self.define(settle="1 hour"))
+        self.db.run(
+            "CREATE TABLE t (id int); CREATE PIPELINE p MANUAL INTO t WITH (mode = 'replace') AS SELECT id FROM s"
+        )
+        self.assertEqual(self.load(), [1, 2])
+        self.write("data", json_lines(3))
+        self.assertEqual((self.run_pipeline(), self.ids()), ("failed|55P03", [1, 2]))
+        os.utime(self.folder / "data", (0, 1e9 + 1))
+        self.assertEqual(self.load(), [3])
+
+    def test_a_diverted_row_does_not_displace_an_earlier_one_with_its_key(self):
+        self.write("data", '{"id": 1, "name": "a"}\n{"id": 1, "name": ""}\n')
+        self.db.run(self.define())
+        self.db.run("""CREATE TABLE t (id int PRIMARY KEY, name text);
+            CREATE EXPECTATION named ON t CHECK (name <> '') ON VIOLATION DEAD LETTER INTO bad;
+            CREATE PIPELINE p MANUAL INTO t ON CONFLICT DO UPDATE AS SELECT id, name FROM s""")
+        self.assertEqual(self.load(), [1])
+        self.assertEqual(self.db.run("SELECT name, (SELECT count(*) FROM bad) FROM t"), "a|1")
+
+    def test_json_layouts(self):
+        rows = [{"id": 1, "name": 'a "]}\\'}, {"id": 2, "name": "关于"}]
+        lines = "".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows)
+        layouts = [
+            lines,
+            "\ufeff" + lines.replace("\n", "\r\n\r\n").rstrip(),
+            lines.replace("\n", ""),
+            lines.replace("\n", "\n\f\n"),
+            lines.encode("utf-16"),
+            gzip.compress(lines.encode()),
+            json.dumps(rows),
+            json.dumps(rows, indent=0),
+            "[\n" + ",\n".join(map(json.dumps, rows)) + "\n]\n",
+            "\n".join(json.dumps(row, indent=2) for row in rows),
+            "\n".join(json.dumps([row]) for row in rows),
+        ]
+        for content in layouts:
+            with self.subTest(content):
+                self.assertEqual(self.select(content), '1|a "]}\\\n2|关于')
+        for nested in (json.dumps({"page": 1, "data": rows}, indent=2), '{"data": [\r\n{"id": 1},\r\n{"id": 2}\r\n]}'):
+            self.assertEqual(self.select(nested, options="rows = '$.data[*]'", fields="id"), "1\n2")
+        self.assertRegex(self.db.run("ALTER SOURCE s SET (rows = '$.rows'); EXECUTE SOURCE s"), "has nothing at")
+
+    def test_json_paths_and_types(self):
+        line = '{"userId": 3.0, "ts": 1700000000123, "a": {"b": [1, 2]}, "n": 0.10000000000000000001, "t": ["x", null]}'
+        columns = "user_id int, ts timestamp, second int FROM '$.a.b[1]', a jsonb, n numeric, t text[], absent text"
+        self.assertEqual(
+            self.select(line, "json (epoch_unit = 'ms')", columns),
+            '3|2023-11-14 22:13:20.123|2|{"b": [1, 2]}|0.10000000000000000001|{x,NULL}|',
+        )
+
+    def test_dates_do_not_follow_the_date_style(self):
+        days = "".join(json.dumps({"at": text}) + "\n" for text in ("14.03.2024", "3/14/2024 10:00", "3-3-2024"))
+        expected = "2024-03-14 00:00:00\n2024-03-14 10:00:00\n2024-03-03 00:00:00"
+        self.assertEqual(self.select(days, columns="at timestamp"), expected)
+        self.assertEqual(self.select('{"at": "05.03.2024"}', "json (date_order = 'dmy')", "at date"), "2024-03-05")
+        self.db.run(self.define(columns="at date"))
+        self.assertRegex(self.db.error("SELECT * FROM s"), "^22007 .* is ambiguous")
+
+    def test_bad_json_lines_are_dead_letters(self):
+        schema = json.dumps({"required": ["id"], "properties": {"id": {"minimum": 1}}})
+        self.create_pipeline(f"json (json_schema = '{schema}')")
+        self.write("a", json_lines(1) + '{"id": 7,\n[INFO] up\n{"id": 0}\n{"id": "x"}\n' + json_lines(2))
+        self.write("b", '[{"id": 3}, {"id": 4},')
+        self.write("c.gz", gzip.compress(json_lines(5).encode())[:-12])
+        self.assertEqual(self.load(), [1, 2, 3, 4])
+        self.assertEqual(self.db.run("SELECT file, line FROM t WHERE id = 2"), f"{self.tenant}/a|6")
+        expected = [
+            'file "a", line 2|22P02|{"id": 7,',
+            'file "a", line 3|22P02|[INFO] up',
+            'file "a", line 4|23514|{"id": 0}',
+            'file "a", line 5|22P02|{"id": "x"}',
+            'file "b", from line 1 to the end|22P04|',
+            'file "c.gz", from line 1 to the end|22P04|',
+        ]
+        self.assertEqual(self.letters(), expected)
+        # A file that was rejected as a whole may be corrected.
+        self.write("c.gz", gzip.compress(json_lines(5).encode()))
+        self.assertEqual((self.load(), self.letters()), ([1, 2, 3, 4, 5], expected))
+
+    def test_csv_dialects(self):
+        columns = "id int, price numeric FROM 'Unit price', day date"
+        files = [
+            "id,Unit price,day\n1,1234.5,2024-03-14\n",
+            "Orders\r\n\r\nDAY;other;unit_price;ID\r\n14.03.2024;x;1.234,5;1\r\n",
+            '1,"1,234.5",03/14/2024',
+            "id\tUnit price\tday\r1\t1234.5\t14 Mar 2024\r".encode("utf-16"),
+        ]
+        for content in files:
+            with self.subTest(content):
+                self.assertEqual(self.select(content, "csv", columns), "1|1234.5|2024-03-14")
+        self.write("data", "id,Unit price,day\n1,2,03/04/2024\n")
+        self.assertRegex(self.db.error("SELECT * FROM s"), '22023 "03/04/2024" .* line 2 is ambiguous: set date_order')
+        self.db.run(self.define("csv (date_order = 'dmy')", columns))
+        self.assertEqual(self.db.run("SELECT day FROM s"), "2024-04-03")
+        latin = "id,name\n1,café\n".encode("cp1252")
+        self.assertEqual(self.select(latin, "csv", options="encoding = 'win1252'"), "1|café")
+
+    def test_bad_csv_records_are_dead_letters(self):
+        self.create_pipeline("csv")
+        self.write("a", b'id,name\n1,"two\nlines"\nx,b\n7\n8,c,d\n9,\xff\n2,e\n10,"open\n3,f\n')
+        self.write("b", "# cut off\n4,b\n5,c\n")
+        self.write("c", "name,id\na,10\nb,20\nc,30\nTotal,60\n")
+        self.assertEqual(self.load(), [1, 2, 3, 4, 5, 10, 20, 30])
+        self.assertEqual(self.db.run("SELECT line FROM t WHERE id = 2"), "8")
+        expected = [
+            'file "a", line 4|22P02|x,b',
+            'file "a", line 5|22P04|7',
+            'file "a", line 6|22P04|8,c,d',
+            'file "a", line 7|22021|9,\ufffd',
+            'file "a", line 9|22P04|10,"open',
+            'file "b", line 1|22P04|# cut off',
+            'file "c", line 5|22P04|Total,60',
+        ]
+        self.assertEqual(self.letters(), expected)
+
+    def test_missing_column_pauses(self):
+        self.write("a", "id,title\n1,a\n")
+        self.create_pipeline("csv", trigger="ON CHANGE")
+        self.assertRegex(self.wait_for_pause(), 'column "name" does not exist in file')
+        self.db.run("ALTER SOURCE s SET (allow_missing_columns = true); ALTER PIPELINE p RESUME")
+        self.assertEqual(wait_for(self.ids), [1])
+        self.write("b", "ann,x\nbob,y\n")
+        self.assertRegex(self.wait_for_pause(), 'column "id" does not exist in file')
+
+    def test_log_patterns(self):
+        access = '10.0.0.1 - ann [10/Oct/2024:13:55:36 -0700] "GET /a?b HTTP/1.1" 200 - "-" "curl/8"\n'
+        columns = "client text, time timestamptz, path text, status int, bytes int, user_agent text"
+        self.db.run("SET TimeZone = 'UTC'")
+        self.assertEqual(
+            self.select(access, "pattern (preset = 'combined')", columns),
+            "10.0.0.1|2024-10-10 20:55:36+00|/a?b|200||curl/8",
+        )
+        presets = {
+            "syslog": "2024-10-10T13:55:36Z web sshd[7]: up",
+            "rfc5424": '<34>1 2024-10-10T13:55:36Z web sshd 7 - [a b="c"] up',
+            "nginx_error": "2024/10/10 13:55:36 [error] 7#7: *1 up",
+        }
+        for preset, line in presets.items():
+            rows = self.select(line, f"pattern (preset = '{preset}')", "time timestamp, pid int, message text")
+            self.assertEqual(rows, "2024-10-10 13:55:36|7|up")
+
+    def test_avro_and_parquet_types(self):
+        at, price = datetime.datetime(2024, 3, 14, 1, 2, 3, 4, datetime.UTC), decimal.Decimal("-0.05")
+        fields = {
+            "at": {"type": "long", "logicalType": "timestamp-micros"},
+            "price": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2},
+            "tags": {"type": "array", "items": "string"},
+            "raw": "bytes",
+            "note": ["null", "string"],
+        }
+        record = {"at": at, "price": price, "tags": ["a b", "c"], "raw": b"\0\xff", "note": None}
+        columns = "at timestamptz, price numeric, tags text[], raw bytea, note text"
+        expected = '2024-03-14 01:02:03.000004+00|-0.05|{"a b",c}|\\x00ff|'
+        self.db.run("SET TimeZone = 'UTC'")
+        for codec in ("null", "deflate"):
+            self.assertEqual(self.select(avro_file(fields, [record], codec=codec), "avro", columns), expected)
+        content = parquet_file(**{name: [value] for name, value in reversed(record.items())})
+        self.assertEqual(self.select(content, "parquet", columns), expected)
+        for form, damaged in (("parquet", content[:-9]), ("avro", avro_file(fields, [record])[:-9]), ("avro", content)):
+            self.write("data", damaged)
+            self.db.run(self.define(form, columns))
+            self.assertRegex(self.db.error("SELECT * FROM s"), "^22P04")
+
+    def test_reading_resumes_inside_a_file(self):
+        """The last row pauses the pipeline after the first chunk, and a new reader continues."""
+        ids = [*map(str, range(MANY)), "x"]
+        rows = [{"id": n, "name": "a"} for n in ids]
+        text = "id,name\n" + "".join(f"{n},{'a' * 40}\n" for n in ids)
+        cases = [
+            ("csv", "", text),
+            ("csv", "", gzip.compress(text.encode())),
+            ("json", "", json.dumps(rows)),
+            ("json", "rows = 'data'", json.dumps({"data": rows})),
+            ("avro", "", avro_file({"id": "string", "name": "string"}, rows)),
+            ("parquet", "", parquet_file(id=ids, name=ids)),
+        ]
+        self.db.run("CREATE TABLE t (id int)")
+        pipeline = "CREATE OR REPLACE PIPELINE p MANUAL INTO t {} WITH (batch_size = 1000) AS SELECT id FROM s"
+        for form, options, content in cases:
+            with self.subTest(form=form, options=options):
+                self.db.run("DROP PIPELINE IF EXISTS p; DELETE FROM t")
+                self.write("data", content)
+                self.db.run(self.define(form, options=options))
+                self.db.run(pipeline.format(""))
+                self.assertEqual(self.run_pipeline(), "failed|22P02")
+                self.assertEqual(self.db.run("SELECT count(*) FROM t"), "8192")
+                self.db.run(pipeline.format("ON ERROR DEAD LETTER INTO bad"))
+                self.assertEqual(self.load(), list(range(MANY)))
+
+    def test_new_files_are_loaded_once(self):
+        self.create_pipeline()
+        self.write("b", json_lines(1))
+        for name in ("_SUCCESS", "c.tmp", ".hidden"):
+            self.write(name, json_lines(99))
+        self.write("empty", "")
+        self.assertEqual(self.load(), [1])
+        self.write("a", json_lines(2))
+        os.utime(self.folder / "a", (1, 1))
+        self.write("empty", json_lines(3))
+        self.write("b", json_lines(1))
+        self.assertEqual(self.load(), [1, 2, 3])
+        # Files that return are known, and the name of a removed one may be used again.
+        shutil.rmtree(self.folder)
+        self.assertRegex(self.db.error("SELECT * FROM s"), "^58P01 directory .* does not exist")
+        self.folder.mkdir()
+        self.assertEqual(self.load(), [1, 2, 3])
+        self.write("a", json_lines(2))
+        self.write("b", json_lines(4))
+        self.assertEqual(self.load(), [1, 2, 3, 4])
+        os.utime(self.folder / "a", (1, 1))
+        self.db.run("DELETE FROM t; ALTER PIPELINE p RESTART AT '2000-01-01'")
+        self.assertEqual(self.load(), [4])
+
+    def test_modified_files(self):
+        self.write("a", json_lines(1))
+        self.create_pipeline(trigger="ON CHANGE")
+        wait_for(self.ids)
+        self.write("a", json_lines(2))
+        self.assertRegex(self.wait_for_pause(), "was modified after it was loaded")
+        self.db.run("ALTER SOURCE s SET (on_modified = 'reload')")
+        self.assertEqual(self.load(), [1, 2])
+        self.db.run("ALTER SOURCE s SET (on_modified = 'ignore')")
+        self.write("a", json_lines(3))
+        self.write("b", json_lines(4))
+        self.assertEqual(self.load(), [1, 2, 4])
+
+    def test_files_settle_first(self):
+        self.write("a", json_lines(1))
+        self.create_pipeline(settle="1 hour")
+        self.assertEqual((self.load(), self.db.run("SELECT id FROM s")), ([], "1"))
+        self.db.run("ALTER SOURCE s SET (settle_time = '300 ms')")
+        self.write("b", json_lines(2))
+        self.assertEqual(self.load(), [1, 2])
+
+    def check_rotations(self, path):
+        self.create_pipeline("csv", path=path, options="tail = true")
+        self.write("app.log", "id,na")
+        self.assertEqual(self.load(), [])
+        self.append("app.log", "me\n1,a\n2,")
+        self.assertEqual(self.load(), [1])
+        # Renamed, and written to until the program reopens its log.
+        self.append("app.log", "b\n")
+        self.rename("app.log", "app.log.1")
+        self.write("app.log", "id,name\n3,c\n")
+        self.assertEqual(self.load(), [1, 2, 3])
+        self.append("app.log.1", "4,no line break")
+        self.assertEqual(self.load(), [1, 2, 3, 4])
+        # Copied, then truncated and refilled beyond its old size.
+        self.rename("app.log.1", "app.log.2")
+        self.append("app.log", "5,e\n")
+        shutil.copy(self.folder / "app.log", self.folder / "app.log.1")
+        (self.folder / "app.log").write_text("id,name\n6,longer than before\n")
+        self.assertEqual(self.load(), [1, 2, 3, 4, 5, 6])
+        # Compressed, with a run between the copy and the removal.
+        self.append("app.log", "7,g\n")
+        self.write("app.log.3.gz", gzip.compress((self.folder / "app.log").read_bytes()))
+        self.assertEqual(self.load(), [1, 2, 3, 4, 5, 6, 7])
+        self.append("app.log", "8,h\n")
+        self.write("app.log.3.gz", gzip.compress((self.folder / "app.log").read_bytes()))
+        self.write("app.log", "id,name\n9,i\n")
+        self.assertEqual(self.load(), [1, 2, 3, 4, 5, 6, 7, 8, 9])
+        # The same content with another inode, as on another node.
+        self.write("app.log", "id,name\n9,i\n10,j\n")
+        self.assertEqual((self.load(), self.letters()), (list(range(1, 11)), []))
+        self.assertEqual(self.db.run("SELECT name, line FROM t WHERE id = 2"), "b|3")
+        self.append("app.log", "11,lost")
+        self.load()
+        self.write("app.log", "id,name\n")
+        self.load()
+        self.assertEqual(self.letters(), ['file "app.log", after line 3|22P04|'])
+
+    def test_rotation_of_a_named_log(self):
+        self.check_rotations("app.log")
+
+    def test_rotation_within_a_pattern(self):
+        self.check_rotations("app.log*")
+
+    def test_a_log_is_followed_across_a_kill(self):
+        form = r"pattern (pattern = '^(?<id>\d+) (?<name>.*)')"
+        self.create_pipeline(form, trigger="ON CHANGE", options="tail = true")
+        for start in range(0, 30_000, 5000):
+            self.append("app.log", "".join(f"{n} {'x' * 20}\n" for n in range(start, start + 5000)) + f"!{start}\n")
+            if start == 10_000:
+                wait_for(lambda: self.db.run("SELECT count(*) > 0 FROM t") == "t")
+                self.server.restart()
+                self.db = self.server.connect(self.tenant)
+                self.addCleanup(self.db.close)
+            if start == 20_000:
+                self.rename("app.log", "app.log.1")
+        wait_for(lambda: self.db.run("SELECT count(DISTINCT id) FROM t") == "30000" and len(self.letters()) >= 6, 120)
+        self.assertEqual(self.db.run("SELECT count(*), (SELECT count(*) FROM bad) FROM t"), "30000|6")
+
+    def test_buckets(self):
+        objects = self.bucket.objects
+        objects |= {"in/2024/a.json": json_lines(1).encode(), "in/2024/a.txt": b"other"}
+        self.create_pipeline(path=f"s3://{NAME}/in/**/*.json", trigger="ON CHANGE")
+        wait_for(self.ids)
+        objects["in/2023/b.json"] = gzip.compress(json_lines(2).encode())
+        wait_for(lambda: self.ids() == [1, 2])
+        self.assertEqual(self.db.run("SELECT file FROM t WHERE id = 2"), f"s3://{NAME}/in/2023/b.json")
+        objects["in/2024/a.json"] = json_lines(1, 3).encode()
+        self.assertRegex(self.wait_for_pause(), "was modified after it was loaded")
+        self.assertEqual(self.ids(), [1, 2])
+
+    def test_invalid_definitions(self):
+        refused = {
+            self.define(path="../../x"): "42501 .* outside of file_root",
+            self.define(path=f"s3://{NAME}/other/*"): "42501",
+            self.define(path="[a"): "22023 invalid pattern",
+            self.define(path=f"s3://{NAME}/in/*", options="tail = true"): "22023 .* not available for a bucket",
+            self.define("parquet", options="tail = true"): "22023 .* not available with FORMAT parquet",
+            self.define(options="on_modified = 'skip'"): "22023 .* one of pause, reload, ignore",
+            self.define(options="encoding = 'ebcdic'"): "22023 unrecognized encoding",
+            self.define(settle="-1 s"): '22023 option "settle_time" must be a duration',
+            self.define(columns="id int FROM '$.['"): "22023 invalid JSON path",
+            self.define("csv (delimiter = 'ab')"): '22023 option "delimiter"',
+            self.define("avro (schema = '\"int\"')"): "22023 .* contain their schema",
+            self.define("pattern (pattern = '(?<id>.)')"): '22023 the pattern has no group "name"',
+            self.define("json (json_schema = '{\"type\": 7}')"): "22023 .* not a valid JSON Schema",
+        }
+        for statement, error in refused.items():
+            with self.subTest(statement):
+                self.assertRegex(self.db.error(statement), f"^{error}")
+
+    def test_the_owner_needs_the_privilege_to_read_files(self):
+        self.write("a", json_lines(1))
+        self.db.run("CREATE ROLE loader; CREATE ROLE viewer; GRANT CREATE ON SCHEMA public TO loader; SET ROLE loader")
+        self.assertRegex(self.db.error(self.define()), "^42501 .* pg_read_server_files")
+        self.db.run("RESET ROLE; GRANT pg_read_server_files TO loader; SET ROLE loader")
+        self.create_pipeline(trigger="ON CHANGE")
+        wait_for(self.ids)
+        self.db.run("GRANT SELECT ON s TO viewer; SET ROLE viewer")
+        self.assertEqual(self.db.run("SELECT id FROM s"), "1")
+        self.db.run("RESET ROLE; REVOKE pg_read_server_files FROM loader")
+        self.assertRegex(self.wait_for_pause(), "pg_read_server_files")
+        self.assertRegex(self.db.error("SELECT id FROM s"), "^42501")

@@ -1,0 +1,300 @@
+"""The MongoDB connector: documents as rows, pushdown, aggregations, logins, sync and change streams."""
+
+import datetime
+import json
+import socket
+import struct
+import unittest
+import uuid
+
+import bson
+from bson import Binary, Decimal128, Int64, ObjectId
+from conditions import find_mismatches, generate_conditions
+from harness import SOAK
+from mongodb_server import Mongodb
+from remote_source import RemoteSourceTest
+from test_postgres_source import create_certificates, quote
+
+KEY = "65a1b2c3d4e5f60718293a4b"
+UUID = "123e4567-e89b-12d3-a456-426655440000"
+NOON = datetime.datetime(2024, 1, 1, 12, tzinfo=datetime.UTC)
+# A value, its JSON, the type of a column and the column's value.
+VALUES = [
+    (Int64(2**63 - 1), "9223372036854775807", "bigint", "9223372036854775807"),
+    (0.1 + 0.2, "0.30000000000000004", "float8", "0.30000000000000004"),
+    (float("-inf"), '"-Infinity"', "float8", "-Infinity"),
+    (Decimal128("-12.50"), "-12.50", "numeric", "-12.50"),
+    (True, "true", "boolean", "t"),
+    (None, "null", "integer", None),
+    ('a "b" \\ 上海', r'"a \"b\" \\ 上海"', "text", 'a "b" \\ 上海'),
+    (ObjectId(KEY), f'"{KEY}"', "text", KEY),
+    (
+        NOON.replace(year=1960, microsecond=5000),
+        '"1960-01-01T12:00:00.005Z"',
+        "timestamptz",
+        "1960-01-01 12:00:00.005+00",
+    ),
+    (Binary.from_uuid(uuid.UUID(UUID)), f'"{UUID}"', "uuid", UUID),
+    (b"\0\xff", '"AP8="', "bytea", r"\x00ff"),
+    (["a,", None, '"'], r'["a,", null, "\""]', "text[]", r'{"a,",NULL,"\""}'),
+    ({"a": [{"b": 1}]}, '{"a": [{"b": 1}]}', "jsonb", '{"a": [{"b": 1}]}'),
+]
+
+
+def frame(reply):
+    body = bson.encode(reply)
+    return struct.pack("<5iB", 21 + len(body), 1, 1, 2013, 0, 0) + body
+
+
+class MongodbSource(RemoteSourceTest):
+    wrapper = "mongo_fdw"
+    defaults = (("sslmode", "disable"),)
+
+    @classmethod
+    def setUpClass(cls):
+        cls.certificates = files = create_certificates()
+        cls.source = Mongodb(files["server.crt"] + files["server.key"], files["ca.crt"])
+        cls.addClassCleanup(cls.source.close)
+        super().setUpClass()
+
+    def setUp(self):
+        super().setUp()
+        self.remote = self.source.client[self.tenant]
+
+    def create_captured(self, name):
+        return self.remote.create_collection(name, changeStreamPreAndPostImages={"enabled": True})
+
+    def wait_until_equal(self, name):
+        """For integer keys, and a field `v` of integers."""
+        expected = [(str(found["_id"]), str(found["v"])) for found in self.remote[name].find().sort("_id")]
+        self.wait_for_rows(f"SELECT _id, doc ->> 'v' FROM {name} ORDER BY _id::int", expected)
+
+    def test_values_are_the_same_in_scans_copies_and_changes(self):
+        document = {f"c{n:02}": value for n, (value, *_) in enumerate(VALUES)}
+        text = "{" + ", ".join(f'"c{n:02}": {text}' for n, (_, text, *_) in enumerate(VALUES)) + "}"
+        self.create_captured("t").insert_one({"_id": ObjectId(KEY), **document})
+        columns = ", ".join(f"c{n:02} {ty}" for n, (_, _, ty, _) in enumerate(VALUES))
+        self.db.run(f"""CREATE FOREIGN TABLE typed ({columns}, deep int OPTIONS (column_name 'c12.a.0.b'), absent text)
+                        SERVER r OPTIONS (collection 't')""")
+        self.assertEqual(self.db.rows("SELECT * FROM typed"), [(*(value for *_, value in VALUES), "1", None)])
+        self.db.run(f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f')
+        self.assertEqual(self.db.rows("SELECT _id, doc - '_id' FROM f.t"), [(KEY, text)])
+        self.subscribe("t")
+        self.remote.t.insert_one({"_id": "new", **document})
+        self.wait_for_rows("SELECT _id, doc - '_id' FROM t ORDER BY 1", [(KEY, text), ("new", text)])
+
+    def test_conditions_return_the_rows_of_a_local_copy(self):
+        self.remote.create_collection("t", collation={"locale": "en", "strength": 1}).insert_many(
+            [
+                {"_id": 1, "word": "a", "n": 1, "f": 0.5, "at": NOON, "in": {"x": 1}},
+                {"_id": "2", "word": "B", "n": "7", "f": float("nan"), "at": "2024-01-01 12:00:00.0005Z"},
+                {"_id": ObjectId(KEY), "word": 10, "n": 7.0, "f": 2, "at": None, "in": [{"x": 1}]},
+                {"_id": 4.5, "word": ["a"], "n": Int64(2**53 + 1), "f": "1.5", "in": {"x": None}},
+                {"_id": 5, "word": "a.%", "n": Decimal128("3"), "f": Int64(2**53 + 1), "in": 1},
+                {"_id": 6, "word": True, "n": None, "at": NOON.replace(year=1960), "in": {"x": "2"}},
+                {"_id": 7},
+            ]
+        )
+        self.remote.command("create", "v", viewOn="t", pipeline=[], collation={"locale": "en", "strength": 1})
+        columns = "_id text, word text, n bigint, f float8, at timestamptz, x int OPTIONS (column_name 'in.x')"
+        self.db.run(f"CREATE FOREIGN TABLE t ({columns}) SERVER r; CREATE FOREIGN TABLE v ({columns}) SERVER r")
+        self.db.run("CREATE TABLE l AS SELECT * FROM t")
+        literals = {
+            "_id": ["'1'", "'2'", f"'{KEY}'", "'4.5'"],
+            "word": ["'a'", "'A'", "'B'", "'10'", "'true'", "'a.'"],
+            "n": ["1", "3", "7", "9007199254740992"],
+            "f": ["0.5::float8", "1.5::float8", "9007199254740992::float8"],
+            "at": ["TIMESTAMPTZ '2024-01-01 12:00Z'", "TIMESTAMPTZ '2024-01-01 12:00:00.0005Z'"],
+            "x": ["1", "2"],
+        }
+        conditions = ["word <> 'A'", "word < 'a'", "word LIKE 'a.%'", "n = 7", "f > 3", "x IS NULL", "_id = '4.5'"]
+        self.assertEqual(find_mismatches(self.db.rows, "v", "l", "_id", conditions[:2]), [])
+        conditions += generate_conditions(1, literals, 500 if SOAK else 20)
+        self.assertEqual(find_mismatches(self.db.rows, "t", "l", "_id", conditions), [])
+        self.assertEqual(self.db.run("SELECT _id FROM t WHERE word = 'true' LIMIT 1"), "6")
+
+    def test_a_lookup_by_key_examines_one_document(self):
+        self.remote.t.insert_many([{"_id": ObjectId(KEY)}, *({} for _ in range(9000))])
+        self.db.run("CREATE FOREIGN TABLE t (_id text) SERVER r")
+        self.assertEqual(self.db.run("SELECT count(DISTINCT _id) FROM t"), "9001")
+        self.remote.command("profile", 2)
+        self.assertEqual(self.db.run(f"SELECT _id FROM t WHERE _id = '{KEY}'"), KEY)
+        self.assertLessEqual(self.remote["system.profile"].find_one({"command.find": "t"})["docsExamined"], 1)
+
+    def test_time_series_and_capped_collections_can_be_read(self):
+        for name, options in {
+            "series": {"timeseries": {"timeField": "at"}},
+            "capped": {"capped": True, "size": 4096},
+        }.items():
+            self.remote.create_collection(name, **options).insert_many({"at": NOON, "v": v} for v in "aAb")
+            self.db.run(f"CREATE FOREIGN TABLE {name} (at timestamptz, v text) SERVER r")
+            self.assertEqual(
+                self.db.run(f"SELECT v FROM {name} WHERE v < 'b' AND at > '2020-01-01' ORDER BY v"), "A\na"
+            )
+
+    def test_a_missing_collection_is_an_error(self):
+        self.db.run("CREATE FOREIGN TABLE t (_id text) SERVER r")
+        self.assertRegex(self.db.error("SELECT * FROM t"), "^42P01")
+        self.assertRegex(self.db.error("IMPORT FOREIGN SCHEMA missing FROM SERVER r INTO public"), "^3F000")
+
+    def test_a_remote_query_aggregates_and_cannot_write(self):
+        def build_query(*stages):
+            query = json.dumps({"aggregate": "t", "pipeline": stages})
+            return f"SELECT _id, doc ->> 'total' FROM remote_query('r', {quote(query)}) ORDER BY 1"
+
+        self.remote.t.insert_many([{"k": k, "v": 2, "at": NOON} for k in "aab"] + [{"k": "a", "v": 9}])
+        recent = {"$match": {"at": {"$gte": {"$date": "2024-01-01T00:00:00Z"}}}}
+        self.assertEqual(
+            self.db.run(build_query(recent, {"$group": {"_id": "$k", "total": {"$sum": "$v"}}})), "a|4\nb|2"
+        )
+        self.assertRegex(self.db.error(build_query({"$out": "copy"})), "^25006")
+        self.assertRegex(self.db.error(build_query({"$unknown": 1})), "^22023")
+        self.assertRegex(self.db.error("""SELECT * FROM remote_query('r', '{"drop": "t"}')"""), "^42601")
+
+    def test_cancel_stops_the_remote_command(self):
+        self.remote.t.insert_one({})
+        stages = [{"$set": {"n": {"$range": [0, 1000]}}}, {"$unwind": "$n"}] * 4 + [{"$count": "n"}]
+        running = {"command.aggregate": "t", "ns": f"{self.tenant}.t"}
+        self.check_cancel(
+            json.dumps({"aggregate": "t", "pipeline": stages}),
+            lambda: self.source.client.admin.command({"currentOp": 1, **running})["inprog"],
+        )
+
+    def test_logins_and_tls(self):
+        self.remote.command("createUser", "a,b=c", pwd=self.source.password, roles=["read"], mechanisms=["SCRAM-SHA-1"])
+        self.db.run("CREATE SECRET wrong AS 'wrong-marker'")
+        for n, (options, error) in enumerate(
+            [
+                ({}, None),
+                ({"user": "a,b=c", "auth_source": self.tenant}, None),
+                ({"direct_connection": "true"}, None),
+                ({"sslmode": "require"}, None),
+                ({"sslmode": None, "sslrootcert": self.certificates["ca.crt"]}, None),
+                ({"sslmode": None}, "^08001 TLS"),
+                ({"password": "wrong"}, "^28P01"),
+            ]
+        ):
+            with self.subTest(options):
+                self.create_server(f"s{n}", **options)
+                if error:
+                    self.assertRegex(self.db.error(f"EXECUTE SERVER s{n}"), error)
+                else:
+                    self.assertRegex(self.db.run(f"EXECUTE SERVER s{n}"), r"^MongoDB \d.*\|\{\}$")
+        self.create_server("anonymous", user=None, password=None)
+        self.assertRegex(self.db.error("IMPORT FOREIGN SCHEMA admin FROM SERVER anonymous INTO public"), "^42501")
+        self.assertNotIn("marker", self.server.log.read_text())
+
+    def test_a_secondary_leads_only_to_allowed_hosts(self):
+        def name_primary(address):
+            return frame({"ok": 1.0, "ismaster": False, "setName": "source", "primary": address})
+
+        with self.serve_response(name_primary(f"{self.source.host}:{self.source.port}")) as port:
+            self.create_server("allowed", port=port)
+            self.assertIn("MongoDB", self.db.run("EXECUTE SERVER allowed"))
+        with socket.create_server(("127.0.0.2", 0)) as listener:
+            with self.serve_response(name_primary(f"127.0.0.2:{listener.getsockname()[1]}")) as port:
+                self.create_server("refused", port=port)
+                self.assertRegex(self.db.error("EXECUTE SERVER refused"), "^42501")
+            listener.setblocking(False)
+            self.assertRaises(BlockingIOError, listener.accept)
+
+    def test_broken_responses_are_errors(self):
+        for n, (response, error) in enumerate(
+            [
+                (b"HTTP/1.1 400 Bad Request\r\n", "^08P01"),
+                (struct.pack("<5iB", 2**31 - 1, 1, 1, 2013, 0, 0), "^08P01"),
+                (frame({"ok": 1.0})[:-1] + b"x", "^08P01"),
+                (frame({"ok": 1.0, "ismaster": False}), "^08001 .*no primary"),
+                (frame({"ok": 0.0, "errmsg": f"not {self.source.password}"}), r"^HV000 .*not \*\*\*"),
+            ]
+        ):
+            with self.subTest(response), self.serve_response(response) as port:
+                self.create_server(f"s{n}", port=port)
+                self.assertRegex(self.db.error(f"EXECUTE SERVER s{n}"), error)
+
+    def test_a_pipeline_finds_updates_and_late_documents(self):
+        minute = datetime.timedelta(minutes=1)
+        self.remote.t.insert_many([{"_id": 1, "v": 1, "at": NOON}, {"_id": 2, "v": "many", "at": NOON}])
+        self.db.run("""CREATE FOREIGN TABLE t (_id int, v int, at timestamptz) SERVER r;
+                       CREATE TABLE l (id int PRIMARY KEY, v int, at timestamptz)""")
+        self.assertRegex(self.db.error("SELECT * FROM t"), "^22P02.*many")
+        self.db.run("""CREATE PIPELINE p MANUAL INTO l ON CONFLICT (id) DO UPDATE ON ERROR DEAD LETTER INTO bad
+                       WITH (cursor = 'at', lookback = '5 minutes') AS SELECT * FROM t""")
+        self.run_pipeline()
+        self.remote.t.update_one({"_id": 1}, {"$set": {"v": 5, "at": NOON + minute}})
+        self.remote.t.insert_many([{"_id": 3, "at": NOON - minute}, {"_id": 4, "at": NOON - 60 * minute}])
+        self.run_pipeline()
+        self.assertEqual(self.db.run("SELECT id, v FROM l ORDER BY id"), "1|5\n3|")
+        self.assertEqual(self.db.run("SELECT count(*) FROM bad"), "1")
+
+    def test_transfers_never_change_the_total(self):
+        for name in ("checking", "savings"):
+            self.create_captured(name).insert_many({"_id": n, "v": 100} for n in range(3))
+
+        def transfer(n):
+            def update(session):
+                self.remote.checking.update_one({"_id": n % 3}, {"$inc": {"v": -1}}, session=session)
+                self.remote.savings.update_one({"_id": n % 2}, {"$inc": {"v": 1}}, session=session)
+
+            with self.source.client.start_session() as session:
+                session.with_transaction(update)
+
+        total = "(SELECT sum((doc ->> 'v')::int) FROM {})".format
+        self.check_transfers(transfer, f"SELECT {total('checking')}, {total('savings')}", 600, 20 if SOAK else 2)
+        self.wait_until_equal("checking")
+        self.wait_until_equal("savings")
+
+    def test_changes_are_applied_and_a_drop_pauses(self):
+        collection = self.create_captured("t")
+        collection.insert_many({"_id": n, "v": n} for n in range(4))
+        self.subscribe("t", "ON ERROR DEAD LETTER INTO bad")
+        collection.insert_one({"_id": 9, "v": "a\0b"})
+        self.wait_for_rows("SELECT count(*) FROM bad", [("1",)])
+        collection.replace_one({"_id": 9}, {"v": 9})
+        self.remote.other.insert_one({})
+        collection.update_many({}, {"$inc": {"v": 10}})
+        collection.delete_one({"_id": 2})
+        self.wait_until_equal("t")
+        collection.drop()
+        self.wait_for_pause('"drop"')
+        self.create_captured("t").insert_one({"_id": 1, "v": 1})
+        self.db.run("ALTER SUBSCRIPTION s RESTART")
+        self.wait_until_equal("t")
+        self.remote.command("collMod", "t", changeStreamPreAndPostImages={"enabled": False})
+        collection.update_many({}, {"$inc": {"v": 1}})
+        self.wait_for_pause("post-images")
+
+    def test_collections_that_cannot_be_captured_are_refused(self):
+        self.remote.create_collection("plain")
+        self.remote.command("create", "v", viewOn="plain", pipeline=[])
+        for clause, error in [
+            ("TABLES (plain)", "^55000 .*collMod"),
+            ("TABLES (v)", "^0A000"),
+            ("TABLES (missing)", "^42P01"),
+            ("PUBLICATION p", "^22023"),
+        ]:
+            with self.subTest(clause):
+                self.assertRegex(self.db.error(f"CREATE SUBSCRIPTION s SERVER r {clause}"), error)
+
+    @unittest.skipUnless(SOAK, "restarts the source")
+    def test_two_databases_follow_a_crash_of_the_source(self):
+        self.create_captured("t").insert_many({"_id": n, "v": n} for n in range(10_000))
+        other = self.source.client.other.create_collection("u", changeStreamPreAndPostImages={"enabled": True})
+        self.subscribe("t, other.u")
+        self.source.restart()
+        with self.source.client.start_session() as session:
+            session.with_transaction(lambda _: self.remote.t.update_many({}, {"$inc": {"v": 1}}, session=session))
+        other.insert_one({"_id": 1})
+        self.wait_for_rows("SELECT _id FROM u", [("1",)])
+        self.wait_until_equal("t")
+
+    @unittest.skipUnless(SOAK, "starts another server")
+    def test_a_standalone_server_can_be_read_but_not_captured(self):
+        standalone = Mongodb(is_replica_set=False)
+        self.addCleanup(standalone.close)
+        standalone.client[self.tenant].t.insert_one({"_id": 1})
+        self.create_server("alone", port=standalone.port)
+        self.db.run("CREATE FOREIGN TABLE f (_id int) SERVER alone OPTIONS (collection 't')")
+        self.assertEqual(self.db.run("SELECT * FROM f"), "1")
+        self.assertIn("replica set", self.db.run("EXECUTE SERVER alone"))
+        self.assertRegex(self.db.error("CREATE SUBSCRIPTION s SERVER alone TABLES (t)"), "^55000 .*replica set")
