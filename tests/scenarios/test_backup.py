@@ -372,7 +372,13 @@ class InBucket(BackupTest):
     def intercept(self, hook):
         """`hook(method, key)` may return a response in place of the bucket's. Returns the function that removes it."""
         serve = self.bucket._serve_object
-        self.bucket._serve_object = lambda method, key, *rest: hook(method, key) or serve(method, key, *rest)
+
+        def serve_with_hook(method, key, *rest):
+            # An earlier test's archive may still be writing, and a hook that waits blocks the whole bucket.
+            is_own = key.startswith(f"vault/{self.tenant}/")
+            return (is_own and hook(method, key)) or serve(method, key, *rest)
+
+        self.bucket._serve_object = serve_with_hook
 
         def remove():
             vars(self.bucket).pop("_serve_object", None)
