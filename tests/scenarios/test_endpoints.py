@@ -240,11 +240,13 @@ class Requests(ServerTest):
     def test_idempotent_request_after_a_hang_up(self):
         self.db.run("SELECT pg_advisory_lock(1)")
         sql = f"INSERT INTO log VALUES (1); SELECT {GATE} AS gated"
-        connection = self.admin.send("POST", "query", {"sql": sql}, {"Idempotency-Key": "a"})
+        # The first request may still commit, and then only an identical body gets its response.
+        request = ("POST", "query", {"sql": sql}, {"Idempotency-Key": "a"})
+        connection = self.admin.send(*request)
         self.wait_for_statement("gated")
         connection.close()
         self.db.run("SELECT pg_advisory_unlock(1)")
-        self.assertEqual((self.admin.run(sql, key="a").status, self.db.run("TABLE log")), (200, "1"))
+        self.assertEqual((self.admin.request(*request).status, self.db.run("TABLE log")), (200, "1"))
 
 
 class Restart(unittest.TestCase):
