@@ -12,6 +12,7 @@ class Failover(ClusterTest):
         self.addCleanup(pg.close)
         pg.run(BANK)
         cluster = self.enterContext(Cluster(3, outbound_allow="127.0.0.1"))
+        cluster.balance()
         with transfer_money(pg, "postgres"):
             cluster.run_once(f"""CREATE SECRET pw AS '{pg.password}';
                 CREATE SERVER pg FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({pg.format_options("postgres", "pw")});

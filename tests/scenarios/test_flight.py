@@ -325,6 +325,9 @@ class Relayed(ClusterTest):
         self.assertEqual(other.open(info).read_all().to_pylist(), [{"n": 100_000}])
         check_hang_up(raw, db)
 
+        # An election may have moved the home since.
+        home = cluster.home("acme")
+        raw, other = (self.enterContext(contextlib.closing(Raw(node, "acme"))) for node in cluster.others(home))
         reader = raw.open(raw.plan(ENDLESS))
         home.kill()
         with self.assertRaises(pa.ArrowException):

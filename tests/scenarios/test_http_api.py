@@ -507,11 +507,16 @@ class Relayed(ClusterTest):
             api.query(FAILS_LATE, format="csv")
         check_hang_up(api, db)
 
+        # An election may have moved the home since.
+        home = cluster.home("acme")
+        api = Api(cluster.other(home), "acme")
         connection = api.send("POST", "query", {"sql": ENDLESS})
         self.addCleanup(connection.close)
         response = connection.getresponse()
         home.kill()
         with self.assertRaises(http.client.IncompleteRead):
-            response.read()
+            # Bounded, because the rows have no end if the home is still alive.
+            for _ in range(1000):
+                response.read(1 << 20)
         wait_for(lambda: api.get("tables/t/rows").status == 200, 90)
         self.assertEqual(api.get("tables/t/rows", shape="array").data, [[1], [2], [3]])
