@@ -4,6 +4,7 @@
 //!
 //! The drivers are installed once into `~/.cache/sightline`.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
@@ -87,6 +88,7 @@ async fn psycopg() -> Outcome {
 /// The Python of a virtual environment in the cache, which has these packages unless it could import these modules before.
 pub(crate) fn python(venv: &str, modules: &str, packages: &[&str]) -> Outcome<Command> {
     let venv = cache(venv)?;
+    let _lock = lock_folder(&venv)?;
     let python = venv.join("bin/python");
     if !installed(Command::new(&python).args(["-c", &format!("import {modules}")])) {
         must(Command::new("python3").args(["-m", "venv"]).arg(&venv), "python3 -m venv")?;
@@ -97,11 +99,13 @@ pub(crate) fn python(venv: &str, modules: &str, packages: &[&str]) -> Outcome<Co
 
 async fn node_postgres() -> Outcome {
     let folder = cache("node")?;
+    let lock = lock_folder(&folder)?;
     if !folder.join("node_modules/pg").is_dir() {
         let mut npm = Command::new("npm");
         npm.args(["install", "--silent", "--no-audit", "--no-fund", "--prefix"]).arg(&folder);
         must(npm.args(["pg@8", "pg-copy-streams@6", "pg-query-stream@4"]), "npm install")?;
     }
+    drop(lock);
     let mut node = Command::new("node");
     node.env("NODE_PATH", folder.join("node_modules")).arg(repository().join("clients/node-postgres/check.js"));
     ask(node).await
@@ -141,6 +145,13 @@ fn cache(name: &str) -> Outcome<PathBuf> {
     let folder = Path::new(&home).join(".cache/sightline").join(name);
     std::fs::create_dir_all(&folder)?;
     Ok(folder)
+}
+
+/// Excludes other installations into a folder of the cache. `clients/tools.py` takes the same lock.
+fn lock_folder(folder: &Path) -> Outcome<File> {
+    let lock = File::create(folder.with_extension("lock"))?;
+    lock.lock()?;
+    Ok(lock)
 }
 
 fn installed(probe: &mut Command) -> bool {

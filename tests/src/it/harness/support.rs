@@ -47,10 +47,19 @@ where
     F: FnOnce() -> Fut + Send + 'static,
     Fut: Future<Output = Outcome>,
 {
+    build_trial(name, sized(TIMEOUT, 20 * TIMEOUT), run)
+}
+
+/// A [`trial`] with its own time limit.
+pub(crate) fn build_trial<F, Fut>(name: impl Into<String>, limit: Duration, run: F) -> Trial
+where
+    F: FnOnce() -> Fut + Send + 'static,
+    Fut: Future<Output = Outcome>,
+{
     let name = name.into();
     Trial::test(name.clone(), move || {
         let started = Instant::now();
-        let outcome = on_large_stack(run);
+        let outcome = on_large_stack(limit, run);
         DURATIONS.lock().expect("no test panics while it holds the list").push((started.elapsed(), name));
         outcome
     })
@@ -75,15 +84,15 @@ pub(crate) fn runs_long(name: &str) -> bool {
     soak() || std::env::args().skip(1).any(|argument| !argument.starts_with('-') && name.contains(&argument))
 }
 
-fn on_large_stack<F, Fut>(run: F) -> Outcome
+fn on_large_stack<F, Fut>(limit: Duration, run: F) -> Outcome
 where
     F: FnOnce() -> Fut + Send + 'static,
     Fut: Future<Output = Outcome>,
 {
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         runtime().block_on(async {
-            let ended = tokio::time::timeout(sized(TIMEOUT, 20 * TIMEOUT), run()).await;
-            ended.unwrap_or_else(|_| Err("it takes too long".into()))
+            let ended = tokio::time::timeout(limit, run()).await;
+            ended.unwrap_or_else(|_| Err(format!("timed out after {} s", limit.as_secs()).into()))
         })
     })?;
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))

@@ -1,12 +1,16 @@
 //! Runs the Python tests of `tests/scenarios`, which use other programs' readers, writers and mock servers.
 
 use std::path::PathBuf;
-use std::sync::Mutex;
+use std::process::Stdio;
+use std::time::Duration;
 
 use libtest_mimic::Trial;
 
 use crate::clients::python;
-use crate::support::{Outcome, ensure, repository, soak, trial};
+use crate::support::{Outcome, build_trial, ensure, repository, sized, soak};
+
+/// Covers a whole file and the first installation of the packages. `runner.py` limits each test.
+const FILE_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Imported before each file, to see whether the packages are installed. `authlib` comes with the OIDC provider and loads faster.
 const MODULES: &str = "psycopg, duckdb, pyarrow, openpyxl, standardwebhooks, websockets, authlib, yaml, opentelemetry.proto, \
@@ -55,8 +59,9 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     let files = std::fs::read_dir(folder()).expect("the repository has tests/scenarios").filter_map(Result::ok);
     let names = files
         .filter_map(|file| Some(file.file_name().to_str()?.strip_prefix("test_")?.strip_suffix(".py")?.to_string()));
+    let limit = sized(FILE_TIMEOUT, 20 * FILE_TIMEOUT);
     for name in names.filter(|name| soak() || !name.ends_with("_soak")).collect::<std::collections::BTreeSet<_>>() {
-        trials.push(trial(format!("scenarios::{name}"), move || run_file(name)));
+        trials.push(build_trial(format!("scenarios::{name}"), limit, move || run_file(name)));
     }
 }
 
@@ -65,14 +70,13 @@ fn folder() -> PathBuf {
 }
 
 async fn run_file(name: String) -> Outcome {
-    static INSTALLING: Mutex<()> = Mutex::new(());
-    let mut command = {
-        let _only_one = INSTALLING.lock().expect("no test panics while it installs");
-        python("scenarios", MODULES, PACKAGES)?
-    };
+    let mut command = python("scenarios", MODULES, PACKAGES)?;
     command.current_dir(folder()).env("SIGHTLINE_IT_BINARY", std::env::current_exe()?);
-    command.args(["-B", "-m", "unittest", &format!("test_{name}")]);
-    let output = tokio::process::Command::from(command).kill_on_drop(true).output().await?;
-    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    command.args(["-B", "runner.py", &format!("test_{name}")]);
+    // Not a pipe, which a process left by a timed-out test would hold open.
+    let log = tempfile::NamedTempFile::new()?;
+    command.stdin(Stdio::null()).stdout(log.as_file().try_clone()?).stderr(log.as_file().try_clone()?);
+    let status = tokio::process::Command::from(command).kill_on_drop(true).status().await?;
+    ensure!(status.success(), "{}", String::from_utf8_lossy(&std::fs::read(log.path())?));
     Ok(())
 }
