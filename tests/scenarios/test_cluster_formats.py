@@ -43,7 +43,8 @@ class Formats(ClusterTest):
         self.assertEqual(node.command("cluster", "init")[0], -signal.SIGABRT, node.output())
         node.environment = {}
         self.cluster.start_first(node)
-        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], "7")
+        newest = max(int(folder.name.removeprefix("format-")) for folder in RELEASED.glob("format-*"))
+        self.assertEqual((node.data / "FORMAT").read_text().split()[-1], str(newest))
         self.check_on_new_nodes(RELEASED / "format-1")
 
     def test_functions_models_and_partitions_reach_new_nodes(self):

@@ -440,7 +440,12 @@ fn check_layout(files: &BTreeMap<String, String>) -> Vec<String> {
         if lines > CRATE_LINES_MAX {
             complaints.push(format!("{folder}: {lines} lines; {CRATE_LINES_MAX} is the limit"));
         }
-        if manifest.contains("doctest = false\ntest = false") {
+        let has_tests = own.clone().any(|(_, text)| text.contains("#[cfg(test)]"));
+        let skips_tests = manifest.contains("doctest = false\ntest = false");
+        if manifest.contains("[lib]") && !has_tests && !(skips_tests && manifest.contains("\nbench = false")) {
+            complaints.push(format!("{folder}: has no unit tests; set test = false and bench = false after doctest"));
+        }
+        if skips_tests {
             let tested = own.filter(|(_, text)| text.contains("#[cfg(test)]"));
             complaints.extend(tested.map(|(path, _)| format!("{path}: would never run; move it to sql/src/tests")));
         }
@@ -469,6 +474,46 @@ fn layout_can_fail() {
     assert_eq!(check("", FOLDER_FILES_MAX + 1, ""), 1);
     assert_eq!(check("", 1, &"\n".repeat(CRATE_LINES_MAX + 1)), 1);
     assert_eq!(check("doctest = false\ntest = false", 1, "#[cfg(test)]\n"), 1);
+    assert_eq!(check("[lib]\ndoctest = false", 1, ""), 1);
+    assert_eq!(check("[lib]\ndoctest = false\ntest = false\nbench = false", 1, ""), 0);
+}
+
+/// Each fixed OID is written once in the sources, and reserved in `sql/oids.tsv`.
+fn check_oids(ledger: &str, sources: &[(&str, &str)]) -> Vec<String> {
+    let reserved = Vec::from_iter(ledger.lines().filter_map(|line| line.split_once('\t')?.0.parse::<u32>().ok()));
+    let unordered = reserved.windows(2).filter(|pair| pair[0] >= pair[1]);
+    let mut complaints = Vec::from_iter(unordered.map(|pair| format!("sql/oids.tsv: {} after {}", pair[1], pair[0])));
+    let mut owners = BTreeMap::new();
+    for (path, text) in sources {
+        let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        let words = code.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.'));
+        for oid in words.filter_map(|word| word.parse().ok()).filter(|oid| (15_000..16_384).contains(oid)) {
+            if let Some(owner) = owners.insert(oid, path) {
+                complaints.push(format!("{path}: OID {oid} is taken by {owner}"));
+            } else if !reserved.contains(&oid) {
+                complaints.push(format!("{path}: add {oid} to sql/oids.tsv; if it is no OID, group its digits with _"));
+            }
+        }
+    }
+    complaints
+}
+
+#[test]
+fn fixed_oids_are_reserved_once() {
+    let files = files();
+    let mut sources = with_extension(&files, "rs");
+    let defines_objects = |path: &str| ["sql/", "connectors/", "storage/src/audit"].iter().any(|p| path.starts_with(p));
+    sources.retain(|(path, _)| defines_objects(path) && !path.contains("/tests"));
+    assert_none(check_oids(&files["sql/oids.tsv"], &sources));
+}
+
+#[test]
+fn an_unreserved_or_repeated_oid_is_found() {
+    let (view, table) = (("a.rs", r#""15001\tsys\ta""#), ("b.rs", "TableId(15001)"));
+    assert_none(check_oids("15001\tsys.a", &[view, ("c.rs", "16_000")]));
+    assert_eq!(check_oids("", &[view]).len(), 1);
+    assert_eq!(check_oids("15001\tsys.a", &[view, table]).len(), 1);
+    assert_eq!(check_oids("15001\tsys.a\n15001\tsys.b", &[view]).len(), 1);
 }
 
 #[test]

@@ -42,7 +42,11 @@ fn flags_over_environment_over_file() {
 fn unknown_key_names_the_valid_ones() {
     let text = message(load("pg_port = 1", &[], &[]));
     assert!(text.starts_with("F0000 unknown key \"pg_port\" in "), "{text}");
-    assert!(text.contains("Valid keys are access_token_lifetime, authentication_timeout, chart_font_dir,"), "{text}");
+    let keys = Vec::from_iter(text.split_once("Valid keys are ").expect("a list of keys").1.split(", "));
+    assert!(keys.is_sorted(), "{text}");
+    for key in ["access_token_lifetime", "authentication_timeout", "chart_font_dir"] {
+        assert!(keys.contains(&key), "{text}");
+    }
 }
 
 #[test]

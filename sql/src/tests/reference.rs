@@ -32,7 +32,9 @@ fn check_page(name: &str, text: &str) {
     if std::env::var_os("UPDATE_DOCS").is_some() {
         std::fs::write(&path, text).expect("writes the page");
     }
-    assert!(std::fs::read_to_string(&path).is_ok_and(|old| old == text), "docs/{name} is stale: run ./dev docs");
+    let old = std::fs::read_to_string(&path).unwrap_or_default();
+    let (stored, generated) = old.lines().zip(text.lines()).find(|(old, new)| old != new).unwrap_or_default();
+    assert!(old == text, "docs/{name} is stale: run ./dev docs\n-{stored}\n+{generated}");
 }
 
 #[test]
