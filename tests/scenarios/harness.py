@@ -1,6 +1,6 @@
 """What scenario tests share: a server process of their own, connections to it, and waiting.
 
-`tests/src/it/scenarios` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
+`tools/runner` runs each `test_*.py` of this folder, and names the server's binary in SIGHTLINE_IT_BINARY.
 That is the test binary, or the `sightline` of `./dev build`.
 """
 
@@ -106,7 +106,8 @@ class Connection:
     def rows(self, sql):
         """The rows of the last statement. `notices` then has those of this call."""
         self.notices.clear()
-        cursor = self.raw.execute(sql)
+        # psycopg would prepare a query that is polled, which then fails with 0A000 when its table gains a column.
+        cursor = self.raw.execute(sql, prepare=False)
         while cursor.nextset():
             pass
         result = cursor.pgresult
