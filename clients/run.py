@@ -31,16 +31,12 @@ from pathlib import Path
 import capture
 import corpus
 import tools
-from tools import CACHE, HERE, NODE, must
+from tools import CACHE, HERE, must
 
 PG_BIN = Path("/usr/lib/postgresql/15/bin")
-PYTHON = CACHE / "venv/bin/python"
+PACKAGES = Path(subprocess.check_output([HERE.parent / "tests/packages/install.sh"], text=True).strip())
+PYTHON = PACKAGES / "bin/python"
 JAR = Path("/usr/share/java/postgresql.jar")
-PIP = ["psycopg[binary]>=3.2,<4", "psycopg2-binary>=2.9,<3", "asyncpg>=0.29,<1"]
-NPM = ["pg@8", "pg-copy-streams@6", "pg-query-stream@4", "postgres@3"]
-# What only a recording needs.
-PIP_CAPTURE = ["sqlalchemy[asyncio]>=2,<3", "pandas>=2,<4", "adbc-driver-postgresql>=1,<2", "pyarrow"]
-NPM_CAPTURE = ["knex@3"]
 TOOLS = tools.find()
 # The line of a program that ended badly.
 END = "end of the program"
@@ -85,7 +81,7 @@ def module(name):
 
 
 def package(name):
-    return ["node", "-p", f"require('{NODE}/node_modules/{name}/package.json').version"]
+    return ["node", "-p", f"require('{PACKAGES}/node_modules/{name}/package.json').version"]
 
 
 # What is only recorded: the program, what tells the client's version, and what is done with it. Corpora without a program are
@@ -101,15 +97,6 @@ BROWSERS = {
     "knex": (node("knex/browse.js"), package("knex"), "schema builder, migrations, queries"),
     "adbc": (python("adbc/browse.py"), module("adbc-driver-postgresql"), "types, objects of the catalog, results by COPY, ingestion"),
 }
-
-
-def install(client, capturing):
-    """What a client needs, once."""
-    if client in TOOLS:
-        TOOLS[client].install()
-    else:
-        tools.install_pip(PIP + PIP_CAPTURE * capturing)
-        tools.install_npm(NPM + NPM_CAPTURE * capturing)
 
 
 def free_port():
@@ -178,7 +165,7 @@ def environment_for(port, name):
     """Where libpq and its kin find a server."""
     return {k: v for k, v in os.environ.items() if not k.startswith("PG")} | {
         "PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "sightline", "PGDATABASE": name, "PGSSLMODE": "disable",
-        "NODE_PATH": str(NODE / "node_modules"), "PYTHONDONTWRITEBYTECODE": "1", "SIGHTLINE_CLIENTS": str(HERE), "TZ": "UTC", "LC_ALL": "C.UTF-8",
+        "NODE_PATH": str(PACKAGES / "node_modules"), "PYTHONDONTWRITEBYTECODE": "1", "SIGHTLINE_CLIENTS": str(HERE), "TZ": "UTC", "LC_ALL": "C.UTF-8",
     }
 
 
@@ -302,7 +289,8 @@ def main():
     chosen = arguments.drivers or [*(BROWSERS if arguments.capture else DRIVERS), *TOOLS]
     if arguments.capture or not arguments.corpus:
         for client in chosen:
-            install(client, arguments.capture)
+            if client in TOOLS:
+                TOOLS[client].install()
     folder = Path(tempfile.mkdtemp(prefix="sightline-clients-"))
     folder.chmod(0o755)
     started = []

@@ -36,7 +36,7 @@ class Tool:
     apt: list = dataclasses.field(default_factory=list)
     pip: list = dataclasses.field(default_factory=list)
     npm: list = dataclasses.field(default_factory=list)
-    # A virtual environment in the cache: that of the drivers, unless it needs one of its own.
+    # A virtual environment in the cache: a shared one, unless it needs one of its own.
     venv: str = "venv"
     timeout: int = TIMEOUT
 
@@ -51,7 +51,7 @@ class Tool:
         return {
             "PATH": f"{CACHE / self.venv}/bin:{NODE}/node_modules/.bin:{os.environ['PATH']}", "PYTHONPATH": str(HERE),
             "SIGHTLINE_OUT": str(OUT / server), "SIGHTLINE_CACHE": str(CACHE), "SIGHTLINE_PEER_PORT": str(peer),
-        }
+        } | ({"NODE_PATH": str(NODE / "node_modules")} if self.npm else {})
 
 
 def find():

@@ -512,7 +512,7 @@ class Cluster:
 
 
 class ClusterTest(unittest.TestCase):
-    """Prints the logs of all open clusters when a test fails."""
+    """Prints the logs of all open clusters when a test fails. The runner lets such a class run alone."""
 
     maxDiff = None
 

@@ -30,7 +30,7 @@ MEASURE_OVERFLOW = """() => Math.max(
 LIST_LABELS = """() => [...document.querySelectorAll("button, label, h1, h2, th, dt, .button, .badge, .empty p, nav a")]
     .map((element) => element.textContent.trim())"""
 
-# For the tests that do not fit the time budget of `./dev test`.
+# For the tests that are too slow to run after each change of a page.
 soak_only = unittest.skipUnless(SOAK or SCREENSHOTS, "runs in ./dev soak and ./dev console")
 
 expect.set_options(timeout=TIMEOUT_MS)

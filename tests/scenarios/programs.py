@@ -1,10 +1,14 @@
-"""Programs that Debian does not package. They are installed from conda-forge into the cache."""
+"""Programs that Debian does not package. They are installed from conda-forge into the cache.
+
+As a command, it installs the named programs, or all, and prints their paths.
+"""
 
 import fcntl
 import functools
 import os
 import shutil
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
@@ -16,6 +20,7 @@ PACKAGES = {
     "kube-apiserver": "kubernetes-server=1.34.3",
     "mongod": "mongodb=8.3.7",
     "mysqld": "mysql-server=9.6.0",
+    "weed": "seaweedfs=4.18",
 }
 # The others are linked statically.
 NEED_LIBRARIES = {"mongod", "mysqld"}
@@ -47,3 +52,8 @@ def find_program(name):
         return found
     problem = f"{name} is missing; install it, or micromamba"
     raise AssertionError(problem) if os.environ.get("CI") else unittest.SkipTest(problem)
+
+
+if __name__ == "__main__":
+    for name in sys.argv[1:] or PACKAGES:
+        print(find_program(name))

@@ -5,7 +5,9 @@ import select
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
+from pathlib import Path
 
 from cluster import spawn
 from harness import REPOSITORY, SOAK, ServerTest
@@ -21,15 +23,6 @@ inserted: 4
 top: rice 7
 top: tea 3
 """
-
-
-def install_javascript():
-    """Copies the samples to the cache, because a module finds its packages only beside itself."""
-    folder = CACHE / "samples/javascript"
-    shutil.copytree(SAMPLES / "javascript", folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("node_modules"))
-    if not all((folder / "node_modules" / name).is_dir() for name in ("pg", "ws")):
-        run("npm", "install", "--silent", "--no-audit", "--no-fund", cwd=folder, timeout=600)
-    return folder
 
 
 class SamplesTest(ServerTest):
@@ -59,14 +52,21 @@ class SamplesTest(ServerTest):
         with self.assertRaisesRegex(AssertionError, r"\b28(P01|000)\b"):
             run(*command, env=self.environment | {"API_KEY": self.environment["API_KEY"][:-4] + "zzzz"})
 
+    def copy_javascript(self):
+        """A module finds its packages only beside itself."""
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory())) / "javascript"
+        shutil.copytree(SAMPLES / "javascript", folder, ignore=shutil.ignore_patterns("node_modules"))
+        (folder / "node_modules").symlink_to(Path(sys.prefix) / "node_modules")
+        return folder
+
     def test_python(self):
         self.check(sys.executable, SAMPLES / "python/sample.py")
 
     def test_javascript(self):
-        self.check("node", install_javascript() / "sample.js")
+        self.check("node", self.copy_javascript() / "sample.js")
 
     def test_javascript_subscription(self):
-        command = ["node", install_javascript() / "subscribe.js"]
+        command = ["node", self.copy_javascript() / "subscribe.js"]
         process = self.enterContext(spawn(command, env=self.environment, stdout=subprocess.PIPE, bufsize=0))
         self.addCleanup(process.kill)
 

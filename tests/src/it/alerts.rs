@@ -92,8 +92,7 @@ async fn receivers() -> Outcome {
         ("SIGHTLINE_METRICS_INTERVAL", "1s"),
         ("SIGHTLINE_LOG_MIN_DURATION_STATEMENT", "1ms"),
     ])?;
-    let mut python =
-        python("receivers-venv", "psycopg, aiosmtpd, trustme", &["psycopg[binary]>=3.2,<4", "aiosmtpd", "trustme"])?;
+    let mut python = python()?;
     python.arg(repository().join("tests/receivers.py")).arg(authority);
     ask_of(&server, python).await?;
     let logged = server.logged()?;

@@ -1,9 +1,6 @@
 //! Charts as real programs see them: each trial is a function of `tests/charts/check.py`. What they say and refuse is in
 //! `tests/slt/charts`, their mails are in `tests/receivers.py`.
 
-use std::process::Command;
-use std::sync::Mutex;
-
 use libtest_mimic::Trial;
 
 use crate::clients::{ask_of, python};
@@ -18,17 +15,11 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
 }
 
 async fn check(name: &str) -> Outcome {
-    let (mut python, server) = (with_packages()?, Server::fresh()?);
+    let (mut python, server) = (python()?, Server::fresh()?);
     python.arg(repository().join("tests/charts/check.py")).args([
         name,
         &server.http_port.to_string(),
         &server.pid().to_string(),
     ]);
     ask_of(&server, python).await
-}
-
-fn with_packages() -> Outcome<Command> {
-    static INSTALLING: Mutex<()> = Mutex::new(());
-    let _alone = INSTALLING.lock();
-    python("charts-venv", "psycopg, PIL, playwright", &["psycopg[binary]>=3.2,<4", "pillow", "playwright"])
 }

@@ -1,17 +1,14 @@
 //! Real clients against a server: the programs of `clients/`, each through connect, query, parameters, COPY, errors and big
 //! results; the drivers also with 1,000 idle connections, and each through scenarios whose lines are compared with those of
 //! PostgreSQL 15 (`clients/run.py`; tokio-postgres: [`crate::driver`]).
-//!
-//! The drivers are installed once into `~/.cache/sightline`.
 
-use std::fs::File;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitCode};
 
 use libtest_mimic::Trial;
 
 use crate::server::Server;
-use crate::support::{Outcome, ensure, repository, sized, trial};
+use crate::support::{Outcome, ensure, locate_installation, repository, sized, trial};
 
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
@@ -80,34 +77,24 @@ async fn psql() -> Outcome {
 }
 
 async fn psycopg() -> Outcome {
-    let mut python = python("venv", "psycopg", &["psycopg[binary]>=3.2,<4"])?;
+    let mut python = python()?;
     python.arg(repository().join("clients/psycopg/check.py"));
     ask(python).await
 }
 
-/// The Python of a virtual environment in the cache, which has these packages unless it could import these modules before.
-pub(crate) fn python(venv: &str, modules: &str, packages: &[&str]) -> Outcome<Command> {
-    let venv = cache(venv)?;
-    let _lock = lock_folder(&venv)?;
-    let python = venv.join("bin/python");
-    if !installed(Command::new(&python).args(["-c", &format!("import {modules}")])) {
-        must(Command::new("python3").args(["-m", "venv"]).arg(&venv), "python3 -m venv")?;
-        must(Command::new(&python).args(["-m", "pip", "install", "--quiet"]).args(packages), "pip install")?;
-    }
-    Ok(Command::new(python))
+fn locate_packages() -> Outcome<PathBuf> {
+    locate_installation(&mut Command::new(repository().join("tests/packages/install.sh")))
+}
+
+/// The Python that has the packages of `tests/packages`.
+pub(crate) fn python() -> Outcome<Command> {
+    Ok(Command::new(locate_packages()?.join("bin/python")))
 }
 
 async fn node_postgres() -> Outcome {
-    let folder = cache("node")?;
-    let lock = lock_folder(&folder)?;
-    if !folder.join("node_modules/pg").is_dir() {
-        let mut npm = Command::new("npm");
-        npm.args(["install", "--silent", "--no-audit", "--no-fund", "--prefix"]).arg(&folder);
-        must(npm.args(["pg@8", "pg-copy-streams@6", "pg-query-stream@4"]), "npm install")?;
-    }
-    drop(lock);
     let mut node = Command::new("node");
-    node.env("NODE_PATH", folder.join("node_modules")).arg(repository().join("clients/node-postgres/check.js"));
+    node.env("NODE_PATH", locate_packages()?.join("node_modules"));
+    node.arg(repository().join("clients/node-postgres/check.js"));
     ask(node).await
 }
 
@@ -130,36 +117,14 @@ async fn ask(client: Command) -> Outcome {
 }
 
 /// Runs a client against this server.
+#[expect(clippy::print_stderr, reason = "in the failure's message, the log would hide the client's")]
 pub(crate) async fn ask_of(server: &Server, mut client: Command) -> Outcome {
     at(&mut client, server);
     let output = tokio::process::Command::from(client).kill_on_drop(true).output().await?;
     let said = [output.stdout, output.stderr].map(|o| String::from_utf8_lossy(&o).into_owned()).join("\n");
-    ensure!(output.status.success(), "{}\n{said}\nserver: {}", output.status, server.logged()?);
     let logged = server.logged()?;
+    eprint!("{logged}");
+    ensure!(output.status.success(), "{}\n{said}", output.status);
     ensure!(!logged.contains("panic"), "a panic: {logged}");
-    Ok(())
-}
-
-fn cache(name: &str) -> Outcome<PathBuf> {
-    let home = std::env::var("HOME")?;
-    let folder = Path::new(&home).join(".cache/sightline").join(name);
-    std::fs::create_dir_all(&folder)?;
-    Ok(folder)
-}
-
-/// Excludes other installations into a folder of the cache. `clients/tools.py` takes the same lock.
-fn lock_folder(folder: &Path) -> Outcome<File> {
-    let lock = File::create(folder.with_extension("lock"))?;
-    lock.lock()?;
-    Ok(lock)
-}
-
-fn installed(probe: &mut Command) -> bool {
-    probe.output().is_ok_and(|o| o.status.success())
-}
-
-fn must(command: &mut Command, what: &str) -> Outcome {
-    let output = command.output().map_err(|e| format!("{what}: {e}"))?;
-    ensure!(output.status.success(), "{what}: {}", String::from_utf8_lossy(&output.stderr));
     Ok(())
 }

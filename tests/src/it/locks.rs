@@ -6,7 +6,7 @@ use libtest_mimic::Trial;
 
 use crate::pg_client::{Answer, Client};
 use crate::server::{self, USER};
-use crate::support::{Outcome, ensure, ensure_eq, trial};
+use crate::support::{Outcome, ensure, ensure_eq, explained, trial, wait_until};
 use crate::wire::single;
 
 /// The trials of this file.
@@ -26,8 +26,14 @@ async fn code(client: &mut Client, sql: &str) -> Outcome<String> {
     })
 }
 
+async fn wait_until_blocked(observer: &mut Client, pid: i32) -> Outcome {
+    let sql = format!("SELECT cardinality(pg_blocking_pids({pid})) > 0");
+    wait_until("the session is blocked", async || Ok(single(observer, &sql).await? == "t")).await
+}
+
 /// Runs a statement that has to wait until `release` has run.
 async fn waits(mut client: Client, sql: &'static str, other: &mut Client, release: &str) -> Outcome<(String, Client)> {
+    let pid = client.key.0;
     let waiting = tokio::spawn(async move {
         let answer = match client.simple(sql).await?.pop() {
             Some(Answer::Rows { rows, .. }) => format!("{rows:?}"),
@@ -37,7 +43,7 @@ async fn waits(mut client: Client, sql: &'static str, other: &mut Client, releas
         };
         Outcome::Ok((answer, client))
     });
-    tokio::time::sleep(Duration::from_millis(150)).await;
+    wait_until_blocked(other, pid).await.map_err(|e| explained(sql, &e))?;
     ensure!(!waiting.is_finished(), "{sql} does not wait");
     ensure_eq!(code(other, release).await?, "", "{release}");
     tokio::time::timeout(Duration::from_secs(10), waiting).await.map_err(|_| format!("{sql} waits for ever"))??
@@ -156,11 +162,12 @@ async fn waiting() -> Outcome {
     // Two who share it do not wait, and one who would wait for himself is told so.
     a.simple("BEGIN; SELECT * FROM t WHERE id = 2 FOR SHARE").await?;
     ensure_eq!(code(&mut b, "BEGIN; SELECT * FROM t WHERE id = 2 FOR KEY SHARE").await?, "", "FOR SHARE twice");
+    let pid = a.key.0;
     let first = tokio::spawn(async move {
         let waited = code(&mut a, "SELECT * FROM t WHERE id = 2 FOR UPDATE").await?;
         Outcome::Ok((waited, a))
     });
-    tokio::time::sleep(Duration::from_millis(150)).await;
+    wait_until_blocked(&mut b, pid).await?;
     ensure_eq!(code(&mut b, "SELECT * FROM t WHERE id = 2 FOR UPDATE").await?, "40P01", "a circle");
     b.simple("ROLLBACK").await?;
     let (waited, mut a) = first.await??;

@@ -2,7 +2,8 @@
 //!
 //! A libtest-mimic binary, so that each script is a test of its own name. A test that needs a server process starts this
 //! binary again as `it --serve DIR` ([`server`]): DataFusion is linked once. `SIGHTLINE_TEST_SIZE=soak` makes rounds and
-//! sizes large. `it --clients [DRIVER…]` prints the table of drivers (`./dev clients`). Run some by name: `./dev it slt::wire`, or scripts by path: `./dev slt tests/slt/types/date.slt`.
+//! sizes large. `it --clients [DRIVER…]` prints the table of drivers (`./dev clients`).
+//! `it --run NAME…` runs trials for `tools/runner`, which selects them.
 //! `it --sightline ARG…` runs the command line of `sightline`.
 
 mod activity;
@@ -46,7 +47,6 @@ mod read_files;
 mod reading;
 mod refresh;
 mod released;
-mod scenarios;
 mod sequences;
 mod slt;
 mod sync;
@@ -55,35 +55,18 @@ mod upload;
 mod upserts;
 mod wire;
 
+use std::collections::HashMap;
 use std::process::ExitCode;
 
 use libtest_mimic::{Arguments, Trial};
 
 use self::harness::{driver, proxy, seaweedfs, server, support};
 
-/// Trials that take long or start a browser: they run in `./dev soak`, or when they are named.
-const LONG: [&str; 14] = [
-    "alerts::real_receivers",
-    "bad_input::clients_that_do_not_log_in",
-    "budget::of_the_server_with_wide_rows",
-    "changes::death_at_failpoints",
-    "charts::pages",
-    "charts::pictures",
-    "clients::like_postgresql::asyncpg",
-    "clients::like_postgresql::node-postgres",
-    "clients::like_postgresql::postgres.js",
-    "clients::like_postgresql::psycopg2",
-    "object_storage::away_and_back",
-    "object_storage::faults_on_the_way",
-    "object_storage::files_in_buckets",
-    "read_files::bombs_and_long_lines",
-];
-
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|first| first == "--sightline") {
         return sightline_server::cli::run(std::env::args_os().skip(2));
     }
-    let mut arguments: Vec<String> = std::env::args().collect();
+    let arguments: Vec<String> = std::env::args().collect();
     if let Some(at) = arguments.iter().position(|a| a == "--serve") {
         return server::serve(arguments.get(at + 1).map(String::as_str));
     }
@@ -93,18 +76,29 @@ fn main() -> ExitCode {
     if let Some(at) = arguments.iter().position(|a| a == "--clients") {
         return clients::table(&arguments[at + 1..]);
     }
-    for argument in &mut arguments {
-        if let Some((_, script)) = argument.split_once("tests/slt/") {
-            *argument = script.to_string();
-        }
-    }
-    let mut arguments = Arguments::from_iter(arguments);
-    // Many trials mostly wait for a timer or a process, which would leave a core idle.
-    arguments.test_threads.get_or_insert(std::thread::available_parallelism().map_or(2, usize::from) + 1);
-    let conclusion = libtest_mimic::run(&arguments, trials());
+    let code = match arguments.get(1).map(String::as_str) {
+        Some("--run") => run_batch(&arguments[2..]),
+        _ => libtest_mimic::run(&Arguments::from_iter(arguments), trials()).exit_code(),
+    };
     server::stop_shared();
-    support::print_slowest();
-    conclusion.exit_code()
+    code
+}
+
+/// Stops at the first failure, which may have damaged the shared server.
+#[expect(clippy::print_stdout, reason = "tools/runner reads these markers")]
+fn run_batch(names: &[String]) -> ExitCode {
+    let arguments = Arguments { test_threads: Some(1), quiet: true, ..Arguments::default() };
+    let mut trials = HashMap::<_, _>::from_iter(trials().into_iter().map(|trial| (trial.name().to_owned(), trial)));
+    for name in names {
+        println!("@@ start {name}");
+        let conclusion = libtest_mimic::run(&arguments, vec![trials.remove(name).expect("the name is a trial's")]);
+        if conclusion.has_failed() {
+            println!("{}\n@@ end failed", server::read_shared_log());
+            return ExitCode::FAILURE;
+        }
+        println!("@@ end {}", if conclusion.num_passed == 1 { "passed" } else { "skipped" });
+    }
+    ExitCode::SUCCESS
 }
 
 fn trials() -> Vec<Trial> {
@@ -149,10 +143,8 @@ fn trials() -> Vec<Trial> {
     charts::trials(&mut trials);
     refresh::trials(&mut trials);
     sync::trials(&mut trials);
-    scenarios::trials(&mut trials);
     clients::trials(&mut trials);
     demo::trials(&mut trials);
     docs::trials(&mut trials);
-    trials.retain(|trial| !LONG.contains(&trial.name()) || support::runs_long(trial.name()));
     trials
 }

@@ -483,7 +483,7 @@ async fn idle() -> Outcome {
         ("idle_in_transaction_session_timeout", "BEGIN; SELECT 1 / 0", "25P03"),
     ] {
         let mut client = server.connect().await?;
-        client.simple(&format!("SET {setting} = '100ms'")).await?;
+        client.simple(&format!("SET {setting} = '500ms'")).await?;
         client.simple(begin).await?;
         let ended = tokio::time::timeout(Duration::from_secs(20), client.read()).await??;
         ensure_eq!((ended.tag, fields(&ended.body).code()), (b'E', code), "{setting}");
@@ -565,7 +565,7 @@ async fn binary_lengths() -> Outcome {
 }
 
 async fn half_open() -> Outcome {
-    let server = Server::fresh_with(&[("SIGHTLINE_AUTHENTICATION_TIMEOUT", "300ms")])?;
+    let server = Server::fresh_with(&[("SIGHTLINE_AUTHENTICATION_TIMEOUT", "2s")])?;
     let mut silent = Client::open(server.port).await?;
     let mut halfway = Client::open(server.port).await?;
     halfway.send(&startup(&[("user", USER)])[..9]).await?;

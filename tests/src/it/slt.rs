@@ -1,11 +1,9 @@
-//! The SQL scripts of `tests/slt`, each run through the wire; those about writes also on a mirrored log. A soak runs all in all ways.
+//! The SQL scripts of `tests/slt`, each in five modes. `tests/tiers.txt` says which are in the gate.
 //!
-//! * `slt::local`: a session of `sql` over a fresh store, no wire between. What it finds the mirror finds, too, so that it
-//!   runs with `SIGHTLINE_TEST_SIZE=soak` only, or when it is named.
+//! * `slt::local`: a session of `sql` over a fresh store, no wire between.
 //! * `slt::wire`: a server process, simple and extended protocol in turn.
-//! * `slt::relay`: as wire, on three nodes, through one that does not lead the script's tenant. A tenth of the scripts runs
-//!   by default.
-//! * `slt::fragments`: as relay, with every query distributed that can be. Another tenth runs by default.
+//! * `slt::relay`: as wire, on three nodes, through one that does not lead the script's tenant.
+//! * `slt::fragments`: as relay, with every query distributed that can be.
 //! * `slt::mirror`: as local, with every command applied to a second store in another directory, which is reopened at
 //!   random; afterwards both must be equal. Tables are flushed early, so parts and hot rows mix.
 //!
@@ -34,35 +32,22 @@ use crate::format;
 use crate::harness::cluster;
 use crate::pg_client::{self, Client};
 use crate::server::{self, DATABASE, USER};
-use crate::support::{Outcome, repository, runs_long, seed, soak, trial};
-
-/// Scripts that are about queries and not about what is stored: the mirror runs them in a soak, or when they are named.
-const ABOUT_READS: [&str; 6] = ["catalog/", "errors/", "explain/", "functions/", "select/", "types/"];
+use crate::support::{Outcome, repository, seed, trial};
 
 /// One trial a script and way.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     let folder = repository().join("tests/slt");
     let mut scripts = Vec::new();
     find(&folder, &mut scripts);
-    let named = std::env::args().any(|a| a.contains("slt::local"));
-    let all_relayed = soak() || std::env::args().any(|a| a.contains("slt::relay"));
-    let all_distributed = soak() || std::env::args().any(|a| a.contains("slt::fragments"));
     for script in scripts {
         let name = script.strip_prefix(&folder).unwrap_or(&script).display().to_string();
         let [local, wire, relay, fragments, mirror] = std::array::repeat(script);
-        if soak() || named {
-            trials.push(trial(format!("slt::local::{name}"), move || run_local(local)));
-        }
+        trials.push(trial(format!("slt::local::{name}"), move || run_local(local)));
         trials.push(trial(format!("slt::wire::{name}"), move || run_wire(wire)));
-        if (all_relayed || hash_of(&name).is_multiple_of(10)) && !name.ends_with("without_peers.slt") {
+        trials.push(trial(format!("slt::mirror::{name}"), move || run_mirror(mirror)));
+        if !name.ends_with("without_peers.slt") {
             trials.push(trial(format!("slt::relay::{name}"), move || run_relay(relay, "on")));
-        }
-        if (all_distributed || hash_of(&name) % 10 == 1) && !name.ends_with("without_peers.slt") {
             trials.push(trial(format!("slt::fragments::{name}"), move || run_relay(fragments, "regress")));
-        }
-        let mirrored = format!("slt::mirror::{name}");
-        if !ABOUT_READS.iter().any(|folder| name.starts_with(folder)) || runs_long(&mirrored) {
-            trials.push(trial(mirrored, move || run_mirror(mirror)));
         }
     }
 }

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 
 use crate::files::script;
 use crate::server::Server;
-use crate::support::{Outcome, ensure, ensure_eq, trial};
+use crate::support::{Outcome, ensure, ensure_eq, trial, wait_until};
 
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
@@ -201,7 +201,6 @@ async fn limits() -> Outcome {
     socket.write_all(format!("{head}\r\n4\r\na\n2\n\r\n").as_bytes()).await?;
     drop(socket);
     tokio::time::sleep(std::time::Duration::from_millis(200)).await;
-    script(&mut client, &[("SELECT count(*), sum(a) FROM t", "1,1")]).await?;
-    ensure_eq!(std::fs::read_dir(server.data().join("uploads"))?.count(), 0, "files left behind");
-    Ok(())
+    wait_until("no file is left", async || Ok(std::fs::read_dir(server.data().join("uploads"))?.count() == 0)).await?;
+    script(&mut client, &[("SELECT count(*), sum(a) FROM t", "1,1")]).await
 }

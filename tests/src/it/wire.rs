@@ -10,7 +10,7 @@ use crate::pg_client::{
     row_description, sync,
 };
 use crate::server::{self, DATABASE, USER};
-use crate::support::{Outcome, ensure, ensure_eq, trial};
+use crate::support::{Outcome, ensure, ensure_eq, trial, wait_until};
 
 /// The trials of this file.
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
@@ -343,6 +343,10 @@ async fn cancel_while_computing() -> Outcome {
             "SELECT sum(a.i * b.i) FROM generate_series(1, 300000) AS a(i), generate_series(1, 300000) AS b(i)",
         ))
         .await?;
+    let mut observer = server.connect().await?;
+    let state = format!("SELECT state FROM pg_stat_activity WHERE pid = {}", client.key.0);
+    wait_until("the query runs", async || Ok(single(&mut observer, &state).await? == "active")).await?;
+    // Lets it get past planning.
     tokio::time::sleep(Duration::from_millis(300)).await;
     send_cancel(server.port, &client).await?;
     let started = Instant::now();
@@ -510,6 +514,7 @@ async fn explain_analyze_is_stopped() -> Outcome {
     let started = Instant::now();
     let sql = "EXPLAIN ANALYZE SELECT count(*) FROM generate_series(1, 1000000) a, generate_series(1, 1000000) b";
     ensure_eq!(last_error(&client.simple(sql).await?)?, "57014", "it ran {:?}", started.elapsed());
+    let mut client = server::shared()?.connect().await?;
     ensure_eq!(last_error(&client.simple("EXPLAIN ANALYZE CREATE TABLE x AS SELECT 1").await?)?, "0A000", "no write");
     Ok(())
 }

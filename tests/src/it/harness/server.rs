@@ -32,8 +32,12 @@ pub(crate) struct Server {
 }
 
 impl Drop for Server {
+    #[expect(clippy::print_stderr, reason = "the runner must not retry a timeout that a panic caused")]
     fn drop(&mut self) {
         self.kill();
+        if let Some(log) = self.logged().ok().filter(|log| log.contains("panic")) {
+            eprint!("{log}");
+        }
     }
 }
 
@@ -178,6 +182,12 @@ pub(crate) fn shared() -> Outcome<Arc<Server>> {
     let server = Arc::new(Server::fresh()?);
     *shared = Some(server.clone());
     Ok(server)
+}
+
+/// Empty if no trial has used the shared server.
+pub(crate) fn read_shared_log() -> String {
+    let shared = SHARED.lock().expect("no test panics while it starts the server");
+    shared.as_ref().and_then(|server| server.logged().ok()).unwrap_or_default()
 }
 
 /// Ends the shared server.

@@ -2,7 +2,8 @@
 
 use std::future::Future;
 use std::path::PathBuf;
-use std::sync::{Mutex, OnceLock};
+use std::process::Command;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use libtest_mimic::{Failed, Trial};
@@ -47,41 +48,7 @@ where
     F: FnOnce() -> Fut + Send + 'static,
     Fut: Future<Output = Outcome>,
 {
-    build_trial(name, sized(TIMEOUT, 20 * TIMEOUT), run)
-}
-
-/// A [`trial`] with its own time limit.
-pub(crate) fn build_trial<F, Fut>(name: impl Into<String>, limit: Duration, run: F) -> Trial
-where
-    F: FnOnce() -> Fut + Send + 'static,
-    Fut: Future<Output = Outcome>,
-{
-    let name = name.into();
-    Trial::test(name.clone(), move || {
-        let started = Instant::now();
-        let outcome = on_large_stack(limit, run);
-        DURATIONS.lock().expect("no test panics while it holds the list").push((started.elapsed(), name));
-        outcome
-    })
-}
-
-/// The trials that have run.
-static DURATIONS: Mutex<Vec<(Duration, String)>> = Mutex::new(Vec::new());
-
-/// Prints the 20 slowest trials: the first candidates for `./dev soak`.
-#[expect(clippy::print_stderr, reason = "part of the runner's report")]
-pub(crate) fn print_slowest() {
-    let mut durations = DURATIONS.lock().expect("no test panics while it holds the list");
-    if durations.len() > 1 {
-        durations.sort_by(|a, b| b.cmp(a));
-        eprintln!("slowest trials:");
-        durations.iter().take(20).for_each(|(time, name)| eprintln!("{:7.1} s  {name}", time.as_secs_f64()));
-    }
-}
-
-/// Whether a trial that is too long for `./dev test` runs: in a soak, or when an argument is part of its name.
-pub(crate) fn runs_long(name: &str) -> bool {
-    soak() || std::env::args().skip(1).any(|argument| !argument.starts_with('-') && name.contains(&argument))
+    Trial::test(name, move || on_large_stack(sized(TIMEOUT, 20 * TIMEOUT), run))
 }
 
 fn on_large_stack<F, Fut>(limit: Duration, run: F) -> Outcome
@@ -124,6 +91,23 @@ pub(crate) fn sized<T>(small: T, soak_size: T) -> T {
 pub(crate) fn repository() -> PathBuf {
     let tests = std::env::var("CARGO_MANIFEST_DIR").expect("cargo runs the tests");
     PathBuf::from(tests).parent().expect("tests/ is in the repository").to_path_buf()
+}
+
+/// Polls a condition for up to a minute.
+pub(crate) async fn wait_until(what: &str, mut condition: impl AsyncFnMut() -> Outcome<bool>) -> Outcome {
+    let started = Instant::now();
+    while !condition().await? {
+        ensure!(started.elapsed() < Duration::from_secs(60), "timed out after 60 s waiting until {what}");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    Ok(())
+}
+
+/// Runs an installer, and returns the path that it prints.
+pub(crate) fn locate_installation(installer: &mut Command) -> Outcome<PathBuf> {
+    let output = installer.output()?;
+    ensure!(output.status.success(), "{installer:?}: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(PathBuf::from(String::from_utf8(output.stdout)?.trim_end()))
 }
 
 /// Whether we are root, as in a container: some tests need a mount.
