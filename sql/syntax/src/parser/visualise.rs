@@ -120,14 +120,19 @@ fn string(token: &TokenWithSpan) -> Option<&str> {
 fn is_clause(query: Tokens<'_>, clause: Tokens<'_>) -> bool {
     let (clauses, is_channel) =
         (cut(clause, CLAUSES), |token: &TokenWithSpan| Channel::named(&token.token.to_string()).is_ok());
-    let Some(last) = query.iter().rfind(|token| significant(token)) else {
+    let mut before = query.iter().rev().filter(|token| significant(token));
+    let Some(last) = before.next() else {
         return clauses.iter().any(|clause| is(&clause[0], "DRAW"));
     };
     let goes_on = clause.get(1).is_some_and(|next| {
-        next.token == Token::Comma || is(next, "WHERE JOIN LEFT RIGHT FULL INNER CROSS ON USING GROUP ORDER UNION")
+        next.token == Token::Comma
+            || is(next, "WHERE JOIN LEFT RIGHT FULL INNER CROSS ON USING GROUP HAVING ORDER UNION")
     });
     let maps = clause.windows(2).any(|pair| is(&pair[0], "AS") && is_channel(&pair[1]));
-    can_end(last) && !goes_on && (clause.len() == 1 || clauses.len() > 1 || maps)
+    // In `GROUP BY ALL visualise` with nothing after it, the word is a column, as in PostgreSQL.
+    let ends_in_all =
+        is(last, "ALL") && before.next().is_some_and(|word| is(word, "LIMIT") || is(word, "BY") && clause.len() > 1);
+    (can_end(last) || ends_in_all) && !goes_on && (clause.len() == 1 || clauses.len() > 1 || maps)
 }
 
 /// Pieces, of which all but the first begin with one of these words where it cannot be a name.
