@@ -288,6 +288,8 @@ class Http(ServerTest):
             ({"filter": "id.about:1"}, "22023"),
             ({"filter": "id:x"}, "22P02"),
             ({"filter": "name:\0"}, "22021"),
+            ({"filter": b"name.like:\xea%"}, "22021"),
+            ({"filter": "name.ne:华东".encode("gbk")}, "22021"),
         ]:
             self.assertEqual(self.api.get(path, **arguments).refusal, (400, code, next(iter(arguments))), arguments)
 

@@ -11,6 +11,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use percent_encoding::percent_decode_str;
 use sightline_sql::chart;
 use sightline_sql::live::RetainedMemory;
 use sightline_sql::meter::Size;
@@ -103,8 +104,7 @@ impl Operation {
         let (mut parts, body) = request.into_parts();
         let segments = parts.extract::<RawPathParams>().await.map_err(|_| Failure::invalid("path", "must be UTF-8"))?;
         let segments = segments.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect::<Vec<_>>();
-        let query = parts.uri.query().unwrap_or_default().as_bytes();
-        let arguments = url::form_urlencoded::parse(query).into_owned().collect::<Vec<_>>();
+        let arguments = parse_arguments(parts.uri.query().unwrap_or_default())?;
         for (name, value) in segments.iter().chain(&arguments) {
             check_text(name).and(check_text(value)).map_err(|e| Failure::from(e).with_field(name))?;
         }
@@ -285,6 +285,16 @@ impl Call {
             None => Box::pin(respond::run_work(session, work)).await,
         }
     }
+}
+
+/// Refuses invalid UTF-8: with a replacement character, a filter would select other rows than were meant.
+fn parse_arguments(query: &str) -> Result<Vec<(String, String)>, Failure> {
+    if let Some(pair) = query.split('&').find(|pair| percent_decode_str(pair).decode_utf8().is_err()) {
+        let error = Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, "the query string is not UTF-8");
+        let name = percent_decode_str(pair.split_once('=').map_or(pair, |(name, _)| name)).decode_utf8_lossy();
+        return Err(Failure::from(error).with_field(name).with_hint("Write a percent sign as %25."));
+    }
+    Ok(url::form_urlencoded::parse(query.as_bytes()).into_owned().collect())
 }
 
 fn parse_body(bytes: &[u8]) -> Result<Json> {
