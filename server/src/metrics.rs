@@ -15,6 +15,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use sightline_sql::database::Database;
 use sightline_sql::live::LiveQueries;
+use sightline_sql::session::Session;
 use sightline_sql::watch::samples::Sample;
 use sightline_storage::budget::Holder;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
@@ -48,10 +49,22 @@ impl Statements {
     pub fn of(&self, tenant: TenantId) -> Arc<TenantStatements> {
         Arc::clone(self.tenants.lock().entry(tenant).or_default())
     }
+
+    /// Counts the statements of a request's session. Connections count their messages instead.
+    pub(crate) fn observe(&self, mut session: Session) -> Session {
+        let counters = self.of(session.identity.tenant);
+        session.observe_statements(move |outcome| {
+            counters.count_run();
+            if outcome.is_err() {
+                counters.count_failed();
+            }
+        });
+        session
+    }
 }
 
 impl TenantStatements {
-    /// Counts a simple query or an Execute message.
+    /// Counts a simple query, an Execute message, or a statement of a request.
     pub fn count_run(&self) {
         self.run.fetch_add(1, Ordering::Relaxed);
     }
@@ -347,7 +360,7 @@ fn statements_run(page: &mut Page, statements: &Statements, names: &Names<'_>) {
             counted.iter().filter_map(|(id, tenant)| Some((*names.get(id)?, counter(tenant).load(Ordering::Relaxed))));
         page.tenant_samples(name, samples);
     };
-    family("sightline_statements_total", "Simple queries and Execute messages.", |tenant| &tenant.run);
+    family("sightline_statements_total", "Queries, Execute messages and statements of requests.", |tenant| &tenant.run);
     family("sightline_statement_errors_total", "Errors that clients were sent.", |tenant| &tenant.failed);
 }
 

@@ -50,6 +50,19 @@ class Monitoring(ServerTest):
         self.assertEqual(read_metric(self.server, f"{STATEMENTS}_bucket", kind="select", le="0.1"), quick)
         self.assertGreaterEqual(read_metric(self.server, f"{STATEMENTS}_sum", kind="select") - seconds, 0.11)
 
+    def test_statements_of_requests_count_for_their_tenant(self):
+        def count():
+            names = "sightline_statements_total", "sightline_statement_errors_total"
+            return [read_metric(self.server, name, tenant=self.tenant) for name in names]
+
+        api, (run, failed) = Api(self.server, self.tenant), count()
+        self.assertEqual(api.query("SELECT 1; SELECT 2").status, 200)
+        self.assertEqual(api.query("SELECT 1 / 0").status, 400)
+        self.assertEqual(api.post("/write", b"cpu load=1 1", db=self.tenant).status, 204)
+        self.assertEqual(api.get("tables/cpu/rows").status, 200)
+        self.db.run("SELECT 3")
+        self.assertEqual(count(), [run + 6, failed + 1])
+
     def test_requests_are_counted_by_route(self):
         for number in range(20):
             self.server.http(f"/nothing/{number}")

@@ -20,6 +20,7 @@ use super::router::Shared;
 use super::upload::Uploads;
 use crate::authenticate::visit::{Verified, Visit};
 use crate::authenticate::{Door, is_this_machine};
+use crate::metrics::Statements;
 
 /// The user on trust, if the request names none.
 const SUPERUSER: &str = "sightline";
@@ -37,6 +38,7 @@ pub struct Open {
 pub(crate) struct Caller<'a> {
     pub database: &'a Arc<Database>,
     pub open: &'a Open,
+    statements: &'a Statements,
     peer: SocketAddr,
     tenant: &'a str,
     headers: &'a HeaderMap,
@@ -66,7 +68,15 @@ impl<'a> Caller<'a> {
         headers: &'a HeaderMap,
     ) -> Result<Caller<'a>> {
         let (database, open) = find_open(shared)?;
-        Ok(Caller { database, open, peer, tenant, headers, action: LoginAction::Request })
+        Ok(Caller {
+            database,
+            open,
+            statements: &shared.statements,
+            peer,
+            tenant,
+            headers,
+            action: LoginAction::Request,
+        })
     }
 
     /// Names what the request does with its credential, for the audit log.
@@ -75,7 +85,7 @@ impl<'a> Caller<'a> {
     }
 
     pub(crate) fn visit(&self) -> Visit<'a> {
-        let Caller { database, open, peer, tenant, headers, action } = *self;
+        let Caller { database, open, statements: _, peer, tenant, headers, action } = *self;
         let user_agent = headers.get(header::USER_AGENT).and_then(|agent| std::str::from_utf8(agent.as_bytes()).ok());
         Visit { door: &open.door, database, tenant, peer, user_agent, action }
     }
@@ -150,12 +160,12 @@ impl<'a> Caller<'a> {
 
     /// It counts as a connection.
     pub(crate) async fn session(&self, verified: Verified) -> Result<Session> {
-        self.visit().open_session(self.startup(), verified).await
+        Ok(self.statements.observe(self.visit().open_session(self.startup(), verified).await?))
     }
 
     /// Authenticates the request, and opens a session for statements.
     pub(crate) async fn open_sql_session(&self) -> Result<Session> {
-        self.visit().open_sql_session(self.startup(), self.authenticate().await?).await
+        Ok(self.statements.observe(self.visit().open_sql_session(self.startup(), self.authenticate().await?).await?))
     }
 
     pub(crate) fn startup(&self) -> Startup {

@@ -175,6 +175,7 @@ pub struct Session {
     reported: Vec<(&'static str, String)>,
     /// The settings that these are of.
     reported_of: Arc<Settings>,
+    observer: Option<tally::Observer>,
 }
 
 enum Repeatable {
@@ -234,6 +235,7 @@ impl Session {
             implicit: false,
             nested: false,
             loads_members: false,
+            observer: None,
             restores_roles: false,
             repeatable: Repeatable::Nothing,
             inbox: Arc::default(),

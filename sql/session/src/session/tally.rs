@@ -12,7 +12,14 @@ use tracing::info;
 
 use super::Session;
 
+pub(super) type Observer = Box<dyn Fn(Result<i64, SqlState>) + Send + Sync>;
+
 impl Session {
+    /// Reports the number of rows or the SQLSTATE of each statement that is counted from now on.
+    pub fn observe_statements(&mut self, observer: impl Fn(Result<i64, SqlState>) + Send + Sync + 'static) {
+        self.observer = Some(Box::new(observer));
+    }
+
     /// Counts the current statement once its result has been sent. The command tag may end with a number of rows.
     ///
     /// A portal that is read in portions counts with the first of them.
@@ -29,6 +36,9 @@ impl Session {
         let Some(measured) = self.registered.running.lock().measured.take() else { return };
         let duration = measured.since.elapsed();
         self.database.latencies.record_statement(measured.kind, duration);
+        if let Some(observer) = &self.observer {
+            observer(outcome);
+        }
         if let Ok(rows) = outcome {
             self.database.tally.add(self.identity.tenant, self.identity.role, &measured.shape, duration, rows);
         }
