@@ -64,7 +64,7 @@ TODAY = re.compile(rf"{datetime.datetime.now(datetime.UTC):%Y-%m-%d} \d\d:\d\d:\
 LONGEST = 600
 # How many statements of each client a brief run asks: seconds, not minutes, with a server that is not optimised.
 BRIEF = 2
-DOCUMENT = HERE.parent / "docs/compatibility.md"
+DOCUMENT = HERE.parent / "docs/tested-clients.md"
 MARKS = ("<!-- clients: written by ./dev clients --corpus --record -->", "<!-- end of clients -->")
 
 
@@ -397,7 +397,7 @@ def report(rows):
 
 
 def document(rows):
-    """Writes the lines of these clients in the table of docs/compatibility.md anew."""
+    """Writes the lines of these clients in the table of docs/tested-clients.md anew."""
     text = DOCUMENT.read_text()
     start, end = (text.index(mark) for mark in MARKS)
     _, *lines = text[start:end].splitlines()

@@ -280,7 +280,7 @@ def main():
     parser.add_argument("--corpus", action="store_true", help="the statements that clients send by themselves")
     parser.add_argument("--capture", action="store_true", help="records them anew")
     parser.add_argument("--brief", action="store_true", help="only a few of them")
-    parser.add_argument("--record", action="store_true", help="notes what differs in them, and writes the table of docs/compatibility.md")
+    parser.add_argument("--record", action="store_true", help="notes what differs in them, and writes the table of docs/tested-clients.md")
     parser.add_argument("--differences", type=Path, help="writes there what differs, by cause")
     parser.add_argument("drivers", nargs="*", default=[])
     arguments = parser.parse_args()
