@@ -86,6 +86,8 @@ pub struct Config {
     pub hot_bytes_max: u64,
     /// Bytes a second; 0 for no limit.
     pub maintenance_rate: u64,
+    /// Zero turns the scrub off.
+    pub scrub_interval: Duration,
     /// None: the data directory.
     pub parts_url: Option<S3Url>,
     /// Bytes.
@@ -343,6 +345,7 @@ impl Layers {
             maintenance_rate: self.get("maintenance_rate", |s| if s == "0" { Some(0) } else { size(s) })?,
             parts_url: self.get("parts_url", |s| if s.is_empty() { Some(None) } else { S3Url::parse(s).map(Some) })?,
             part_cache_size: self.get("part_cache_size", |s| if s == "0" { Some(0) } else { size(s) })?,
+            scrub_interval: self.get("scrub_interval", duration)?,
             part_grace_period: self.get("part_grace_period", duration)?,
             column_cache_size: self.get("column_cache_size", |s| match s {
                 "auto" => Some(None),
@@ -445,6 +448,7 @@ fn expected(key: &str) -> Option<&'static str> {
         "parts_url" => "It takes an URL such as s3://bucket/prefix, or nothing.",
         "s3_files" => "It takes URLs such as s3://bucket/prefix, with commas between them.",
         "part_cache_size" => "It takes a size such as 4GiB; 0 is none.",
+        "scrub_interval" => "It takes a time such as 7d; 0 turns the scrub off.",
         "part_grace_period" => "It takes a time such as 15min.",
         "column_cache_size" => "It takes auto, or a size such as 1GiB; 0 is none.",
         "result_cache_size" => "It takes a size such as 16MiB; 0 is none.",

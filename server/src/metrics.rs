@@ -365,7 +365,7 @@ fn statements_run(page: &mut Page, statements: &Statements, names: &Names<'_>) {
 }
 
 fn storage(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
-    let metrics = database.engine.metrics();
+    let (metrics, integrity) = (database.engine.metrics(), database.engine.report_integrity());
     let counters = [
         ("sightline_log_entries_total", "Entries written to the log.", metrics.log_entries),
         ("sightline_log_syncs_total", "Writes of the log, each with one sync.", metrics.log_syncs),
@@ -381,11 +381,15 @@ fn storage(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
         ),
         ("sightline_maintenance_bytes_total", "Bytes of the parts that went by it.", metrics.compacted_bytes),
         ("sightline_write_waits_total", "Writes that waited for a flush.", metrics.waits),
+        ("sightline_scrubbed_bytes_total", "Bytes of the parts that the scrub has checked.", integrity.scrubbed_bytes),
+        ("sightline_repaired_parts_total", "Damaged parts that became intact again.", integrity.repaired_parts),
     ];
     for (name, help, value) in counters {
         page.family(name, "counter", help);
         page.sample(name, &[], value);
     }
+    page.family("sightline_damaged_parts", "gauge", "Parts that failed a check and are not repaired.");
+    page.sample("sightline_damaged_parts", &[], integrity.damaged_parts);
     objects(page, database);
     page.family("sightline_writable", "gauge", "0 once the log has failed: nothing can be written until a restart.");
     page.sample("sightline_writable", &[], u8::from(database.engine.is_writable()));

@@ -46,7 +46,7 @@ pub enum Holder {
     HotRows,
     /// Write buffers and block caches of RocksDB.
     Store,
-    /// Footers and page indexes of parts.
+    /// Footers, page indexes and checksums of parts.
     Caches,
     /// Keys that were written lately.
     Keys,

@@ -10,6 +10,8 @@
 //! | `cold/` | parts, Parquet, unless they lie in a bucket |
 //! | `PARTS` | where parts lie, and the directory's own name (`objects/place.rs`) |
 //! | `cache/` | what was read of parts in a bucket |
+//! | `checksums/` | the checksums of parts that have none of their own (`integrity/cache.rs`) |
+//! | `damaged/` | copies of parts that were replaced (`integrity/quarantine.rs`) |
 //! | `CLUSTER` | in a cluster: its id and this node's (`cluster/identity.rs`) |
 //! | `snapshots/` | in a cluster: snapshots that are being received or installed |
 //! | `tls/` | the certificate that the server made for itself, if it was given none |

@@ -18,7 +18,7 @@ use arrow::array::ArrayRef;
 use object_store::ObjectStore;
 use parking_lot::Mutex;
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, unbounded_channel};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 
 use crate::ageing::journal::Run;
 use crate::ageing::{Ager, Request, Wish};
@@ -35,6 +35,8 @@ use crate::error::{Error, Result, SqlState};
 use crate::flush::Flusher;
 use crate::hash::state_hash;
 use crate::ids::{GroupId, Index, META_GROUP, RoleId, SUPERUSER, TableId, TenantId};
+use crate::integrity::scrub::Scrubber;
+use crate::integrity::{Integrity, IntegrityReport};
 use crate::keys::{Finder, Found, KeySearch, Matches};
 use crate::local::LocalLog;
 use crate::log::Log;
@@ -112,6 +114,7 @@ pub struct Engine {
     /// Asks for maintenance.
     requests: UnboundedSender<Request>,
     ager: Ager,
+    scrub_interval: watch::Sender<Duration>,
     background: Mutex<Background>,
 }
 
@@ -170,7 +173,8 @@ impl Engine {
             }
             None => part_store(&options, &directory, &store).await?,
         };
-        let parts = parts.with_memory(memory.clone());
+        let mut parts = parts.with_memory(memory.clone());
+        parts.integrity = Arc::new(Integrity::new(&directory.path, &memory, clock.clone()));
         let temporary = directory.temporary()?;
         let published = Arc::new(Published::new(&store.groups, memory.clone(), identity));
         let (sender, requests) = unbounded_channel();
@@ -220,13 +224,14 @@ impl Engine {
             flusher,
             requests,
             ager,
+            scrub_interval: watch::Sender::default(),
             background,
         });
         if !engine.is_clustered() {
             engine.boot().await?;
         }
         engine.start_tasks(deleted, wished);
-        engine.start_ageing(asked);
+        engine.start_maintenance(asked, options.data_dir);
         Ok(engine)
     }
 
@@ -243,6 +248,16 @@ impl Engine {
     /// Changes [`Options::maintenance_rate`].
     pub fn set_maintenance_rate(&self, bytes_per_second: u64) {
         self.ager.pace.set_rate(bytes_per_second);
+    }
+
+    /// Sets the period in which the scrub reads each part once. Zero, the initial value, turns it off.
+    pub fn set_scrub_interval(&self, interval: Duration) {
+        self.scrub_interval.send_if_modified(|current| std::mem::replace(current, interval) != interval);
+    }
+
+    /// What this node has scrubbed, and the damage that it has found.
+    pub fn report_integrity(&self) -> IntegrityReport {
+        self.parts.integrity.log.build_report()
     }
 
     /// Where statements may put what they have no memory for. Each start empties it.
@@ -329,7 +344,12 @@ impl Engine {
         self.published.homes.holders(group).nodes
     }
 
-    /// Where parts lie; a [`PartMeta::path`] is a path in it.
+    /// The store through which parts are read with checks.
+    pub fn part_store(&self) -> &PartStore {
+        &self.parts
+    }
+
+    /// Where parts lie; a [`PartMeta::path`] is a path in it. Its reads are not checked.
     pub fn objects(&self) -> Arc<dyn ObjectStore> {
         self.parts.objects.clone()
     }
@@ -591,8 +611,10 @@ impl Engine {
         background.tasks.push(tokio::spawn(self.columns.clone().run(wished)));
     }
 
-    fn start_ageing(&self, asked: UnboundedReceiver<Request>) {
-        self.background.lock().tasks.push(tokio::spawn(self.ager.clone().run(asked)));
+    fn start_maintenance(&self, asked: UnboundedReceiver<Request>, data_dir: PathBuf) {
+        let (store, published, pace) = (self.parts.clone(), self.published.clone(), self.ager.pace.clone());
+        let scrub = Scrubber { store, published, pace, data_dir }.run(self.scrub_interval.subscribe());
+        self.background.lock().tasks.extend([tokio::spawn(self.ager.clone().run(asked)), tokio::spawn(scrub)]);
     }
 }
 

@@ -28,6 +28,7 @@ pub mod column_cache;
 pub mod command;
 pub mod engine;
 pub mod failpoint;
+pub mod integrity;
 pub mod jobs;
 pub mod keys;
 pub mod log;

@@ -250,6 +250,14 @@ pub struct TenantSnapshot {
 }
 
 impl TenantSnapshot {
+    /// The listed part with this path, and its table.
+    pub fn find_part(&self, path: &str) -> Option<(&TableDef, &Arc<Part>)> {
+        self.tables.values().find_map(|table| {
+            let index = table.parts.binary_search_by(|part| part.meta.path.as_str().cmp(path)).ok()?;
+            Some((&*table.def, &table.parts[index]))
+        })
+    }
+
     /// A tenant without anything.
     pub(crate) fn empty(group: GroupId, tenant: TenantId) -> TenantSnapshot {
         TenantSnapshot {

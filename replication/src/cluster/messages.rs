@@ -6,6 +6,7 @@ use raft::eraftpb::Message;
 use sightline_storage::cluster::{Members, NodeId};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::{DATA_GROUPS, GroupId, Index};
+use sightline_storage::integrity::IntegrityReport;
 
 use crate::core::GroupView;
 
@@ -33,6 +34,8 @@ pub(super) struct Report {
     /// It is set to replicate every group to all nodes.
     #[prost(bool, tag = "8")]
     pub(super) replicates_all: bool,
+    #[prost(message, optional, tag = "9")]
+    pub(super) integrity: Option<IntegrityReport>,
 }
 
 /// Nodes of feature level 1 send only the first three fields.

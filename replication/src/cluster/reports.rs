@@ -44,6 +44,7 @@ fn describe(node: &Node) -> Report {
         has_failed: state.failure.is_some(),
         replicates_all: state.replicates_all,
         problem: obstacle.or(unready),
+        integrity: Some(node.engine.report_integrity()),
         groups: groups.collect(),
         members: state.list_members().into_iter().map(|node| node.0).collect(),
     }

@@ -149,6 +149,7 @@ impl State {
                 clock_offset_us: Some(now_us - median),
                 missing_parts: self.missing_parts,
                 problem: self.find_obstacle(now_us),
+                ..NodeStatus::default()
             },
             peer => NodeStatus {
                 def: def.clone(),
@@ -157,6 +158,7 @@ impl State {
                 clock_offset_us: self.clocks.estimate(def.id).map(|time| time.saturating_sub(median)),
                 missing_parts: peer.report.missing_parts,
                 problem: peer.error.clone().or_else(|| peer.report.problem.clone()),
+                integrity: peer.report.integrity.clone().unwrap_or_default(),
             },
         };
         cluster.present().map(describe).collect()

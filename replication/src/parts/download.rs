@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use prost::Message;
 use sightline_storage::cluster::NodeId;
-use sightline_storage::cluster::parts::PartId;
+use sightline_storage::cluster::parts::{Download, PartId};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -35,14 +35,17 @@ pub(super) async fn serve(exchange: Arc<Exchange>, mut stream: PeerStream) -> Re
     while let Some(path) =
         tokio::time::timeout(IDLE, read_frame(&mut stream, FRAME_BYTES_MAX)).await.unwrap_or(Ok(None))?
     {
-        let found = exchange.copies.open(&String::from_utf8_lossy(&path)).await?;
+        let path = String::from_utf8_lossy(&path);
+        let found = exchange.copies.open(&path).await?;
         let header = FileHeader { size: found.as_ref().map(|(_, size)| *size) };
         limit_stall(write_frame(&mut stream, &header.encode_to_vec())).await?;
         let Some((file, size)) = found else { continue };
-        let mut file = file.take(size);
+        let (mut file, mut crc) = (file.take(size), crc32fast::Hasher::new());
         while let read @ 1.. = file.read(&mut buffer).await? {
+            crc.update(&buffer[..read]);
             limit_stall(stream.write_all(&buffer[..read])).await?;
         }
+        exchange.copies.check_sent(&path, size, crc.finalize());
         limit_stall(stream.flush()).await?;
     }
     Ok(())
@@ -65,38 +68,50 @@ impl<'a> Downloader<'a> {
 
     /// Returns when the part is on the local disk.
     pub(super) async fn fetch(&mut self, part: &PartId) -> Result<()> {
-        let Exchange { parts, copies, peers, .. } = self.exchange;
         let _turn = self.exchange.take_turn(&part.path).await;
-        if copies.check(part).await? {
-            return Ok(());
-        }
+        if self.exchange.copies.check(part).await? { Ok(()) } else { self.fetch_intact(part).await }
+    }
+
+    /// Installs the first intact copy, whatever is on the local disk. The caller holds the part's turn.
+    pub(super) async fn fetch_intact(&mut self, part: &PartId) -> Result<()> {
+        let Exchange { parts, copies, peers, .. } = self.exchange;
         copies.check_room(part)?;
         let mut sources = parts.list_sources(part);
         sources.retain(|node| Some(*node) != self.preferred);
         sources.sort_by_key(|node| peers.silence(*node).is_none_or(|silence| silence > SILENCE));
-        let mut reasons = Vec::new();
+        let (mut reasons, mut rejected) = (Vec::new(), Vec::new());
         for node in self.preferred.into_iter().chain(sources) {
-            match self.fetch_from(node, part).await {
+            match self.fetch_from(node, part, &mut rejected).await {
                 Ok(true) => return Ok(()),
                 Ok(false) => reasons.push(format!("node {node} lacks it")),
                 Err(e) if e.code() == SqlState::DISK_FULL => return Err(e),
                 Err(e) => {
                     if e.code() == SqlState::DATA_CORRUPTED {
-                        tracing::warn!(%node, error = %e, "a node has a damaged part; delete the file there");
+                        tracing::warn!(%node, error = %e, "a node has a damaged copy of a part");
                     }
                     reasons.push(format!("node {node}: {}", e.message()));
                 }
             }
+        }
+        if let [first, second, ..] = &rejected[..]
+            && let Ok(mut combined) = copies.combine(part, first, second).await
+            && copies.install(part, &mut combined).await.is_ok()
+        {
+            tracing::warn!(part = part.path, "rebuilt a part from three damaged copies");
+            return Ok(());
         }
         let reasons = if reasons.is_empty() { "there is no other node".to_string() } else { reasons.join("; ") };
         Err(Error::new(SqlState::IO_ERROR, format!("could not fetch part {} ({reasons})", part.path)))
     }
 
     /// False if the node lacks the part. A connection is reused only after a complete response.
-    async fn fetch_from(&mut self, node: NodeId, part: &PartId) -> Result<bool> {
+    async fn fetch_from(&mut self, node: NodeId, part: &PartId, rejected: &mut Vec<Download>) -> Result<bool> {
         let (mut stream, header) = self.request(node, part).await?;
         match header.size {
-            Some(size) if size == part.size => self.exchange.copies.receive(part, &mut stream).await?,
+            Some(size) if size == part.size => {
+                let mut download = self.exchange.copies.download(part, &mut stream).await?;
+                self.exchange.copies.install(part, &mut download).await.inspect_err(|_| rejected.push(download))?;
+            }
             Some(size) => {
                 let message = format!("the copy of part {} has {size} bytes instead of {}", part.path, part.size);
                 return Err(Error::new(SqlState::DATA_CORRUPTED, message));

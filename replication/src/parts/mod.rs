@@ -166,6 +166,11 @@ impl PartPeers for Exchange {
         Downloader::new(self, None).fetch(part).await
     }
 
+    async fn replace(&self, part: &PartId) -> Result<()> {
+        let _turn = self.take_turn(&part.path).await;
+        Downloader::new(self, None).fetch_intact(part).await
+    }
+
     async fn select_obsolete(&self, node: NodeId, paths: Vec<String>) -> Result<Vec<String>> {
         let response = self.peers.call(node, OBSOLETE_SERVICE, Paths { paths }.encode_to_vec().into()).await?;
         Ok(decode::<Paths>(response)?.paths)

@@ -94,6 +94,10 @@ static RULES: &[Rule] = &[
     key!(metrics_interval).stored().live().bound(|c| is_interval(c.metrics_interval), INTERVAL_HINT),
     key!(public_url).stored().live(),
     key!(queue_timeout).stored().live(),
+    key!(scrub_interval).stored().live().bound(
+        |c| c.scrub_interval.is_zero() || LIFETIMES.contains(&c.scrub_interval),
+        "It takes a time from 1s to 3650d; 0 turns the scrub off.",
+    ),
     key!(session_lifetime).stored().live().bound(|c| LIFETIMES.contains(&c.session_lifetime), LIFETIME_HINT),
     key!(statement_timeout).stored().live(),
     key!(trace_sampling).stored().live(),

@@ -81,6 +81,7 @@ impl RunningConfig {
         let connections = if is_same { limits.max_connections() } else { allow_connections(new) };
         limits.set(connections, QueueOptions { slots: new.concurrent_queries, timeout: new.queue_timeout });
         database.engine.set_maintenance_rate(new.maintenance_rate);
+        database.engine.set_scrub_interval(new.scrub_interval);
         database.tracer.set_sampling(new.trace_sampling);
         edge.send_replace(Arc::new(Edge::new(new)));
         logins.send_modify(|options| {

@@ -100,7 +100,7 @@ fn objects(e: &object_store::Error) -> Error {
     match Fault::of(e) {
         Some(fault) => fault.error(),
         None => parse_fetch_error(&e.to_string())
-            .filter(|error| error.code() == SqlState::SERIALIZATION_FAILURE)
+            .filter(|error| error.code() != SqlState::IO_ERROR)
             .unwrap_or_else(|| Error::new(SqlState::IO_ERROR, format!("object storage: {e}"))),
     }
 }

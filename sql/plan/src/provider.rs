@@ -212,6 +212,8 @@ impl ContextProvider for Provider<'_> {
                 let protection = resolve::list_commands(name.table()).map_or(Ok(None), |commands| {
                     Protection::find(self.ctx, self.scope, &snapshot.def, &commands, &refused)
                 });
+                let is_open = matches!(protection, Ok(None)) && refused.is_empty();
+                let table = if is_open { table } else { table.mark_protected() };
                 let select_rows = |refused: Vec<ColumnId>| match root {
                     Some(_) => crate::relation::partition::wrap(&snapshot.def, refused, provider_as_source(table)),
                     None => Ok(provider_as_source(if refused.is_empty() { table } else { table.without(refused) })),

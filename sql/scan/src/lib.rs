@@ -40,9 +40,7 @@ use datafusion::catalog::Session;
 use datafusion::common::{DataFusionError, Result};
 use datafusion::config::TableParquetOptions;
 use datafusion::datasource::listing::PartitionedFile;
-use datafusion::datasource::physical_plan::parquet::{
-    CachedParquetFileReaderFactory, ParquetAccessPlan, RowGroupAccess,
-};
+use datafusion::datasource::physical_plan::parquet::{ParquetAccessPlan, RowGroupAccess};
 use datafusion::datasource::physical_plan::{
     FileGroup, FileGroupPartitioner, FileScanConfigBuilder, FileSource, ParquetFileReaderFactory, ParquetSource,
 };
@@ -60,10 +58,10 @@ use parquet::arrow::arrow_reader::RowSelection;
 use sightline_storage::column_cache::ColumnCache;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
-use sightline_storage::table::LiveMasks;
+use sightline_storage::table::{LiveMasks, PartStore};
 
 use self::adapter::StoredColumns;
-use self::decoded::{DecodedParts, PartExtension};
+use self::decoded::DecodedParts;
 pub use self::fused::FuseScans;
 pub use self::late::LateColumns;
 use self::memory::{HotExtension, HotRun};
@@ -71,6 +69,7 @@ use self::meter::ReadMeter;
 use self::places::with_places;
 pub use self::places::{Place, Places};
 use self::reader::CountedReaders;
+pub use self::reader::{PartReaders, describe_file};
 use self::source::{Contents, HybridSource};
 use self::statistics::{PartZones, RowWidth, Summaries};
 use self::text_index::TextConditions;
@@ -102,7 +101,7 @@ pub(crate) struct Request<'a> {
     pub(crate) snapshot: &'a TableSnapshot,
     /// `snapshot.def.arrow_schema()`; [`with_places`](crate::places::with_places) of it where rows are to be changed.
     pub(crate) schema: &'a SchemaRef,
-    pub(crate) objects: &'a Arc<dyn ObjectStore>,
+    pub(crate) store: PartStore,
     pub(crate) zones: &'a Arc<ZoneCache>,
     /// Decoded columns of parts, if they are kept.
     pub(crate) columns: Option<&'a Arc<ColumnCache>>,
@@ -203,7 +202,7 @@ fn source(request: &Request<'_>, contents: Contents, nan: bool, state: &dyn Sess
     options.global.pruning &= !nan;
     options.global.enable_page_index &= !nan;
     let cache = state.runtime_env().cache_manager.get_file_metadata_cache();
-    let reader = CachedParquetFileReaderFactory::new(request.objects.clone(), cache);
+    let reader = PartReaders::new(request.store.clone(), cache);
     let reader: Arc<dyn ParquetFileReaderFactory> = match request.memory {
         Some(memory) => Arc::new(CountedReaders { inner: reader, memory: memory.clone() }),
         None => Arc::new(reader),
@@ -264,9 +263,7 @@ impl<'a> Scan<'a> {
         let summaries = Summaries::of_part(&self.request.snapshot.def, self.columns, part, self.wanted);
         let statistics = summaries.clone().into_statistics(&self.width);
         self.summaries.merge(&summaries);
-        let mut file = PartitionedFile::new(part.meta.path.clone(), part.meta.size)
-            .with_statistics(Arc::new(statistics))
-            .with_extension(PartExtension(part.clone()));
+        let mut file = describe_file(part).with_statistics(Arc::new(statistics));
         if let Some(deletion) = &part.deletion {
             file = file.with_extension(access_plan(&deletion.live(&part.meta.row_groups)));
         }

@@ -5,10 +5,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use datafusion::common::Result;
+use datafusion::common::{Result, internal_err};
 use datafusion::datasource::listing::PartitionedFile;
 use datafusion::datasource::physical_plan::ParquetFileReaderFactory;
 use datafusion::datasource::physical_plan::parquet::CachedParquetFileReaderFactory;
+use datafusion::execution::cache::cache_manager::FileMetadataCache;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryPool, MemoryReservation};
 use datafusion::physical_plan::metrics::ExecutionPlanMetricsSet;
 use futures::FutureExt;
@@ -17,14 +18,49 @@ use parquet::arrow::arrow_reader::ArrowReaderOptions;
 use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::errors::ParquetError;
 use parquet::file::metadata::ParquetMetaData;
+use sightline_storage::table::{Part, PartStore};
+
+use crate::decoded::PartExtension;
 
 /// A request for fewer bytes is granted in any case: a query that reads little should not fail for it.
 const FREE_BYTES: u64 = 256 << 10;
 
+/// The file of a part, as [`PartReaders`] needs it.
+pub fn describe_file(part: &Arc<Part>) -> PartitionedFile {
+    PartitionedFile::new(part.meta.path.clone(), part.meta.size).with_extension(PartExtension(part.clone()))
+}
+
+/// Makes readers that check a part's bytes and cache its footer.
+#[derive(Debug)]
+pub struct PartReaders {
+    store: PartStore,
+    footers: Arc<FileMetadataCache>,
+}
+
+impl PartReaders {
+    pub fn new(store: PartStore, footers: Arc<FileMetadataCache>) -> PartReaders {
+        PartReaders { store, footers }
+    }
+}
+
+impl ParquetFileReaderFactory for PartReaders {
+    fn create_reader(
+        &self,
+        partition: usize,
+        file: PartitionedFile,
+        hint: Option<usize>,
+        metrics: &ExecutionPlanMetricsSet,
+    ) -> Result<Box<dyn AsyncFileReader + Send>> {
+        let Some(PartExtension(part)) = file.extension() else { return internal_err!("the file is not a part") };
+        let readers = CachedParquetFileReaderFactory::new(self.store.open_checked(&part.meta), self.footers.clone());
+        readers.create_reader(partition, file, hint, metrics)
+    }
+}
+
 /// Makes readers that count.
 #[derive(Debug)]
 pub(crate) struct CountedReaders {
-    pub(crate) inner: CachedParquetFileReaderFactory,
+    pub(crate) inner: PartReaders,
     pub(crate) memory: Arc<dyn MemoryPool>,
 }
 

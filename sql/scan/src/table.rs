@@ -19,6 +19,7 @@ use sightline_storage::column_cache::ColumnCache;
 use sightline_storage::engine::Engine;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
+use sightline_storage::table::PartStore;
 use sightline_types::error::Error;
 use sightline_types::ids::{ColumnId, TenantId};
 use sightline_types::privileges::denied;
@@ -52,6 +53,8 @@ pub struct Table {
     options: TableOptions,
     /// Columns that the statement may not read.
     refused: Vec<ColumnId>,
+    /// Policies or masks hide some of it from the statement.
+    is_protected: bool,
 }
 
 impl Table {
@@ -64,7 +67,7 @@ impl Table {
         options: TableOptions,
     ) -> Arc<Table> {
         let schema = snapshot.def.arrow_schema();
-        Arc::new(Table { snapshot, tenant, schema, objects, options, refused: Vec::new() })
+        Arc::new(Table { snapshot, tenant, schema, objects, options, refused: Vec::new(), is_protected: false })
     }
 
     /// The same rows with their places, in two hidden columns.
@@ -77,12 +80,18 @@ impl Table {
             objects: self.objects.clone(),
             options: self.options.clone(),
             refused: self.refused.clone(),
+            is_protected: self.is_protected,
         })
     }
 
     /// The same rows, of which some columns may not be read: a scan that needs one fails.
     pub fn without(&self, refused: Vec<ColumnId>) -> Arc<Table> {
         Arc::new(Table { refused, ..self.clone() })
+    }
+
+    /// The same rows, for a reader who may not see all of them, or the values of their partitions.
+    pub fn mark_protected(&self) -> Arc<Table> {
+        Arc::new(Table { is_protected: true, ..self.clone() })
     }
 
     /// The same table with other rows, which have the same definition.
@@ -103,7 +112,11 @@ impl Table {
         let Some(engine) = &self.options.engine else { return Err(Error::internal("the table has no past")) };
         let snapshot = engine.as_of(self.tenant, def, at_us).await?;
         let table = Table::new(snapshot, self.tenant, self.objects.clone(), self.options.clone());
-        Ok(if self.refused.is_empty() { table } else { table.without(self.refused.clone()) })
+        Ok(Arc::new(Table {
+            refused: self.refused.clone(),
+            is_protected: self.is_protected,
+            ..Arc::unwrap_or_clone(table)
+        }))
     }
 
     /// The snapshot it shows.
@@ -114,6 +127,14 @@ impl Table {
     /// Where its parts are.
     pub fn objects(&self) -> &Arc<dyn ObjectStore> {
         &self.objects
+    }
+
+    /// The store through which its parts are read with checks.
+    pub fn part_store(&self) -> PartStore {
+        let engine = self.options.engine.as_ref();
+        let mut store = engine.map_or_else(|| PartStore::new(self.objects.clone()), |e| e.part_store().clone());
+        store.hides_partitions = self.is_protected || !self.refused.is_empty();
+        store
     }
 
     /// Whose table it is.
@@ -175,7 +196,7 @@ impl Table {
         Ok(crate::Request {
             snapshot: &self.snapshot,
             schema: &self.schema,
-            objects: &self.objects,
+            store: self.part_store(),
             zones: &self.options.zones,
             columns: self.options.columns.as_ref(),
             memory: self.options.memory.as_ref(),

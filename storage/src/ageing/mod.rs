@@ -12,7 +12,7 @@ pub mod journal;
 mod pace;
 mod retention;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -168,10 +168,11 @@ impl Ager {
         }
         tables.sort_by_key(|(id, ..)| (*id <= last, *id));
         let (hot, now) = (self.hot().await?, self.clock.now_us());
-        let part_bytes = self.part_bytes;
+        let (part_bytes, damaged) = (self.part_bytes, self.store.integrity.log.list_damaged());
         let look = move || {
             for (_, tenure, tenant, table) in tables {
-                if let Some(piece) = pieces(&hot, &tenant, &table, part_bytes, now, None)?.into_iter().next() {
+                if let Some(piece) = pieces(&hot, &tenant, &table, part_bytes, now, None, &damaged)?.into_iter().next()
+                {
                     return Ok(Some((tenure, tenant, table, piece)));
                 }
             }
@@ -215,7 +216,7 @@ impl Ager {
             let asked = asked.clone();
             let look = move || {
                 let asked = thorough.then_some(&*asked);
-                pieces(&hot, &owner, &looked_at, part_bytes, now, asked)
+                pieces(&hot, &owner, &looked_at, part_bytes, now, asked, &BTreeSet::new())
             };
             let found = tokio::task::spawn_blocking(look).await;
             let found = found.map_err(|e| Error::internal("looking for maintenance failed").source(e))??;
@@ -396,7 +397,7 @@ fn canceled() -> Error {
     Error::new(SqlState::QUERY_CANCELED, "maintenance was canceled")
 }
 
-/// What there is to do in a table.
+/// What there is to do in a table. `damaged` parts are not merged, so that they do not hold up the others.
 fn pieces(
     hot: &HotStore,
     tenant: &TenantSnapshot,
@@ -404,6 +405,7 @@ fn pieces(
     part_bytes: u64,
     now_us: i64,
     asked: Option<&HashSet<String>>,
+    damaged: &BTreeSet<String>,
 ) -> Result<Vec<Piece>> {
     let old = expired(&table.def, &table.parts, now_us);
     if !old.is_empty() {
@@ -413,6 +415,8 @@ fn pieces(
     let begins = table.def.history.begins_us(now_us);
     let change = hot.last_change((tenant.group, tenant.tenant, table.def.id), begins)?;
     let forgotten = change.map_or(Index(0), |change| Index(change.index));
-    let groups = groups(&table.def, &table.parts, &Terms { part_bytes, forgotten, asked });
+    let is_usable = |part: &&Arc<Part>| part.rows() == 0 || !damaged.contains(&part.meta.path);
+    let parts = table.parts.iter().filter(is_usable).cloned().collect::<Vec<_>>();
+    let groups = groups(&table.def, &parts, &Terms { part_bytes, forgotten, asked });
     Ok(groups.into_iter().map(|group| Piece::Compact(group, forgotten)).collect())
 }

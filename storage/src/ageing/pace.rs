@@ -36,6 +36,13 @@ impl Pace {
         self.early(bytes, Instant::now()).map_or_else(std::thread::yield_now, std::thread::sleep);
     }
 
+    /// The same for a task.
+    pub(crate) async fn wait(&self, bytes: u64) {
+        if let Some(delay) = self.early(bytes, Instant::now()) {
+            tokio::time::sleep(delay).await;
+        }
+    }
+
     fn early(&self, bytes: u64, now: Instant) -> Option<Duration> {
         let bytes_per_second = self.bytes_per_second.load(Ordering::Relaxed);
         if bytes_per_second == 0 {

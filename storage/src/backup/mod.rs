@@ -17,7 +17,6 @@ pub(crate) mod reservation;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
-use object_store::ObjectStoreExt;
 
 pub use archive::{ArchiveChange, BACKLOG_BYTES_MAX, Backlog};
 pub use export::{Base, Segment};
@@ -29,9 +28,9 @@ pub use crate::cluster::parts::PartId;
 use crate::cluster::parts::parse_fetch_error;
 use crate::engine::Engine;
 use crate::error::{Error, Result, SqlState};
+use crate::integrity::{Purpose, parse_damage_error};
 use crate::kv::damaged;
 use crate::objects::upload::PIECE_BYTES;
-use crate::table::store::object_path;
 
 /// The bytes of a file, in order.
 pub type ByteStream = BoxStream<'static, Result<Bytes>>;
@@ -49,14 +48,16 @@ pub trait PartSource: Send + Sync {
 impl Engine {
     /// Reads a part that a [`Base`] or a [`Segment`] pins, bypassing the cache of a bucket.
     ///
-    /// The stream fails with 40001 if the file no longer exists, so that only a new base helps, and with XX001 if it is damaged.
+    /// The stream fails with 40001 if the file no longer exists, so that only a new base helps, and with XX001 if no copy is intact.
     pub fn open_part(&self, part: &PartId) -> ByteStream {
-        let objects = self.parts.bucket.as_ref().map_or_else(|| self.objects(), |bucket| bucket.objects.clone());
-        let (path, size) = (object_path(&part.path), part.size);
-        let pieces = stream::iter((0..size).step_by(PIECE_BYTES)).then(move |start| {
-            let (objects, path, end) = (objects.clone(), path.clone(), size.min(start + PIECE_BYTES as u64));
-            async move { objects.get_range(&path, start..end).await.map_err(|e| convert_read_error(path.as_ref(), e)) }
-        });
+        let (store, id) = (self.parts.clone(), part.clone());
+        let pieces =
+            stream::iter((0..part.size).step_by(PIECE_BYTES)).then(move |start| {
+                let (store, id, range) = (store.clone(), id.clone(), start..start + PIECE_BYTES as u64);
+                async move {
+                    store.read_range(&id, range, Purpose::Backup).await.map_err(|e| convert_read_error(&id.path, e))
+                }
+            });
         check_part(part.clone(), pieces.boxed())
     }
 }
@@ -67,7 +68,7 @@ fn convert_read_error(path: &str, error: object_store::Error) -> Error {
     if is_gone {
         Error::new(SqlState::SERIALIZATION_FAILURE, format!("part \"{path}\" no longer exists")).source(error)
     } else {
-        error.into()
+        parse_damage_error(&error.to_string()).unwrap_or_else(|| error.into())
     }
 }
 

@@ -1,6 +1,7 @@
 //! Makes a stopped node the only member of its cluster, with the newest copy of each group among the surviving directories.
 
 use std::fs::{self, File};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -19,6 +20,7 @@ use crate::entry::{Draft, EntryBuilder};
 use crate::error::{Error, Result};
 use crate::format::entry::encode_data;
 use crate::ids::{GroupId, Index, META_GROUP};
+use crate::integrity::resume_crc;
 use crate::store::Store;
 
 /// What [`recover_alone`] may use and give up.
@@ -167,11 +169,14 @@ fn commit_meta(store: &mut Store, node: NodeId, ops: Vec<Op>, now_us: i64) -> Re
     commit_alone(store, META_GROUP, node, entry)
 }
 
-/// Copies the listed parts that only other directories have. Returns how many are in none.
+/// Copies the listed parts of which only other directories have an intact copy. Returns how many are in none.
 fn gather_parts(own: &Survivor, others: &[Survivor]) -> Result<usize> {
     let (root, mut missing) = (&own.directory.path, 0);
     for part in listed_parts(&own.store) {
-        let is_complete = |path: &PathBuf| fs::metadata(path).is_ok_and(|file| file.len() == part.size);
+        let is_complete = |path: &PathBuf| {
+            fs::metadata(path).is_ok_and(|file| file.len() == part.size)
+                && (others.is_empty() || compute_file_crc(path).is_ok_and(|crc| crc == part.crc32))
+        };
         let target = root.join(&part.path);
         if is_complete(&target) {
             continue;
@@ -191,4 +196,12 @@ fn gather_parts(own: &Survivor, others: &[Survivor]) -> Result<usize> {
         }
     }
     Ok(missing)
+}
+
+fn compute_file_crc(path: &Path) -> std::io::Result<u32> {
+    let (mut file, mut buffer, mut crc) = (File::open(path)?, vec![0; 256 << 10], 0);
+    while let read @ 1.. = file.read(&mut buffer)? {
+        crc = resume_crc(crc, &buffer[..read]);
+    }
+    Ok(crc)
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::{Members, NodeDef, NodeId};
 use crate::ids::{GroupId, Index};
+use crate::integrity::IntegrityReport;
 
 /// The cluster as one node sees it.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +37,7 @@ pub struct NodeStatus {
     pub missing_parts: u64,
     /// Why it is unreachable or not ready.
     pub problem: Option<String>,
+    pub integrity: IntegrityReport,
 }
 
 /// A group and its replicas.

@@ -144,6 +144,9 @@ impl Cache {
         let found = read_file(&self.path(key));
         if found.is_none() {
             let mut held = self.held.lock();
+            if held.blocks.contains_key(key) {
+                tracing::warn!(file = %self.path(key).display(), "discarded a damaged block of the cache");
+            }
             held.forget(key);
             self.delete(key);
         }
@@ -183,8 +186,9 @@ impl Cache {
         }
     }
 
-    /// Deletes all blocks of an object.
-    fn forget_object(&self, stem: &str) {
+    /// Deletes all blocks of a part.
+    pub(crate) fn forget_part(&self, location: &ObjectPath) {
+        let Some(stem) = stem_of(location) else { return };
         let mut held = self.held.lock();
         let written = held.blocks.iter().filter(|(key, block)| *key.0 == *stem && block.read_at.is_some());
         let keys = written.map(|(key, _)| key.clone()).collect::<Vec<_>>();
@@ -472,6 +476,23 @@ fn plain_range(options: &GetOptions) -> Option<Range<u64>> {
     }
 }
 
+/// The response with these bytes, from `start`, of an object of `size` bytes.
+pub(crate) fn build_get_result(location: &ObjectPath, size: u64, start: u64, bytes: Bytes) -> GetResult {
+    let meta = ObjectMeta {
+        location: location.clone(),
+        last_modified: std::time::SystemTime::UNIX_EPOCH.into(),
+        size,
+        e_tag: None,
+        version: None,
+    };
+    GetResult {
+        range: start..start + bytes.len() as u64,
+        payload: GetResultPayload::Stream(futures::stream::once(async { Ok(bytes) }).boxed()),
+        meta,
+        attributes: object_store::Attributes::default(),
+    }
+}
+
 #[async_trait]
 impl ObjectStore for Cached {
     async fn get_opts(&self, location: &ObjectPath, options: GetOptions) -> Result<GetResult> {
@@ -479,20 +500,7 @@ impl ObjectStore for Cached {
             return self.inner.get_opts(location, options).await;
         };
         let (blocks, size) = self.blocks(location, &stem, std::slice::from_ref(&range)).await?;
-        let bytes = cut(&blocks, &range);
-        let meta = ObjectMeta {
-            location: location.clone(),
-            last_modified: std::time::SystemTime::UNIX_EPOCH.into(),
-            size,
-            e_tag: None,
-            version: None,
-        };
-        Ok(GetResult {
-            range: range.start..range.start + bytes.len() as u64,
-            payload: GetResultPayload::Stream(futures::stream::once(async { Ok(bytes) }).boxed()),
-            meta,
-            attributes: object_store::Attributes::default(),
-        })
+        Ok(build_get_result(location, size, range.start, cut(&blocks, &range)))
     }
 
     async fn get_ranges(&self, location: &ObjectPath, ranges: &[Range<u64>]) -> Result<Vec<Bytes>> {
@@ -506,12 +514,7 @@ impl ObjectStore for Cached {
         locations: BoxStream<'static, Result<ObjectPath>>,
     ) -> BoxStream<'static, Result<ObjectPath>> {
         let cache = self.cache.clone();
-        let forget = move |location: &ObjectPath| {
-            if let Some(stem) = stem_of(location) {
-                cache.forget_object(&stem);
-            }
-        };
-        self.inner.delete_stream(locations).inspect_ok(forget).boxed()
+        self.inner.delete_stream(locations).inspect_ok(move |location| cache.forget_part(location)).boxed()
     }
 
     async fn put_opts(&self, location: &ObjectPath, payload: PutPayload, options: PutOptions) -> Result<PutResult> {

@@ -31,6 +31,7 @@ use crate::ageing::Pace;
 use crate::budget::{Budget, Holder, Sizes};
 use crate::catalog::TableDef;
 use crate::error::{Error, Result, SqlState};
+use crate::integrity::checksums::ChecksumWriter;
 use crate::objects::upload::{IN_FLIGHT_MAX, PIECE_BYTES, Upload};
 
 /// Rows of a row group: the unit of pruning by statistics and of work for a thread of a scan.
@@ -140,6 +141,8 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
         }
     }
     filters.into_iter().try_for_each(|filter| filter.finish(&mut writer))?;
+    writer.flush()?;
+    writer.inner_mut().is_ending = true;
     let metadata = writer.finish()?;
     let (size, crc32) = writer.inner_mut().end()?;
     let row_groups = metadata.row_groups().iter().map(|g| g.num_rows().unsigned_abs()).collect();
@@ -178,34 +181,36 @@ async fn forward(upload: &mut Upload, messages: &mut mpsc::Receiver<Message>) ->
 struct Sink {
     buffer: Vec<u8>,
     sender: mpsc::Sender<Message>,
-    size: u64,
-    crc: crc32fast::Hasher,
+    /// Of the bytes that were sent.
+    checksums: ChecksumWriter,
+    /// The footer is held back, because the checksums go before it.
+    is_ending: bool,
 }
 
 impl Sink {
     fn new(sender: mpsc::Sender<Message>) -> Sink {
-        Sink { buffer: Vec::new(), sender, size: 0, crc: crc32fast::Hasher::new() }
+        Sink { buffer: Vec::new(), sender, checksums: ChecksumWriter::default(), is_ending: false }
     }
 
     fn send(&mut self) -> std::io::Result<()> {
+        self.checksums.update(&self.buffer);
         let chunk = Bytes::from(std::mem::take(&mut self.buffer));
         self.sender.blocking_send(Message::Chunk(chunk)).map_err(|_| std::io::ErrorKind::BrokenPipe.into())
     }
 
     /// Sends what is left; returns the size and the CRC-32 of everything.
     fn end(&mut self) -> Result<(u64, u32)> {
+        self.checksums.insert_table(&mut self.buffer);
         self.send()?;
         self.sender.blocking_send(Message::End).map_err(|_| std::io::Error::from(std::io::ErrorKind::BrokenPipe))?;
-        Ok((self.size, self.crc.clone().finalize()))
+        Ok((self.checksums.size(), self.checksums.crc32()))
     }
 }
 
 impl Write for Sink {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.size += bytes.len() as u64;
-        self.crc.update(bytes);
         self.buffer.extend_from_slice(bytes);
-        if self.buffer.len() >= PIECE_BYTES {
+        if self.buffer.len() >= PIECE_BYTES && !self.is_ending {
             self.send()?;
         }
         Ok(bytes.len())

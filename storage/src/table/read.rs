@@ -8,8 +8,6 @@ use arrow::datatypes::UInt64Type;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::{FutureExt, Stream, TryStreamExt};
-use object_store::path::Path as ObjectPath;
-use object_store::{ObjectStore, ObjectStoreExt};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::arrow::async_reader::{AsyncFileReader, ParquetRecordBatchStream, ParquetRecordBatchStreamBuilder};
@@ -17,10 +15,11 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader};
 use roaring::{RoaringBitmap, RoaringTreemap};
 
-use super::store::{PartStore, object_path};
+use super::store::PartStore;
 use super::{Deletes, PartMeta, ROW_COLUMN, TableSnapshot};
-use crate::cluster::parts::parse_fetch_error;
+use crate::cluster::parts::{PartId, parse_fetch_error};
 use crate::error::{Error, Result};
+use crate::integrity::Purpose;
 use crate::kv::damaged;
 
 /// Rows of a batch.
@@ -181,24 +180,23 @@ pub(crate) fn wrong(path: &str, e: ParquetError) -> Error {
 
 /// One part in the store.
 pub(crate) struct Reader {
-    objects: Arc<dyn ObjectStore>,
-    path: ObjectPath,
-    size: u64,
+    store: PartStore,
+    part: PartId,
 }
 
 impl Reader {
     pub(super) fn new(store: &PartStore, part: &PartMeta) -> Reader {
-        Reader { objects: store.objects.clone(), path: object_path(&part.path), size: part.size }
+        Reader { store: store.clone(), part: part.into() }
     }
 }
 
 impl AsyncFileReader for Reader {
     fn get_bytes(&mut self, range: Range<u64>) -> BoxFuture<'_, parquet::errors::Result<Bytes>> {
-        async move { Ok(self.objects.get_range(&self.path, range).await?) }.boxed()
+        async move { Ok(self.store.read_range(&self.part, range, Purpose::Read).await?) }.boxed()
     }
 
     fn get_byte_ranges(&mut self, ranges: Vec<Range<u64>>) -> BoxFuture<'_, parquet::errors::Result<Vec<Bytes>>> {
-        async move { Ok(self.objects.get_ranges(&self.path, &ranges).await?) }.boxed()
+        async move { Ok(self.store.read_ranges(&self.part, &ranges, Purpose::Read).await?) }.boxed()
     }
 
     fn get_metadata<'a>(
@@ -206,7 +204,7 @@ impl AsyncFileReader for Reader {
         options: Option<&'a ArrowReaderOptions>,
     ) -> BoxFuture<'a, parquet::errors::Result<Arc<ParquetMetaData>>> {
         async move {
-            let size = self.size;
+            let size = self.part.size;
             let reader = ParquetMetaDataReader::new().with_arrow_reader_options(options);
             Ok(Arc::new(reader.load_and_finish(self, size).await?))
         }

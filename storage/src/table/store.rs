@@ -14,9 +14,11 @@ use object_store::path::Path as ObjectPath;
 use super::PartMeta;
 use crate::budget::Budget;
 use crate::cluster::Tenure;
+use crate::cluster::parts::PartPeers;
 use crate::cluster::parts::ledger::{Drafts, Ledger, Stage};
 use crate::directory::{disk_full, spare_bytes};
 use crate::error::{Error, Result, SqlState};
+use crate::integrity::Integrity;
 use crate::objects::cache::{Cache, Cached};
 use crate::objects::upload::Upload;
 use crate::objects::{Bucket, pause};
@@ -24,7 +26,9 @@ use crate::objects::{Bucket, pause};
 /// The store of parts. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct PartStore {
+    /// Its reads are not checked: see [`open_checked`](PartStore::open_checked).
     pub objects: Arc<dyn ObjectStore>,
+    pub(crate) integrity: Arc<Integrity>,
     /// The directory behind `objects`, if it is one: [`LocalFileSystem`] does not sync, so we do.
     pub local_root: Option<PathBuf>,
     /// What writing parts takes its memory from.
@@ -33,6 +37,8 @@ pub struct PartStore {
     pub bucket: Option<Arc<Bucket>>,
     /// Copies of what was read of the bucket.
     pub cache: Option<Arc<Cache>>,
+    /// Errors about damage omit the values of partitions from a path.
+    pub hides_partitions: bool,
     /// Set in a cluster.
     ledger: Option<Arc<Ledger>>,
     /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
@@ -42,7 +48,17 @@ pub struct PartStore {
 impl PartStore {
     /// A store that is durable by itself.
     pub fn new(objects: Arc<dyn ObjectStore>) -> PartStore {
-        PartStore { objects, local_root: None, bucket: None, cache: None, memory: None, ledger: None, drafts: None }
+        PartStore {
+            objects,
+            integrity: Arc::default(),
+            hides_partitions: false,
+            local_root: None,
+            bucket: None,
+            cache: None,
+            memory: None,
+            ledger: None,
+            drafts: None,
+        }
     }
 
     /// A store in a bucket, with up to so many bytes of copies of what was read in the data directory.
@@ -84,6 +100,11 @@ impl PartStore {
 
     pub(crate) fn with_ledger(self, ledger: Arc<Ledger>) -> PartStore {
         PartStore { ledger: Some(ledger), ..self }
+    }
+
+    /// The nodes that have copies of their own; none with a bucket or without a cluster.
+    pub(crate) fn find_peers(&self) -> Option<Arc<dyn PartPeers>> {
+        self.ledger.as_ref()?.peers()
     }
 
     /// The store for one flush, compaction or load. In a cluster its parts carry the tenure's term, and are safe from the sweep

@@ -14,12 +14,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use datafusion::common::{DataFusionError, Result, exec_datafusion_err};
+use datafusion::common::{Result, exec_datafusion_err};
 use datafusion::execution::spill_file::{SpillFile, SpillWriter, TempFileFactory};
 use futures::Stream;
 use futures::stream::try_unfold;
+use parking_lot::Mutex;
 use sightline_functions::error::to_datafusion;
 use sightline_storage::engine::Engine;
+use sightline_storage::integrity::resume_crc;
 use sightline_types::error::{Error, SqlState};
 
 use super::{Usage, shown};
@@ -28,8 +30,8 @@ use super::{Usage, shown};
 pub const SPILL_LIMIT: u64 = 100 << 30;
 /// After so many bytes the disk's free space is looked at again.
 const LOOK_BYTES: u64 = 32 << 20;
-/// Bytes read at a time.
-const CHUNK_BYTES: usize = 128 << 10;
+/// Bytes that are read and checked at a time.
+const CHUNK_BYTES: u64 = 128 << 10;
 
 /// Where all statements of a node spill.
 pub(crate) struct SpillSpace {
@@ -75,7 +77,8 @@ impl TempFileFactory for Spills {
         let file = File::options().create_new(true).read(true).write(true).open(&path);
         let file = file.map_err(|e| to_datafusion(Error::from(e)))?;
         let (space, usage) = (self.space.clone(), self.usage.clone());
-        Ok(Arc::new(Spilled(Arc::new(Inner { space, usage, path, file, bytes: AtomicU64::new(0) }))))
+        let (bytes, checksums) = Default::default();
+        Ok(Arc::new(Spilled(Arc::new(Inner { space, usage, path, file, bytes, checksums }))))
     }
 }
 
@@ -90,6 +93,57 @@ struct Inner {
     path: PathBuf,
     file: File,
     bytes: AtomicU64,
+    checksums: Mutex<Checksums>,
+}
+
+/// An offset in a file, with the CRC-32 of all bytes before it.
+#[derive(Clone, Copy, Debug, Default)]
+struct Position {
+    offset: u64,
+    crc32: u32,
+}
+
+/// The ends of the full chunks, and of what was written so far: a file may be read while it grows.
+#[derive(Debug, Default)]
+struct Checksums {
+    chunks: Vec<Position>,
+    end: Position,
+}
+
+impl Inner {
+    /// The checked bytes up to the end of their chunk; none at the end of the file.
+    fn read_chunk(&self, start: Position) -> Result<Option<(Bytes, Position)>, Error> {
+        let end = {
+            let checksums = self.checksums.lock();
+            checksums.chunks.get((start.offset / CHUNK_BYTES) as usize).copied().unwrap_or(checksums.end)
+        };
+        let mut buffer = vec![0; (end.offset - start.offset) as usize];
+        match self.file.read_exact_at(&mut buffer, start.offset) {
+            Ok(()) if buffer.is_empty() => Ok(None),
+            Ok(()) if resume_crc(start.crc32, &buffer) == end.crc32 => Ok(Some((buffer.into(), end))),
+            Err(e) if e.kind() != io::ErrorKind::UnexpectedEof => Err(e.into()),
+            Ok(()) | Err(_) => {
+                tracing::error!(file = %self.path.display(), "a temporary file is damaged");
+                let name = self.path.file_name().unwrap_or_default().display();
+                Err(Error::new(SqlState::DATA_CORRUPTED, format!("temporary file \"tmp/{name}\" is damaged"))
+                    .hint("Run the statement again, and check the server's disk."))
+            }
+        }
+    }
+
+    fn append(&self, mut bytes: &[u8]) -> io::Result<()> {
+        (&self.file).write_all(bytes)?;
+        let Checksums { chunks, end } = &mut *self.checksums.lock();
+        while !bytes.is_empty() {
+            let (chunk, rest) = bytes.split_at(bytes.len().min((CHUNK_BYTES - end.offset % CHUNK_BYTES) as usize));
+            *end = Position { offset: end.offset + chunk.len() as u64, crc32: resume_crc(end.crc32, chunk) };
+            if end.offset.is_multiple_of(CHUNK_BYTES) {
+                chunks.push(*end);
+            }
+            bytes = rest;
+        }
+        Ok(())
+    }
 }
 
 impl Drop for Inner {
@@ -114,19 +168,11 @@ impl SpillFile for Spilled {
 
     fn read_stream(&self) -> Result<Pin<Box<dyn Stream<Item = Result<Bytes>> + Send>>> {
         let inner = self.0.clone();
-        Ok(Box::pin(try_unfold(0_u64, move |at| {
+        Ok(Box::pin(try_unfold(Position::default(), move |start| {
             let inner = inner.clone();
             async move {
-                let read = tokio::task::spawn_blocking(move || {
-                    let mut buffer = vec![0; CHUNK_BYTES];
-                    let count = inner.file.read_at(&mut buffer, at)?;
-                    buffer.truncate(count);
-                    Ok::<_, io::Error>(buffer)
-                });
-                let buffer = read.await.map_err(|e| exec_datafusion_err!("reading a temporary file stopped: {e}"))?;
-                let buffer = buffer.map_err(DataFusionError::IoError)?;
-                let next = at + buffer.len() as u64;
-                Ok((!buffer.is_empty()).then(|| (Bytes::from(buffer), next)))
+                let read = tokio::task::spawn_blocking(move || inner.read_chunk(start)).await;
+                read.map_err(|e| exec_datafusion_err!("reading a temporary file stopped: {e}"))?.map_err(to_datafusion)
             }
         })))
     }
@@ -179,7 +225,7 @@ impl Writer {
 impl Write for Writer {
     fn write(&mut self, buffer: &[u8]) -> io::Result<usize> {
         self.count(buffer.len() as u64).map_err(io::Error::other)?;
-        (&self.inner.file).write_all(buffer)?;
+        self.inner.append(buffer)?;
         Ok(buffer.len())
     }
 

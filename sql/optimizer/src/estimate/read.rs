@@ -11,13 +11,13 @@ use arrow::array::{Array, ArrayRef, RecordBatch, UInt32Array};
 use arrow::compute::{concat, take};
 use datafusion::common::hash_utils::{RandomState, create_hashes};
 use datafusion::common::{HashMap, Result, exec_datafusion_err};
-use datafusion::datasource::listing::PartitionedFile;
 use datafusion::datasource::physical_plan::ParquetFileReaderFactory;
 use datafusion::physical_plan::metrics::ExecutionPlanMetricsSet;
 use futures::{StreamExt, TryStreamExt};
 use parquet::arrow::async_reader::AsyncFileReader;
 use parquet::arrow::{ParquetRecordBatchStreamBuilder, ProjectionMask};
 use sightline_functions::error::to_datafusion;
+use sightline_scan::describe_file;
 use sightline_storage::catalog::ColumnDef;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
@@ -143,7 +143,7 @@ async fn read_window(
         let value = missing_value(column).map_err(to_datafusion)?;
         return Ok(Some(take(&value, &UInt32Array::from(vec![0; window.rows]), None)?));
     }
-    let file = PartitionedFile::new(part.meta.path.clone(), part.meta.size);
+    let file = describe_file(part);
     let reader: Box<dyn AsyncFileReader> = readers.create_reader(0, file, None, &ExecutionPlanMetricsSet::new())?;
     let builder = ParquetRecordBatchStreamBuilder::new(reader).await?;
     let chunks = builder.metadata().row_groups().get(group).map_or(&[][..], |group| group.columns());

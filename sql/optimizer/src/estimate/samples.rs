@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use arrow::array::{Array, ArrayRef};
 use datafusion::common::HashMap;
-use datafusion::datasource::physical_plan::parquet::CachedParquetFileReaderFactory;
 use parking_lot::Mutex;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
 use sightline_plan::PlannerRuntime;
+use sightline_scan::PartReaders;
 use sightline_scan::table::Table;
 use sightline_storage::budget::{Budget, Hold, Holder};
 use sightline_storage::snapshot::TableSnapshot;
@@ -127,7 +127,7 @@ fn make_key(table: &Table, position: usize) -> Option<Key> {
 fn load_sample(ctx: &QueryContext, table: &Table, position: usize) -> Option<Arc<Sample>> {
     let (key, snapshot) = (make_key(table, position)?, table.snapshot());
     let footers = PlannerRuntime::of(&ctx.database).runtime().cache_manager.get_file_metadata_cache();
-    let readers = CachedParquetFileReaderFactory::new(table.objects().clone(), footers);
+    let readers = PartReaders::new(table.part_store(), footers);
     let read = async { Ok(read_column(snapshot, position, &readers).await) };
     let rows = ctx.wait_for(tokio::task::unconstrained(read)).ok()?.ok()?;
     let sample = rows.map(|rows| {

@@ -8,6 +8,7 @@ COMMENT ON ALERT server_disk IS '[[The disk of the data directory is filling up.
 COMMENT ON ALERT server_memory IS '[[The process holds more than memory_limit.|进程占用的内存超过 memory_limit。]]';
 COMMENT ON ALERT server_connections IS '[[Connections are near max_connections.|连接数接近 max_connections。]]';
 COMMENT ON ALERT server_storage_errors IS '[[Flushes or maintenance fail.|刷盘或维护任务失败。]]';
+COMMENT ON ALERT server_damaged_parts IS '[[A part is damaged, or was repaired within the last day.|数据文件已损坏，或在过去一天内被修复过。]]';
 COMMENT ON ALERT server_jobs_failing IS '[[A job fails repeatedly.|后台任务连续失败。]]';
 COMMENT ON ALERT server_jobs_late IS '[[Runs have been queued for more than ten minutes.|任务排队超过十分钟。]]';
 COMMENT ON ALERT server_channels_failing IS '[[A channel cannot deliver.|通知渠道无法投递。]]';

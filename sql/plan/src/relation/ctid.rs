@@ -21,7 +21,6 @@ use sightline_functions::error::to_datafusion;
 use sightline_passes::inline_udf::Kernel;
 use sightline_scan::Place;
 use sightline_scan::table::Table;
-use sightline_storage::table::PartStore;
 use sightline_storage::table::read::row_numbers;
 use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
@@ -86,7 +85,7 @@ struct Identified {
 impl Identified {
     /// The column, computed of the places of the rows.
     async fn column(&self) -> Result<Expr> {
-        let (snapshot, store) = (self.table.snapshot().clone(), PartStore::new(self.table.objects().clone()));
+        let (snapshot, store) = (self.table.snapshot().clone(), self.table.part_store());
         let reservation = MemoryConsumer::new("numbers of rows").register(&self.memory);
         let mut stored = vec![Vec::new(); snapshot.parts.len()];
         for (part, numbers) in snapshot.parts.iter().zip(&mut stored) {

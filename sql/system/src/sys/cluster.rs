@@ -12,6 +12,8 @@ use sightline_storage::cluster::{ClusterStatus, NodeId, NodeState};
 use sightline_types::error::Result;
 use sightline_types::ids::MONITOR;
 
+use super::integrity::describe_damage;
+
 pub(super) const NODES_SHAPE: &str = "15030\tsys\tnodes\tv\tnode_id:int8 address:text state:text is_self:bool \
                                       reachable:bool version:text level:int4 groups_led:int4 voter_groups:int4 lag:int8 \
                                       missing_parts:int8 clock_offset:interval last_contact:timestamptz problem:text";
@@ -64,7 +66,7 @@ pub(super) fn build_nodes(ctx: &QueryContext, relation: &'static Relation) -> Re
             to_value(node.missing_parts),
             node.clock_offset_us.into(),
             silence_us.map(|us| now_us - us).into(),
-            node.problem.clone().into(),
+            node.problem.clone().or_else(|| describe_damage(&node.integrity)).into(),
         ]);
     }
     rows.finish()
@@ -91,11 +93,15 @@ pub(super) fn build_groups(ctx: &QueryContext, relation: &'static Relation) -> R
 }
 
 /// Empty for a role that may not see the cluster.
-fn read_status(ctx: &QueryContext) -> ClusterStatus {
+pub(super) fn read_status(ctx: &QueryContext) -> ClusterStatus {
     let may_see = ctx.identity.superuser || objects::is_member(ctx, &[MONITOR]);
-    if may_see { ctx.database.cluster_status() } else { ClusterStatus::default() }
+    let mut status = if may_see { ctx.database.cluster_status() } else { ClusterStatus::default() };
+    if let Some(own) = status.nodes.iter_mut().find(|node| node.def.id == ctx.database.engine.node()) {
+        own.integrity = ctx.database.engine.report_integrity();
+    }
+    status
 }
 
-fn to_value(number: impl TryInto<i64>) -> Value {
+pub(super) fn to_value(number: impl TryInto<i64>) -> Value {
     number.try_into().unwrap_or(i64::MAX).into()
 }

@@ -2,6 +2,7 @@
 //! shape as `relations.tsv` does.
 
 mod cluster;
+mod integrity;
 mod live_queries;
 mod maintenance;
 mod memory;
@@ -87,6 +88,16 @@ pub(crate) const RELATIONS: &[SystemRelation] = &[
         cluster::GROUPS_SHAPE,
         cluster::build_groups,
         "The replication groups, with their leaders, members and tenants. For superusers and members of `pg_monitor`.",
+    ),
+    SystemRelation::new(
+        integrity::SCRUB_SHAPE,
+        integrity::build_scrub,
+        "What each node has scrubbed and repaired since its start. For superusers and members of `pg_monitor`.",
+    ),
+    SystemRelation::new(
+        integrity::DAMAGED_SHAPE,
+        integrity::build_damaged,
+        "Copies of parts that failed a check: up to 100 for each node, unrepaired ones first. For superusers.",
     ),
     SystemRelation::new(
         memory::SHAPE,

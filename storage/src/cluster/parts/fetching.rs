@@ -16,13 +16,16 @@ use object_store::{
 
 use super::ledger::Ledger;
 use crate::error::SqlState;
+use crate::integrity::parse_damage_error;
 
 const STORE: &str = "cluster";
 const OUTLIVED: &str = "the snapshot needs a part that the leader has deleted";
 
-/// Recognizes a failed fetch in an error that a Parquet reader has turned into text. It is no sign of damage.
+/// Recognizes a failed fetch or check in an error that a Parquet reader has turned into text.
 pub fn parse_fetch_error(text: &str) -> Option<crate::error::Error> {
-    let (_, message) = text.split_once(&format!("Generic {STORE} error: "))?;
+    let Some((_, message)) = text.split_once(&format!("Generic {STORE} error: ")) else {
+        return parse_damage_error(text);
+    };
     if message.starts_with(OUTLIVED) {
         let conflict = "canceling statement due to conflict with recovery";
         let hint = "Run the transaction again. part_grace_period sets how long replaced parts remain.";

@@ -1,7 +1,7 @@
 //! This node's copies of parts, in a cluster on local disks: reading them for peers and storing what peers send.
 
 use std::collections::HashSet;
-use std::io::ErrorKind;
+use std::io::{ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,10 +10,12 @@ use tokio::fs::File;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt, BufWriter};
 
 use super::ledger::Ledger;
-use super::name::{Origin, PartId, parse_path};
+use super::name::{Origin, PartId, find_group, parse_path};
+use crate::cluster::run_blocking;
 use crate::error::{Error, Result, SqlState};
 use crate::failpoint;
 use crate::ids::GroupId;
+use crate::integrity::{quarantine, resume_crc};
 use crate::objects::place::FOLDER;
 use crate::table::PartStore;
 
@@ -37,17 +39,18 @@ impl LocalCopies {
         Some(LocalCopies { ledger: ledger.clone(), store: store.clone(), root: store.local_root.clone()? })
     }
 
-    /// How many listed parts are not known to be here. A part counts from before its entry or snapshot is visible.
+    /// How many listed parts are damaged or not known to be here. A part counts from before its entry or snapshot is visible.
     pub fn count_missing(&self) -> u64 {
-        self.ledger.count_unchecked()
+        self.ledger.count_unchecked() + self.store.integrity.log.count_damaged(|_| true)
     }
 
     /// The same for one group.
     pub fn count_missing_in(&self, group: GroupId) -> u64 {
-        self.ledger.count_unchecked_in(group)
+        let damaged = self.store.integrity.log.count_damaged(|path| find_group(path) == Some(group));
+        self.ledger.count_unchecked_in(group) + damaged
     }
 
-    /// The parts that [`count_missing`](LocalCopies::count_missing) counts.
+    /// The listed parts that are not known to be here.
     pub fn list_missing(&self) -> Vec<PartId> {
         self.ledger.list_unchecked()
     }
@@ -85,6 +88,13 @@ impl LocalCopies {
         Ok(Some((file, size)))
     }
 
+    /// Schedules the repair of a file if what was read from it is not the part.
+    pub fn check_sent(&self, path: &str, size: u64, crc32: u32) {
+        if self.ledger.find_pinned(path).is_some_and(|part| (part.size, part.crc32) != (size, crc32)) {
+            self.store.integrity.log.add_suspect(path);
+        }
+    }
+
     /// Checks that the disk has room for the part.
     ///
     /// # Errors
@@ -98,31 +108,69 @@ impl LocalCopies {
     /// # Errors
     /// XX001 for a wrong checksum; 58030 if the source ends or stalls; 58030 or 53100 from the disk.
     pub async fn receive(&self, part: &PartId, source: &mut (impl AsyncRead + Unpin)) -> Result<()> {
-        let target = self.locate(&part.path)?;
-        self.check_room(part)?;
+        self.install(part, &mut self.download(part, source).await?).await
+    }
+
+    /// Reads exactly the part's bytes into a temporary file.
+    ///
+    /// # Errors
+    /// 58030 if the source ends or stalls; 58030 or 53100 from the disk.
+    pub async fn download(&self, part: &PartId, source: &mut (impl AsyncRead + Unpin)) -> Result<Download> {
+        let (target, mut download) = (self.locate(&part.path)?, self.start_download(part)?);
         tokio::fs::create_dir_all(target.parent().unwrap_or(&self.root)).await?;
-        // Beside the target, because `cold/` may be on a file system of its own.
-        let path = self.root.join(format!("{}{UNFINISHED}{}", part.path, uuid::Uuid::new_v4().simple()));
-        let mut unfinished = Unfinished(Some(path.clone()));
-        let mut file = BufWriter::with_capacity(WRITE_BYTES, File::create(&path).await?);
-        let (mut source, mut buffer, mut crc) = (source.take(part.size), vec![0; READ_BYTES], crc32fast::Hasher::new());
+        let mut file = BufWriter::with_capacity(WRITE_BYTES, File::create(&download.path).await?);
+        let (mut source, mut buffer) = (source.take(part.size), vec![0; READ_BYTES]);
         while source.limit() > 0 {
             let read = tokio::time::timeout(STALL, source.read(&mut buffer)).await.unwrap_or(Ok(0))?;
             if read == 0 {
                 return Err(Error::new(SqlState::IO_ERROR, format!("the transfer of part {} broke off", part.path)));
             }
-            crc.update(&buffer[..read]);
+            download.crc32 = resume_crc(download.crc32, &buffer[..read]);
             file.write_all(&buffer[..read]).await?;
         }
-        if crc.finalize() != part.crc32 {
+        file.flush().await?;
+        Ok(download)
+    }
+
+    /// Takes each bit from the majority of three damaged copies: this node's and two others.
+    ///
+    /// # Errors
+    /// 58030 or 53100 from the disk.
+    pub async fn combine(&self, part: &PartId, first: &Download, second: &Download) -> Result<Download> {
+        let inputs = [self.locate(&part.path)?, first.path.clone(), second.path.clone()];
+        let (mut output, size) = (self.start_download(part)?, part.size);
+        run_blocking(move || {
+            output.crc32 = write_majority(&inputs, size, &output.path)?;
+            Ok(output)
+        })
+        .await
+    }
+
+    fn start_download(&self, part: &PartId) -> Result<Download> {
+        self.check_room(part)?;
+        // Beside the target, because `cold/` may be on a file system of its own.
+        let path = self.root.join(format!("{}{UNFINISHED}{}", part.path, uuid::Uuid::new_v4().simple()));
+        Ok(Download { path, crc32: 0, is_installed: false })
+    }
+
+    /// Makes a download this node's durable copy, and sets the previous one aside.
+    ///
+    /// # Errors
+    /// XX001 for a wrong checksum; 58030 or 53100 from the disk.
+    pub async fn install(&self, part: &PartId, download: &mut Download) -> Result<()> {
+        let target = self.locate(&part.path)?;
+        if download.crc32 != part.crc32 {
             let message = format!("the copy of part {} has a wrong checksum", part.path);
             return Err(Error::new(SqlState::DATA_CORRUPTED, message));
         }
-        file.flush().await?;
         failpoint::pass("fetch::written");
-        file.get_ref().sync_all().await?;
-        tokio::fs::rename(&path, &target).await?;
-        unfinished.0 = None;
+        File::open(&download.path).await?.sync_all().await?;
+        if tokio::fs::try_exists(&target).await? && self.check_room(part).is_ok() {
+            let (root, path) = (self.root.clone(), part.path.clone());
+            drop(tokio::task::spawn_blocking(move || quarantine::set_aside(&root, &path)).await);
+        }
+        tokio::fs::rename(&download.path, &target).await?;
+        download.is_installed = true;
         failpoint::pass("fetch::renamed");
         self.sync(std::slice::from_ref(part)).await?;
         failpoint::pass("fetch::synced");
@@ -145,15 +193,36 @@ impl LocalCopies {
     }
 }
 
-/// Deletes a file whose transfer failed or was cancelled. What it misses, the next start deletes.
-struct Unfinished(Option<PathBuf>);
+/// A copy of a part under a temporary name. Unless it is installed, dropping it or the next start deletes the file.
+#[derive(Debug)]
+pub struct Download {
+    path: PathBuf,
+    crc32: u32,
+    is_installed: bool,
+}
 
-impl Drop for Unfinished {
+impl Drop for Download {
     fn drop(&mut self) {
-        if let (Some(path), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+        if let (false, Ok(runtime)) = (self.is_installed, tokio::runtime::Handle::try_current()) {
+            let path = std::mem::take(&mut self.path);
             drop(runtime.spawn_blocking(move || std::fs::remove_file(path)));
         }
     }
+}
+
+/// Returns the CRC-32 of the output.
+fn write_majority(inputs: &[PathBuf; 3], size: u64, output: &Path) -> std::io::Result<u32> {
+    let mut inputs = inputs.iter().map(std::fs::File::open).collect::<std::io::Result<Vec<_>>>()?;
+    let (mut output, mut crc) = (std::fs::File::create(output)?, 0);
+    for start in (0..size).step_by(WRITE_BYTES) {
+        let mut pieces = std::array::from_fn(|_| vec![0; WRITE_BYTES.min((size - start) as usize)]);
+        inputs.iter_mut().zip(&mut pieces).try_for_each(|(input, piece)| input.read_exact(piece))?;
+        let [mut first, second, third] = pieces;
+        first.iter_mut().zip(second).zip(third).for_each(|((a, b), c)| *a = (*a & (b | c)) | (b & c));
+        crc = resume_crc(crc, &first);
+        output.write_all(&first)?;
+    }
+    Ok(crc)
 }
 
 fn ignore_absence<T>(result: std::io::Result<T>) -> Result<Option<T>> {

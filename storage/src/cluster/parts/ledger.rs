@@ -133,7 +133,7 @@ impl Ledger {
         Arc::new(Ledger { is_local, state: Mutex::default(), unchecked_added: Notify::new(), peers: OnceLock::new() })
     }
 
-    pub(super) fn peers(&self) -> Option<Arc<dyn PartPeers>> {
+    pub(crate) fn peers(&self) -> Option<Arc<dyn PartPeers>> {
         self.peers.get().and_then(Weak::upgrade)
     }
 

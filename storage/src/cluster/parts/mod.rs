@@ -20,16 +20,16 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 pub use fetching::parse_fetch_error;
-pub use files::LocalCopies;
+pub use files::{Download, LocalCopies};
 pub use name::PartId;
-pub(crate) use name::is_part_path;
+pub(crate) use name::{find_tenant, is_part_path};
 pub(crate) use prepare::PartSharing;
 
 use self::fetching::Fetching;
 use self::ledger::Ledger;
 use super::{NodeId, run_blocking};
 use crate::engine::Options;
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::local::LocalLog;
 use crate::objects::place;
 use crate::published::Published;
@@ -49,6 +49,14 @@ pub trait PartPeers: Send + Sync {
     /// # Errors
     /// 58030 if no node can provide it; 53100 if the disk is full.
     async fn fetch(&self, part: &PartId) -> Result<()>;
+
+    /// Replaces this node's damaged copy, which stays in place until an intact one is here.
+    ///
+    /// # Errors
+    /// As for [`fetch`](PartPeers::fetch).
+    async fn replace(&self, _part: &PartId) -> Result<()> {
+        Err(Error::unsupported("replacing a part"))
+    }
 
     /// Calls [`ClusterParts::select_obsolete`] on another node.
     ///

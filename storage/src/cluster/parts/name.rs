@@ -2,7 +2,7 @@
 
 use crate::catalog::tenant::find_tenant_group;
 use crate::error::{Error, Result, SqlState};
-use crate::ids::GroupId;
+use crate::ids::{GroupId, TenantId};
 use crate::table::PartMeta;
 use crate::table::store::object_path;
 
@@ -42,8 +42,12 @@ impl Origin {
 
 /// The group of a part's tenant. It is computed, because the catalog has no record of a dropped tenant.
 pub(super) fn find_group(path: &str) -> Option<GroupId> {
+    Some(find_tenant_group(find_tenant(path)?.0))
+}
+
+pub(crate) fn find_tenant(path: &str) -> Option<TenantId> {
     let (tenant, _) = path.strip_prefix("cold/")?.split_once('/')?;
-    Some(find_tenant_group(tenant.parse().ok()?))
+    tenant.parse().ok().map(TenantId)
 }
 
 /// The file of a part, with what is needed to verify a copy.

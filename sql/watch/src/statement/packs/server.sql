@@ -31,6 +31,12 @@ AS SELECT name, sum(grown) AS errors
          WHERE name IN ('sightline_flush_errors_total', 'sightline_maintenance_errors_total') AND at > now() - interval '10 minutes') m
    WHERE grown > 0 GROUP BY name;
 
+CREATE ALERT IF NOT EXISTS server_damaged_parts EVERY '1 minute' KEYED BY (node_id)
+  COMMENT 'A part is damaged, or was repaired within the last day.'
+  WHEN damaged > 0 THEN CRITICAL WHEN repaired > 0 THEN WARNING
+AS SELECT node_id, count(*) - count(repaired_at) AS damaged, count(repaired_at) AS repaired FROM sys.damaged_parts
+   WHERE repaired_at IS NULL OR repaired_at > now() - interval '1 day' GROUP BY node_id;
+
 CREATE ALERT IF NOT EXISTS server_jobs_failing EVERY '1 minute' KEYED BY (kind, schema_name, name)
   COMMENT 'Something that runs by itself fails again and again.'
 AS SELECT kind, schema_name, name, consecutive_failures, enabled FROM sys.objects

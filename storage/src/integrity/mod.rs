@@ -1,0 +1,63 @@
+//! Checks every byte that is read from a part, repairs damaged copies, and looks for damage in the background.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `checksums` | The checksums of a part's blocks, and their table in the file |
+//! | `cache` | Keeps them in memory, and on disk for parts without a table |
+//! | `read` | One checked read from the disk or the bucket |
+//! | `repair` | What follows a failed check |
+//! | `object` | A checked part as an object store, for DataFusion |
+//! | `report`, `quarantine` | What was found, and the copies that were set aside |
+//! | `scrub` | Reads all parts in turn |
+
+mod cache;
+pub(crate) mod checksums;
+mod object;
+pub(crate) mod quarantine;
+mod read;
+mod repair;
+mod report;
+pub(crate) mod scrub;
+#[cfg(test)]
+mod tests;
+
+use std::fs::DirEntry;
+use std::path::Path;
+use std::sync::Arc;
+
+pub use checksums::resume_crc;
+pub(crate) use read::Purpose;
+pub(crate) use repair::parse_damage_error;
+pub use report::{Damage, IntegrityReport};
+
+use self::cache::ChecksumCache;
+use self::report::DamageLog;
+use crate::budget::Budget;
+use crate::clock::Clock;
+
+/// Repairs that can run at the same time. Those of one part take turns.
+const REPAIR_LOCKS: usize = 16;
+
+/// What the readers of one store share.
+#[derive(Debug, Default)]
+pub(crate) struct Integrity {
+    checksums: ChecksumCache,
+    pub(crate) log: DamageLog,
+    repairs: [tokio::sync::Mutex<()>; REPAIR_LOCKS],
+}
+
+impl Integrity {
+    pub(crate) fn new(data_dir: &Path, memory: &Arc<Budget>, clock: Arc<dyn Clock>) -> Integrity {
+        Integrity { checksums: ChecksumCache::new(data_dir, memory), log: DamageLog::new(clock), ..Self::default() }
+    }
+}
+
+/// The last segment of a part's path, which is unique.
+fn extract_file_name(path: &str) -> &str {
+    path.rsplit_once('/').map_or(path, |(_, name)| name)
+}
+
+/// Empty if the folder cannot be read.
+fn list_folder(folder: &Path) -> impl Iterator<Item = DirEntry> + use<> {
+    std::fs::read_dir(folder).into_iter().flatten().flatten()
+}
