@@ -29,9 +29,7 @@ def select_total(table):
 def flip_bit(content, offset=None):
     """Flips a bit at a random place, unless one is given."""
     changed = bytearray(content)
-    changed[RANDOM.randrange(len(content)) if offset is None else offset] ^= (
-        1 << RANDOM.randrange(8)
-    )
+    changed[RANDOM.randrange(len(content)) if offset is None else offset] ^= 1 << RANDOM.randrange(8)
     return bytes(changed)
 
 

@@ -3,25 +3,14 @@
 import tempfile
 
 from cluster import Cluster, ClusterTest, ServerError, wait_until
-from damage import (
-    FLIPS,
-    RANDOM,
-    TOTAL,
-    UNCACHED,
-    create_table,
-    flip_bit,
-    overwrite,
-    select_total,
-)
+from damage import FLIPS, RANDOM, TOTAL, UNCACHED, create_table, flip_bit, overwrite, select_total
 
 
 class Repairs(ClusterTest):
     @classmethod
     def setUpClass(cls):
         files = cls.enterClassContext(tempfile.TemporaryDirectory())
-        cls.cluster = cls.enterClassContext(
-            Cluster(file_root=files, file_root_shared="true", **UNCACHED)
-        )
+        cls.cluster = cls.enterClassContext(Cluster(file_root=files, file_root_shared="true", **UNCACHED))
         cls.cluster.balance()
 
     def setUp(self):
@@ -33,10 +22,7 @@ class Repairs(ClusterTest):
 
     def wait_intact(self):
         files = [node.data / self.path for node in self.cluster.nodes]
-        wait_until(
-            lambda: all(file.read_bytes() == self.intact for file in files),
-            "intact copies",
-        )
+        wait_until(lambda: all(file.read_bytes() == self.intact for file in files), "intact copies")
 
     def damage(self, node, offset=None):
         content = flip_bit((node.data / self.path).read_bytes(), offset)
@@ -49,18 +35,11 @@ class Repairs(ClusterTest):
 
     def test_a_query_a_backup_and_a_merge_take_an_intact_copy(self):
         self.cluster.run_once("INSERT INTO t VALUES (0, 0)")
-        for sql in (
-            select_total("t"),
-            "BACKUP TENANT sightline TO 'repaired'",
-            "OPTIMIZE TABLE t",
-        ):
+        for sql in (select_total("t"), "BACKUP TENANT sightline TO 'repaired'", "OPTIMIZE TABLE t"):
             damaged = self.damage(self.home, 30_000)
             self.cluster.run(sql)
             self.assertEqual((self.home.data / self.path).read_bytes(), self.intact)
-            self.assertEqual(
-                (self.home.data / "damaged" / self.path.rsplit("/", 1)[1]).read_bytes(),
-                damaged,
-            )
+            self.assertEqual((self.home.data / "damaged" / self.path.rsplit("/", 1)[1]).read_bytes(), damaged)
         for node in self.cluster.nodes:
             self.assert_total(node)
 
@@ -83,20 +62,17 @@ class Repairs(ClusterTest):
         self.cluster.run("ALTER SYSTEM SET scrub_interval = '1s'")
         self.addCleanup(self.cluster.run, "ALTER SYSTEM RESET scrub_interval")
         self.wait_intact()
-        repaired = f"SELECT node_id FROM sys.damaged_parts WHERE path = '{self.path}' AND repaired_at IS NOT NULL ORDER BY 1"
-        wait_until(
-            lambda: self.cluster.run(repaired) == f"{flipped.id}\n{truncated.id}",
-            "the reports",
+        repaired = (
+            f"SELECT node_id FROM sys.damaged_parts WHERE path = '{self.path}' AND repaired_at IS NOT NULL ORDER BY 1"
         )
+        wait_until(lambda: self.cluster.run(repaired) == f"{flipped.id}\n{truncated.id}", "the reports")
 
     def test_damaged_copies_stay_until_an_intact_one_returns(self):
         follower, absent = self.cluster.others(self.home)
         absent.kill()
         self.cluster.wait_settled()
         contents = {node: self.damage(node, 30_000) for node in (self.home, follower)}
-        with self.assertRaisesRegex(
-            ServerError, f'^XX001 part "{self.path}" is damaged: .*could not fetch'
-        ):
+        with self.assertRaisesRegex(ServerError, f'^XX001 part "{self.path}" is damaged: .*could not fetch'):
             self.cluster.run(select_total("t"))
         affected = "SELECT count(*) FROM sys.nodes WHERE missing_parts = 1 AND problem LIKE '%damaged%'"
         wait_until(lambda: self.cluster.run(affected) == "2", "the reports")

@@ -6,19 +6,12 @@ import zlib
 import psycopg
 import pyarrow.parquet
 from bucket import Bucket
-from damage import (
-    FLIPS,
-    ROWS,
-    TOTAL,
-    UNCACHED,
-    create_table,
-    flip_bit,
-    overwrite,
-    select_total,
-)
+from damage import FLIPS, ROWS, TOTAL, UNCACHED, create_table, flip_bit, overwrite, select_total
 from harness import Server, ServerTest, wait_for
 
-DAMAGES = "SELECT table_name, found_by, repaired_at IS NOT NULL FROM sys.damaged_parts WHERE tenant = current_database()"
+DAMAGES = (
+    "SELECT table_name, found_by, repaired_at IS NOT NULL FROM sys.damaged_parts WHERE tenant = current_database()"
+)
 
 
 class LocalDisk(ServerTest):
@@ -70,18 +63,10 @@ class LocalDisk(ServerTest):
             f"BACKUP TENANT {self.tenant} TO 'damaged'",
         ]:
             with self.subTest(sql):
-                self.assertRegex(
-                    self.db.error(sql),
-                    f'^XX001 part "{self.path}" is damaged: wrong checksum',
-                )
+                self.assertRegex(self.db.error(sql), f'^XX001 part "{self.path}" is damaged: wrong checksum')
         self.assertEqual(self.db.run(DAMAGES), "t|read|f")
-        self.db.run(
-            "CREATE ROLE limited; GRANT SELECT (x) ON t TO limited; SET ROLE limited"
-        )
-        self.assertRegex(
-            self.db.error("SELECT sum(x % 7) FROM t"),
-            f'^XX001 part "…/{self.file.name}" is damaged',
-        )
+        self.db.run("CREATE ROLE limited; GRANT SELECT (x) ON t TO limited; SET ROLE limited")
+        self.assertRegex(self.db.error("SELECT sum(x % 7) FROM t"), f'^XX001 part "…/{self.file.name}" is damaged')
         self.db.run("RESET ROLE")
         self.assertIn("damaged parts", self.db.run("SELECT problem FROM sys.nodes"))
         overwrite(self.file, self.intact)
@@ -89,34 +74,29 @@ class LocalDisk(ServerTest):
         self.db.run("OPTIMIZE TABLE t")
         self.assertEqual(self.db.run(select_total("t")), TOTAL)
 
+    def test_a_missing_file_is_damage(self):
+        self.file.unlink()
+        self.db.run("ALTER TABLE t ALTER id SET (class = 'secret'); CREATE ROLE r IN ROLE pg_read_all_data; SET ROLE r")
+        for _ in range(3):
+            self.assertRegex(self.db.error("SELECT sum(x % 7) FROM t"), '^XX001 part "…/[^/]*" is damaged: .* missing')
+        self.assertEqual(self.db.run(f"RESET ROLE; {DAMAGES}"), "t|read|f")
+
     def test_the_scrub_raises_an_alert_that_survives_a_restart(self):
         self.db.run("CALL sys.install_pack('server'); PAUSE ALERT ALL")
-        self.assertRegex(
-            self.db.error("ALTER SYSTEM SET scrub_interval = '5ms'"), "^22023"
-        )
+        self.assertRegex(self.db.error("ALTER SYSTEM SET scrub_interval = '5ms'"), "^22023")
         overwrite(self.file, flip_bit(self.intact))
         self.db.run("ALTER SYSTEM SET scrub_interval = '1s'")
-        wait_for(
-            lambda: (
-                self.db.run("SELECT scrubbed_parts > 0, damaged_parts FROM sys.scrub")
-                == "t|1"
-            )
-        )
+        wait_for(lambda: self.db.run("SELECT scrubbed_parts > 0, damaged_parts FROM sys.scrub") == "t|1")
         self.db.run("ALTER SYSTEM RESET scrub_interval")
         pending = self.server.data / "damaged/PENDING"
         wait_for(lambda: pending.exists() and self.path in pending.read_text())
         self.restart()
         wait_for(lambda: self.db.run(DAMAGES) == "t|scrub|f")
-        self.assertIn(
-            "critical", self.db.run("EXECUTE ALERT server_damaged_parts DRY RUN")
-        )
+        self.assertIn("critical", self.db.run("EXECUTE ALERT server_damaged_parts DRY RUN"))
         self.assertIn(b"\nsightline_damaged_parts 1\n", self.server.http("/metrics")[1])
         self.db.run("CREATE ROLE watcher IN ROLE pg_monitor; SET ROLE watcher")
         self.assertEqual(
-            self.db.run(
-                "SELECT damaged_parts, (SELECT count(*) FROM sys.damaged_parts) FROM sys.scrub"
-            ),
-            "1|0",
+            self.db.run("SELECT damaged_parts, (SELECT count(*) FROM sys.damaged_parts) FROM sys.scrub"), "1|0"
         )
         self.db.run("RESET ROLE")
 
@@ -126,10 +106,7 @@ class LocalDisk(ServerTest):
         self.db.run(f"DECLARE c NO SCROLL CURSOR FOR {rows}; FETCH c")
         for file in self.server.data.glob("tmp/*.spill"):
             overwrite(file, flip_bit(file.read_bytes(), -1000))
-        self.assertRegex(
-            self.db.error("MOVE ALL IN c"),
-            r'^XX001 temporary file "tmp/.*\.spill" is damaged',
-        )
+        self.assertRegex(self.db.error("MOVE ALL IN c"), r'^XX001 temporary file "tmp/.*\.spill" is damaged')
         self.db.run("ROLLBACK")
 
 
@@ -148,20 +125,14 @@ class InBucket(unittest.TestCase):
         self.start()
         for content in (flip_bit(self.intact, 30_000), self.intact[:-1]):
             self.bucket.objects[self.path] = content
-            self.assertRegex(
-                self.db.error(select_total("t")),
-                f'^XX001 part "{self.path}" is damaged',
-            )
+            self.assertRegex(self.db.error(select_total("t")), f'^XX001 part "{self.path}" is damaged')
         self.bucket.objects[self.path] = self.intact
         self.assertEqual(self.db.run(select_total("t")), TOTAL)
         (block,) = self.server.data.glob("cache/*")
         cached = block.read_bytes()
         damaged = flip_bit(cached, 30_000)
         # On the disk, and before the cache computed its own checksum.
-        for content in (
-            damaged,
-            zlib.crc32(damaged[4:]).to_bytes(4, "little") + damaged[4:],
-        ):
+        for content in (damaged, zlib.crc32(damaged[4:]).to_bytes(4, "little") + damaged[4:]):
             overwrite(block, content)
             self.assertEqual(self.db.run(select_total("t")), TOTAL)
             self.assertEqual(block.read_bytes(), cached)

@@ -94,6 +94,11 @@ impl Table {
         Arc::new(Table { is_protected: true, ..self.clone() })
     }
 
+    /// See [`mark_protected`](Table::mark_protected).
+    pub fn is_protected(&self) -> bool {
+        self.is_protected || !self.refused.is_empty()
+    }
+
     /// The same table with other rows, which have the same definition.
     pub fn with_snapshot(&self, snapshot: Arc<TableSnapshot>) -> Arc<Table> {
         Arc::new(Table { snapshot, ..self.clone() })
@@ -133,7 +138,7 @@ impl Table {
     pub fn part_store(&self) -> PartStore {
         let engine = self.options.engine.as_ref();
         let mut store = engine.map_or_else(|| PartStore::new(self.objects.clone()), |e| e.part_store().clone());
-        store.hides_partitions = self.is_protected || !self.refused.is_empty();
+        store.hides_partitions = self.is_protected();
         store
     }
 

@@ -25,6 +25,8 @@ const TAIL_BYTES_MAX: u64 = 32 << 20;
 /// `EIO`, `EBADMSG` and `EUCLEAN`: a bad sector, or a failed check of the file system's own.
 const DAMAGE_ERRNOS: [i32; 3] = [5, 74, 117];
 
+pub(super) const MISSING: &str = "the file is missing";
+
 /// Why a part is read. All but `Read` bypass the cache of a bucket.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Purpose {
@@ -117,6 +119,14 @@ impl Source<'_> {
             match spawn_blocking(move || read_file(&path, size, &spans)).await? {
                 Ok(blocks) => return Ok(blocks),
                 Err(e) if indicates_damage(&e) => return Err(Failure::Damaged(e.to_string())),
+                // To a backup, a missing file means that it needs a new base.
+                Err(e)
+                    if e.kind() == io::ErrorKind::NotFound
+                        && self.purpose == Purpose::Read
+                        && !self.store.is_clustered() =>
+                {
+                    return Err(Failure::Damaged(MISSING.to_string()));
+                }
                 // The object store fetches a missing file from a peer, and reports other errors.
                 Err(_) => {}
             }

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::read::split_file;
+use super::read::{MISSING, split_file};
 use super::{Purpose, parse_damage_error, quarantine};
 use crate::ageing::Pace;
 use crate::cluster::parts::{PartId, find_tenant};
@@ -118,7 +118,7 @@ impl Scrubber {
                 Ok(_) => continue,
                 Err(object_store::Error::NotFound { .. }) => {
                     self.find_part(path)?;
-                    log.record_damage(path, "the file is missing", Purpose::Scrub);
+                    log.record_damage(path, MISSING, Purpose::Scrub);
                 }
                 Err(error) if parse_damage_error(&error.to_string()).is_some() => {}
                 Err(error) => {

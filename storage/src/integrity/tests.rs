@@ -1,3 +1,5 @@
+//! Checked reads of intact and damaged files, and the bounds of what they keep.
+
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;

@@ -102,6 +102,10 @@ impl PartStore {
         PartStore { ledger: Some(ledger), ..self }
     }
 
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.ledger.is_some()
+    }
+
     /// The nodes that have copies of their own; none with a bucket or without a cluster.
     pub(crate) fn find_peers(&self) -> Option<Arc<dyn PartPeers>> {
         self.ledger.as_ref()?.peers()

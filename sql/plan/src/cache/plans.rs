@@ -97,6 +97,7 @@ struct Made {
 /// Stands for a table in a plan that is kept, as the table would pin its snapshot.
 #[derive(Debug)]
 struct Absent {
+    is_protected: bool,
     table: TableId,
     schema: SchemaRef,
 }
@@ -236,10 +237,10 @@ impl Made {
         let mut scanned = None;
         let plan = with_sources(plan, &mut |scan: &TableScan| {
             let provider = source_as_provider(&scan.source)?;
-            let table = provider.downcast_ref::<Table>().map(|t| t.snapshot().def.id);
-            let table = table.ok_or_else(|| internal_datafusion_err!("no table of a user"))?;
+            let table = provider.downcast_ref::<Table>().map(|t| (t.snapshot().def.id, t.is_protected()));
+            let (table, is_protected) = table.ok_or_else(|| internal_datafusion_err!("no table of a user"))?;
             scanned = Some(table);
-            Ok(Arc::new(Absent { table, schema: scan.source.schema() }))
+            Ok(Arc::new(Absent { is_protected, table, schema: scan.source.schema() }))
         });
         let plan = plan.ok()?;
         let compile = |table| Pipeline::compile(&plan, table, ready.state.execution_props());
@@ -261,7 +262,8 @@ impl Made {
             let table = table.ok_or_else(|| internal_datafusion_err!("a plan without its table"))?;
             ctx.limits.0.inputs.add_table(table.def.id);
             let table = ctx.database.table(table.clone(), ctx.identity.tenant, &ctx.memory);
-            Ok(provider_as_source(table))
+            let is_protected = scan.source.downcast_ref::<Absent>().is_some_and(|absent| absent.is_protected);
+            Ok(provider_as_source(if is_protected { table.mark_protected() } else { table }))
         });
         let plan = match self.timed {
             true => plan.and_then(|plan| session_values::rebind(transaction_time::with_time(plan, ctx)?, ctx)),
