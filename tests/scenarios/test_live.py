@@ -188,6 +188,16 @@ class Sockets(ServerTest):
         self.assertEqual((live.ending(), live.waiting), ((POLICY, "28000"), []))
         self.assertEqual(self.open(token=key).ending(), (POLICY, "28000"))
 
+    def test_a_socket_ends_with_the_account_that_opened_it(self):
+        changes = [f"ALTER ROLE ann {option}" for option in ("NOLOGIN", "PASSWORD 'new'", "VALID UNTIL '2020-01-01'")]
+        for number, change in enumerate([*changes, "DROP SESSIONS FOR ROLE ann"]):
+            self.db.run("ALTER ROLE ann LOGIN PASSWORD 'secret' VALID UNTIL 'infinity'")
+            live = self.log_in(tls=True, **ANN)
+            self.db.run("ALTER ROLE ann VALID UNTIL '2999-01-01'")
+            self.assertEqual(live.rows(live.subscribe(COUNT)), [{"n": 2 + number}])
+            self.db.run(f"{change}; INSERT INTO orders VALUES ({10 + number})")
+            self.assertEqual((live.ending(), live.waiting), ((POLICY, "28000"), []), change)
+
     def test_rows_and_refusals_are_those_of_the_wire(self):
         self.db.run("""
             ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY small ON orders USING (amount < 15);

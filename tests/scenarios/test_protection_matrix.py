@@ -56,6 +56,11 @@ ALTER SEGMENT by_email INCLUDE VALUES ('{VALUE}');
 CREATE MATERIALIZED VIEW copied AS SELECT * FROM people;
 CREATE MATERIALIZED VIEW copied_twice AS SELECT * FROM copied;
 CREATE VIEW over_copy WITH (security_invoker) AS SELECT * FROM copied;
+CREATE MATERIALIZED VIEW half_masked AS SELECT * FROM people;
+CREATE SEGMENT half_masked_segment ON people AS SELECT email, region, id FROM people;
+ALTER TABLE half_masked ALTER region SET (pii = 'other', class = 'confidential');
+ALTER TABLE half_masked_segment ALTER region SET (pii = 'other', class = 'confidential');
+GRANT SELECT ON half_masked, half_masked_segment TO staff;
 CREATE CHANNEL journal TYPE log;
 CREATE ALERT high MANUAL KEYED BY (email) NOTIFY journal AS SELECT email, score FROM people WHERE score > 15;
 CREATE ALERT broken MANUAL AS SELECT email::int AS n FROM people WHERE id = 2;
@@ -189,6 +194,12 @@ WAYS = {
     "materialized_view": sql("SELECT * FROM copied"),
     "materialized_view_of_another": sql("SELECT * FROM copied_twice"),
     "view_over_materialized_view": sql("SELECT * FROM over_copy"),
+    "materialized_view_with_another_mask": sql("SELECT * FROM half_masked"),
+    "materialized_view_aggregate": lambda client: client.repeat("SELECT max(email) FROM copied"),
+    "materialized_view_copy": lambda client: client.copy("COPY (TABLE half_masked) TO STDOUT"),
+    "segment_with_another_mask": sql("SELECT email FROM half_masked_segment"),
+    "segment_point_lookup": lambda client: client.repeat("SELECT email FROM audience WHERE id = %s", [2], True),
+    "in_segment_by_value": sql(f"SELECT '{MARKER}' WHERE in_segment('by_email', '{VALUE}')"),
     "alert_as_view": sql("SELECT labels FROM high"),
     "alert_instances": sql("SELECT labels FROM sys.alert_instances"),
     "alert_history": sql("SELECT labels FROM sys.alert_history"),

@@ -9,6 +9,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use serde_json::json;
+use sightline_auth::Realm;
+use sightline_auth::revocation::read_account;
 use sightline_sql::session::Session;
 use sightline_storage::cluster::{Tenure, home_moved};
 use sightline_storage::error::{Error, Result, SqlState};
@@ -67,8 +69,12 @@ impl Connection {
         logging::record_connection(pid);
         info!(role = identity.role_name, tenant = identity.tenant_name, "logged in by WebSocket");
         let (sender, outgoing) = mpsc::channel(1);
+        let (database, role) =
+            (shared.database.get().expect("a session is open"), sessions.role().unwrap_or(identity.role));
         let link = Arc::new(Link {
-            database: Arc::clone(shared.database.get().expect("a session is open")),
+            database: Arc::clone(database),
+            role,
+            account: read_account(&Realm::load(database, identity.tenant)?, role, session.credential())?,
             tenant: identity.tenant,
             login: Arc::clone(session.credential()),
             signature: client.signed_page.as_ref().map(|page| page.signature.clone()),
@@ -134,6 +140,7 @@ impl Reader {
                 Some(ended) = self.workers.join_next() => return ended.map_err(|_| Error::internal("internal error")),
                 message = input.next() => message,
                 _ = checks.tick() => {
+                    self.link.check_credential()?;
                     self.check_idle(&mut busy)?;
                     if heard.elapsed() > limit {
                         return Err(unresponsive());

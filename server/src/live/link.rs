@@ -12,7 +12,7 @@ use sightline_sql::live::RetainedMemory;
 use sightline_sql::login::Login;
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
-use sightline_storage::ids::TenantId;
+use sightline_storage::ids::{RoleId, TenantId};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -39,6 +39,9 @@ pub(super) struct Link {
     pub database: Arc<Database>,
     pub tenant: TenantId,
     pub login: Arc<Login>,
+    pub role: RoleId,
+    /// As of the login.
+    pub account: Option<revocation::AccountState>,
     /// The signature with which the socket has logged in. It must cover every run.
     pub signature: Option<String>,
     pub audiences: Arc<Audiences>,
@@ -73,8 +76,11 @@ impl Link {
     /// # Errors
     /// 28000, and the socket closes.
     pub(super) fn check_credential(&self) -> Result<()> {
-        let is_current = || revocation::is_current(&Realm::load(&self.database, self.tenant)?, &self.login);
-        if !revocation::is_revocable(&self.login) || is_current().inspect_err(|e| self.close(Some(e.again())))? {
+        let is_current = Realm::load(&self.database, self.tenant).and_then(|realm| {
+            Ok(revocation::read_account(&realm, self.role, &self.login)? == self.account
+                && (!revocation::is_revocable(&self.login) || revocation::is_current(&realm, &self.login)?))
+        });
+        if is_current.inspect_err(|e| self.close(Some(e.again())))? {
             return Ok(());
         }
         let error = Error::new(SqlState::INVALID_AUTHORIZATION, "the credential has expired or was revoked");

@@ -12,6 +12,7 @@ use sightline_sql::login::LoginAction;
 use sightline_sql::session::{Session, Startup};
 use sightline_storage::catalog::ObjectKind;
 use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::ids::RoleId;
 
 use super::protocol::{Auth, SignedPage};
 use crate::authenticate::visit::{Verified, refuse_token};
@@ -109,6 +110,11 @@ pub(super) struct Sessions {
 impl Sessions {
     fn caller(&self) -> Result<Caller<'_>> {
         Ok(Caller::new(&self.shared, self.peer, &self.tenant, &self.headers)?.with_action(LoginAction::Login))
+    }
+
+    /// The role that has logged in, whichever one its settings select.
+    pub(super) fn role(&self) -> Option<RoleId> {
+        self.verified.role
     }
 
     pub(super) async fn open(&self) -> Result<Session> {

@@ -5,10 +5,12 @@ use serde::Deserialize;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived::list_bypassed_tables;
 use sightline_context::masking::ColumnRules;
 use sightline_context::protect::policy::{Policy, RowSecurity, has_bypass};
 use sightline_context::query::QueryContext;
 use sightline_context::registry::SystemRelation;
+use sightline_context::resolve::is_temporary;
 use sightline_context::settings::find_audit_retention_us;
 use sightline_context::stored::decode_value;
 use sightline_storage::catalog::access::EVERYBODY;
@@ -38,6 +40,8 @@ struct Check(&'static str, &'static str, &'static str);
 const TRUST: Check = Check("high", "trust_mode", "No superuser has a password, so local connections need none.");
 const INACTIVE_POLICY: Check = Check("high", "inactive_policy", "The table has policies, but row security is off.");
 const OPEN_PII: Check = Check("high", "unprotected_pii", "The column holds personal data, but has no mask or class.");
+const OPEN_VIEW: Check =
+    Check("high", "view_without_policies", "The row policies of its readers do not apply to the view.");
 const PUBLIC_GRANT: Check = Check("medium", "public_privilege", "Every role has a privilege on the table.");
 const NO_FACTOR: Check = Check("medium", "no_second_factor", "An administrator can log in with a password alone.");
 const CREATE_ROLE: Check =
@@ -69,6 +73,7 @@ fn build_rows(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
             check_role(ctx, role, &mut findings)?;
         }
         objects::tables(ctx).try_for_each(|table| check_table(ctx, table, &mut findings))?;
+        check_views(ctx, &mut findings);
     }
     findings.0.sort_by_key(|(Check(severity, name, _), ..)| (*severity != "high", *severity != "medium", *name));
     relation.of(findings.0.into_iter().map(|(Check(severity, name, description), object, remedy)| {
@@ -120,6 +125,16 @@ fn check_role(ctx: &QueryContext, role: &RoleDef, findings: &mut Findings) -> Re
         });
     }
     Ok(())
+}
+
+fn check_views(ctx: &QueryContext, findings: &mut Findings) {
+    let catalog = &ctx.snapshot.catalog;
+    for view in catalog.views.values() {
+        let schema = objects::schema_name(ctx, view.schema.0).unwrap_or_default();
+        let name = format!("{}.{}", quote_ident(schema), quote_ident(&view.name));
+        let is_open = !is_temporary(schema) && !list_bypassed_tables(catalog, view).is_empty();
+        findings.add(is_open, OPEN_VIEW, &name, || format!("ALTER VIEW {name} SET (security_invoker = true)"));
+    }
 }
 
 fn check_table(ctx: &QueryContext, table: &TableDef, findings: &mut Findings) -> Result<()> {

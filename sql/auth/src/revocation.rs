@@ -1,13 +1,14 @@
 //! Finds credentials that have been revoked or have expired since they were verified.
 
 use sightline_context::database::Database;
-use sightline_context::login::{Login, list_sessions};
+use sightline_context::login::{Login, Method, list_logouts, list_sessions, make_logout_key};
 use sightline_context::stored::decode_value;
+use sightline_storage::command::Op;
 use sightline_types::error::Result;
-use sightline_types::ids::TenantId;
+use sightline_types::ids::{RoleId, TenantId};
 
 use crate::realm::Realm;
-use crate::sessions::{SessionRecord, find_live, put_session};
+use crate::sessions::{SessionRecord, find_live, hash_credentials, put_session};
 use crate::{factor, keys, oidc};
 
 /// The most records that one command removes.
@@ -29,6 +30,31 @@ pub fn is_current(realm: &Realm, login: &Login) -> Result<bool> {
         && login.session.as_ref().map_or(Ok(true), |id| find_live(realm, id).map(|found| found.is_some()))?)
 }
 
+/// The state of an account that has logged in without a key or token. A WebSocket ends when it changes, as a login session would.
+#[derive(Debug, PartialEq)]
+pub struct AccountState {
+    can_log_in: bool,
+    credentials: Option<String>,
+    logouts: u64,
+}
+
+/// None for a credential that is not the account's own, or if the role is gone.
+///
+/// # Errors
+/// XX001 if stored state is damaged.
+pub fn read_account(realm: &Realm, role: RoleId, login: &Login) -> Result<Option<AccountState>> {
+    let has_password = login.method == Method::Password;
+    let Some(role) = (has_password || login.method == Method::Trust).then(|| realm.find_role_by_id(role)).flatten()
+    else {
+        return Ok(None);
+    };
+    Ok(Some(AccountState {
+        can_log_in: role.login && !(has_password && realm.is_past(role.valid_until)),
+        credentials: has_password.then(|| hash_credentials(realm, role)).transpose()?,
+        logouts: realm.snapshot.records.get(&make_logout_key(role.id)).map_or(0, |record| record.version),
+    }))
+}
+
 /// At a tenant's home: removes the records of sessions that have ended. After a lost race, the next call does.
 ///
 /// # Errors
@@ -42,6 +68,8 @@ pub async fn remove_ended(database: &Database, tenant: TenantId) -> Result<()> {
         }
         tokio::task::consume_budget().await;
     }
+    let dropped = list_logouts(&realm.snapshot.records).filter(|role| realm.find_role_by_id(*role).is_none());
+    ops.extend(dropped.map(|role| Op::PutRecord(realm.snapshot.records.change(make_logout_key(role), None))));
     ops.truncate(REMOVALS_MAX);
     if !ops.is_empty() {
         realm.commit(database, ops).await?;

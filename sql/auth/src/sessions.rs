@@ -75,7 +75,7 @@ pub struct Tokens {
 }
 
 /// A digest of a role's password and second factor. A session ends when it changes.
-fn hash_credentials(realm: &Realm, role: &RoleDef) -> Result<String> {
+pub(crate) fn hash_credentials(realm: &Realm, role: &RoleDef) -> Result<String> {
     let factor = factor::find_confirmed(realm, role.id)?.map(|factor| factor.secret);
     Ok(identity(&(role.verifier.as_ref().map(Secret::reveal), factor)))
 }

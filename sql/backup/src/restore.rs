@@ -8,6 +8,7 @@ use sightline_context::database::{ALIAS, Database};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::encode_value;
 use sightline_session::session::temporary::list_temporary_drops;
+use sightline_session::statement::stored_sql::remove_tenant_qualifiers;
 use sightline_storage::catalog::{Definition, ObjectDef, ObjectKind, Paused, TenantDef, Trigger};
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
@@ -113,6 +114,10 @@ impl Installer<'_> {
         let ops = list_adaptations(&recovered.replay.snapshot(), &roles, &withheld, &mut secrets, ctx.now_us)?;
         warnings.extend(warn_of_lost_secrets(&secrets));
         recovered.apply(ops).await?;
+        if recovered.tenant.name != name {
+            let ops = remove_tenant_qualifiers(&recovered.replay.snapshot().catalog, &recovered.tenant.name)?;
+            recovered.apply(ops).await?;
+        }
         self.progress.start_phase("copying parts", recovered.measure_parts());
         let def = TenantDef { name: name.to_string(), created_at: engine.clock().now_us(), ..recovered.tenant };
         Box::pin(recovered.replay.install(reservation, def, Vec::new(), &recovered.parts)).await?;

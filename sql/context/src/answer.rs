@@ -32,6 +32,11 @@ impl Notice {
         Notice { severity: "WARNING", ..Notice::new(code, message) }
     }
 
+    /// Adds the HINT.
+    pub fn hint(self, hint: impl Into<String>) -> Notice {
+        Notice { hint: Some(hint.into()), ..self }
+    }
+
     /// Adds the DETAIL lines.
     pub fn detail(mut self, detail: impl Into<String>) -> Notice {
         self.detail = Some(detail.into());

@@ -38,7 +38,7 @@ use crate::conflict_queue::ConflictQueue;
 use crate::identity::{Identity, Startup};
 use crate::latency::Latencies;
 use crate::live::InputRecorder;
-use crate::login::{Login, Scope};
+use crate::login::{Login, Scope, UserKey};
 use crate::memory::{Memory, StatementMemory};
 use crate::meter::Meter;
 use crate::notify::{Notifier, NotifyState};
@@ -246,6 +246,7 @@ pub struct SessionInfo {
     pub tenant_name: String,
     pub role: RoleId,
     pub role_name: String,
+    pub user: UserKey,
     pub superuser: bool,
     pub peer: Option<std::net::SocketAddr>,
     /// Microseconds since 1970.
@@ -480,6 +481,7 @@ impl Database {
             tenant_name: identity.tenant_name.clone(),
             role: identity.role,
             role_name: identity.role_name.clone(),
+            user: login.identify_user(),
             superuser: identity.superuser,
             peer,
             connected_us: self.engine.clock().now_us(),

@@ -1,81 +1,88 @@
 //! Who may read what a segment, materialized view, model or alert has computed from protected tables.
 //!
 //! Such an object runs as its owner, so its rows may hold what a row policy or mask hides from another role. The check is made
-//! at each read, since a policy may be newer than the rows.
+//! at each read, since a policy may be newer than the rows. Row policies refuse a whole object, and masks single columns.
+
+mod columns;
+mod former;
 
 use std::collections::HashSet;
 
-use sightline_storage::catalog::{ObjectDef, TableDef, TableKind};
-use sightline_types::error::Result;
+use sightline_storage::catalog::{ObjectDef, TableDef, TableKind, TenantCatalog, ViewDef};
+use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ObjectId, TableId, ViewId};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::privilege;
 
+use self::columns::Inspector;
+pub(crate) use self::columns::plan_refusals;
+pub use self::columns::{Derivation, DerivationTracer, Origins};
+pub use self::former::record_former_lineage;
 use crate::identity::Identity;
-use crate::masking::{has_masks, list_masked};
+use crate::masking::{has_masks, list_own_masked};
 use crate::object::Object;
-use crate::protect::policy::{self, RowSecurity};
+use crate::protect::policy::{self, RowSecurity, ViewSecurity};
 use crate::protect::{Readers, is_protected, may_protect};
 use crate::query::QueryContext;
 
-/// The protections of its inputs that an object's rows must still satisfy.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Open {
-    rows: bool,
-    masks: bool,
+/// Whether an object waives the policies and masks of its inputs.
+pub fn is_published(catalog: &TenantCatalog, def: &ObjectDef) -> bool {
+    let is_static = catalog.table(def.table()).is_some_and(|table| table.kind == TableKind::StaticSegment);
+    // Most objects have no such option, and loading one parses its clauses.
+    let stored = catalog.object(def.id).filter(|stored| stored.clauses.contains("policies"));
+    is_static || stored.is_some_and(|stored| Object::load(stored).is_ok_and(|object| object.says("policies", "owner")))
 }
 
-impl Open {
-    const BOTH: Open = Open { rows: true, masks: true };
-
-    /// An object's own policies or masks replace those of its inputs, and `policies = 'owner'` waives both.
-    fn below(self, ctx: &QueryContext, def: &ObjectDef) -> Open {
-        let catalog = &ctx.snapshot.catalog;
-        let is_static = catalog.table(def.table()).is_some_and(|table| table.kind == TableKind::StaticSegment);
-        // Most objects have no such option, and loading one parses its clauses.
-        let stored = catalog.object(def.id).filter(|stored| stored.clauses.contains("policies"));
-        let is_waived = is_static || stored.is_some_and(|d| Object::load(d).is_ok_and(|o| o.says("policies", "owner")));
-        Open {
-            rows: self.rows && !is_waived && !RowSecurity::of(catalog, def.id.0).enabled,
-            masks: self.masks && !is_waived && !has_masks(catalog, def.id.0),
-        }
-    }
+/// Whether the row policies of an object's inputs do not bind its readers.
+pub fn replaces_row_policies(catalog: &TenantCatalog, def: &ObjectDef) -> bool {
+    RowSecurity::of(catalog, def.id.0).enabled || is_published(catalog, def)
 }
 
-/// Finds a table below an object whose row policies bind one of `filtered`, or whose masks bind one of `masked`.
-fn find_protected_input<'a>(
-    ctx: &'a QueryContext,
-    (def, open): (&ObjectDef, Open),
-    filtered: &[&Identity],
-    masked: &[&Identity],
-) -> Option<&'a TableDef> {
-    let (catalog, mut seen) = (&ctx.snapshot.catalog, HashSet::new());
-    let mut pending = Vec::from_iter(def.reads.iter().map(|oid| (*oid, open)));
-    while let Some((oid, open)) = pending.pop() {
-        if !(open.rows || open.masks) || !seen.insert((oid, open)) {
+/// The tables that these relations, objects and routines are or read. It does not look below an object that `stops`.
+pub fn list_inputs<'a>(
+    catalog: &'a TenantCatalog,
+    oids: &[u32],
+    stops: impl Fn(&ObjectDef) -> bool,
+) -> Vec<&'a TableDef> {
+    let (mut pending, mut seen, mut tables) = (oids.to_vec(), HashSet::new(), Vec::new());
+    while let Some(oid) = pending.pop() {
+        if !seen.insert(oid) {
             continue;
         }
-        if let Some(table) = catalog.table(TableId(oid))
-            && (open.rows && filtered.iter().any(|reader| policy::is_active(ctx, table, reader))
-                || open.masks && masked.iter().any(|reader| !list_masked(ctx, table, reader).is_empty()))
-        {
-            return Some(table);
-        }
-        pending.extend(catalog.find_parent(TableId(oid)).map(|parent| (parent.0, open)));
-        if let Some(object) = catalog.object(ObjectId(oid)) {
-            let open = open.below(ctx, object);
-            pending.extend(object.reads.iter().map(|oid| (*oid, open)));
-        } else if let Some(view) = catalog.view(ViewId(oid)) {
-            pending.extend(view.depends_on.iter().map(|oid| (*oid, open)));
-        } else {
-            pending.extend(crate::routine::list_possible_reads(catalog, oid).into_iter().map(|oid| (oid, open)));
+        tables.extend(catalog.table(TableId(oid)).map(|table| &**table));
+        pending.extend(catalog.find_parent(TableId(oid)).map(|parent| parent.0));
+        match (catalog.object(ObjectId(oid)), catalog.view(ViewId(oid))) {
+            (Some(object), _) if stops(object) => {}
+            (Some(object), _) => pending.extend(&object.reads),
+            (None, Some(view)) => pending.extend(&view.depends_on),
+            (None, None) => pending.extend(crate::routine::list_possible_reads(catalog, oid)),
         }
     }
-    None
+    tables
 }
 
-/// Refuses the rows of a segment, materialized view, model or alert if they may hold what is hidden from one of the readers. Any other
-/// OID passes.
+/// The tables with row security that a view reads under its owner's policies instead of its reader's. Empty if the view has
+/// `security_invoker`, even as false: its owner has then decided.
+pub fn list_bypassed_tables<'a>(catalog: &'a TenantCatalog, view: &ViewDef) -> Vec<&'a TableDef> {
+    if ViewSecurity::of(catalog, view.id.0).is_ok_and(|security| security.invoker.is_some()) {
+        return Vec::new();
+    }
+    // Other views and routines choose their readers themselves.
+    let named = Vec::from_iter(view.depends_on.iter().copied().filter(|oid| catalog.table(TableId(*oid)).is_some()));
+    let mut tables = list_inputs(catalog, &named, |object| replaces_row_policies(catalog, object));
+    tables.retain(|table| RowSecurity::of(catalog, table.id.0).enabled);
+    tables
+}
+
+/// Finds a table below an object whose row policies bind the reader.
+fn find_filtered_input<'a>(ctx: &'a QueryContext, def: &ObjectDef, reader: &Identity) -> Option<&'a TableDef> {
+    let catalog = &ctx.snapshot.catalog;
+    let inputs = list_inputs(catalog, &def.reads, |object| replaces_row_policies(catalog, object));
+    inputs.into_iter().find(|table| policy::is_active(ctx, table, reader))
+}
+
+/// Refuses the rows of a segment, materialized view, model or alert if they may reveal what is hidden from one of the readers, whichever
+/// columns are read. Any other OID passes.
 ///
 /// # Errors
 /// 42501.
@@ -83,16 +90,23 @@ pub fn check_readable(ctx: &QueryContext, oid: u32, readers: &Readers) -> Result
     let is_derived = |kind: ObjectKind| kind.is_refreshed() || matches!(kind, ObjectKind::Alert | ObjectKind::Campaign);
     let found = may_protect(ctx).then(|| ctx.snapshot.catalog.object(ObjectId(oid))).flatten();
     let Some(def) = found.filter(|def| is_derived(def.kind)) else { return Ok(()) };
-    let (mut filtered, mut masked) = (readers.list_filtered(), readers.list_masked());
-    filtered.retain(|reader| !policy::is_owner(reader, def.owner));
-    masked.retain(|reader| !policy::is_owner(reader, def.owner));
-    let Some(input) = find_protected_input(ctx, (def, Open::BOTH.below(ctx, def)), &filtered, &masked) else {
-        return Ok(());
-    };
-    let own = if def.kind.is_relation() { "give it policies and masks of its own, or " } else { "" };
-    Err(privilege(&format!("permission denied for {} {}", def.kind.noun(), def.name))
-        .detail(format!("It is computed from \"{}\", which has row policies or masks.", input.name))
-        .hint(format!("Its owner can {own}publish it with the option policies = 'owner'.")))
+    let mut filtered = readers.list_filtered().into_iter().filter(|reader| !policy::is_owner(reader, def.owner));
+    if !replaces_row_policies(&ctx.snapshot.catalog, def)
+        && let Some(input) = filtered.find_map(|reader| find_filtered_input(ctx, def, reader))
+    {
+        let remedy = if def.kind.is_relation() { "give it row policies of its own, or " } else { "" };
+        return Err(refuse(def, format!("It is computed from \"{}\", which has row policies.", input.name), remedy));
+    }
+    match readers.list_masked().into_iter().find_map(|reader| Inspector::new(ctx, reader).inspect_object(def).rows) {
+        Some(source) => Err(refuse(def, format!("Its rows may depend on {source}, which the role may not see."), "")),
+        None => Ok(()),
+    }
+}
+
+fn refuse(def: &ObjectDef, detail: String, remedy: &str) -> Error {
+    privilege(&format!("permission denied for {} {}", def.kind.noun(), def.name))
+        .detail(detail)
+        .hint(format!("Its owner can {remedy}publish it with the option policies = 'owner'."))
 }
 
 /// As [`check_readable`], for the session's role.
@@ -114,13 +128,26 @@ pub fn check_history(ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
             let text = format!("permission denied for the history of {} {}", def.kind.noun(), def.name);
             Err(privilege(&text).detail("Its row policies and masks apply only to its current rows."))
         }
+        // Earlier releases did not record what a replaced query had read.
+        Some(_) if def.kind.is_relation() && has_masked_input(ctx, def) => {
+            Err(refuse(def, "Its history is computed from a table with masks.".to_string(), ""))
+        }
         _ => Ok(()),
     }
 }
 
+fn has_masked_input(ctx: &QueryContext, def: &ObjectDef) -> bool {
+    let catalog = &ctx.snapshot.catalog;
+    let stops = |object: &ObjectDef| has_masks(catalog, object.id.0) || is_published(catalog, object);
+    !policy::is_owner(&ctx.identity, def.owner)
+        && list_inputs(catalog, &[def.id.0], stops).iter().any(|t| !list_own_masked(ctx, t, &ctx.identity).is_empty())
+}
+
 /// Whether the session's role, as the owner of an object, sees less of its inputs than is stored.
 pub fn has_protected_input(ctx: &QueryContext, def: &ObjectDef) -> bool {
-    may_protect(ctx) && find_protected_input(ctx, (def, Open::BOTH), &[&ctx.identity], &[&ctx.identity]).is_some()
+    may_protect(ctx)
+        && (find_filtered_input(ctx, def, &ctx.identity).is_some()
+            || !Inspector::new(ctx, &ctx.identity).list_hidden_inputs(&def.reads).is_empty())
 }
 
 /// Whether the statistics of a table would describe rows that the session's role may not see.

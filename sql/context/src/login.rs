@@ -18,6 +18,9 @@ use crate::session_handle::SessionHandle;
 /// The values of `sys.claim`, by name.
 pub type Claims = BTreeMap<String, String>;
 
+/// See [`Login::identify_user`].
+pub type UserKey = Option<Arc<str>>;
+
 /// What the client presented.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Method {
@@ -123,6 +126,12 @@ impl Login {
         self.scope != Scope::All || !self.claims.is_empty()
     }
 
+    /// Tells apart the users who share a role: a digest of the claims and the provider's subject. None without either.
+    pub fn identify_user(&self) -> UserKey {
+        let is_shared = !self.claims.is_empty() || self.provider.is_some();
+        is_shared.then(|| crate::digest::identity(&(&self.claims, &self.provider)).into())
+    }
+
     /// Whether the role needs LOGIN. A key or a provider may also stand for a group role.
     pub fn needs_login_attribute(&self) -> bool {
         self.key.is_none() && self.provider.is_none()
@@ -192,6 +201,7 @@ impl ExtensionPoint for LoginObserver {}
 
 /// The names of the records of login sessions: this prefix, then the session's id.
 const SESSION_PREFIX: &str = "session/";
+const LOGOUT_PREFIX: &str = "logout/";
 
 /// The key of a login session's record.
 pub fn make_session_key(id: &str) -> RecordKey {
@@ -209,9 +219,21 @@ pub fn list_sessions(records: &Records) -> impl Iterator<Item = (&str, &Record)>
     all.filter_map(|(key, record)| Some((key.name.strip_prefix(SESSION_PREFIX)?, record)))
 }
 
-/// The operations that end all login sessions of a role.
+/// The key of an empty record whose version counts how often all sessions of a role were ended.
+pub fn make_logout_key(role: RoleId) -> RecordKey {
+    RecordKey { kind: RecordKind::Login, object: ObjectId(0), name: format!("{LOGOUT_PREFIX}{}", role.0) }
+}
+
+/// The roles that have such a record.
+pub fn list_logouts(records: &Records) -> impl Iterator<Item = RoleId> {
+    let all = records.of(RecordKind::Login, ObjectId(0));
+    all.filter_map(|(key, _)| key.name.strip_prefix(LOGOUT_PREFIX)?.parse().ok().map(RoleId))
+}
+
+/// The operations that end all login sessions of a role, and the WebSockets that it opened without one.
 pub fn end_sessions_of(records: &Records, role: RoleId) -> Vec<Op> {
     let prefix = make_session_prefix(role);
     let own = list_sessions(records).filter(|(id, _)| id.starts_with(&prefix));
-    own.map(|(id, _)| Op::PutRecord(records.change(make_session_key(id), None))).collect()
+    let logout = records.change(make_logout_key(role), Some(crate::stored::encode_value(&())));
+    own.map(|(id, _)| records.change(make_session_key(id), None)).chain([logout]).map(Op::PutRecord).collect()
 }

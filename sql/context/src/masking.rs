@@ -149,6 +149,12 @@ pub fn has_masks(catalog: &TenantCatalog, table: u32) -> bool {
 /// # Errors
 /// Those of planning a policy; 42501 under `row_security = off` for a session that may not bypass masks.
 pub fn plan_masks(ctx: &QueryContext, table: &TableDef, viewers: &[&Identity]) -> Result<Vec<ColumnMask>> {
+    let mut masks = plan_own_masks(ctx, table, viewers)?;
+    masks.extend(crate::derived::plan_refusals(ctx, table, viewers));
+    Ok(masks)
+}
+
+fn plan_own_masks(ctx: &QueryContext, table: &TableDef, viewers: &[&Identity]) -> Result<Vec<ColumnMask>> {
     if !has_masks(&ctx.snapshot.catalog, table.id.0) {
         return Ok(Vec::new());
     }
@@ -158,7 +164,22 @@ pub fn plan_masks(ctx: &QueryContext, table: &TableDef, viewers: &[&Identity]) -
 
 /// The columns that the viewer sees masked; all of them if that cannot be determined.
 pub fn list_masked(ctx: &QueryContext, table: &TableDef, viewer: &Identity) -> Vec<ColumnId> {
-    match plan_masks(ctx, table, &[viewer]) {
+    list_columns(table, plan_masks(ctx, table, &[viewer]))
+}
+
+/// The same without the columns that are refused because of what they are computed from.
+pub(crate) fn list_own_masked(ctx: &QueryContext, table: &TableDef, viewer: &Identity) -> Vec<ColumnId> {
+    list_columns(table, plan_own_masks(ctx, table, &[viewer]))
+}
+
+/// The columns that have a mask or a restricted class, whomever it binds; none if the definition is damaged.
+pub(crate) fn list_protected(catalog: &TenantCatalog, table: &TableDef) -> Vec<ColumnId> {
+    let rules = ColumnRules::load(catalog, table).unwrap_or_default().columns;
+    rules.iter().filter(|rule| rule.is_protected()).map(|rule| ColumnId(rule.column)).collect()
+}
+
+fn list_columns(table: &TableDef, masks: Result<Vec<ColumnMask>>) -> Vec<ColumnId> {
+    match masks {
         Ok(masks) => masks.iter().map(|mask| mask.column).collect(),
         Err(_) => table.columns.iter().map(|column| column.id).collect(),
     }

@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::{Duration, Instant};
 
 use crate::answer::Notice;
+use crate::login::UserKey;
 
 /// The most bytes of the name of a channel, as of any name.
 const CHANNEL_BYTES_MAX: usize = 63;
@@ -59,6 +60,8 @@ pub struct Pending {
     known: HashSet<Message>,
     changes: Vec<Change>,
     bytes: usize,
+    /// Of the session. Two sessions that both have one hear each other only if they are equal.
+    pub user: UserKey,
 }
 
 /// How far a savepoint's transaction had come.
@@ -141,7 +144,7 @@ pub struct Notifier {
 /// The messages of a tenant; there is one as long as somebody listens.
 #[derive(Debug, Default)]
 struct Queue {
-    messages: VecDeque<Notification>,
+    messages: VecDeque<(Notification, UserKey)>,
     /// The number of the first of them.
     first: u64,
     bytes: usize,
@@ -159,6 +162,13 @@ struct Listener {
     /// The number of the first message that it has not read.
     next: u64,
     wake: Arc<Notify>,
+    user: UserKey,
+}
+
+impl Listener {
+    fn hears(&self, channel: &str, sender: &UserKey) -> bool {
+        self.channels.contains_key(channel) && (self.user.is_none() || sender.is_none() || self.user == *sender)
+    }
 }
 
 impl Notifier {
@@ -204,9 +214,9 @@ impl Notifier {
         // It hears what it says itself in the same transaction.
         let next = queue.end();
         for change in pending.changes {
-            queue.change(pid, change, next, wake);
+            queue.change(pid, change, next, wake, &pending.user);
         }
-        let warning = queue.add(pid, pending.messages);
+        let warning = queue.add(pid, &pending.user, pending.messages);
         let listens = queue.listeners.contains_key(&pid);
         queue.trim();
         if queue.listeners.is_empty() {
@@ -222,7 +232,7 @@ impl Notifier {
         let (first, end) = (queue.first, queue.end());
         let Some(listener) = queue.listeners.get_mut(&pid) else { return Vec::new() };
         let unread = queue.messages.iter().skip((listener.next - first) as usize);
-        let heard = unread.filter(|m| listener.channels.contains_key(&m.channel)).cloned().collect();
+        let heard = unread.filter(|(m, sender)| listener.hears(&m.channel, sender)).map(|(m, _)| m.clone()).collect();
         listener.next = end;
         queue.trim();
         heard
@@ -267,10 +277,11 @@ impl Queue {
         self.first + self.messages.len() as u64
     }
 
-    fn change(&mut self, pid: i32, change: Change, next: u64, wake: &Arc<Notify>) {
+    fn change(&mut self, pid: i32, change: Change, next: u64, wake: &Arc<Notify>, user: &UserKey) {
         match change {
             Change::Listen(channel) => {
-                let new = || Listener { channels: HashMap::new(), asked: 0, next, wake: wake.clone() };
+                let new =
+                    || Listener { channels: HashMap::new(), asked: 0, next, wake: wake.clone(), user: user.clone() };
                 let listener = self.listeners.entry(pid).or_insert_with(new);
                 listener.asked += 1;
                 let order = listener.asked;
@@ -289,13 +300,13 @@ impl Queue {
     }
 
     /// Puts the messages of a session into the queue and wakes who listens to them.
-    fn add(&mut self, pid: i32, messages: Vec<Message>) -> Option<Notice> {
+    fn add(&mut self, pid: i32, sender: &UserKey, messages: Vec<Message>) -> Option<Notice> {
         if messages.is_empty() || self.listeners.is_empty() {
             return None;
         }
         let (before, end) = (self.end(), self.end() + messages.len() as u64);
         for listener in self.listeners.values_mut() {
-            if messages.iter().any(|(channel, _)| listener.channels.contains_key(channel)) {
+            if messages.iter().any(|(channel, _)| listener.hears(channel, sender)) {
                 listener.wake.notify_one();
             } else if listener.next == before {
                 // There is nothing in them for it.
@@ -303,7 +314,8 @@ impl Queue {
             }
         }
         self.bytes += messages.iter().map(size).sum::<usize>();
-        self.messages.extend(messages.into_iter().map(|(channel, payload)| Notification { pid, channel, payload }));
+        let sent = messages.into_iter().map(|(channel, payload)| Notification { pid, channel, payload });
+        self.messages.extend(sent.map(|message| (message, sender.clone())));
         self.warning()
     }
 
@@ -311,7 +323,7 @@ impl Queue {
     fn trim(&mut self) {
         let read = self.listeners.values().map(|l| l.next).min().unwrap_or_else(|| self.end());
         while self.first < read
-            && let Some(message) = self.messages.pop_front()
+            && let Some((message, _)) = self.messages.pop_front()
         {
             self.bytes -= size(&(message.channel, message.payload));
             self.first += 1;

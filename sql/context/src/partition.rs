@@ -15,7 +15,7 @@ use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::privileges::privilege;
 use sightline_types::sql_type::SqlType;
 
-use crate::masking::{has_masks, list_masked};
+use crate::masking::{list_masked, list_protected};
 use crate::protect::Readers;
 use crate::protect::policy::{self, RowSecurity};
 use crate::query::QueryContext;
@@ -329,24 +329,27 @@ pub fn find_parent_index<'a>(
     Some((parent.as_ref(), &parent.indexes[position]))
 }
 
-/// Refuses a partition to readers from whom a table above it hides rows or values. Its own policies or masks replace those above.
+/// Refuses a partition to readers from whom a table above it hides rows or values. Its own policies replace those above, and so does
+/// a column's own mask.
 ///
 /// # Errors
 /// 42501.
 pub fn check_readable(ctx: &QueryContext, table: &TableDef, readers: &Readers) -> Result<()> {
     let catalog = &ctx.snapshot.catalog;
-    let (mut below, mut filtered, mut masked) = (table.id, readers.list_filtered(), readers.list_masked());
+    let (mut below, mut filtered, masked) = (table, readers.list_filtered(), readers.list_masked());
+    let mut covered = Vec::new();
     for above in list_ancestors(&ctx.snapshot, table.id) {
-        filtered.retain(|_| !RowSecurity::of(catalog, below.0).enabled);
-        masked.retain(|_| !has_masks(catalog, below.0));
+        filtered.retain(|_| !RowSecurity::of(catalog, below.id.0).enabled);
+        covered.extend(list_protected(catalog, below).iter().filter_map(|id| below.column_by_id(*id)).map(|c| &c.name));
+        let is_open = |id: &ColumnId| above.column_by_id(*id).is_some_and(|column| !covered.contains(&&column.name));
         if filtered.iter().any(|reader| policy::is_active(ctx, above, reader))
-            || masked.iter().any(|reader| !list_masked(ctx, above, reader).is_empty())
+            || masked.iter().any(|reader| list_masked(ctx, above, reader).iter().any(is_open))
         {
             return Err(privilege(&format!("permission denied for table {}", table.name))
                 .detail(format!("It is a partition of \"{}\", which has row policies or masks.", above.name))
                 .hint("Use the partitioned table, or give the partition policies and masks of its own."));
         }
-        below = above.id;
+        below = above;
     }
     Ok(())
 }

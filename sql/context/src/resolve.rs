@@ -20,7 +20,7 @@ use crate::transient_relation::hidden_column;
 use crate::{derived, masking};
 
 /// Schemas of the system, which every search finds; `pg_catalog` is searched first even if `search_path` has not got it.
-pub(crate) const SYSTEM_SCHEMAS: [&str; 4] = ["pg_catalog", "information_schema", "sys", "cron"];
+pub const SYSTEM_SCHEMAS: [&str; 4] = ["pg_catalog", "information_schema", "sys", "cron"];
 
 /// What the schema of a session's temporary relations is called in it; its name is this, `_`, and the process id.
 pub const TEMPORARY: &str = "pg_temp";

@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use sightline_types::error::SqlState;
 use sightline_types::ids::{RoleId, TenantId};
 
+use crate::login::UserKey;
 use crate::trace::Origin;
 
 /// The most entries of one tenant.
@@ -23,6 +24,7 @@ pub struct SlowQuery {
     pub pid: i32,
     pub role: RoleId,
     pub role_name: String,
+    pub user: UserKey,
     pub query_id: i64,
     /// Without constants and comments.
     pub text: String,
@@ -66,7 +68,18 @@ mod tests {
         let add = |tenant, ended_us| {
             let (role_name, text, origin) = (String::new(), String::new(), Origin::default());
             let (duration, role, outcome) = (Duration::ZERO, RoleId(1), Ok(0));
-            let query = SlowQuery { ended_us, duration, pid: 1, role, role_name, query_id: 0, text, outcome, origin };
+            let query = SlowQuery {
+                ended_us,
+                duration,
+                pid: 1,
+                role,
+                role_name,
+                user: None,
+                query_id: 0,
+                text,
+                outcome,
+                origin,
+            };
             slow.add(TenantId(tenant), query);
         };
         add(9, 0);

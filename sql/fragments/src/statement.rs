@@ -145,6 +145,7 @@ pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> R
         role: identity.role,
         role_name: identity.role_name.clone(),
         superuser: identity.superuser,
+        user: None,
         peer: None,
         connected_us: statement.now_us,
     };

@@ -68,7 +68,7 @@ use sightline_storage::catalog::{ObjectDef, ViewDef};
 use sightline_syntax::{column_names, walk};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{ObjectId, TableId};
+use sightline_types::ids::{ObjectId, RoleId, SchemaId, TableId, ViewId};
 use sightline_types::sql_type::SqlType;
 
 pub use self::assignment_cast::{assignable, assignment_cast, compile, evaluate, unassignable};
@@ -145,6 +145,22 @@ pub fn plan_for_inspection(
     let scope = NameScope { search_path: view.search_path.clone(), is_inspected: true, ..NameScope::session(ctx) };
     let parameters = parameters.iter().map(|ty| Some(ty.field_ref(""))).collect();
     interrupt::run_planning(ctx, || plan_stored(ctx, view, query, parameters, &scope, None))
+}
+
+/// Describes how the names in a query are resolved, in the form that [`plan_for_inspection`] takes.
+pub fn build_scope(owner: RoleId, search_path: Vec<String>, depends_on: Vec<u32>) -> ViewDef {
+    ViewDef {
+        id: ViewId(0),
+        schema: SchemaId(0),
+        name: String::new(),
+        owner,
+        query: String::new(),
+        search_path,
+        columns: Vec::new(),
+        depends_on,
+        comment: None,
+        column_comments: Vec::new(),
+    }
 }
 
 /// Wraps a plan that the server has built itself, and whose access it has checked.

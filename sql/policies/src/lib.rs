@@ -3,6 +3,7 @@
 mod masks;
 
 mod rows;
+mod unbound;
 
 use sightline_context::registry::Registry;
 

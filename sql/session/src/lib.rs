@@ -9,10 +9,12 @@ pub mod hooks;
 pub mod session;
 pub mod statement;
 
+use sightline_context::database::tenants::QualifierRemover;
 use sightline_context::registry::{NodeState, Registry};
 
 /// Registers the cache of partition trees, and the statements that stand for TimescaleDB's functions.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(exec::write::route::TreeCache::default())));
     registry.add(statement::table::hypertable::STATEMENTS);
+    registry.add(QualifierRemover(statement::stored_sql::remove_tenant_qualifiers));
 }

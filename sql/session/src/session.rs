@@ -16,6 +16,7 @@
 pub(crate) mod audit;
 mod barrier;
 mod block;
+mod class;
 mod commit;
 mod configuration;
 mod connect;

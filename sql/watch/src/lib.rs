@@ -20,7 +20,7 @@ pub mod rule;
 pub mod runner;
 pub mod samples;
 pub mod secret;
-mod segment_bitmap;
+pub mod segment_bitmap;
 mod statement;
 mod system;
 pub mod template;

@@ -32,7 +32,7 @@ use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
 
 /// The names of the two functions.
-pub(crate) const LOAD: &str = "\u{2}members";
+pub const LOAD: &str = "\u{2}members";
 pub(crate) const TEST: &str = "\u{2}member of";
 /// What a key takes at worst, when it is alone in its container and its bitmap.
 const KEY_BYTES_MAX: usize = 128;

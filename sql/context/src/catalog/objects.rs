@@ -287,9 +287,14 @@ pub fn is_member(ctx: &QueryContext, predefined: &[RoleId]) -> bool {
 /// Whether the session may see what a role does in a tenant: its own doing, or as a superuser, the tenant's owner, or a member of
 /// `pg_read_all_stats`.
 pub fn may_watch(ctx: &QueryContext, tenant: TenantId, role: RoleId) -> bool {
+    may_watch_user(ctx, tenant, role, None)
+}
+
+/// The same for one of the users who share a role. Its doing is the session's own only if their claims are equal.
+pub fn may_watch_user(ctx: &QueryContext, tenant: TenantId, role: RoleId, user: Option<&str>) -> bool {
     let identity = &ctx.identity;
     identity.superuser
-        || identity.is(tenant, role)
+        || (identity.is(tenant, role) && ctx.limits.0.info.user.as_deref() == user)
         || (tenant == identity.tenant && (identity.owner || is_member(ctx, &[READ_ALL_STATS, MONITOR])))
 }
 

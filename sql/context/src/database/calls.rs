@@ -20,6 +20,7 @@ enum Request {
     Signal { pid: i32, terminate: bool },
     CountSessions { tenant: u32 },
     StartTime,
+    HasUser { pid: i32, user: Option<String> },
 }
 
 /// Whose a session is.
@@ -44,6 +45,9 @@ impl Database {
             Request::Signal { pid, terminate: true } => encode(&self.terminate_backend(pid)),
             Request::Signal { pid, terminate: false } => encode(&self.cancel_backend(pid)),
             Request::CountSessions { tenant } => encode(&self.sessions_in(TenantId(tenant))),
+            Request::HasUser { pid, user } => {
+                encode(&self.sessions.lock().get(&pid).is_none_or(|s| s.info.user.as_deref() == user.as_deref()))
+            }
             Request::StartTime => encode(&self.started_us),
         }
     }
@@ -59,6 +63,18 @@ impl Database {
             role: RoleId(role),
             superuser,
         }))
+    }
+
+    /// Whether a session on any node has this [`UserKey`](crate::login::UserKey), or has ended.
+    ///
+    /// # Errors
+    /// 08006 if that node cannot be reached.
+    pub async fn has_session_user(&self, pid: i32, user: Option<&str>) -> Result<bool> {
+        match self.call(self.node_of_pid(pid), Request::HasUser { pid, user: user.map(str::to_string) }).await {
+            // The node runs an older release.
+            Err(error) if error.code() == SqlState::PROTOCOL_VIOLATION => Ok(user.is_none()),
+            result => result,
+        }
     }
 
     /// Cancels the statement of a session on any node, or terminates the session. Returns false if it does not exist.

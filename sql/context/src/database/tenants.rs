@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sightline_storage::catalog::{TenantCatalog, TenantDef};
 use sightline_storage::cluster::no_majority;
+use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{META_GROUP, RoleId, TenantId};
@@ -16,6 +17,8 @@ use tokio::time::{Instant, sleep};
 use super::Database;
 use super::calls::{decode, encode};
 use crate::authorize::{Allowed, default_roles};
+use crate::query::run_blocking;
+use crate::registry::{self, ExtensionPoint};
 use crate::resolve::is_temporary;
 
 /// The name under which the server registers [`Database::serve_question`].
@@ -42,7 +45,14 @@ pub enum Question {
     Sessions,
     /// `()`: creates its default roles. Only its home answers this.
     CreateDefaultRoles,
+    /// `()`: removes its name from its stored SQL. Only its home answers this.
+    RemoveQualifiers { name: String },
 }
+
+/// Returns the operations that remove a tenant's name from its stored SQL.
+pub struct QualifierRemover(pub fn(&TenantCatalog, &str) -> Result<Vec<Op>>);
+
+impl ExtensionPoint for QualifierRemover {}
 
 impl Database {
     /// Answers another node, which has checked the caller's privileges.
@@ -59,10 +69,37 @@ impl Database {
             // It may have been created a moment ago.
             engine.reconcile_tenants(&tenure).await?;
         }
-        if matches!(question, Question::CreateDefaultRoles) {
-            return encode(&default_roles::create_in_tenant(self, tenant).await?);
+        match question {
+            Question::CreateDefaultRoles => encode(&default_roles::create_in_tenant(self, tenant).await?),
+            Question::RemoveQualifiers { name } => encode(&self.remove_qualifiers(tenant, &name).await?),
+            question => self.answer_question(tenant, &question),
         }
-        self.answer_question(tenant, &question)
+    }
+
+    /// Makes a tenant's stored SQL independent of its name. That changes no meaning, so the rename may still fail afterwards.
+    ///
+    /// # Errors
+    /// Those of the log; 57P03 if its home cannot be reached.
+    pub async fn prepare_rename(&self, _allowed: Allowed, tenant: &TenantDef) -> Result<()> {
+        if self.find_tenure(tenant.id).is_ok() {
+            return self.remove_qualifiers(tenant.id, &tenant.name).await;
+        }
+        match self.ask_home(tenant, &Question::RemoveQualifiers { name: tenant.name.clone() }).await {
+            // The home runs an older release.
+            Err(error) if error.code() == SqlState::PROTOCOL_VIOLATION => Ok(()),
+            result => result,
+        }
+    }
+
+    async fn remove_qualifiers(&self, tenant: TenantId, name: &str) -> Result<()> {
+        let (snapshot, remover) = (self.engine.snapshot(tenant)?, registry::entries::<QualifierRemover>().first());
+        let ops = run_blocking(true, || remover.map(|remover| (remover.0)(&snapshot.catalog, name)).transpose())?;
+        let Some(ops) = ops.filter(|ops| !ops.is_empty()) else { return Ok(()) };
+        let command = Command::new(Some(tenant), self.engine.clock().now_us(), snapshot.index, ops);
+        let outcome =
+            self.engine.propose(Command { catalog_version: Some(snapshot.catalog.version), ..command }).await?;
+        let conflict = || Error::new(SqlState::SERIALIZATION_FAILURE, "the database was changed concurrently");
+        matches!(outcome, Outcome::Applied(_)).then_some(()).ok_or_else(conflict)
     }
 
     /// Creates the default roles of a new tenant.
@@ -90,7 +127,9 @@ impl Database {
             }
             Question::Dependents { role } => encode(&count_dependents(catalog, RoleId(*role))),
             Question::Sessions => encode(&self.sessions_in(tenant)),
-            Question::CreateDefaultRoles => Err(Error::internal("a change was asked of a copy")),
+            Question::CreateDefaultRoles | Question::RemoveQualifiers { .. } => {
+                Err(Error::internal("a change was asked of a copy"))
+            }
         }
     }
 

@@ -250,6 +250,13 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             let expr = Box::new(as_type(*expr, &ty));
             Ok(Transformed::yes(Expr::InList(InList { expr, list, negated })))
         }
+        Expr::InSubquery(mut test) if is_literal(&test.expr) => {
+            let ty = test.subquery.subquery.schema().fields().first().and_then(|field| enum_field(field));
+            if let Some(ty) = &ty {
+                *test.expr = as_type(*test.expr, ty);
+            }
+            Ok(Transformed::new_transformed(Expr::InSubquery(test), ty.is_some()))
+        }
         Expr::Between(between) => {
             let Some(ty) = enum_of(&between.expr, schema) else { return Ok(Transformed::no(Expr::Between(between))) };
             let Between { expr, negated, low, high } = between;

@@ -54,6 +54,9 @@ pub(super) async fn alter_columns(
     }
     let Alteration { mut ops, indexed, .. } = alteration;
     normalize_rules(&mut rules);
+    if rules.columns.iter().any(|rule| rule.is_protected() && !old.columns.contains(rule)) {
+        crate::unbound::warn_of_unmasked_readers(session, &ctx, &table);
+    }
     if rules != old {
         ops.extend(store_rules(&ctx.snapshot.catalog, &table, rules));
     }

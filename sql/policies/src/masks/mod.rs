@@ -19,12 +19,14 @@ use sightline_session::answer::Answer;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
 use sightline_session::session::Session;
 use sightline_session::statement::done;
+use sightline_session::statement::stored_sql::StoredSql;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::mask::MaskStatement;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 pub(crate) fn register(registry: &mut Registry) {
+    registry.add(StoredSql(policy::rewrite_stored_sql));
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<MaskStatement>().is_some(),
         run: |session, statement| Box::pin(run_statement(session, statement)),

@@ -12,6 +12,7 @@ use sightline_context::stored::{Stored, decode_value, encode_value};
 use sightline_context::user_types::sql_type_in;
 use sightline_session::session::Session;
 use sightline_session::statement::names;
+use sightline_session::statement::stored_sql::{Rewriter, Site};
 use sightline_storage::catalog::{Definition, TableDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::mask::{CreateMask, MaskChange};
@@ -24,7 +25,7 @@ use sqlparser::ast::DataType;
 use super::columns::{check_arguments, store_rules};
 use super::{hash, plan};
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct MaskingPolicy {
     pub(super) owner: u32,
     /// The first is the masked value, and its type is that of the result.
@@ -34,7 +35,7 @@ pub(super) struct MaskingPolicy {
     pub(super) search_path: Vec<String>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Parameter {
     pub(super) name: String,
     /// As SQL.
@@ -264,4 +265,20 @@ pub(super) fn skip_if(session: &mut Session, skips: bool, error: Error) -> Resul
     }
     session.notice(Notice::new(SqlState::new("00000"), format!("{}, skipping", error.message())));
     Ok(())
+}
+
+pub(super) fn rewrite_stored_sql(catalog: &TenantCatalog, rewriter: &mut dyn Rewriter) -> Result<Vec<Op>> {
+    let mut ops = Vec::new();
+    for named in NamedPolicy::list(catalog)? {
+        let (old, mut new) = (&named.policy, named.policy.clone());
+        let site = Site { is_protection: true, ..Site::new(MaskingPolicy::KIND, named.name(), Some(&old.search_path)) };
+        new.parameters.iter_mut().try_for_each(|parameter| rewriter.rewrite_type(&site, &mut parameter.ty))?;
+        let columns = old.parameters.iter().map(|p| format!("NULL::{} AS {}", p.ty, quote_ident(&p.name)));
+        let (row, result) = (Vec::from_iter(columns).join(", "), old.parameters.first().map_or("text", |p| &p.ty));
+        rewriter.rewrite_sql(&site, &mut new.body, &|text| {
+            vec![format!("SELECT ({text}\n)::{result} FROM (SELECT {row}) p")]
+        })?;
+        ops.extend((new != *old).then(|| new.put(&catalog.definitions, 0, named.name())));
+    }
+    Ok(ops)
 }

@@ -123,7 +123,12 @@ fn alter_table(session: &mut Session, ctx: &Arc<QueryContext>, statement: &Polic
     // A new version makes a concurrent write fail or run again, since it was checked against the old policies.
     let raised = (table.kind == TableKind::Ordinary)
         .then(|| Op::PutTable(TableDef { version: table.version + 1, ..TableDef::clone(&table) }));
-    session.apply(allowed, raised.into_iter().chain([op]).collect())
+    session.apply(allowed, raised.into_iter().chain([op]).collect())?;
+    let is_enabled = RowSecurity::of(&session.write_context()?.snapshot.catalog, oid).enabled;
+    if is_enabled && !matches!(statement.action, PolicyAction::Rename { .. }) {
+        crate::unbound::warn_of_unfiltered_readers(session, &table)?;
+    }
+    Ok(())
 }
 
 fn check_new_name(ctx: &QueryContext, table: &TableDef, name: &str) -> Result<String> {

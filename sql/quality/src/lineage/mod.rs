@@ -3,18 +3,19 @@
 //! [`trace`] reads it from an unoptimised plan. Views and objects are planned when `sys.column_lineage` is read ([`view`]).
 //! INSERT … SELECT and CREATE TABLE AS leave no definition, so their lineage is stored with their rows ([`stored`]).
 
+mod derivation;
 mod stored;
 mod trace;
 mod view;
 
 use serde::{Deserialize, Serialize};
 use sightline_context::registry::Registry;
+use sightline_plan::build_scope;
 use sightline_session::hooks::LineageTracer;
-use sightline_storage::catalog::ViewDef;
-use sightline_types::ids::{RoleId, SchemaId, ViewId};
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(LineageTracer(stored::record_statement));
+    derivation::register(registry);
     view::register(registry);
 }
 
@@ -50,19 +51,3 @@ struct Origin {
 type Edge = (u16, Origin);
 
 const ALL_COLUMNS: u16 = 0;
-
-/// Describes how the names in a query are resolved, in the form that the planner takes.
-fn build_scope(owner: RoleId, search_path: Vec<String>, depends_on: Vec<u32>) -> ViewDef {
-    ViewDef {
-        id: ViewId(0),
-        schema: SchemaId(0),
-        name: String::new(),
-        owner,
-        query: String::new(),
-        search_path,
-        columns: Vec::new(),
-        depends_on,
-        comment: None,
-        column_comments: Vec::new(),
-    }
-}

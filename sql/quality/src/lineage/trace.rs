@@ -14,6 +14,8 @@ use sightline_passes::coerce::recursive_cte_types::PLAIN;
 use sightline_passes::walk::Walk;
 use sightline_plan::{SharedQuery, find_scanned_table};
 use sightline_types::error::{Error, SqlState};
+use sightline_types::ids::{HIDDEN_SCHEMA, TableId};
+use sightline_watch::segment_bitmap::LOAD;
 
 use super::{ALL_COLUMNS, Edge, Origin, Usage};
 
@@ -26,10 +28,22 @@ type Origins = BTreeSet<Origin>;
 
 #[derive(Debug)]
 pub(super) struct Lineage {
-    columns: Vec<Origins>,
+    pub(super) columns: Vec<Origins>,
     filters: Origins,
+    pub(super) influences: Influences,
     /// The plan has subqueries that could not be followed, unlike a plan for inspection.
     pub(super) is_partial: bool,
+}
+
+/// All that can affect which rows there are. Masks rely on it, so it errs towards too much.
+#[derive(Debug, Default)]
+pub(super) struct Influences {
+    pub(super) selecting: Origins,
+    /// What groups, sorts, deduplicates or multiplies rows.
+    pub(super) arranging: Origins,
+    pub(super) tables: BTreeSet<TableId>,
+    /// Some values come from where the plan does not show.
+    pub(super) is_opaque: bool,
 }
 
 impl Lineage {
@@ -47,12 +61,13 @@ pub(super) fn trace_plan(ctx: &QueryContext, plan: &LogicalPlan) -> Result<Linea
         work_tables: Vec::new(),
         shared: HashMap::new(),
         filters: Origins::new(),
+        influences: Influences::default(),
         depth: 0,
         limits: 0,
         is_partial: false,
     };
     let columns = tracer.trace_node(plan)?;
-    Ok(Lineage { columns, filters: tracer.filters, is_partial: tracer.is_partial })
+    Ok(Lineage { columns, filters: tracer.filters, influences: tracer.influences, is_partial: tracer.is_partial })
 }
 
 struct Tracer<'a> {
@@ -64,6 +79,7 @@ struct Tracer<'a> {
     /// The WITH queries that are named more than once.
     shared: HashMap<usize, Vec<Origins>>,
     filters: Origins,
+    influences: Influences,
     depth: usize,
     /// The number of enclosing LIMITs, under which a sort selects rows.
     limits: usize,
@@ -108,6 +124,7 @@ impl Tracer<'_> {
     /// The node's inputs are the scopes from `first` on.
     fn trace_operator(&mut self, node: &LogicalPlan, first: usize) -> Result<Vec<Origins>> {
         let mut inputs = Vec::from_iter(self.scopes[first..].iter().map(|(_, columns)| columns.clone()));
+        self.add_influences(node, &inputs.concat())?;
         match node {
             LogicalPlan::Projection(projection) => return self.trace_exprs(&projection.expr),
             LogicalPlan::Aggregate(aggregate) => return self.trace_aggregate(aggregate),
@@ -143,6 +160,25 @@ impl Tracer<'_> {
         Ok(columns)
     }
 
+    /// Adds those that are not filters.
+    fn add_influences(&mut self, node: &LogicalPlan, input: &[Origins]) -> Result<()> {
+        let (columns, selects) = match node {
+            LogicalPlan::Sort(_) => (self.trace_exprs(&node.expressions())?, false),
+            LogicalPlan::Limit(_) => (self.trace_exprs(&node.expressions())?, true),
+            LogicalPlan::Distinct(Distinct::All(_)) => (input.to_vec(), false),
+            LogicalPlan::Unnest(unnest) => {
+                (unnest.list_type_columns.iter().filter_map(|(n, _)| input.get(*n).cloned()).collect(), false)
+            }
+            LogicalPlan::Extension(extension) if extension.node.name() != "Barrier" => {
+                ([input, &self.trace_exprs(&node.expressions())?].concat(), true)
+            }
+            _ => return Ok(()),
+        };
+        let Influences { selecting, arranging, .. } = &mut self.influences;
+        if selects { selecting } else { arranging }.extend(columns.into_iter().flatten());
+        Ok(())
+    }
+
     fn trace_scan(&mut self, scan: &TableScan) -> Result<Vec<Origins>> {
         let all = if let Some(query) = SharedQuery::of(scan) {
             if !self.shared.contains_key(&query.id()) {
@@ -156,6 +192,10 @@ impl Tracer<'_> {
             self.trace_node(&plan)?
         } else {
             let table = find_scanned_table(scan).and_then(|id| self.ctx.snapshot.catalog.table(id));
+            self.influences.tables.extend(table.map(|table| table.id));
+            // A series has one column. Anything else, such as rows with their `ctid`, may stand for a table.
+            let is_series = scan.source.schema().fields().len() == 1;
+            self.influences.is_opaque |= table.map_or(!is_series, |table| table.schema == HIDDEN_SCHEMA);
             let find_origin = |name: &str| {
                 let (table, column) = (table?.id.0, table?.column(name)?.id.0);
                 Some(Origin { table, column, usage: Usage::Copy })
@@ -175,6 +215,7 @@ impl Tracer<'_> {
             self.work_tables.push(columns.clone());
             merge_columns(&mut columns, self.trace_node(&query.recursive_term)?);
             if self.work_tables.pop().as_ref() == Some(&columns) {
+                self.influences.arranging.extend(columns.iter().flatten().filter(|_| query.is_distinct));
                 return Ok(columns);
             }
         }
@@ -182,8 +223,9 @@ impl Tracer<'_> {
 
     fn trace_aggregate(&mut self, aggregate: &Aggregate) -> Result<Vec<Origins>> {
         let keys = grouping_set_to_exprlist(&aggregate.group_expr)?;
-        self.add_filters(keys.iter().copied())?;
         let mut columns = self.trace_exprs(keys)?;
+        self.filters.extend(mark_usage(columns.iter().flatten().copied().collect(), Usage::Filter));
+        self.influences.arranging.extend(columns.iter().flatten());
         // Grouping sets add a column behind the keys.
         columns.resize(aggregate.schema.fields().len() - aggregate.aggr_expr.len(), Origins::new());
         columns.extend(self.trace_exprs(&aggregate.aggr_expr)?);
@@ -219,7 +261,8 @@ impl Tracer<'_> {
     }
 
     fn add_filters<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Result<()> {
-        let origins = self.trace_exprs(exprs)?.into_iter().flatten().collect();
+        let origins: Origins = self.trace_exprs(exprs)?.into_iter().flatten().collect();
+        self.influences.selecting.extend(&origins);
         self.filters.extend(mark_usage(origins, Usage::Filter));
         Ok(())
     }
@@ -233,6 +276,7 @@ impl Tracer<'_> {
         expr.apply(|part| {
             let subquery = match part {
                 Expr::Column(column) | Expr::OuterReferenceColumn(_, column) => {
+                    self.influences.is_opaque |= self.find_column(column, 0).is_none();
                     origins.extend(self.find_column(column, 0).into_iter().flatten().copied());
                     return Ok(TreeNodeRecursion::Continue);
                 }
@@ -247,6 +291,7 @@ impl Tracer<'_> {
                 }
                 Expr::ScalarFunction(call) => {
                     self.is_partial |= call.func.name() == SUBQUERY_FUNCTION;
+                    self.influences.is_opaque |= call.func.name() == LOAD;
                     None
                 }
                 _ => None,

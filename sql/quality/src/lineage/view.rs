@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
+use datafusion::logical_expr::LogicalPlan;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::privileges::unreadable;
 use sightline_context::authorize::{Action, authorize};
@@ -22,6 +23,7 @@ use sightline_types::error::{Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::object_kind::ObjectKind;
 
+use super::derivation::list_targets;
 use super::trace::trace_plan;
 use super::{ALL_COLUMNS, Edge, build_scope, stored};
 
@@ -94,7 +96,7 @@ fn build_lineage(ctx: &QueryContext, relation: &'static relation::Relation) -> R
     }
     for view in catalog.views.values() {
         if all.readable.contains_key(&view.id.0) {
-            let edges = trace_query(ctx, view, (1..).zip(&view.columns).map(|(number, _)| number).collect())?;
+            let edges = trace_query(ctx, view, |_| (1..).zip(&view.columns).map(|(number, _)| number).collect())?;
             all.add_edges(view.id.0, edges, "view", None);
         }
     }
@@ -112,10 +114,7 @@ fn add_object(ctx: &QueryContext, def: &Arc<ObjectDef>, all: &mut Rows) -> Resul
     let is_visible = pipeline.is_none() || authorize(&ctx.identity, Action::SeeObject(def)).is_ok();
     let table = catalog.table(TableId(target)).filter(|_| is_visible && all.readable.contains_key(&target));
     let Some((table, query)) = table.zip(object.query(catalog)?) else { return Ok(()) };
-    let targets = match &data.columns {
-        Some(names) => names.iter().map_while(|name| table.column(name)).map(|column| column.id.0).collect(),
-        None => table.columns.iter().map(|column| column.id.0).collect(),
-    };
+    let targets = |plan: &LogicalPlan| list_targets(&object, table, plan);
     let scope = build_scope(def.owner, def.search_path.clone(), def.reads.clone());
     let edges = trace_query(ctx, &ViewDef { name: def.name.clone(), query, ..scope }, targets)?;
     all.add_edges(target, edges, def.kind.noun(), pipeline);
@@ -123,14 +122,14 @@ fn add_object(ctx: &QueryContext, def: &Arc<ObjectDef>, all: &mut Rows) -> Resul
 }
 
 /// One query that cannot be planned must not hide the lineage of all others, so it only causes a warning.
-fn trace_query(ctx: &QueryContext, view: &ViewDef, targets: Vec<u16>) -> Result<Vec<Edge>> {
+fn trace_query(ctx: &QueryContext, view: &ViewDef, targets: impl Fn(&LogicalPlan) -> Vec<u16>) -> Result<Vec<Edge>> {
     let traced = ctx.of_view(view).map(Arc::new).and_then(|ctx| {
         let plan = plan_for_inspection(&ctx, view, parser::packed_query(&view.query)?, &[])?;
-        trace_plan(&ctx, &plan).map_err(from_datafusion)
+        Ok(trace_plan(&ctx, &plan).map_err(from_datafusion)?.list_edges(targets(&plan).into_iter()))
     });
     ctx.limits.check()?;
     Ok(match traced {
-        Ok(lineage) => lineage.list_edges(targets.into_iter()),
+        Ok(edges) => edges,
         Err(error) => {
             let message = format!("the lineage of \"{}\" is unknown, due to error {}", view.name, error.code());
             ctx.limits.push_notice_once(Notice::warning(SqlState::new("01000"), message));

@@ -12,13 +12,11 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_syntax::parser::copy::CopySource;
-use sightline_syntax::parser::feature::pack::PackCall;
 use sightline_syntax::parser::maintain::Maintain;
-use sightline_syntax::parser::object::Verb;
-use sightline_syntax::parser::tenant::RoleStatement;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_types::error::{Error, Result, SqlState};
 
+use super::class::{Audit, classify_statement};
 use super::transaction::Transaction;
 use super::{Prepared, Session};
 use crate::answer::{Answer, RowsTag};
@@ -37,54 +35,11 @@ pub(crate) struct EventKind {
 impl Session {
     /// None for a statement without an event of its own. DO and EXECUTE have those of the statements that they run.
     pub(crate) fn classify(&self, body: &Body) -> Option<EventKind> {
-        let change = |name| Some(EventKind { name, is_unconditional: false });
-        let action = |name| Some(EventKind { name, is_unconditional: true });
-        let write = || action("write").filter(|_| self.settings.audit().writes);
-        match body {
-            Body::Copy(copy) if !copy.from => action("export"),
-            Body::Insert(_) | Body::Change(_) | Body::Merge(_) | Body::Chain(_) | Body::Copy(_) | Body::Load(_) => {
-                write()
-            }
-            Body::Role(statement) if matches!(**statement, RoleStatement::Grant { .. }) => change("grant"),
-            Body::Role(_) => change("role"),
-            Body::Access(_) => change("grant"),
-            Body::Object(statement) => match statement.verb {
-                Verb::DryRun { .. } => None,
-                Verb::Execute { .. } | Verb::Refresh { .. } => write(),
-                _ => change("ddl"),
-            },
-            Body::Feature(statement) if statement.inserts_rows() => write(),
-            Body::Feature(statement) if statement.downcast::<PackCall>().is_some() => change("ddl"),
-            Body::Feature(statement) => {
-                let has_word = |words: &[&str]| statement.command().split(' ').any(|word| words.contains(&word));
-                match () {
-                    () if has_word(&["SHOW"]) => None,
-                    () if has_word(&["BACKUP", "RESTORE", "ARCHIVE"]) => action("backup"),
-                    () if has_word(&["KEY", "SESSION"]) => action("credential"),
-                    () if has_word(&["ROLE", "CALL"]) => action("role"),
-                    () => action("ddl"),
-                }
-            }
-            Body::Maintain(Maintain::DropPartition { .. }) => action("ddl"),
-            Body::Truncate(_)
-            | Body::CreateTable(_)
-            | Body::CreateView(_)
-            | Body::AlterTable(_)
-            | Body::Rename(_)
-            | Body::Drop(_)
-            | Body::CreateSequence(_)
-            | Body::AlterSequence(_)
-            | Body::CreateType(_)
-            | Body::AlterType(_)
-            | Body::CreateDomain(_)
-            | Body::AlterDomain(_)
-            | Body::Schema(_)
-            | Body::Index(_)
-            | Body::Comment(_)
-            | Body::Restore(_)
-            | Body::Tenant(_)
-            | Body::Cluster(_) => change("ddl"),
-            _ => None,
+        match classify_statement(body).audit {
+            Audit::None => None,
+            Audit::Change(name) => Some(EventKind { name, is_unconditional: false }),
+            Audit::Always(name) => Some(EventKind { name, is_unconditional: true }),
+            Audit::Write => self.settings.audit().writes.then_some(EventKind { name: "write", is_unconditional: true }),
         }
     }
 

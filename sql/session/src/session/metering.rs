@@ -8,9 +8,9 @@ use futures::{StreamExt, TryStreamExt};
 use sightline_context::answer::RowStream;
 use sightline_context::meter::{Meter, Metric, ReadMeter, Size, Weight, estimate_batch_bytes};
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::feature::quota::QuotaStatement;
 use sightline_types::error::{Error, Result};
 
+use super::class::classify_statement;
 use super::{Prepared, Session};
 use crate::answer::Answer;
 
@@ -47,7 +47,7 @@ impl Session {
 
     /// Admits, runs and meters a statement.
     pub(super) async fn run_metered(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
-        let (meter, weight) = (self.meter().clone(), weigh_statement(&prepared.statement.body));
+        let (meter, weight) = (self.meter().clone(), classify_statement(&prepared.statement.body).weight);
         // A statement that runs again after a lost race has been admitted already.
         if self.losses == 0 || self.in_block() {
             self.admit_work(weight).await?;
@@ -68,37 +68,7 @@ impl Session {
 
     /// Counts a statement that could not be prepared. Returns the error for its client.
     pub(super) async fn count_failure(&mut self, body: &Body, error: Error) -> Error {
-        self.admit_work(weigh_statement(body)).await.err().unwrap_or(error)
-    }
-}
-
-fn weigh_statement(body: &Body) -> Weight {
-    match body {
-        Body::Transaction(_)
-        | Body::Set(_)
-        | Body::Show(_)
-        | Body::Reset(_)
-        | Body::Discard(_)
-        | Body::Deallocate(_)
-        | Body::Close(_) => Weight::Free,
-        // Nobody is locked out of lifting a quota.
-        Body::Feature(statement) if statement.downcast::<QuotaStatement>().is_some() => Weight::Free,
-        Body::Feature(statement) if statement.inserts_rows() => Weight::Query,
-        Body::CreateTable(table) if table.query.is_some() || table.execute.is_some() => Weight::Query,
-        Body::Query(_)
-        | Body::Insert(_)
-        | Body::Change(_)
-        | Body::Merge(_)
-        | Body::Chain(_)
-        | Body::Copy(_)
-        | Body::Load(_)
-        | Body::Execute { .. }
-        | Body::Do { .. }
-        | Body::Function(_)
-        | Body::Explain(_)
-        | Body::Declare(_)
-        | Body::Fetch(_) => Weight::Query,
-        _ => Weight::Request,
+        self.admit_work(classify_statement(body).weight).await.err().unwrap_or(error)
     }
 }
 

@@ -39,10 +39,11 @@ impl Session {
     }
 
     /// Sends what a transaction has said that has committed.
-    pub(super) fn send(&mut self, said: Pending) {
+    pub(super) fn send(&mut self, mut said: Pending) {
         if said.is_empty() {
             return;
         }
+        said.user.clone_from(&self.registered.info.user);
         let (tenant, voice) = (self.identity.tenant, &self.registered.voice);
         let (listens, warning) = self.database.notifier.send(tenant, self.registered.pid, &voice.wake, said);
         voice.listens.store(listens, Ordering::Relaxed);

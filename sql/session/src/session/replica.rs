@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use sightline_context::settings::{self, Settings};
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::notify::Notify;
 use sightline_types::error::Result;
 
 use super::Session;
+use super::class::classify_statement;
 
 /// Marks the settings as those of a standby if the client asks for one, and returns how old its data may be.
 pub(super) fn apply_replica_lag(settings: &mut Settings, parameters: &[(String, String)]) -> Result<Duration> {
@@ -33,31 +33,6 @@ impl Session {
             tenure.closed.cancel();
             return Err(self.end_error());
         }
-        if may_only_read(body) { Ok(()) } else { self.limits().require_home(body.command()) }
-    }
-}
-
-/// Those of these that turn out to write fail as in any read-only transaction.
-fn may_only_read(body: &Body) -> bool {
-    match body {
-        Body::Lock(lock) => lock.shared,
-        Body::Notify(notify) => matches!(notify, Notify::Unlisten(_)),
-        Body::Query(_)
-        | Body::Copy(_)
-        | Body::Explain(_)
-        | Body::Do { .. }
-        | Body::Set(_)
-        | Body::Show(_)
-        | Body::Reset(_)
-        | Body::Discard(_)
-        | Body::Prepare { .. }
-        | Body::Execute { .. }
-        | Body::Deallocate(_)
-        | Body::Declare(_)
-        | Body::Fetch(_)
-        | Body::Close(_)
-        | Body::Nothing(_)
-        | Body::Unsupported(..) => true,
-        _ => false,
+        if classify_statement(body).runs_on_replica { Ok(()) } else { self.limits().require_home(body.command()) }
     }
 }

@@ -66,6 +66,7 @@ impl Session {
             pid: self.registered.pid,
             role: identity.role,
             role_name: identity.role_name.clone(),
+            user: self.registered.info.user.clone(),
             query_id: shape.id,
             text,
             outcome,

@@ -33,6 +33,7 @@ mod schema;
 mod sequence;
 pub mod server;
 pub(crate) mod set;
+pub mod stored_sql;
 pub mod table;
 mod tenant;
 mod tuning;
@@ -41,8 +42,12 @@ mod view;
 
 use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::derived::record_former_lineage;
 use sightline_context::notify::Change;
+use sightline_context::query::QueryContext;
 use sightline_syntax::parser::definition::Kind;
+use sightline_syntax::parser::feature::routine::RoutineStatement;
 use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
 use sightline_types::error::{Error, Result, SqlState};
@@ -97,6 +102,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Box::pin(table::partition::lock_partitions(session, &drop.names)).await?;
     }
     let before = if removes_names { Some(session.write_context()?.snapshot.catalog.clone()) } else { None };
+    let replaced = may_replace_query(body).then(|| session.write_context()).transpose()?;
     let answer = match body {
         Body::Query(_) if let Some(text) = &prepared.shared => crate::exec::shared::run(session, text).await,
         Body::Query(query) => query::run(session, prepared, query, parameters).await,
@@ -177,6 +183,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         }
         Body::Transaction(_) => Err(Error::internal("transaction control reached a statement")),
     }?;
+    replaced.map_or(Ok(()), |before| keep_lineage(session, &before))?;
     let dropped = session.take_dropped_partitions();
     if !dropped.is_empty() {
         Box::pin(table::partition::delete_dropped(session, dropped)).await?;
@@ -185,6 +192,23 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         report_catalog_change(session, &before);
     }
     Ok(answer)
+}
+
+/// Whether a statement can change what a segment or materialized view is computed from.
+fn may_replace_query(body: &Body) -> bool {
+    match body {
+        Body::CreateView(view) => view.or_replace,
+        Body::Object(object) => {
+            object.kind.is_relation() && matches!(object.verb, Verb::Create(_) | Verb::Alter { .. })
+        }
+        Body::Feature(statement) => statement.downcast::<RoutineStatement>().is_some(),
+        _ => false,
+    }
+}
+
+fn keep_lineage(session: &mut Session, before: &QueryContext) -> Result<()> {
+    let ops = record_former_lineage(before, &*session.write_context()?)?;
+    session.apply(authorize(&before.identity, Action::OwnSession)?, ops)
 }
 
 /// The answer without rows.

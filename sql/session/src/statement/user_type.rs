@@ -7,7 +7,7 @@ use std::sync::Arc;
 use datafusion::sql::sqlparser::ast;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::resolve::{resolve_creation, resolve_temporary};
 use sightline_context::user_types::{sql_type_in, user_type};
 use sightline_storage::catalog::user_type::{first_numbers, number_between};
@@ -19,7 +19,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TypeId;
 use sightline_types::sql_type::SqlType;
 
-use super::{done, names, table};
+use super::{done, names, stored_sql, table};
 use crate::answer::Answer;
 use crate::session::Session;
 
@@ -136,7 +136,12 @@ pub(super) fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> 
             attribute => alter_attribute(session, &ctx, &mut def, attribute)?,
         }
     }
-    session.apply(allowed, vec![Op::PutType(def)])?;
+    session.apply(allowed, vec![Op::PutType(def.clone())])?;
+    if let [TypeAction::RenameValue(from, to)] = alter.actions.as_slice() {
+        let after = session.context()?;
+        let ops = run_blocking(true, || stored_sql::follow_label(&ctx, &after.snapshot.catalog, &def, (from, to)))?;
+        session.apply(allowed, ops)?;
+    }
     Ok(done("ALTER TYPE"))
 }
 
@@ -292,7 +297,11 @@ pub(super) fn rename(session: &mut Session, rename: &Rename) -> Result<Answer> {
         };
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, text));
     }
-    session.apply(allowed, vec![Op::PutType(def)])?;
+    session.apply(allowed, vec![Op::PutType(def.clone())])?;
+    if (old.schema, &old.name) != (def.schema, &def.name) {
+        let after = session.context()?;
+        session.apply(allowed, run_blocking(true, || stored_sql::follow_type(&ctx, &after.snapshot.catalog, &def))?)?;
+    }
     let changed = session.context()?;
     table::check_views(&changed, &[old.id.0], |view| {
         Error::unsupported(format!("cannot rename type {} because view {} names it", old.name, view.name))

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use sightline_analysis::ColumnRename;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::derived::list_bypassed_tables;
+use sightline_context::protect::may_protect;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{resolve_creation, resolve_temporary};
 use sightline_context::user_types::types_of;
@@ -16,7 +18,7 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{CreateView, RenameTo};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::ViewId;
+use sightline_types::ids::{SchemaId, ViewId};
 use sightline_types::sql_type::SqlType;
 
 use super::{done, names, table};
@@ -94,6 +96,8 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         view.comment = old.comment.clone();
         view.column_comments = old.column_comments.clone();
         session.apply(allowed, [Op::PutView(view)].into_iter().chain(security.store(catalog, old.id.0)).collect())?;
+        table::pin_endpoints(session, &ctx, allowed, old.id.0)?;
+        warn_of_bypass(session, &key)?;
         return Ok(done("CREATE VIEW"));
     }
     let other = catalog.tables.contains_key(&key) || catalog.sequences.contains_key(&key);
@@ -109,7 +113,25 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         let created = catalog.views.get(&key).ok_or_else(|| Error::internal("a new view is missing"))?;
         session.apply(allowed, Vec::from_iter(security.store(&catalog, created.id.0)))?;
     }
+    if !temporary && may_protect(&ctx) {
+        warn_of_bypass(session, &key)?;
+    }
     Ok(done("CREATE VIEW"))
+}
+
+/// Warns if a view shows its readers the rows that its owner may see.
+fn warn_of_bypass(session: &mut Session, key: &(SchemaId, String)) -> Result<()> {
+    let ctx = session.context()?;
+    let catalog = &ctx.snapshot.catalog;
+    if let Some(view) = catalog.views.get(key).filter(|_| !ctx.settings.restores_dump())
+        && let Some(table) = list_bypassed_tables(catalog, view).first()
+    {
+        let message =
+            format!("view \"{}\" reads \"{}\" without the row policies of its readers", view.name, table.name);
+        let hint = "Use WITH (security_invoker), or WITH (security_invoker = false) if that is intended.";
+        session.notice(Notice::warning(SqlState::new("01000"), message).hint(hint));
+    }
+    Ok(())
 }
 
 /// True if something that the new definition reads reads the view.

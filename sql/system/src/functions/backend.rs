@@ -84,7 +84,8 @@ fn find(ctx: &QueryContext, pid: &Value, [superuser, member]: [&str; 2]) -> Resu
     let identity = &ctx.identity;
     let refused = |text: &str| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, text));
     let is_own = target.role == identity.role && (target.role.is_operator() || target.tenant == identity.tenant);
-    if identity.superuser || is_own {
+    let is_same_user = || ctx.wait_for(ctx.database.has_session_user(pid, ctx.limits.0.info.user.as_deref()));
+    if identity.superuser || is_own && is_same_user()? {
         return Ok(Some(pid));
     }
     if target.superuser {

@@ -43,7 +43,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     let waiting = locks.iter().filter(|l| l.waits_since_us.is_some()).map(|l| (l.request.pid, l.request.key.kind()));
     let waiting = waiting.collect::<HashMap<_, _>>();
     for a in ctx.database.activity().into_iter().filter(|a| visible.contains(&a.info.tenant)) {
-        let shown = objects::may_watch(ctx, a.info.tenant, a.info.role);
+        let shown = objects::may_watch_user(ctx, a.info.tenant, a.info.role, a.info.user.as_deref());
         let waits = waits_for(&a, &waiting);
         let time = |us: i64| (us != 0).then_some(us).into();
         let own = |v: Value| if shown { v } else { Value::Null };

@@ -26,7 +26,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     let visible = objects::tenants(ctx).map(|t| t.id).collect::<Vec<_>>();
     for a in ctx.database.activity().into_iter().filter(|a| visible.contains(&a.info.tenant)) {
         let Some(progress) = &a.progress else { continue };
-        let mine = a.info.role == ctx.identity.role || ctx.identity.superuser || ctx.identity.owner;
+        let mine = objects::may_watch_user(ctx, a.info.tenant, a.info.role, a.info.user.as_deref());
         let own = |v: Value| if mine { v } else { Value::Null };
         let number = |n: u64| own(i64::try_from(n).unwrap_or(i64::MAX).into());
         let (bytes, tuples, excluded) = progress.counts();

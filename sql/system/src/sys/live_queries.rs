@@ -1,9 +1,10 @@
 //! `sys.live_queries`: the subscriptions of WebSocket clients that run on this node.
 
 use arrow::array::RecordBatch;
-use sightline_context::catalog::objects::may_watch;
+use sightline_context::catalog::objects::may_watch_user;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Rows;
+use sightline_context::database::SessionInfo;
 use sightline_context::live::LiveQueries;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
@@ -29,7 +30,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     ];
     let mut rows = Rows::new(relation, columns);
     let all = ctx.database.extension::<LiveQueries>().list();
-    for query in all.into_iter().filter(|query| may_watch(ctx, query.session.tenant, query.session.role)) {
+    let is_visible = |session: &SessionInfo| may_watch_user(ctx, session.tenant, session.role, session.user.as_deref());
+    for query in all.into_iter().filter(|query| is_visible(&query.session)) {
         rows.push([
             query.pid.into(),
             query.session.tenant_name.into(),

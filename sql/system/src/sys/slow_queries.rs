@@ -31,7 +31,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     );
     for tenant in objects::tenants(ctx) {
         for query in ctx.database.slow_queries.list(tenant.id) {
-            let visible = Some(&query).filter(|query| objects::may_watch(ctx, tenant.id, query.role));
+            let visible =
+                Some(&query).filter(|query| objects::may_watch_user(ctx, tenant.id, query.role, query.user.as_deref()));
             rows.push([
                 query.ended_us.into(),
                 (&tenant.name).into(),

@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
+use sightline_context::answer::Notice;
 use sightline_context::authorize::privileges::{Object as Granted, has};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::relation;
+use sightline_context::masking::has_masks;
+use sightline_context::protect::policy::RowSecurity;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{find_index, resolve_read};
 use sightline_context::table_columns::{add_column, add_plain_column, of_columns, stored_name, stored_type};
@@ -51,6 +54,11 @@ impl<'a> Template<'a> {
         let source = match resolve_read(ctx, &clause.source) {
             Ok(Relation::Table(table)) => {
                 check_select(Granted::table(&table), table.kind.noun())?;
+                let catalog = &ctx.snapshot.catalog;
+                if RowSecurity::of(catalog, table.id.0).enabled || has_masks(catalog, table.id.0) {
+                    let message = format!("LIKE does not copy the row policies, masks and classes of \"{name}\"");
+                    ctx.limits.push_notice_once(Notice::warning(SqlState::new("01000"), message));
+                }
                 return Ok(Template { clause, source: table });
             }
             Ok(Relation::View(view)) => {

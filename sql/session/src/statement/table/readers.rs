@@ -12,6 +12,7 @@ use sightline_context::catalog::objects;
 use sightline_context::catalog::qualified::replaced;
 use sightline_context::dependencies::named_relations;
 use sightline_context::object::{Object, as_owner};
+use sightline_context::partition::list_descendants;
 use sightline_context::query::QueryContext;
 use sightline_passes::walk::WalkNested;
 use sightline_plan::plan_query;
@@ -215,6 +216,56 @@ pub(super) fn pin_views(session: &mut Session, before: &QueryContext, allowed: A
     if ops.is_empty() { Ok(()) } else { session.apply(allowed, ops) }
 }
 
+/// The same for endpoints, which must not publish a new column of a table or view by themselves.
+///
+/// # Errors
+/// 2BP01 if one cannot keep its columns.
+pub(crate) fn pin_endpoints(session: &mut Session, before: &QueryContext, allowed: Allowed, oid: u32) -> Result<()> {
+    let (after, partitions) = (session.context()?, list_descendants(&before.snapshot, TableId(oid))?);
+    let mut added = Vec::new();
+    for relation in partitions.iter().map(|partition| partition.table.id.0).chain([oid]) {
+        let (old, new) = (list_columns(before, relation), list_columns(&after, relation));
+        let positions = Vec::from_iter((0..new.len()).filter(|position| !old.contains(&new[*position])));
+        added.extend((!positions.is_empty()).then_some((relation, positions)));
+    }
+    for (relation, positions) in added {
+        let catalog = session.context()?.snapshot.catalog.clone();
+        for def in catalog.needing(relation).filter(|def| def.kind == ObjectKind::Endpoint) {
+            let op = pin_endpoint(before, &after, &Object::load(def)?, relation, &positions)?;
+            session.apply(allowed, Vec::from_iter(op))?;
+        }
+    }
+    Ok(())
+}
+
+/// `added` are the positions of the relation's new columns.
+fn pin_endpoint(
+    before: &QueryContext,
+    after: &QueryContext,
+    object: &Object,
+    relation: u32,
+    added: &[usize],
+) -> Result<Option<Op>> {
+    let (def, mut clauses) = (&object.def, object.clauses.clone());
+    let Some(Source::Query(query)) = &mut clauses.source else { return Ok(None) };
+    let (old, new) = (Reader::of_object(before, object)?, Reader::of_object(after, object)?);
+    let unchanged = ColumnRename { relation, old: "", new: "" };
+    let is_pinned =
+        |text: &String| new.find_uses(text, unchanged).is_ok_and(|uses| !added.iter().any(|n| uses.reads(*n)));
+    if is_pinned(query) {
+        return Ok(None);
+    }
+    let mut candidates = Vec::new();
+    for text in [query.clone(), parser::query(query)?.to_string()] {
+        candidates.extend([old.find_uses(&text, unchanged)?.expand_stars(&text), old.wrap_relation(&text, unchanged)?]);
+    }
+    *query = candidates.into_iter().flatten().find(is_pinned).ok_or_else(|| {
+        let message = format!("cannot add a column because endpoint {} would publish it", quote_ident(&def.name));
+        Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).hint("Name the columns in place of *.")
+    })?;
+    Ok(Some(Op::PutObject(ObjectDef { clauses: clauses.written(def.kind), ..ObjectDef::clone(def) })))
+}
+
 /// Whether the view's query has result columns of the same names in both catalogs.
 fn has_same_columns(before: &QueryContext, after: &QueryContext, view: &ViewDef) -> bool {
     let list_names =
@@ -316,7 +367,9 @@ pub(super) fn check_meanings(
                 Some(now) => warn(format!("column {name} of table {table}, whose type is now {}", now.ty)),
             }
         }
+        let is_pinned = after.snapshot.catalog.object(def.id).is_some_and(|now| now.clauses != def.clauses);
         if grew
+            && !is_pinned
             && (def.kind.has_parameters() || def.kind == ObjectKind::Model)
             && reader.find_uses(&text, unchanged(""))?.has_star()
         {

@@ -1,0 +1,107 @@
+//! What a segment or materialized view was computed from before a query was replaced. Its rows, its history and the objects above
+//! it may still hold such values, so they count until it is dropped.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use sightline_storage::catalog::{ObjectDef, TenantCatalog};
+use sightline_storage::command::Op;
+use sightline_storage::records::{RecordKey, RecordKind};
+use sightline_types::error::Result;
+use sightline_types::ids::{ColumnId, TableId, ViewId};
+
+use super::columns::{list_nearest_tables, list_opaque_reads, trace_derivation};
+use super::{Derivation, Origins};
+use crate::query::QueryContext;
+use crate::routine::list_possible_reads;
+use crate::stored::{decode_value, encode_value};
+
+/// What a source column affects. The names are stored.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Effect {
+    Column(u16),
+    Filter,
+    Arrangement,
+}
+
+/// The table, the column and its effect.
+type Edges = BTreeSet<(u32, u16, Effect)>;
+
+fn make_key(def: &ObjectDef) -> RecordKey {
+    RecordKey { kind: RecordKind::State, object: def.id, name: "former lineage".to_string() }
+}
+
+fn load_edges(ctx: &QueryContext, def: &ObjectDef) -> Result<Edges> {
+    ctx.snapshot.records.get(&make_key(def)).map_or(Ok(Edges::new()), |record| decode_value(&record.value))
+}
+
+pub(super) fn load_former(ctx: &QueryContext, def: &ObjectDef) -> Result<Derivation> {
+    let mut former = Derivation::default();
+    for (table, column, effect) in load_edges(ctx, def)? {
+        let origin = (TableId(table), ColumnId(column));
+        former.tables.insert(origin.0);
+        match effect {
+            Effect::Column(target) => former.columns.push((ColumnId(target), Origins::from([origin]))),
+            Effect::Filter => former.filters.extend([origin]),
+            Effect::Arrangement => former.arrangements.extend([origin]),
+        }
+    }
+    Ok(former)
+}
+
+/// The operations that record the lineage of the objects whose query, or a view or routine in it, a statement has replaced.
+///
+/// # Errors
+/// XX001 if a record is damaged; 57014.
+pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Result<Vec<Op>> {
+    let (old, new, mut ops) = (&before.snapshot.catalog, &after.snapshot.catalog, Vec::new());
+    let was_refreshed = |def: &ObjectDef| after.snapshot.records.of(RecordKind::State, def.id).next().is_some();
+    for def in old.objects.values().filter(|def| def.kind.is_relation() && was_refreshed(def)) {
+        let Some(now) = new
+            .object(def.id)
+            .filter(|now| now.clauses != def.clauses || now.reads != def.reads || has_replaced_input(old, new, def))
+        else {
+            continue;
+        };
+        let (edges, known) = (list_edges(before, def), load_edges(after, def)?);
+        let is_lost = !edges.is_subset(&list_edges(after, now));
+        after.limits.check()?;
+        if is_lost && !edges.is_subset(&known) {
+            ops.push(Op::PutRecord(
+                after.snapshot.records.change(make_key(def), Some(encode_value(&(&edges | &known)))),
+            ));
+        }
+    }
+    Ok(ops)
+}
+
+fn has_replaced_input(old: &TenantCatalog, new: &TenantCatalog, def: &ObjectDef) -> bool {
+    let (mut pending, mut seen) = (def.reads.clone(), BTreeSet::new());
+    while let Some(oid) = pending.pop() {
+        if old.view(ViewId(oid)) != new.view(ViewId(oid))
+            || old.definitions.get_by_id(oid) != new.definitions.get_by_id(oid)
+        {
+            return true;
+        }
+        if seen.insert(oid) {
+            pending
+                .extend(old.view(ViewId(oid)).map_or_else(|| list_possible_reads(old, oid), |v| v.depends_on.clone()));
+        }
+    }
+    false
+}
+
+/// Each column of a table whose use cannot be followed counts as a filter.
+fn list_edges(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Edges {
+    let (catalog, traced) = (&ctx.snapshot.catalog, trace_derivation(ctx, def).unwrap_or_default());
+    let mut unknown = list_nearest_tables(catalog, &def.reads);
+    unknown.retain(|table| !traced.tables.contains(&table.id));
+    unknown.extend(list_nearest_tables(catalog, &list_opaque_reads(catalog, def)));
+    let unknown: Origins = unknown.iter().flat_map(|table| table.columns.iter().map(|c| (table.id, c.id))).collect();
+    let rows =
+        [(Effect::Filter, &unknown), (Effect::Filter, &traced.filters), (Effect::Arrangement, &traced.arrangements)];
+    let all = traced.columns.iter().map(|(target, origins)| (Effect::Column(target.0), origins)).chain(rows);
+    all.flat_map(|(effect, origins)| origins.iter().map(move |(table, column)| (table.0, column.0, effect))).collect()
+}
