@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import threading
 import unittest
+import zlib
 from pathlib import Path
 from unittest import mock
 
@@ -23,6 +24,16 @@ from test_dumps import restore_script, run_program
 
 VERIFY = "SELECT ok, problem FROM sys.verify_audit() ORDER BY seq"
 AUDIT_TABLE_OID = "15274"
+
+
+def join_with_crc(head, tail, checksum):
+    """Puts between them the four bytes that give the whole this CRC-32, by running the CRC backwards."""
+    state = checksum ^ 0xFFFFFFFF
+    for byte in reversed(bytes(4) + tail):
+        for _ in range(8):
+            state = ((state ^ 0xEDB88320) << 1) | 1 if state >> 31 else state << 1
+        state ^= byte
+    return head + (state ^ zlib.crc32(head) ^ 0xFFFFFFFF).to_bytes(4, "little") + tail
 
 
 def list_parts(server):
@@ -190,9 +201,14 @@ class DurabilityTest(unittest.TestCase):
         )
         content = forged.getvalue()
         footer = len(content) - 8 - int.from_bytes(content[-8:-4], "little")
-        self.assertLessEqual(len(content), size)
-        part.write_bytes(content[:footer] + bytes(size - len(content)) + content[footer:])
+        self.assertLessEqual(len(content) + 4, size)
+        checksum, head = zlib.crc32(part.read_bytes()), content[:footer] + bytes(size - len(content) - 4)
+        part.write_bytes(head + bytes(4) + content[footer:])
         self.server.start()
+        with self.assertRaisesRegex(psycopg.errors.DataCorrupted, part.name):
+            self.run_sql(VERIFY)
+        # A CRC does not stop a forger, so the chain must.
+        part.write_bytes(join_with_crc(head, content[footer:], checksum))
         problems = ["event 5 does not match its hash", "event 8 occurs more than once", "event 9 is missing"]
         self.assertEqual(self.run_sql(VERIFY).splitlines(), [f"f|{problem}" for problem in problems])
 

@@ -180,6 +180,11 @@ class LoginTest(ConsoleTest):
     def settings(cls):
         return {"tls": "on"}
 
+    def wait_for_statements(self):
+        """The editor loads its completions in the background. Ending the session under that query makes it a 503."""
+        running = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'ann' AND state <> 'idle'"
+        wait_for(lambda: self.db.run(running) == "0")
+
     def test_logins(self):
         self.db.run("""
             CREATE TABLE salaries AS SELECT 1 AS amount;
@@ -208,6 +213,7 @@ class LoginTest(ConsoleTest):
             run = page.get_by_role("button", name="Run", exact=True)
             run.click()
             expect(page.get_by_role("cell")).to_have_text(["ann", "1"])
+            self.wait_for_statements()
             self.db.run("DROP SESSIONS FOR ROLE ann")
             expect(page.get_by_role("dialog")).to_contain_text("Your session has ended")
             self.log_in(page, "ann", "an analyst password")
@@ -215,6 +221,7 @@ class LoginTest(ConsoleTest):
             expect(page.get_by_text("The connection was lost")).to_be_hidden()
             expect(page.get_by_role("cell")).to_have_text(["ann", "1"])
             page.get_by_role("button", name="Preferences").click()
+            self.wait_for_statements()
             page.get_by_role("button", name="Log out").click()
             expect(page.get_by_role("heading", name="Log in to Sightline")).to_be_visible()
             self.assertEqual(self.db.run("SELECT count(*) FROM sys.sessions WHERE role = 'ann'"), "0")
