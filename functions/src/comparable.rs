@@ -17,6 +17,7 @@ use arrow::datatypes::{
 };
 use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, exec_err};
+use sightline_types::codec::float::{normalize_f32, normalize_f64};
 use sightline_types::extension::ExtensionType;
 
 use crate::PG_TYPE;
@@ -150,11 +151,15 @@ pub fn ordered_bytes(array: &ArrayRef, field: &Field) -> Result<BinaryArray> {
 
 /// Floats without the NaN that has a sign, which processors make of `Infinity - Infinity`, and Arrow takes for less than all.
 pub fn one_nan(array: ArrayRef) -> ArrayRef {
-    if let Some(floats) = array.as_primitive_opt::<Float64Type>().filter(|f| f.values().iter().any(|v| v.is_nan())) {
-        return Arc::new(floats.unary::<_, Float64Type>(|v| if v.is_nan() { f64::NAN } else { v }));
+    if let Some(floats) = array.as_primitive_opt::<Float64Type>()
+        && floats.values().iter().fold(false, |found, value| found | value.is_nan())
+    {
+        return Arc::new(floats.unary::<_, Float64Type>(normalize_f64));
     }
     match array.as_primitive_opt::<Float32Type>() {
-        Some(floats) => Arc::new(floats.unary::<_, Float32Type>(|v| if v.is_nan() { f32::NAN } else { v })),
-        None => array,
+        Some(floats) if floats.values().iter().fold(false, |found, value| found | value.is_nan()) => {
+            Arc::new(floats.unary::<_, Float32Type>(normalize_f32))
+        }
+        _ => array,
     }
 }

@@ -118,6 +118,36 @@ class Flight(ServerTest):
         self.assertEqual(self.refuse("SELECT $1::text", "a\0"), "22021")
         self.assertEqual(self.refuse("SELECT $1::jsonb", pa.scalar({"a": 1})), "0A000")
 
+    def test_parameters_keep_their_types(self):
+        self.db.run("CREATE TABLE t AS SELECT date '2024-01-02' AS day, 2 AS qty, '7' AS code")
+        noon = datetime.fromisoformat("2024-01-02 12:00")
+        for expression, values, expected in [
+            ("day >= $1", [noon], "false"),
+            ("day = ANY ($1)", [[noon]], "false"),
+            ("greatest($1, $2)", [9, 10], "10"),
+            ("$1 < $2", [9, 10], "true"),
+            ("md5($1) = md5('ab')", [b"ab"], "true"),
+            ("qty * $1", [Decimal("1.19")], "2.38"),
+            ("qty * $1", [10**10], "20000000000"),
+            ("day - $1", [timedelta(seconds=-5.5)], "2024-01-02 00:00:05.5"),
+            ("date_trunc('day', $1)", [noon], "2024-01-02 00:00:00"),
+            # These have no form for a bigint or a date, so the statement decides.
+            ("substr('abc', $1) || (day >= $2)", [2, noon], "bcfalse"),
+            ("round(1.25, $1)", [1], "1.3"),
+            ("code = $1 OR code = $2", [7, noon.date()], "true"),
+        ]:
+            with self.subTest(expression):
+                self.assertEqual(
+                    fetch(self.client, f"SELECT ({expression})::text FROM t", *values)[0][0].as_py(), expected
+                )
+        with self.client.cursor() as cursor:
+            cursor.executemany("DELETE FROM t WHERE day >= $1 AND code = $2", [(noon, 7)])
+            self.assertEqual(cursor.rowcount, 0)
+
+    def test_any_nan_is_stored_as_the_one_nan(self):
+        self.ingest("t", pa.table({"x": [float("nan"), -float("nan")]}))
+        self.assertEqual(self.db.run("SELECT count(*) FROM t WHERE x = 'NaN' AND x > 0"), "2")
+
     def test_writes(self):
         with self.client.cursor() as cursor:
             # Nothing is fetched.

@@ -12,6 +12,7 @@ use arrow::datatypes::{
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
+use sightline_types::codec::float::normalize_f64;
 
 use super::collected::{Collected, sort_options, state_fields, without_nulls};
 use crate::array::polymorphic::{base, item, with_base};
@@ -366,7 +367,7 @@ fn continuous(fractions: &Float64Array, values: &mut Ranked) -> Result<ArrayRef>
     let (lows, highs) = (lows.as_primitive::<Float64Type>(), highs.as_primitive::<Float64Type>());
     let one = |n: usize, part: f64| {
         let (low, high) = (lows.value(n), highs.value(n));
-        if part == 0.0 { low } else { low + part * (high - low) }
+        if part == 0.0 { low } else { normalize_f64(low + part * (high - low)) }
     };
     Ok(Arc::new(parts.map(|(n, part)| part.map(|part| one(n, part))).collect::<Float64Array>()))
 }

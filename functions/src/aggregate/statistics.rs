@@ -8,6 +8,7 @@ use arrow::datatypes::{DataType, Field, FieldRef, Float64Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
+use sightline_types::codec::float::normalize_f64;
 
 use crate::error::refuse;
 use crate::udf::Type::{Float8, Float8Array};
@@ -238,7 +239,7 @@ impl Accumulator for Sums {
         if self.counts {
             return Ok(ScalarValue::Int64(Some(self.n as i64)));
         }
-        Ok(ScalarValue::Float64(value))
+        Ok(ScalarValue::Float64(value.map(normalize_f64)))
     }
 
     fn size(&self) -> usize {

@@ -3,16 +3,18 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray};
 use arrow::compute::sum;
 use arrow::datatypes::{DataType, FieldRef, Float64Type, UInt64Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion_expr::utils::AggregateOrderSensitivity;
 use datafusion_expr::{
-    Accumulator, AggregateUDF, AggregateUDFImpl, GroupsAccumulator, ReversedUDAF, Signature, Volatility,
+    Accumulator, AggregateUDF, AggregateUDFImpl, EmitTo, GroupsAccumulator, ReversedUDAF, Signature, Volatility,
 };
+use sightline_types::codec::float::normalize_f64;
 
+use crate::comparable::one_nan;
 use crate::error::refuse;
 
 /// Beyond so many values nobody compares last digits, and Arrow's way is several times faster.
@@ -60,7 +62,7 @@ impl AggregateUDFImpl for InOrder {
     }
 
     fn create_groups_accumulator(&self, args: AccumulatorArgs) -> Result<Box<dyn GroupsAccumulator>> {
-        self.inner.create_groups_accumulator(args)
+        Ok(Box::new(CheckedSums { inner: self.inner.create_groups_accumulator(args)?, has_infinity: Vec::new() }))
     }
 
     fn order_sensitivity(&self) -> AggregateOrderSensitivity {
@@ -69,6 +71,76 @@ impl AggregateUDFImpl for InOrder {
 
     fn reverse_expr(&self) -> ReversedUDAF {
         ReversedUDAF::Identical
+    }
+}
+
+/// DataFusion's sums of groups, with an error for an overflow.
+struct CheckedSums {
+    inner: Box<dyn GroupsAccumulator>,
+    /// Whether a group was given an infinite value.
+    has_infinity: Vec<bool>,
+}
+
+impl CheckedSums {
+    /// The last column has the values, or the partial sums.
+    fn note_infinities(&mut self, columns: &[ArrayRef], groups: &[usize], group_count: usize) {
+        self.has_infinity.resize(group_count, false);
+        for row in columns.last().into_iter().flat_map(list_infinities) {
+            self.has_infinity[groups[row]] = true;
+        }
+    }
+
+    fn check_overflow(&mut self, sums: Option<&ArrayRef>, emit_to: EmitTo) -> Result<()> {
+        let has_infinity = emit_to.take_needed(&mut self.has_infinity);
+        match sums.into_iter().flat_map(list_infinities).all(|group| has_infinity[group]) {
+            true => Ok(()),
+            false => refuse("22003", "value out of range: overflow"),
+        }
+    }
+}
+
+fn list_infinities(values: &ArrayRef) -> impl Iterator<Item = usize> {
+    let values = values.as_primitive::<Float64Type>();
+    // Without an early exit this loop is vectorised.
+    let has_any = values.values().iter().fold(false, |found, value| found | value.is_infinite());
+    (0..if has_any { values.len() } else { 0 }).filter(|row| values.is_valid(*row) && values.value(*row).is_infinite())
+}
+
+impl GroupsAccumulator for CheckedSums {
+    fn update_batch(
+        &mut self,
+        values: &[ArrayRef],
+        groups: &[usize],
+        filter: Option<&BooleanArray>,
+        group_count: usize,
+    ) -> Result<()> {
+        self.note_infinities(&values[..1], groups, group_count);
+        self.inner.update_batch(values, groups, filter, group_count)
+    }
+
+    fn merge_batch(&mut self, states: &[ArrayRef], groups: &[usize], group_count: usize) -> Result<()> {
+        self.note_infinities(states, groups, group_count);
+        self.inner.merge_batch(states, groups, group_count)
+    }
+
+    fn evaluate(&mut self, emit_to: EmitTo) -> Result<ArrayRef> {
+        let results = self.inner.evaluate(emit_to)?;
+        self.check_overflow(Some(&results), emit_to)?;
+        Ok(one_nan(results))
+    }
+
+    fn state(&mut self, emit_to: EmitTo) -> Result<Vec<ArrayRef>> {
+        let states = self.inner.state(emit_to)?;
+        self.check_overflow(states.last(), emit_to)?;
+        Ok(states)
+    }
+
+    fn convert_to_state(&self, values: &[ArrayRef], filter: Option<&BooleanArray>) -> Result<Vec<ArrayRef>> {
+        self.inner.convert_to_state(values, filter)
+    }
+
+    fn size(&self) -> usize {
+        self.inner.size() + self.has_infinity.capacity()
     }
 }
 
@@ -95,7 +167,7 @@ impl Sum {
         if total.is_infinite() && before.is_finite() && values.iter().flatten().all(f64::is_finite) {
             return refuse("22003", "value out of range: overflow");
         }
-        self.total = Some(total);
+        self.total = Some(normalize_f64(total));
         Ok(())
     }
 }

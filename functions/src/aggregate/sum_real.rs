@@ -8,6 +8,7 @@ use arrow::datatypes::{DataType, Float32Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::AccumulatorArgs;
 use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
+use sightline_types::codec::float::normalize_f32;
 
 use crate::error::refuse;
 
@@ -57,7 +58,7 @@ impl Accumulator for Sum {
     }
 
     fn evaluate(&mut self) -> Result<ScalarValue> {
-        Ok(ScalarValue::Float32(self.0))
+        Ok(ScalarValue::Float32(self.0.map(normalize_f32)))
     }
 
     fn size(&self) -> usize {

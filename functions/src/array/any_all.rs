@@ -19,7 +19,7 @@ use super::elements::Elements;
 use super::matching::match_list;
 use super::polymorphic::{base, common, item, list_of, unknown, with_base};
 use crate::comparable::{comparable_values, is_plain};
-use crate::numeric::left_open;
+use crate::numeric::{NUMERIC, fits_one_decimal, left_open};
 use crate::text::{matches_bytes, regex_matches};
 use crate::udf::shown;
 
@@ -249,7 +249,18 @@ impl OverArray {
         if of.is_null() {
             return Ok(vec![x.clone(), with_base(&list, x)]);
         }
-        match common(x, of) {
+        let compared = match (x, of) {
+            // Only the planner can cast these.
+            (DataType::Time64(_), DataType::Interval(_)) | (DataType::Interval(_), DataType::Time64(_)) => {
+                return Ok(given.to_vec());
+            }
+            _ => common(x, of).map(|both| match both {
+                DataType::Float32 => DataType::Float64,
+                _ if both.is_decimal() && !fits_one_decimal([x, of]) => NUMERIC,
+                _ => both,
+            }),
+        };
+        match compared {
             Some(both) => Ok(vec![both.clone(), with_base(&list, &both)]),
             None => {
                 let message = format!("operator does not exist: {} {} {}", shown(x), self.operator, shown(of));

@@ -20,6 +20,19 @@ pub fn is_ours(from: &DataType, to: &DataType) -> bool {
     }
 }
 
+/// Whether one `Decimal128` holds all values of these types of exact numbers, or they need no cast.
+pub fn fits_one_decimal<'a>(types: impl IntoIterator<Item = &'a DataType>) -> bool {
+    let mut types = Vec::from_iter(types.into_iter().filter(|ty| !ty.is_null()));
+    types.dedup();
+    let measure_digits = |(whole, scale): (i16, i16), ty: &&DataType| match ty {
+        DataType::Decimal128(p, s) => Some((whole.max(i16::from(*p) - i16::from(*s)), scale.max(i16::from(*s)))),
+        DataType::Int16 | DataType::Int32 => Some((whole.max(10), scale)),
+        ty if ty.is_integer() => Some((whole.max(20), scale)),
+        _ => None,
+    };
+    types.len() < 2 || types.iter().try_fold((0, 0), measure_digits).is_some_and(|(whole, scale)| whole + scale <= 38)
+}
+
 /// The types that a function wants, with those that only the planner can cast to left as they are given.
 pub(crate) fn left_open(wanted: Vec<DataType>, given: &[DataType]) -> Vec<DataType> {
     let open = |(to, from): (DataType, &DataType)| if is_ours(from, &to) { from.clone() } else { to };

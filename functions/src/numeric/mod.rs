@@ -26,7 +26,7 @@ use sightline_numeric::{Decimal, Numeric, bytes};
 
 pub use self::cast::{cast_array, from_numeric, to_decimal, to_numeric};
 pub(crate) use self::convert::left_open;
-pub use self::convert::{is_ours, targets};
+pub use self::convert::{fits_one_decimal, is_ours, targets};
 pub use self::operator::{Operator, operate, spread};
 pub(crate) use self::scaled::encode_scaled;
 pub use self::scaled::{Rounding, drop_digits};

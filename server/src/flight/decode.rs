@@ -240,6 +240,8 @@ fn convert_array(array: &ArrayRef) -> Result<Vec<Json>, ArrowError> {
             DataType::List(_) => Json::Array(convert_array(&array.as_list::<i32>().value(row))?),
             DataType::LargeList(_) => Json::Array(convert_array(&array.as_list::<i64>().value(row))?),
             DataType::FixedSizeList(..) => Json::Array(convert_array(&array.as_fixed_size_list().value(row))?),
+            // An interval has its sign on the number.
+            DataType::Duration(_) => Json::Text(formatter.value(row).try_to_string()?.replace("-PT", "PT-")),
             _ if is_binary(ty) => Json::Text(format!("\\x{}", formatter.value(row).try_to_string()?)),
             _ if ty.is_numeric() => Json::Number(formatter.value(row).try_to_string()?),
             _ => Json::Text(formatter.value(row).try_to_string()?),

@@ -7,6 +7,7 @@ mod catalog;
 mod decode;
 mod ingest;
 mod login;
+mod parameter_types;
 mod results;
 mod sealed;
 mod service;

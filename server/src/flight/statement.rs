@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
-use arrow::datatypes::{DataType, Field, Schema};
+use arrow::datatypes::{Field, Schema};
 use arrow::ipc::reader::StreamReader;
 use arrow_flight::sql::{ProstMessageExt, TicketStatementQuery};
 use arrow_flight::{FlightEndpoint, FlightInfo, Ticket};
@@ -18,6 +18,7 @@ use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::decode::{BatchReader, convert_rows};
+use super::parameter_types::{ParameterTypes, choose_types};
 use super::results::{DataStream, build_schema, stream_encoded, stream_query};
 use super::sealed::{Handle, Parameter};
 use crate::api::encode::{Format, find_arrow_type};
@@ -209,9 +210,9 @@ async fn read_parameters(
             return Err(error.hint("Use bulk ingestion.").into());
         }
         reader.retain_batch()?;
-        let types: &Arc<[SqlType]> = match &mut types {
+        let types: &Arc<ParameterTypes> = match &mut types {
             Some(types) => types,
-            none => none.insert(script.find_only_step()?.prepare(session).await?.parameters.into()),
+            none => none.insert(Arc::new(choose_types(session, script.find_only_step()?, batch.schema_ref()).await?)),
         };
         let types = Arc::clone(types);
         let converting = tokio::task::spawn_blocking(move || format_rows(&batch, &types));
@@ -220,25 +221,14 @@ async fn read_parameters(
     Ok(rows)
 }
 
-fn format_rows(batch: &RecordBatch, types: &[SqlType]) -> Result<Vec<Vec<Parameter>>> {
-    let declared = batch.schema_ref().fields().iter().map(|field| declare_type(field.data_type())).collect::<Vec<_>>();
+fn format_rows(batch: &RecordBatch, types: &ParameterTypes) -> Result<Vec<Vec<Parameter>>> {
     let format = |(n, value): (usize, Json)| {
         let text = match value {
             // For a `json` parameter too, a string is the value's text.
             Json::Text(text) => Some(text),
-            value => format_value(&value, types.get(n).unwrap_or(&SqlType::Text))?.map(String::from),
+            value => format_value(&value, types.resolved.get(n).unwrap_or(&SqlType::Text))?.map(String::from),
         };
-        Ok(Parameter { text, declared: declared[n].as_ref().map_or(0, SqlType::oid) })
+        Ok(Parameter { text, declared: types.declared[n].as_ref().map_or(0, SqlType::oid) })
     };
     convert_rows(batch)?.into_iter().map(|row| row.into_iter().enumerate().map(format).collect()).collect()
-}
-
-/// These must be cast to the statement's type: as text, an offset would be ignored, and 1.0 would be no integer.
-fn declare_type(ty: &DataType) -> Option<SqlType> {
-    match ty {
-        DataType::Timestamp(_, Some(_)) => Some(SqlType::TimestampTz),
-        DataType::Float32 => Some(SqlType::Real),
-        DataType::Float64 => Some(SqlType::Double),
-        _ => None,
-    }
 }

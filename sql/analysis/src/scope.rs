@@ -217,10 +217,12 @@ impl<'a> Analysis<'a> {
             return Err(self.missing_table(schema.map(String::as_str), table, at));
         };
         let entry = &self.scopes[level].tables[number];
-        let called = |t: &Table| t.open || t.columns.iter().any(|c| c.name == *table);
+        let nearer = || self.scopes[level + 1..].iter().flat_map(|s| s.seen()).map(|(_, t)| t);
+        let is_column = |name: &str| nearer().any(|t| t.columns.iter().any(|c| c.name == name));
         let plain = at.line > 0 && schema.is_none();
-        if plain && self.scopes[level + 1..].iter().flat_map(|s| s.seen()).any(|(_, t)| called(t)) {
-            let schema = entry.relation.as_ref().map_or(NOWHERE, |(schema, _)| schema.as_str());
+        if plain && (is_column(table) || nearer().any(|t| t.open)) {
+            let schema = entry.relation.as_ref().map(|(schema, _)| schema.as_str());
+            let schema = schema.filter(|schema| !is_column(schema)).unwrap_or(NOWHERE);
             self.meanings.borrow_mut().further.insert(at, schema.to_string());
         }
         let mut found = entry.columns.iter().enumerate().filter(|(_, c)| c.name == *column);

@@ -1,6 +1,7 @@
 //! Rewrites of DataFusion's plans that need no session: plan in, plan out. `sightline-plan` decides their order.
 
 pub mod coerce;
+pub mod compare;
 pub mod datatype;
 pub mod inline_udf;
 pub mod inspect;

@@ -3,14 +3,24 @@
 
 use std::ops::ControlFlow;
 
+use arrow::datatypes::DataType;
 use datafusion::common::{DFSchema, Result};
 use datafusion::functions_nested::make_array::make_array;
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr, RawDictionaryExpr};
 use datafusion::logical_expr::{Expr, ExprSchemable, Operator, binary_expr};
+use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::NUMERIC;
+use sightline_syntax::inspect::placeholder;
 use sightline_syntax::walk;
+use sightline_types::error::{Error, SqlState};
 use sqlparser::ast;
 
+use crate::coerce::common_type::shown;
+use crate::coerce::final_types::mark_value;
+use crate::coerce::numeric_promotion::{foresee_summand, foreseen};
+use crate::coerce::unknown_literals::BESIDE;
+use crate::compare::null_if::lower_null_if;
+use crate::compare::operands::{coerce_extreme, coerce_pair};
 use crate::datatype::arrays::Arrays;
 use crate::datatype::numeric;
 use crate::inspect::is_condition;
@@ -23,21 +33,30 @@ const CHOICE: &str = "choice";
 pub(crate) const DEFERRED: &str = "deferred";
 const DISTINCT: &str = "distinct";
 const NOT_DISTINCT: &str = "not distinct";
+const PLUS: &str = "plus";
+const SUMMAND: &str = "summand";
+const WIDENED: &str = "widened";
 
 /// The query with such dictionaries.
 pub fn marked(mut query: ast::Query) -> ast::Query {
     let taken = |e: &mut ast::Expr| Box::new(std::mem::replace(e, ast::Expr::value(ast::Value::Null)));
+    let mut has_marked_query = false;
     let _: ControlFlow<()> = walk::expressions_mut(&mut query, |expr| {
         let (key, values) = match expr {
-            ast::Expr::Array(array) if array.elem.iter().any(has_names) => {
+            ast::Expr::Array(array) if array.elem.iter().any(|item| has_names(item) || placeholder(item).is_some()) => {
                 (ARRAY, array.elem.iter_mut().map(taken).collect())
             }
             ast::Expr::Case { .. } => (CHOICE, vec![taken(expr)]),
             ast::Expr::Function(call) if is_one_of(call, &["coalesce", "greatest", "least", "nullif"]) => {
                 (CHOICE, vec![taken(expr)])
             }
+            ast::Expr::Function(call) if is_one_of(call, &["lag", "lead"]) => (WIDENED, vec![taken(expr)]),
+            ast::Expr::Subquery(query) if !matches!(*query.body, ast::SetExpr::Select(_)) => {
+                has_marked_query = true;
+                (WIDENED, vec![taken(expr)])
+            }
             ast::Expr::Function(call) => {
-                unmark_summed(call);
+                mark_summand(call);
                 return ControlFlow::Continue(());
             }
             ast::Expr::IsDistinctFrom(left, right) => (DISTINCT, vec![taken(left), taken(right)]),
@@ -49,8 +68,51 @@ pub fn marked(mut query: ast::Query) -> ast::Query {
         );
         ControlFlow::Continue(())
     });
+    if has_marked_query {
+        let _: ControlFlow<()> = walk::tree_mut(&mut query, &mut QueryOperands);
+    }
     deferred_aggregates::mark_aggregates(&mut query);
     query
+}
+
+/// Unmarks the subqueries that stand for their rows, not for one value.
+struct QueryOperands;
+
+impl ast::VisitorMut for QueryOperands {
+    type Break = ();
+
+    fn pre_visit_expr(&mut self, expr: &mut ast::Expr) -> ControlFlow<()> {
+        if let ast::Expr::AnyOp { right, .. } | ast::Expr::AllOp { right, .. } = expr {
+            unmark_query(right);
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_table_factor(&mut self, factor: &mut ast::TableFactor) -> ControlFlow<()> {
+        use ast::FunctionArg::{ExprNamed, Named, Unnamed};
+        if let ast::TableFactor::Table { args: Some(ast::TableFunctionArgs { args, .. }), .. }
+        | ast::TableFactor::Function { args, .. } = factor
+        {
+            for Named { arg, .. } | ExprNamed { arg, .. } | Unnamed(arg) in args {
+                if let ast::FunctionArgExpr::Expr(value) = arg {
+                    unmark_query(value);
+                }
+            }
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+fn unmark_query(expr: &mut ast::Expr) {
+    match expr {
+        ast::Expr::BinaryOp { op: ast::BinaryOperator::Assignment, right, .. } => unmark_query(right),
+        ast::Expr::Dictionary(fields) => {
+            if let Some(mark) = fields.pop_if(|field| field.key.value == WIDENED) {
+                *expr = *mark.value;
+            }
+        }
+        _ => {}
+    }
 }
 
 pub(crate) fn is_one_of(call: &ast::Function, names: &[&str]) -> bool {
@@ -59,15 +121,47 @@ pub(crate) fn is_one_of(call: &ast::Function, names: &[&str]) -> bool {
 }
 
 /// What is only added up gets its type later, and a faster one (`numeric::lenient`).
-fn unmark_summed(call: &mut ast::Function) {
+fn mark_summand(call: &mut ast::Function) {
     let summed = call.over.is_none() && is_one_of(call, &["sum", "avg"]);
     if let ast::FunctionArguments::List(list) = &mut call.args
         && let [ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(arg))] = &mut list.args[..]
         && let ast::Expr::Dictionary(fields) = arg
         && summed
-        && let Some(case) = fields.pop_if(|field| field.key.value == CHOICE)
+        && let Some(choice) = fields.last_mut().filter(|field| field.key.value == CHOICE)
     {
-        *arg = *case.value;
+        choice.key = SUMMAND.into();
+    }
+}
+
+/// Wraps the operand of a prefix `+`, for which DataFusion does not accept a plain `numeric`.
+pub(crate) fn mark_plus(expr: &mut ast::Expr) {
+    if let ast::Expr::UnaryOp { op: ast::UnaryOperator::Plus, expr: operand } = expr
+        && !matches!(**operand, ast::Expr::Value(_))
+    {
+        let value = std::mem::replace(operand, Box::new(ast::Expr::value(ast::Value::Null)));
+        *expr = ast::Expr::Dictionary(vec![ast::DictionaryField { key: PLUS.into(), value }]);
+    }
+}
+
+fn plan_plus(operand: Expr, schema: &DFSchema) -> Result<Expr> {
+    let (_, field) = operand.to_field(schema)?;
+    match field.data_type() {
+        DataType::Interval(_) | DataType::Timestamp(..) => Ok(operand),
+        ty if ty.is_numeric() || *ty == NUMERIC => Ok(operand),
+        _ => {
+            let message = format!("operator does not exist: + {}", shown(&field));
+            Err(to_datafusion(Error::new(SqlState::UNDEFINED_FUNCTION, message)))
+        }
+    }
+}
+
+/// Casts the arguments of `nullif`, `greatest` and `least`, on which the type of the result depends.
+fn coerce_choice(mut choice: Expr, schema: &DFSchema) -> Result<Expr> {
+    let Expr::ScalarFunction(call) = &mut choice else { return Ok(choice) };
+    match call.name() {
+        "nullif" => lower_null_if(choice, schema),
+        "greatest" | "least" => coerce_extreme(&mut call.args, schema).map(|()| choice),
+        _ => Ok(choice),
     }
 }
 
@@ -98,12 +192,18 @@ impl ExprPlanner for Detour {
                 }));
             }
             Some(CHOICE) => {
-                let choice = crate::coerce::numeric_promotion::foreseen(expr.values.remove(0), schema)?;
+                let choice = foreseen(coerce_choice(expr.values.remove(0), schema)?, schema)?;
                 return Ok(PlannerResult::Planned(crate::datatype::bpchar::chosen(
                     crate::datatype::json::chosen(choice, schema),
                     schema,
                 )));
             }
+            Some(SUMMAND) => {
+                let choice = coerce_choice(expr.values.remove(0), schema)?;
+                return foresee_summand(choice, schema).map(PlannerResult::Planned);
+            }
+            Some(WIDENED) => return Ok(PlannerResult::Planned(mark_value(expr.values.remove(0), schema))),
+            Some(PLUS) => return plan_plus(expr.values.remove(0), schema).map(PlannerResult::Planned),
             Some(DEFERRED) => {
                 let call = expr.values.remove(0);
                 return deferred_aggregates::defer_aggregate(call, &expr.values[0], schema).map(PlannerResult::Planned);
@@ -112,9 +212,16 @@ impl ExprPlanner for Detour {
             Some(NOT_DISTINCT) => Operator::IsNotDistinctFrom,
             _ => return Ok(PlannerResult::Original(expr)),
         };
-        let numerics = expr.values.iter().filter(|side| side.get_type(schema).is_ok_and(|ty| ty == NUMERIC)).count();
-        let (right, left) = (expr.values.remove(1), expr.values.remove(0));
-        let planned = if numerics == 1 { numeric::planned(left, op, right, schema)? } else { Err((left, right)) };
+        // Beside a numeric, the type of a literal depends on its digits.
+        let unmark = |side: Expr| match (side.get_type(schema), side) {
+            (Ok(ty), Expr::ScalarFunction(mut mark)) if mark.name() == BESIDE && numeric::is_exact(&ty) => {
+                mark.args.pop().unwrap_or_default()
+            }
+            (_, side) => side,
+        };
+        let (mut right, mut left) = (unmark(expr.values.remove(1)), unmark(expr.values.remove(0)));
+        coerce_pair(&mut left, &mut right, schema)?;
+        let planned = numeric::planned(left, op, right, schema)?;
         Ok(PlannerResult::Planned(planned.unwrap_or_else(|(left, right)| binary_expr(left, op, right))))
     }
 }

@@ -20,6 +20,7 @@ use sightline_functions::input::only_scalar;
 use sightline_passes::coerce::{cast_semantics, unknown_literals};
 use sightline_passes::inline_udf::{Body, Kernel};
 use sightline_passes::walk::Walk;
+use sightline_passes::workaround::signed_zero::add_zeros_in;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
@@ -142,7 +143,7 @@ fn compile_expr(
             let context = datafusion::logical_expr::simplify::SimplifyContext::builder()
                 .with_config_options(Arc::clone(ready.state.config_options()))
                 .with_schema(Arc::new(schema.clone()));
-            ExprSimplifier::new(context.build()).simplify(meant).map_err(from_datafusion)?
+            ExprSimplifier::new(context.build()).simplify(meant).and_then(add_zeros_in).map_err(from_datafusion)?.data
         }
         false => meant,
     };

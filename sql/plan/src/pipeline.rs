@@ -12,6 +12,7 @@ use sightline_context::protect::may_protect;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::{common_type, element_types, numeric_promotion, unknown_literals};
+use sightline_passes::compare::{lower_comparisons, lower_comparisons_in};
 use sightline_passes::datatype::{bpchar, comparison_keys, enums, intervals, json};
 use sightline_passes::lower::{
     deferred_aggregates, distinct_on, grouping_sets, long_unions, set_operations, subquery_order,
@@ -23,6 +24,7 @@ use tracing::trace;
 use crate::datatype::{reg_types, row_values};
 use crate::function::sequences;
 use crate::relation::join_using;
+use crate::runtime::{CachedSessionState, PlannerRuntime};
 use crate::subquery::{correlated, lateral};
 use crate::{has_types, protect, style_now, window};
 
@@ -74,6 +76,9 @@ const PASSES: &[Pass] = &[
     Pass::new("resolve_enums", |_, plan| enums::resolve_enums(plan).and_then(element_types::annotate_element_types))
         .with_expr(|_, expr, schema| enums::resolve_enums_in(expr, schema))
         .only_if(has_types),
+    // Runs after the enum pass, before which an enum can look like an integer.
+    Pass::new("lower_comparisons", |ctx, plan| lower_comparisons(plan, find_state(ctx).state.expr_planners()))
+        .with_expr(|ctx, expr, schema| lower_comparisons_in(expr, schema, find_state(ctx).state.expr_planners())),
     Pass::new("coerce_extension_types", |_, plan| coerce_extension_types(plan))
         .with_expr(|_, expr, schema| coerce_extension_types_in(expr, schema)),
     Pass::new("check_common_types", |_, plan| common_type::check(&plan).map(|()| plan))
@@ -108,6 +113,10 @@ const PASSES: &[Pass] = &[
     Pass::new("lower_correlated_subqueries", |ctx, plan| correlated::rewrite(ctx, plan).map_err(to_datafusion))
         .hiding_subqueries(),
 ];
+
+fn find_state(ctx: &QueryContext) -> Arc<CachedSessionState> {
+    PlannerRuntime::of(&ctx.database).state(&ctx.settings)
+}
 
 fn apply_feature_passes(plan: LogicalPlan) -> Result<LogicalPlan> {
     let passes = sightline_context::registry::entries::<crate::refine::FeaturePass>();

@@ -10,7 +10,6 @@ use datafusion::execution::TaskContext;
 use datafusion::execution::context::SessionContext;
 use datafusion::execution::runtime_env::{RuntimeEnv, RuntimeEnvBuilder};
 use datafusion::execution::session_state::{SessionState, SessionStateBuilder};
-use datafusion::optimizer::simplify_expressions::SimplifyExpressions;
 use datafusion::optimizer::{Analyzer, Optimizer};
 use datafusion::prelude::SessionConfig;
 use parking_lot::Mutex;
@@ -215,6 +214,7 @@ impl PlannerRuntime {
         let mut rules = Analyzer::new().rules;
         rules.push(Arc::new(Meaning::new(settings.format())));
         let mut logical = sightline_passes::workaround::logical();
+        let simplify = logical.iter().find(|rule| rule.name() == "simplify_expressions").cloned();
         let mut physical = with_join_sides(physical_rules());
         physical.extend([Arc::new(Guards) as PhysicalRule, Arc::new(Ties), Arc::new(BoundMemory)]);
         for feature in registry::entries::<OptimizerRules>() {
@@ -278,11 +278,7 @@ impl PlannerRuntime {
         let state = context.state();
         let config = state.config().clone();
         let task = Task { session: state.session_id().to_string(), last: Mutex::new(config.clone()), config };
-        CachedSessionState {
-            state,
-            simplifier: Optimizer::with_rules(vec![Arc::new(SimplifyExpressions::new())]),
-            task,
-        }
+        CachedSessionState { state, simplifier: Optimizer::with_rules(Vec::from_iter(simplify)), task }
     }
 }
 

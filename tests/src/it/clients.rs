@@ -17,6 +17,7 @@ pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("clients::node_postgres", node_postgres));
     trials.push(trial("clients::recorded_statements", recorded));
     trials.push(trial("clients::random_queries", random_queries));
+    trials.push(trial("clients::comparisons", compare_constructs));
     for driver in DRIVERS {
         trials.push(trial(format!("clients::like_postgresql::{driver}"), move || like_postgresql(driver)));
     }
@@ -44,6 +45,13 @@ async fn recorded() -> Outcome {
 async fn random_queries() -> Outcome {
     let mut python = Command::new("python3");
     python.arg(repository().join("tests/random/run.py")).args(["--seed", "1", "--queries", sized("200", "3000")]);
+    ask(python).await
+}
+
+/// A sample of the constructs that compare values, for pairs of types, on both servers.
+async fn compare_constructs() -> Outcome {
+    let mut python = Command::new("python3");
+    python.arg(repository().join("tests/random/comparisons.py")).args(["--sample", sized("300", "6000")]);
     ask(python).await
 }
 

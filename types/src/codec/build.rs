@@ -271,8 +271,8 @@ impl ColumnBuilder {
             Builder::Enum(b, labels) => b.append_value(labels.number(scalar::text_of(data)?)?),
             Builder::Int64(b) => b.append_value(i64::from_be_bytes(fixed(data)?)),
             Builder::UInt32(b) => b.append_value(u32::from_be_bytes(fixed(data)?)),
-            Builder::Float32(b) => b.append_value(f32::from_be_bytes(fixed(data)?)),
-            Builder::Float64(b) => b.append_value(f64::from_be_bytes(fixed(data)?)),
+            Builder::Float32(b) => b.append_value(float::normalize_f32(f32::from_be_bytes(fixed(data)?))),
+            Builder::Float64(b) => b.append_value(float::normalize_f64(f64::from_be_bytes(fixed(data)?))),
             Builder::Decimal128(b, p, s) => {
                 let v = numeric::to_scaled(&wire::read(data)?, *p, *s)?;
                 b.append_value(v.to_i128().ok_or_else(|| numeric::overflow(*p, *s))?);

@@ -153,7 +153,7 @@ pub fn parse_f64(text: &str) -> Result<f64> {
     if (v.is_infinite() && t.bytes().any(|b| b.is_ascii_digit())) || (v == 0.0 && has_value(t)) {
         return Err(out_of_range(t, TYPE));
     }
-    Ok(v)
+    Ok(normalize_f64(v))
 }
 
 /// Reads a real.
@@ -167,7 +167,17 @@ pub fn parse_f32(text: &str) -> Result<f32> {
     if (v.is_infinite() && t.bytes().any(|b| b.is_ascii_digit())) || (v == 0.0 && has_value(t)) {
         return Err(out_of_range(t, TYPE));
     }
-    Ok(v)
+    Ok(normalize_f32(v))
+}
+
+/// Gives every NaN the same bits, since Arrow compares by them.
+pub fn normalize_f64(value: f64) -> f64 {
+    if value.is_nan() { f64::NAN } else { value }
+}
+
+/// As [`normalize_f64`].
+pub fn normalize_f32(value: f32) -> f32 {
+    if value.is_nan() { f32::NAN } else { value }
 }
 
 #[cfg(test)]

@@ -96,7 +96,14 @@ impl Runs {
             }
             _ if input != output => return Ok(None),
             ("sum", 1) if is_long => self.fold(values, Some(0), i64::wrapping_add),
-            ("sum", 1) | ("avg", 2) if is_double => self.fold(values, Some(0.0), |a: f64, b| a + b),
+            ("sum", 1) | ("avg", 2) if is_double => {
+                let sums = self.fold(values, Some(0.0), |a: f64, b| a + b);
+                // The accumulator tells an overflow from an infinite value.
+                if !sums.typed_data::<f64>().iter().all(|sum| sum.is_finite()) {
+                    return Ok(None);
+                }
+                sums
+            }
             ("min", 1) if is_long => self.fold(values, None, i64::min),
             ("max", 1) if is_long => self.fold(values, None, i64::max),
             ("min", 1) if is_int => self.fold(values, None, i32::min),

@@ -13,6 +13,7 @@ use datafusion::functions_aggregate::sum::sum_udaf;
 use datafusion::logical_expr::expr::AggregateFunction;
 use datafusion::logical_expr::utils::grouping_set_to_exprlist;
 use datafusion::logical_expr::{Aggregate, Expr, ExprSchemable, LogicalPlan, Projection, cast, lit, when};
+use sightline_functions::aggregate::sum_in_order;
 use sightline_syntax::column_names::hide;
 
 use super::build::PlanBuilder;
@@ -179,7 +180,7 @@ impl Split {
                 when(count.clone().is_null(), lit(0_i64)).otherwise(count)
             }
             "avg" => {
-                let sum = self.add_pair(with_function(sum_udaf()), false);
+                let sum = self.add_pair(with_function(sum_in_order(sum_udaf())), false);
                 Ok(sum / cast(self.add_pair(with_function(count_udaf()), true), DataType::Float64))
             }
             _ => Ok(self.add_pair(call.clone(), false)),

@@ -65,7 +65,6 @@ impl Meaning {
             },
             Expr::ScalarSubquery(scalar) => Ok(Transformed::yes(crate::inspect::nullable(scalar))),
             Expr::InList(list) => in_list::of_constants(list, |equal| Ok(self.rewrite(equal, schema)?.data)),
-            Expr::Between(between) => Ok(comparison_keys::between(between, schema)),
             Expr::ScalarFunction(call) if comparison_keys::chooses(&call, schema) => {
                 comparison_keys::choice(call, schema).map(Transformed::yes)
             }

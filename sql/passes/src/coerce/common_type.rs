@@ -10,7 +10,7 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, Field};
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{DFSchema, Result};
-use datafusion::logical_expr::expr::{Between, InList, InSubquery};
+use datafusion::logical_expr::expr::{InList, InSubquery};
 use datafusion::logical_expr::type_coercion::binary::type_union_resolution;
 use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, LogicalPlan, Operator, Projection, Union, cast};
 use datafusion::scalar::ScalarValue;
@@ -91,16 +91,6 @@ fn known_type<'a>(exprs: impl Iterator<Item = &'a Expr>, schema: &DFSchema) -> O
     type_union_resolution(&types).filter(|t| kind(t) != Some(Kind::Text) && !is_exact(t))
 }
 
-/// The type that literals compared with the expression take; those beside numbers find it by themselves, and JSON is no
-/// type of Arrow's.
-fn compared_type(expr: &Expr, schema: &DFSchema) -> Option<DataType> {
-    let (_, field) = (!is_open(expr)).then(|| expr.to_field(schema).ok()).flatten()?;
-    let own = matches!(kind(field.data_type()), Some(Kind::Boolean | Kind::Uuid | Kind::List | Kind::Interval));
-    // DataFusion would read a literal beside a timestamp in nanoseconds, which end in the year 2262.
-    let is_timestamp = matches!(field.data_type(), DataType::Timestamp(..));
-    (is_timestamp || own && field.metadata().is_empty()).then(|| field.data_type().clone())
-}
-
 /// The parameters without a type that stand among values of a type, by number from 0, and that type.
 pub fn parameters(expr: &Expr, schema: &DFSchema) -> Vec<(usize, SqlType)> {
     let among = match expr {
@@ -157,21 +147,6 @@ fn expr_resolved(mut expr: Expr, schema: &DFSchema) -> Transformed<Expr> {
                 if let Some(otherwise) = &mut case.else_expr {
                     changed |= give(otherwise, &ty);
                 }
-            }
-        }
-        Expr::InList(InList { expr, list, .. }) => {
-            if let Some(ty) = compared_type(expr, schema) {
-                for item in list {
-                    changed |= give(item, &ty);
-                }
-            }
-        }
-        Expr::Between(Between { expr, low, high, .. }) => {
-            // Each bound is compared by itself, so a literal does not take the type of the other bound.
-            let is_separate = |ty: &DataType| ty.is_floating() || *ty == DataType::Date32;
-            if let Some(ty) = compared_type(expr, schema).or_else(|| expr.get_type(schema).ok().filter(is_separate)) {
-                changed |= give(low, &ty);
-                changed |= give(high, &ty);
             }
         }
         Expr::ScalarFunction(call)
@@ -395,10 +370,6 @@ fn check_expr(expr: &Expr, schema: &DFSchema) -> Result<()> {
         },
         Expr::Not(inner) => condition("NOT", inner, schema),
         Expr::InList(InList { expr, list, .. }) => list.iter().try_for_each(|e| compared(expr, "=", e, schema)),
-        Expr::Between(Between { expr, low, high, .. }) => {
-            compared(expr, ">=", low, schema)?;
-            compared(expr, "<=", high, schema)
-        }
         Expr::InSubquery(InSubquery { expr, subquery, .. }) => {
             let plan = &subquery.subquery;
             let (false, Ok((_, field))) = (is_open(expr), expr.to_field(schema)) else { return Ok(()) };

@@ -2,9 +2,8 @@
 //! `bigint` from an `integer` that was coerced.
 
 use std::cell::Cell;
-use std::sync::Arc;
 
-use arrow::datatypes::{DataType, Field};
+use arrow::datatypes::DataType;
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::{
@@ -14,8 +13,8 @@ use datafusion::scalar::ScalarValue;
 use sightline_functions::aggregate::{array_agg_of_arrays, sum_real};
 use sightline_types::sql_type::SqlType;
 
-use crate::datatype::{datetime_comparisons, numeric};
-use crate::inline_udf::Kernel;
+use super::final_types::{MARK, SUMMED_MARK, mark_type};
+use crate::datatype::numeric;
 use crate::traverse::over_expressions;
 use crate::walk::{Walk, WalkNested};
 
@@ -42,23 +41,25 @@ pub fn promote_numbers_in(expr: Expr, schema: &DFSchema) -> Result<Expr> {
 }
 
 fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Expr> {
-    let eased = expr.transform_down(|e| Ok(Transformed::yes(numeric::lenient(e, schema)?)))?;
+    let unmark = |e| match e {
+        Expr::ScalarFunction(mut call) if call.name() == SUMMED_MARK => Ok(Transformed::yes(call.args.remove(0))),
+        other => Ok(Transformed::no(other)),
+    };
+    let eased =
+        expr.transform_down(|e| Ok(Transformed::yes(numeric::lenient(e.map_children(unmark)?.data, schema)?)))?;
     let done = eased.data.transform_up(|e| {
         let e = match e {
-            Expr::ScalarFunction(mut call) if call.name() == FORESEEN => {
+            Expr::ScalarFunction(mut call) if call.name() == MARK => {
                 return Ok(Transformed::yes(call.args.remove(0)));
             }
             Expr::Case(case) => united(case, schema)?,
             other => real(other, schema),
         };
-        let e = numeric::expression(datetime_comparisons::unify_operands(e, schema)?, schema)?;
+        let e = numeric::expression(e, schema)?;
         Ok(Transformed::yes(numeric::rewrite_subquery(e, schema)?))
     });
     done.map(|t| t.data)
 }
-
-/// The call that [`foreseen`] leaves, and [`promote_numbers`] takes away.
-const FORESEEN: &str = "foreseen";
 
 /// A CASE, `coalesce` or one of their kin that tells the planner which type it is going to have. Nothing is cast yet: the columns in it, such as those of a
 /// UNION, may turn out wider than they look.
@@ -70,8 +71,15 @@ pub(crate) fn foreseen(choice: Expr, schema: &DFSchema) -> Result<Expr> {
     if done == choice {
         return Ok(choice);
     }
-    let field = Arc::new(Field::new("", done.get_type(schema)?, true));
-    Ok(Kernel::call(FORESEEN, field, vec![choice], Arc::new(|arrays| Ok(arrays[0].clone()))))
+    Ok(mark_type(MARK, choice, done.get_type(schema)?))
+}
+
+/// As [`foreseen`], for the argument of `sum` or `avg`.
+pub(crate) fn foresee_summand(choice: Expr, schema: &DFSchema) -> Result<Expr> {
+    let Expr::Case(case) = &choice else { return Ok(choice) };
+    let Ok(Expr::Case(summed)) = numeric::summed(case.clone(), schema) else { return Ok(choice) };
+    let ty = united(summed, schema)?.get_type(schema)?;
+    Ok(if ty == choice.get_type(schema)? { choice } else { mark_type(SUMMED_MARK, choice, ty) })
 }
 
 /// A CASE of numbers, or of dates and times, with one type for all branches: until types are coerced it would have that of the first.
@@ -105,12 +113,6 @@ fn real(mut expr: Expr, schema: &DFSchema) -> Expr {
     match &mut expr {
         Expr::BinaryExpr(binary) => double_arithmetic(binary, schema),
         Expr::ScalarFunction(_) => return alternatives(expr, schema),
-        // DataFusion would compare dates with a `timestamptz` in UTC.
-        Expr::InList(list) if list.expr.get_type(schema).is_ok_and(|ty| ty.is_temporal()) => {
-            list.list.push(std::mem::take(&mut *list.expr));
-            crate::datatype::datetime_casts::united(&mut list.list, schema);
-            *list.expr = list.list.pop().unwrap_or_default();
-        }
         Expr::AggregateFunction(call) => {
             let arrays = |args: &[Expr]| matches!(args, [arg] if matches!(arg.get_type(schema), Ok(DataType::List(_))));
             if call.func.name() == "array_agg" && !call.params.distinct && arrays(&call.params.args) {
@@ -146,13 +148,14 @@ fn alternatives(mut expr: Expr, schema: &DFSchema) -> Expr {
     null_if(expr, schema)
 }
 
-/// `nullif` of integers, or of floats, has the width of the first: those of all widths are compared as they are.
+/// `nullif` of integers has the width of the first: those of all widths are compared as they are.
 fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
     if let Expr::ScalarFunction(call) = &expr
         && let ("nullif", [a, b]) = (call.name(), &call.args[..])
         && let (Ok(a), Ok(b)) = (a.get_type(schema), b.get_type(schema))
         && a != b
-        && ((a.is_signed_integer() && b.is_signed_integer()) || (a.is_floating() && b.is_floating()))
+        && a.is_signed_integer()
+        && b.is_signed_integer()
     {
         return cast(expr, a);
     }

@@ -153,6 +153,13 @@ fn unmark_list_items(args: &mut [Expr], schema: &DFSchema) -> bool {
     );
     *array = match is_exact_array && operand.get_type(schema).is_ok_and(|ty| ty == DataType::Float32) {
         true => cast_to(items, &SqlType::Array(Box::new(SqlType::Real))),
+        // Texts take the type of a `character`, as a `character varying` does in any comparison.
+        false
+            if field_of(operand, schema).is_some_and(|field| matches!(SqlType::of_field(&field), SqlType::Char(_)))
+                && !is_exact_array =>
+        {
+            cast_to(items, &SqlType::Array(Box::new(SqlType::Varchar(None))))
+        }
         false => items,
     };
     true

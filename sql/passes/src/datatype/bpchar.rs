@@ -13,7 +13,7 @@ use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Column, DFSchema, Result};
-use datafusion::logical_expr::expr::{Between, InList, InSubquery, Placeholder, ScalarFunction};
+use datafusion::logical_expr::expr::{InList, InSubquery, Placeholder, ScalarFunction};
 use datafusion::logical_expr::{
     BinaryExpr, Case, Expr, ExprSchemable, Join, Like, LogicalPlan, LogicalPlanBuilder, Operator, Union,
 };
@@ -331,11 +331,6 @@ fn without_blanks(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             }
             Transformed::yes(Expr::Case(case))
         }
-        Expr::Between(between) if [&between.expr, &between.low, &between.high].into_iter().any(|e| has_blanks(e)) => {
-            let Between { expr, negated, low, high } = between;
-            let [expr, low, high] = [expr, low, high].map(|e| Box::new(bare(*e, schema)));
-            Transformed::yes(Expr::Between(Between { expr, negated, low, high }))
-        }
         Expr::InSubquery(query) => in_subquery(query, schema)?,
         Expr::Like(like) => bytea_like(like, schema),
         other => Transformed::no(other),
@@ -429,7 +424,10 @@ fn in_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed<E
 
 /// A UNION whose first arm has a text takes a `character` of the others as one.
 fn united_as_text(union: Union) -> Result<Transformed<Union>> {
-    let is_text = |n: usize| matches!(column_type(&union.inputs[0], n), Some(SqlType::Text | SqlType::Varchar(_)));
+    let is_text = |n: usize| {
+        matches!(column_type(&union.inputs[0], n), Some(SqlType::Text | SqlType::Varchar(_)))
+            || union.inputs.iter().any(|arm| column_type(arm, n) == Some(SqlType::Name))
+    };
     let texts = (0..union.schema.fields().len()).filter(|n| is_text(*n)).collect::<Vec<_>>();
     let is_padded =
         |arm: &LogicalPlan, n: usize| texts.contains(&n) && matches!(column_type(arm, n), Some(SqlType::Char(_)));

@@ -11,7 +11,7 @@ use arrow::array::{Array, ArrayRef, AsArray, ListArray, StringViewBuilder};
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Column, DFSchema, Result};
-use datafusion::logical_expr::expr::{AggregateFunction, Between, InList, InSubquery, ScalarFunction};
+use datafusion::logical_expr::expr::{AggregateFunction, InList, InSubquery, ScalarFunction};
 use datafusion::logical_expr::{
     BinaryExpr, Case, Distinct, Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, Operator, SortExpr,
 };
@@ -181,12 +181,16 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             let changed = all_by_key(&mut all, schema);
             Transformed::new_transformed(Expr::InList(InList { expr, list, negated }), changed)
         }
-        Expr::Between(Between { mut expr, negated, mut low, mut high }) => {
-            let changed = all_by_key(&mut [&mut expr, &mut low, &mut high], schema);
-            Transformed::new_transformed(Expr::Between(Between { expr, negated, low, high }), changed)
-        }
         Expr::Case(mut case) => {
             let Some(operand) = case.expr.as_deref_mut() else { return Ok(Transformed::no(Expr::Case(case))) };
+            // DataFusion's lookup table for constant branches panics on a `uuid`.
+            let in_bytes = |f: &Field| matches!(f.data_type(), DataType::FixedSizeBinary(_) | DataType::Interval(_));
+            if by_key(operand, schema, in_bytes, bytes) {
+                for (when, _) in &mut case.when_then_expr {
+                    by_key(when, schema, in_bytes, bytes);
+                }
+                return Ok(Transformed::yes(Expr::Case(case)));
+            }
             if is_float(operand, schema) {
                 let whens = case.when_then_expr.iter_mut().map(|(when, _)| when.as_mut());
                 let mut changed = false;
@@ -228,13 +232,6 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
         }
         other => Transformed::no(other),
     })
-}
-
-/// BETWEEN of arrays whose types have been coerced: to Arrow a NULL in them comes first.
-pub(crate) fn between(mut between: Between, schema: &DFSchema) -> Transformed<Expr> {
-    let sides = [&mut between.expr, &mut between.low, &mut between.high];
-    let changed = sides.map(|side| by_key(side, schema, is_nested, bytes)).contains(&true);
-    Transformed::new_transformed(Expr::Between(between), changed)
 }
 
 /// Whether it is `greatest` or `least` of such.

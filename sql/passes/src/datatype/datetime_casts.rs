@@ -206,7 +206,7 @@ const COMPARED: &str = "compared";
 
 /// A date or timestamp as another type of them, to be compared with one: what is beyond its range is less or greater than
 /// all in it.
-pub(super) fn compared(expr: Expr, from: &DataType, to: &SqlType) -> Expr {
+pub(crate) fn compared(expr: Expr, from: &DataType, to: &SqlType) -> Expr {
     if *from == to.arrow() { expr } else { Expr::Cast(Cast { expr: Box::new(expr), field: to.field_ref(COMPARED) }) }
 }
 

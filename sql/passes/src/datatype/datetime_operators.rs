@@ -11,6 +11,7 @@ use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use super::{datetime_arithmetic, datetime_casts, enums, numeric};
+use crate::compare::operands::coerce_pair;
 
 /// `date + integer` is a date, `date - date` an integer, `timestamp - timestamp` an interval of days and time.
 #[derive(Debug)]
@@ -111,13 +112,15 @@ impl ExprPlanner for Operators {
                 datetime_arithmetic::scaled(cast_to(expr.left, SqlType::Interval.arrow()), divide, expr.right)
             }
             (op, Date32 | Timestamp(..), Date32 | Timestamp(..))
+            | (op, Time64(_), Interval(_))
+            | (op, Interval(_), Time64(_))
+            | (op, DataType::Float32, _)
+            | (op, _, DataType::Float32)
                 if let Some(op) = comparison(op)
                     && left != right =>
             {
-                let zoned = matches!((&left, &right), (Timestamp(_, Some(_)), _) | (_, Timestamp(_, Some(_))));
-                let ty = if zoned { SqlType::TimestampTz } else { SqlType::Timestamp };
-                let side = |expr: Expr, from: &DataType| datetime_casts::compared(expr, from, &ty);
-                binary(side(expr.left, &left), op, side(expr.right, &right))
+                coerce_pair(&mut expr.left, &mut expr.right, schema)?;
+                binary(expr.left, op, expr.right)
             }
             // A shift is of its left side's type.
             (BinaryOperator::PGBitwiseShiftLeft | BinaryOperator::PGBitwiseShiftRight, l, r)

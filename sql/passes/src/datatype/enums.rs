@@ -10,7 +10,7 @@ use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result, ScalarValue};
 use datafusion::functions_nested::make_array::make_array;
-use datafusion::logical_expr::expr::{Between, InList, Like, ScalarFunction};
+use datafusion::logical_expr::expr::{InList, Like, ScalarFunction};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion::logical_expr::planner::RawBinaryExpr;
@@ -55,7 +55,7 @@ const SHOWING: [&str; 15] = [
 const ALTERNATIVES: [&str; 4] = ["coalesce", "nullif", "greatest", "least"];
 
 /// The enum, or the array of one, that an expression is.
-fn enum_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
+pub(super) fn enum_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
     match expr {
         Expr::Alias(alias) => enum_of(&alias.expr, schema),
         Expr::Case(case) => {
@@ -256,14 +256,6 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
                 *test.expr = as_type(*test.expr, ty);
             }
             Ok(Transformed::new_transformed(Expr::InSubquery(test), ty.is_some()))
-        }
-        Expr::Between(between) => {
-            let Some(ty) = enum_of(&between.expr, schema) else { return Ok(Transformed::no(Expr::Between(between))) };
-            let Between { expr, negated, low, high } = between;
-            same(&low, &ty, ">=", &expr, schema)?;
-            same(&high, &ty, "<=", &expr, schema)?;
-            let [low, high] = [low, high].map(|e| Box::new(as_type(*e, &ty)));
-            Ok(Transformed::yes(Expr::Between(Between { expr, negated, low, high })))
         }
         Expr::Like(like) => no_pattern(&like, schema).map(|()| Transformed::no(Expr::Like(like))),
         Expr::Case(_) => case_of(expr, schema),

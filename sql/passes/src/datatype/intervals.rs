@@ -9,7 +9,7 @@ use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, Result, ScalarValue};
 use datafusion::functions_aggregate::first_last::first_value;
-use datafusion::logical_expr::expr::{AggregateFunction, Between, InList, InSubquery, WindowFunction};
+use datafusion::logical_expr::expr::{AggregateFunction, InList, InSubquery, WindowFunction};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion::logical_expr::type_coercion::functions::fields_with_udf;
@@ -26,7 +26,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::datetime_arithmetic::comparable;
 use super::datetime_casts::is_temporal;
-use super::{comparison_keys, json};
+use super::{comparison_keys, enums, json};
 use crate::coerce::element_types::{said, unsaid};
 use crate::walk::{Walk, WalkNested};
 
@@ -99,7 +99,6 @@ pub fn resolve_intervals(plan: LogicalPlan, style: &Style) -> Result<LogicalPlan
                     Expr::AggregateFunction(call) => {
                         of_widened(&call.func).is_some() || counts_intervals(call, &schema)?
                     }
-                    Expr::Between(between) => is_interval(&between.expr.get_type(&schema)?),
                     Expr::InList(list) => is_interval(&list.expr.get_type(&schema)?),
                     Expr::InSubquery(query) => is_interval(&query.expr.get_type(&schema)?),
                     Expr::WindowFunction(call) => {
@@ -138,14 +137,18 @@ pub fn resolve_intervals_in(expr: Expr, schema: &DFSchema, style: &Style) -> Res
 }
 
 fn of_widened(udaf: &AggregateUDF) -> Option<&Arc<AggregateUDF>> {
-    let inner: &dyn std::any::Any = udaf.inner().as_ref();
+    let inner: &dyn std::any::Any = enums::bare(udaf).inner().as_ref();
     inner.downcast_ref::<Widened>().map(|w| &w.inner)
 }
 
 /// The aggregate itself, or its form for intervals.
 fn chosen(inner: &Arc<AggregateUDF>, args: &[Expr], schema: &DFSchema) -> Result<Arc<AggregateUDF>> {
     let of_interval = matches!(args, [arg] if is_interval(&arg.get_type(schema)?));
-    Ok(if of_interval { interval_aggregate(inner.name()).unwrap_or_else(|| inner.clone()) } else { inner.clone() })
+    Ok(match interval_aggregate(inner.name()).filter(|_| of_interval) {
+        Some(for_intervals) => for_intervals,
+        None if args.iter().any(|arg| enums::enum_of(arg, schema).is_some()) => enums::keeping(inner.clone()),
+        None => inner.clone(),
+    })
 }
 
 fn resolve(expr: Expr, schema: &DFSchema, style: &Style) -> Result<Transformed<Expr>> {
@@ -155,7 +158,7 @@ fn resolve(expr: Expr, schema: &DFSchema, style: &Style) -> Result<Transformed<E
             call.params.args = args.into_iter().map(|a| compared(a, schema)).collect::<Result<_>>()?;
             Transformed::yes(Expr::AggregateFunction(call))
         }
-        expr @ (Expr::Between(_) | Expr::InList(_) | Expr::InSubquery(_)) => within(expr, schema)?,
+        expr @ (Expr::InList(_) | Expr::InSubquery(_)) => within(expr, schema)?,
         Expr::AggregateFunction(call) => match of_widened(&call.func) {
             Some(inner) => {
                 let func = chosen(inner, &call.params.args, schema)?;
@@ -213,7 +216,7 @@ fn counts_intervals(call: &AggregateFunction, schema: &DFSchema) -> Result<bool>
     Ok(distinct && matches!(call.params.args.as_slice(), [arg] if is_interval(&arg.get_type(schema)?)))
 }
 
-/// BETWEEN and IN of intervals, lists and subqueries, by what compares them.
+/// IN of intervals, lists and subqueries, by what compares them.
 fn within(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let typed = |e: Expr| match text_of(&e) {
         Some(_) => cast(e, SqlType::Interval.arrow()),
@@ -221,10 +224,6 @@ fn within(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     };
     let one = |e: Box<Expr>| compared(typed(*e), schema).map(Box::new);
     Ok(match expr {
-        Expr::Between(between) if is_interval(&between.expr.get_type(schema)?) => {
-            let Between { expr, negated, low, high } = between;
-            Transformed::yes(Expr::Between(Between::new(one(expr)?, negated, one(low)?, one(high)?)))
-        }
         Expr::InList(list) if is_interval(&list.expr.get_type(schema)?) => {
             let items = list.list.into_iter().map(|e| compared(typed(e), schema)).collect::<Result<_>>()?;
             Transformed::yes(Expr::InList(InList::new(one(list.expr)?, items, list.negated)))

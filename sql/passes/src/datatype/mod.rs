@@ -5,7 +5,6 @@ pub mod bpchar;
 pub mod comparison_keys;
 pub mod datetime_arithmetic;
 pub mod datetime_casts;
-pub(crate) mod datetime_comparisons;
 pub mod datetime_operators;
 pub mod enum_functions;
 pub mod enums;

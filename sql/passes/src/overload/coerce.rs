@@ -10,11 +10,11 @@ use sightline_types::sql_type::SqlType;
 
 use super::resolve::{convert, find_type, has_extension, holds_extension, measure_cast, strip_modifier};
 use crate::coerce::common_type::is_literal_column;
-use crate::coerce::unknown_literals::with_column;
+use crate::coerce::unknown_literals::{is_set_operation, with_column};
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
 
-pub(super) const CITEXT: SqlType = ExtensionType::Citext.sql();
+pub(crate) const CITEXT: SqlType = ExtensionType::Citext.sql();
 
 /// The type to which all others are cast implicitly. Text comes first, since some types can be cast both ways.
 pub(super) fn find_common_type(types: &[SqlType]) -> Option<SqlType> {
@@ -60,7 +60,9 @@ pub fn coerce_extension_types(plan: LogicalPlan) -> Result<LogicalPlan> {
     let coerced = plan.transform_up_nested(|node| {
         let node = if is_stale { node.recompute_schema()? } else { node };
         let mut coerced = over_node(node, coerce_predicate)?.transform_data(|node| match node {
-            LogicalPlan::Join(join) => Ok(coerce_join(join)),
+            LogicalPlan::Join(join) if is_set_operation(&join) => {
+                coerce_sides(join).inspect(|join| is_stale |= join.transformed)
+            }
             LogicalPlan::Union(union) => coerce_union(union).inspect(|union| is_stale |= union.transformed),
             other => Ok(Transformed::no(other)),
         })?;
@@ -78,7 +80,6 @@ pub fn coerce_extension_types_in(expr: Expr, schema: &DFSchema) -> Result<Expr> 
 fn coerce_predicate(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
     let changed = match &mut expr {
         Expr::InList(test) => unify(std::iter::once(test.expr.as_mut()).chain(&mut test.list), schema),
-        Expr::Between(test) => unify([test.expr.as_mut(), test.low.as_mut(), test.high.as_mut()], schema),
         Expr::Like(like) => {
             let ignores_case = convert_citexts([like.expr.as_mut()], schema);
             like.case_insensitive |= ignores_case;
@@ -114,48 +115,36 @@ fn coerce_subquery(value: &mut Expr, query: &mut Arc<LogicalPlan>, schema: &DFSc
     Ok(true)
 }
 
-fn find_key_type(key: &Expr, side: &LogicalPlan) -> Option<SqlType> {
-    match key {
-        Expr::Column(column) => Some(find_column_type(side, side.schema().maybe_index_of_column(column)?)),
-        other => find_type(other, side.schema()),
-    }
-}
-
-/// The keys of USING, EXCEPT and INTERSECT.
-fn coerce_join(mut join: Join) -> Transformed<LogicalPlan> {
-    let mut changed = false;
-    for (left, right) in &mut join.on {
-        let (left_schema, right_schema) = (join.left.schema(), join.right.schema());
-        if (has_extension(left, left_schema) || has_extension(right, right_schema))
-            && let Some(types) =
-                find_key_type(left, &join.left).zip(find_key_type(right, &join.right)).map(<[_; 2]>::from)
-            && types[0] != types[1]
-            && let Some(common) = find_common_type(&types)
-        {
-            convert(left, &types[0], &common);
-            convert(right, &types[1], &common);
-            changed = true;
-        }
-    }
-    Transformed::new_transformed(LogicalPlan::Join(join), changed)
+/// The two sides of EXCEPT or INTERSECT.
+fn coerce_sides(mut join: Join) -> Result<Transformed<LogicalPlan>> {
+    let mut sides = [join.left, join.right];
+    let changed = coerce_arms(&mut sides)?;
+    [join.left, join.right] = sides;
+    let plan = LogicalPlan::Join(join);
+    if changed { plan.recompute_schema().map(Transformed::yes) } else { Ok(Transformed::no(plan)) }
 }
 
 fn coerce_union(mut union: Union) -> Result<Transformed<LogicalPlan>> {
+    let changed = coerce_arms(&mut union.inputs)?;
+    let union = if changed { Union::try_new_with_loose_types(union.inputs)? } else { union };
+    Ok(Transformed::new_transformed(LogicalPlan::Union(union), changed))
+}
+
+fn coerce_arms(arms: &mut [Arc<LogicalPlan>]) -> Result<bool> {
     let mut changed = false;
-    for n in 0..union.schema.fields().len() {
+    for n in 0..arms.first().map_or(0, |arm| arm.schema().fields().len()) {
         let is_extension = |arm: &Arc<LogicalPlan>| {
             arm.schema().fields().get(n).is_some_and(|field| holds_extension(field.data_type()))
         };
-        if !union.inputs.iter().any(is_extension) {
+        if !arms.iter().any(is_extension) {
             continue;
         }
-        let types = Vec::from_iter(union.inputs.iter().map(|arm| find_column_type(arm, n)));
+        let types = Vec::from_iter(arms.iter().map(|arm| find_column_type(arm, n)));
         let Some(common) = find_common_type(&types) else { continue };
-        for (arm, _) in union.inputs.iter_mut().zip(&types).filter(|(_, ty)| **ty != common) {
+        for (arm, _) in arms.iter_mut().zip(&types).filter(|(_, ty)| **ty != common) {
             *arm = Arc::new(with_column(arm.as_ref().clone(), n, &common)?);
             changed = true;
         }
     }
-    let union = if changed { Union::try_new_with_loose_types(union.inputs)? } else { union };
-    Ok(Transformed::new_transformed(LogicalPlan::Union(union), changed))
+    Ok(changed)
 }

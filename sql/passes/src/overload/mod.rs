@@ -9,7 +9,7 @@ pub mod coerce;
 mod extreme;
 pub mod planner;
 mod quantified;
-mod resolve;
+pub(crate) mod resolve;
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};

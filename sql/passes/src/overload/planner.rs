@@ -49,6 +49,7 @@ pub fn mark_calls(tree: &mut impl VisitMut, takes_text: fn(&str) -> bool) {
             || takes_text(name)
     };
     let _: ControlFlow<()> = walk::expressions_mut(tree, |expr| {
+        crate::planner_bypass::mark_plus(expr);
         let name = |call: &ast::Function| call.name.0.last()?.as_ident().map(fold);
         if matches!(expr, ast::Expr::Case { .. })
             || matches!(expr, ast::Expr::Function(call) if name(call).is_some_and(|name| is_marked(&name)))
@@ -132,10 +133,6 @@ impl ExprPlanner for OverloadPlanner {
                 }
             }
             Expr::Case(case) => {
-                if let Some(operand) = case.expr.as_deref_mut() {
-                    let tests = case.when_then_expr.iter_mut().map(|(test, _)| test.as_mut());
-                    unify(std::iter::once(operand).chain(tests), schema);
-                }
                 let results = case.when_then_expr.iter_mut().map(|(_, result)| result.as_mut());
                 unify(case.else_expr.as_deref_mut().into_iter().chain(results), schema);
             }

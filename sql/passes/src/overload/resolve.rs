@@ -23,7 +23,7 @@ const MOMENTS: [SqlType; 3] = [SqlType::Date, SqlType::Timestamp, SqlType::Times
 const CAST_COST: usize = 100;
 
 /// A type without modifiers and domains.
-pub(super) fn strip_modifier(ty: &SqlType) -> SqlType {
+pub(crate) fn strip_modifier(ty: &SqlType) -> SqlType {
     match ty.base() {
         SqlType::Numeric(_) => SqlType::Numeric(None),
         SqlType::Varchar(_) => SqlType::Varchar(None),
@@ -34,12 +34,12 @@ pub(super) fn strip_modifier(ty: &SqlType) -> SqlType {
     }
 }
 
-pub(super) fn is_text(ty: &SqlType) -> bool {
+pub(crate) fn is_text(ty: &SqlType) -> bool {
     matches!(ty, SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_) | SqlType::Name)
 }
 
 /// The type of an expression without its modifier; `unknown` for an untyped literal or parameter. None if it has an error.
-pub(super) fn find_type(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
+pub(crate) fn find_type(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
     Some(match expr {
         Expr::Literal(ScalarValue::Utf8(_) | ScalarValue::Null, None)
         | Expr::Placeholder(Placeholder { field: None, .. }) => SqlType::Unknown,
@@ -67,7 +67,7 @@ pub(super) fn has_extension(expr: &Expr, schema: &DFSchema) -> bool {
 }
 
 /// The cost of an implicit cast, if there is one.
-pub(super) fn measure_cast(from: &SqlType, to: &SqlType) -> Option<usize> {
+pub(crate) fn measure_cast(from: &SqlType, to: &SqlType) -> Option<usize> {
     let steps = |chain: &[SqlType]| {
         let [from, to] = [from, to].map(|ty| chain.iter().position(|known| known == ty));
         Some(CAST_COST + to?.checked_sub(from?)?)
@@ -97,7 +97,7 @@ pub(super) fn choose(kind: Kind, name: &str, given: &[SqlType]) -> Option<&'stat
 }
 
 /// Casts an expression in place. An untyped parameter takes the type.
-pub(super) fn convert(expr: &mut Expr, from: &SqlType, to: &SqlType) {
+pub(crate) fn convert(expr: &mut Expr, from: &SqlType, to: &SqlType) {
     // `numeric` has several Arrow forms, and the final one is not known yet.
     let is_numeric = |ty: &SqlType| matches!(ty, SqlType::Numeric(_));
     let needs_cast = from != to || is_numeric(to) || matches!(to, SqlType::Array(item) if is_numeric(item));

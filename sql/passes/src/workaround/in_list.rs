@@ -29,16 +29,29 @@ pub(crate) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr
     if others.is_empty() {
         return Ok(Transformed::no(Expr::InList(list)));
     }
-    let mut copied = 0;
-    list.expr.apply(|_| {
-        copied += others.len();
-        if copied > COPIED_MAX { Err(to_datafusion(too_deep())) } else { Ok(TreeNodeRecursion::Continue) }
-    })?;
+    compare_each(list, others, meant).map(Transformed::yes)
+}
+
+/// Compares the value of a list with each of `others`, and with the items that are left in the list.
+pub(crate) fn compare_each(mut list: InList, others: Vec<Expr>, meant: impl Fn(Expr) -> Result<Expr>) -> Result<Expr> {
+    check_copies(&list.expr, others.len())?;
     let compared = others.into_iter().map(|item| meant(list.expr.as_ref().clone().eq(item)));
     let (mut all, negated) = (compared.collect::<Result<Vec<_>>>()?, std::mem::take(&mut list.negated));
-    all.extend((!list.list.is_empty()).then_some(Expr::InList(list)));
+    if !list.list.is_empty() {
+        all.push(meant(Expr::InList(list))?);
+    }
     let any = join_balanced(&mut all, Operator::Or);
-    Ok(Transformed::yes(if negated { !any } else { any }))
+    Ok(if negated { !any } else { any })
+}
+
+/// Refuses to copy a large value many times.
+pub(crate) fn check_copies(value: &Expr, copies: usize) -> Result<()> {
+    let mut copied = 0;
+    let count = |_: &Expr| {
+        copied += copies;
+        if copied > COPIED_MAX { Err(to_datafusion(too_deep())) } else { Ok(TreeNodeRecursion::Continue) }
+    };
+    value.apply(count).map(drop)
 }
 
 /// Of two lists that have nothing in common would be made a constant, also for a NULL. Their union does no harm.

@@ -13,8 +13,10 @@ mod blocking_subquery;
 mod filter_pushdown;
 pub mod group_dependencies;
 pub(crate) mod in_list;
+pub mod signed_zero;
 mod sort_barrier;
 pub mod unnest_dependencies;
+mod volatile_filter;
 mod window_order;
 
 use std::borrow::Cow;
@@ -57,7 +59,13 @@ struct PatchedRule<R, F>(R, F);
 pub fn logical() -> Vec<Logical> {
     let mended = |rule: Logical| -> Logical {
         let by: Rewrite = match rule.name() {
-            "push_down_filter" => not_below_totals,
+            "push_down_filter" => |rule, plan, config| {
+                volatile_filter::push_stable_conditions(plan, |plan| not_below_totals(rule, plan, config))
+            },
+            "simplify_expressions" => |rule, plan, config| {
+                let simplified = rule.rewrite(plan, config)?;
+                if simplified.transformed { simplified.transform_data(signed_zero::add_zeros) } else { Ok(simplified) }
+            },
             "common_sub_expression_eliminate" => not_before_filters,
             "extract_equijoin_predicate" => not_of_nulls,
             "eliminate_duplicated_expr" => not_by_casts,

@@ -17,7 +17,7 @@ use datafusion::logical_expr::utils::{expand_wildcard, merge_schema};
 use datafusion::logical_expr::{Expr, ExprSchemable, Join, LogicalPlan, LogicalPlanBuilder, cast, lit};
 use datafusion::sql::sqlparser::ast::{self, JoinConstraint, TableFactor};
 use sightline_functions::error::to_datafusion;
-use sightline_passes::coerce::element_types;
+use sightline_passes::coerce::{element_types, final_types};
 use sightline_passes::datatype::{datetime_casts, json};
 use sightline_passes::walk::WalkNested;
 use sightline_passes::workaround::{group_dependencies, unnest_dependencies};
@@ -62,7 +62,8 @@ impl RelationPlanner for Relations {
         {
             let plan = context.plan(relation)?;
             if alias.name.value == crate::subquery::materialized_cte::MARK {
-                let planned = crate::subquery::materialized_cte::opaque(merge_using_columns(plan)?)?;
+                let planned =
+                    crate::subquery::materialized_cte::opaque(final_types::mark_columns(merge_using_columns(plan)?)?)?;
                 return Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(planned, None))));
             }
             if alias.name.value == crate::datatype::row_values::FIELDS {
@@ -90,7 +91,8 @@ impl RelationPlanner for Relations {
 
 /// A query in FROM with all that the planner must know of its columns to plan the one around it.
 fn known(plan: LogicalPlan) -> Result<LogicalPlan> {
-    element_types::annotate_element_types(plan)
+    final_types::mark_columns(plan)
+        .and_then(element_types::annotate_element_types)
         .and_then(json::announced)
         .and_then(unnest_dependencies::clear_unnest_dependencies)
         .and_then(group_dependencies::clear_group_dependencies)
@@ -191,9 +193,7 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
         };
     }
     // The key of either side under a name of its own, which none asks for.
-    let both = merge_schema(&[&left, &right]);
-    let mut keys = keys.into_iter().map(|(l, r)| [l, r].map(Expr::Column)).collect::<Vec<_>>();
-    keys.iter_mut().for_each(|pair| datetime_casts::united(pair, &both));
+    let keys = keys.into_iter().map(|(l, r)| [l, r].map(Expr::Column)).collect::<Vec<_>>();
     let (left, right) = (keyed(left, keys.iter().map(|k| &k[0]), "l")?, keyed(right, keys.iter().map(|k| &k[1]), "r")?);
     let key = |side: &str, n: usize| Column::from_name(format!("{KEY}{side}{n}"));
     let is_asof = matches!(constraint, JoinConstraint::Using(all) if all.iter().any(|n| n.0.iter().filter_map(|p| p.as_ident()).any(|n| n.value == ASOF)));
@@ -216,7 +216,7 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
         plan.schema().columns().into_iter().filter(|c| !hidden(c)).map(Expr::Column).collect::<Vec<_>>()
     };
     let rest = all(&left).into_iter().chain(all(&right)).collect::<Vec<_>>();
-    let (left_schema, right_schema) = (left.schema().clone(), right.schema().clone());
+    let both = merge_schema(&[&left, &right]);
     let join = Join::try_new(
         Arc::new(left),
         Arc::new(right),
@@ -229,8 +229,10 @@ fn joined(left: LogicalPlan, right: LogicalPlan, ty: JoinType, constraint: &Join
     )?;
     let mut exprs = Vec::new();
     for (n, name) in names.iter().enumerate() {
-        let (l, r) = (Expr::Column(key("l", n)), Expr::Column(key("r", n)));
-        let (from, to) = (l.get_type(left_schema.as_ref())?, r.get_type(right_schema.as_ref())?);
+        let mut pair = ["l", "r"].map(|side| Expr::Column(key(side, n)));
+        datetime_casts::united(&mut pair, &both);
+        let [l, r] = pair;
+        let (from, to) = (l.get_type(&both)?, r.get_type(&both)?);
         let common = if from == to { None } else { type_union_coercion(&from, &to) };
         let as_common = |e: Expr, ty: &DataType| match &common {
             Some(common) if common != ty => cast(e, common.clone()),

@@ -94,10 +94,13 @@ pub(super) fn share(query: &mut Query) {
         let around = references(query.body.as_ref(), &name) + references(&query.order_by, &name);
         // One that answers otherwise each time is computed once, even where it is named in a subquery for each row.
         let enough = if is_volatile(&cte.query) { 1 } else { 2 };
-        if within + around < enough || (with.recursive && references(cte.query.as_ref(), &name) > 0) {
+        let is_shared = within + around >= enough;
+        // Only a query in FROM tells the planner the final types of a set operation.
+        let is_select = matches!(*cte.query.body, SetExpr::Select(_) | SetExpr::Values(_));
+        if (is_select && !is_shared) || (with.recursive && references(cte.query.as_ref(), &name) > 0) {
             continue;
         }
-        let alias = Some(table_alias(MARK));
+        let alias = Some(table_alias(if is_shared { MARK } else { &name }));
         let factor = TableFactor::Derived { lateral: false, subquery: cte.query.clone(), alias, sample: None };
         if let Some(marked) = series_query(factor) {
             *cte.query = marked;

@@ -1,4 +1,4 @@
-//! Row values, and comparisons with all values of a subquery, in terms of comparisons of single values
+//! Row values, BETWEEN, and comparisons with all values of a subquery, in terms of comparisons of single values
 //! (<https://www.postgresql.org/docs/15/functions-comparisons.html>, <https://www.postgresql.org/docs/15/functions-subquery.html>).
 
 use datafusion::sql::sqlparser::ast::{
@@ -105,28 +105,17 @@ pub(super) fn without_rows(expr: &Expr) -> Result<Option<Expr>> {
             _ => None,
         },
         Expr::Between { expr, negated, low, high } => {
-            let Some(low) = unmarked(low) else {
-                // A literal without a type takes one from each bound.
-                let open = matches!(expr.as_ref(), Expr::Value(v) if matches!(v.value, Value::SingleQuotedString(_)));
-                let side = |op: BinaryOperator, bound: &Expr| Expr::BinaryOp {
-                    left: expr.clone(),
-                    op,
-                    right: Box::new(bound.clone()),
-                };
-                let within = [side(BinaryOperator::GtEq, low), side(BinaryOperator::LtEq, high)];
-                return Ok(open.then(|| {
-                    let both = joined(within.to_vec(), &BinaryOperator::And);
-                    if *negated { not(both) } else { both }
-                }));
+            // Each bound is compared by itself, in a type of its own.
+            let within = |low: &Expr, high: &Expr| {
+                let sides = [(BinaryOperator::GtEq, low), (BinaryOperator::LtEq, high)];
+                let sides = sides.map(|(op, bound)| binary(expr.as_ref().clone(), op, bound.clone()));
+                joined(sides.into(), &BinaryOperator::And)
             };
-            let within = |low: &Expr, high: &Expr| Expr::Between {
-                expr: expr.clone(),
-                negated: false,
-                low: Box::new(low.clone()),
-                high: Box::new(high.clone()),
+            let test = match unmarked(low) {
+                Some(low) => joined(vec![within(&low, high), within(high, &low)], &BinaryOperator::Or),
+                None => within(low, high),
             };
-            let either = joined(vec![within(&low, high), within(high, &low)], &BinaryOperator::Or);
-            Some(if *negated { not(either) } else { either })
+            Some(if *negated { not(test) } else { test })
         }
         _ => None,
     })

@@ -8,7 +8,7 @@ use super::clause::{fields, frames, grouping, inherited, joins, search, subqueri
 
 /// The tokens that sqlparser reads as PostgreSQL means.
 pub(super) fn respelled(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
-    let tokens = super::clause::analytics::respell_calls(tokens);
+    let tokens = super::clause::analytics::respell_calls(super::clause::insert_source::unwrap_source(tokens));
     let tokens = current_schema(symmetric(order_using(expand_table(joined_strings(signs(names(quantified(tokens))))))));
     let tokens = joins::plain(grouping::plain(frames::plain(subqueries::plain(tails::plain(dropped(
         record_aliases(array_types(tokens)),

@@ -9,7 +9,7 @@ use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use sightline_types::sql_type::SqlType;
+use sightline_types::sql_type::{Precise, SqlType};
 use sqlparser::ast::{
     BinaryOperator, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, ObjectName, Query, Select, TableFactor,
     UnaryOperator, Visitor,
@@ -19,6 +19,7 @@ use super::literals::{Literal, Scanned};
 use crate::inspect::placeholder;
 use crate::parser::plan_slot::PlanSlot;
 use crate::parser::{self, Body, Statement};
+use crate::type_names::sql_type;
 use crate::walk;
 use crate::words::fold;
 
@@ -200,6 +201,12 @@ fn collect_constant(expr: &Expr, parameters: &mut Vec<usize>) -> bool {
         }
         Expr::TypedString(_) => true,
         Expr::Interval(interval) => matches!(*interval.value, Expr::Value(_)),
+        // `'5'::interval day` is five days, but a parameter would be read as five seconds. A domain may hide such a type.
+        Expr::Cast { data_type, .. }
+            if matches!(sql_type(data_type), Err(_) | Ok(SqlType::Precise(Precise::Interval(..)))) =>
+        {
+            false
+        }
         Expr::Nested(inner)
         | Expr::Cast { expr: inner, .. }
         | Expr::UnaryOp { op: UnaryOperator::Minus | UnaryOperator::Plus, expr: inner } => {

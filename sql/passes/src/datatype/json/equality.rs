@@ -9,10 +9,8 @@ use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Column, DFSchema, Result};
-use datafusion::logical_expr::expr::{Between, InList, InSubquery, ScalarFunction};
-use datafusion::logical_expr::{
-    BinaryExpr, Case, Expr, ExprSchemable, LogicalPlanBuilder, Operator, binary_expr, lit, not,
-};
+use datafusion::logical_expr::expr::{InList, InSubquery, ScalarFunction};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, LogicalPlanBuilder, Operator, binary_expr, lit};
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::BinaryOperator as Op;
 use sightline_functions::error::to_datafusion;
@@ -66,7 +64,7 @@ fn keyed(expr: Expr, schema: &DFSchema) -> Result<Expr> {
     key(as_type(expr, &from, &SqlType::Jsonb))
 }
 
-/// IS DISTINCT FROM, IN and BETWEEN with a `jsonb` in them.
+/// IS DISTINCT FROM and IN with a `jsonb` in them.
 ///
 /// # Errors
 /// 42883 beside other types.
@@ -81,25 +79,13 @@ pub(super) fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>
             of_two(&Op::Eq, &l, &r).ok_or_else(|| no_operator(&l, &Op::Eq, &r))?;
             Ok(Transformed::yes(binary_expr(keyed(*left, schema)?, op, keyed(*right, schema)?)))
         }
-        // Each item by itself: `'1' IN (j, '2')` compares texts where no `jsonb` stands.
-        Expr::InList(list) if json(&list.expr) || list.list.iter().any(json) => {
-            let InList { expr, list, negated } = list;
-            let mut found: Option<Expr> = None;
-            for item in list {
-                let one = compared(Op::Eq, Operator::Eq, (*expr).clone(), item, schema)?;
-                found = Some(match found {
-                    Some(before) => before.or(one),
-                    None => one,
-                });
+        Expr::InList(InList { expr, list, negated }) if json(&expr) || list.iter().any(json) => {
+            let left = type_of(&expr, schema);
+            for right in list.iter().map(|item| type_of(item, schema)) {
+                of_two(&Op::Eq, &left, &right).ok_or_else(|| no_operator(&left, &Op::Eq, &right))?;
             }
-            let Some(found) = found else { return Ok(Transformed::no(*expr)) };
-            Ok(Transformed::yes(if negated { not(found) } else { found }))
-        }
-        Expr::Between(Between { expr, negated, low, high }) if json(&expr) || json(&low) || json(&high) => {
-            let above = compared(Op::GtEq, Operator::GtEq, (*expr).clone(), *low, schema)?;
-            let below = compared(Op::LtEq, Operator::LtEq, *expr, *high, schema)?;
-            let within = above.and(below);
-            Ok(Transformed::yes(if negated { not(within) } else { within }))
+            let keys = list.into_iter().map(|item| keyed(item, schema)).collect::<Result<_>>()?;
+            Ok(Transformed::yes(keyed(*expr, schema)?.in_list(keys, negated)))
         }
         Expr::InSubquery(InSubquery { expr, mut subquery, negated }) => {
             let inner = subquery.subquery.schema().clone();

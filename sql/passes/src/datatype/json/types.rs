@@ -168,9 +168,7 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
         Expr::ScalarFunction(call) if call.args.iter().any(|a| type_of(a, schema) == SqlType::Unknown) => {
             read_literals(call, schema)
         }
-        Expr::BinaryExpr(_) | Expr::InList(_) | Expr::Between(_) | Expr::InSubquery(_) => {
-            equality::rewrite(expr, schema)
-        }
+        Expr::BinaryExpr(_) | Expr::InList(_) | Expr::InSubquery(_) => equality::rewrite(expr, schema),
         Expr::AggregateFunction(mut call) => {
             let mut changed = order(&mut call.params.order_by, schema)?;
             if call.params.distinct && call.func.name() == "count" {

@@ -24,6 +24,7 @@ use datafusion::logical_expr::{
 };
 use datafusion::scalar::ScalarValue;
 use sightline_functions::aggregate::{first_by_time, sum_in_order};
+use sightline_functions::comparable::one_nan;
 use sightline_functions::numeric::{self, NUMERIC};
 use sightline_syntax::column_names::hide;
 
@@ -416,6 +417,15 @@ fn resolved(expr: Expr, schema: &DFSchema, parts: &mut Parts) -> Result<Expr> {
         }
         (Kind::Sum | Kind::Average, [t]) if t.is_floating() && !call.distinct() => {
             Ok(parts.add(call.with(sum_in_order(stand_in.inner.clone()), call.args().to_vec())))
+        }
+        (Kind::Sum | Kind::Average, [t]) if t.is_floating() => {
+            let total = parts.add(call.with(stand_in.inner.clone(), call.args().to_vec()));
+            Ok(super::call(
+                "one nan",
+                DataType::Float64,
+                vec![total],
+                Arc::new(|arrays| Ok(one_nan(arrays[0].clone()))),
+            ))
         }
         _ => Ok(parts.add(call.with(stand_in.inner.clone(), call.args().to_vec()))),
     }

@@ -18,7 +18,7 @@ mod unify;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, ListArray};
-use arrow::datatypes::{DataType, Field, FieldRef};
+use arrow::datatypes::{DataType, Decimal128Type, Field, FieldRef};
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::expr::Placeholder;
 use datafusion::logical_expr::{Expr, ExprSchemable, cast};
@@ -35,13 +35,16 @@ pub use self::functions::wrapped;
 pub(crate) use self::nodes::{rewrite as rewrite_node, rewrite_subquery};
 pub(crate) use self::operator::{expression, planned};
 pub(super) use self::unify::array_items;
-pub(crate) use self::unify::{case, converted, of_column};
+pub(crate) use self::unify::{case, converted, of_column, summed};
 use crate::inline_udf::{Body, Kernel};
 
 /// The most digits that a `Decimal128` has.
 const SHORT_DIGITS: i32 = 38;
 /// The most digits that a `Decimal256` has.
 const LONG_DIGITS: i32 = 76;
+/// A double holds each integer of so many digits, and each power of ten up to the second number.
+const DOUBLE_DIGITS: i32 = 15;
+const DOUBLE_POWER_MAX: i8 = 22;
 
 fn is_numeric(t: &DataType) -> bool {
     *t == NUMERIC
@@ -106,6 +109,11 @@ fn literal(text: &str) -> Result<Expr> {
     let mut encoded = Vec::new();
     bytes::encode(&value, &mut encoded);
     Ok(Expr::Literal(ScalarValue::LargeBinary(Some(encoded)), None))
+}
+
+/// Reads an untyped string as a number. Other expressions are returned as they are.
+pub(crate) fn read_literal(expr: Expr) -> Result<Expr> {
+    is_text_literal(&expr).map(literal).unwrap_or(Ok(expr))
 }
 
 fn field(ty: DataType) -> FieldRef {
@@ -217,6 +225,10 @@ pub fn cast_body(from: &DataType, to: &FieldRef) -> Option<Body> {
     if is_numeric(&to) && number {
         return Some(Arc::new(move |arrays| numeric::to_numeric(&arrays[0], modifier)));
     }
+    // Arrow divides two doubles, which rounds twice unless both are exact.
+    if to == DataType::Float64 && shape(from).is_some_and(|(p, s)| s > 0 && p > DOUBLE_DIGITS) {
+        return Some(Arc::new(|arrays| convert_to_double(&arrays[0])));
+    }
     if is_exact(from) && (to.is_floating() || to.is_integer()) {
         let exact = is_numeric(from) || to.is_integer();
         return exact.then(|| -> Body { Arc::new(move |arrays| numeric::from_numeric(&arrays[0], &to)) });
@@ -225,6 +237,17 @@ pub fn cast_body(from: &DataType, to: &FieldRef) -> Option<Body> {
         return Some(Arc::new(move |arrays| numeric::to_decimal(&arrays[0], &to)));
     }
     None
+}
+
+fn convert_to_double(decimals: &ArrayRef) -> Result<ArrayRef> {
+    let is_short = decimals.as_primitive_opt::<Decimal128Type>().is_some_and(|decimals| {
+        let bits = decimals.values().iter().fold(0, |bits, value| bits | value.unsigned_abs());
+        decimals.scale() <= DOUBLE_POWER_MAX && bits >> f64::MANTISSA_DIGITS == 0
+    });
+    match is_short {
+        true => Ok(arrow::compute::cast(decimals, &DataType::Float64)?),
+        false => numeric::from_numeric(decimals, &DataType::Float64),
+    }
 }
 
 /// Whether all values of a type are values of a decimal type.

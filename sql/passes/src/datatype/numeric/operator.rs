@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::datatypes::DataType;
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::expr::{InList, ScalarFunction};
-use datafusion::logical_expr::{Between, BinaryExpr, Expr, ExprSchemable, Operator, cast, not};
+use datafusion::logical_expr::{BinaryExpr, Expr, ExprSchemable, Operator, cast};
 use datafusion::scalar::ScalarValue;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::{self, NUMERIC};
@@ -60,9 +60,8 @@ pub(crate) fn expression(expr: Expr, schema: &DFSchema) -> Result<Expr> {
             Ok(t) if is_numeric(&t) => negated(*inner),
             _ => Expr::Negative(inner),
         }),
-        Expr::Between(between) => bounded(between, schema),
         Expr::InList(list) => listed(list, schema),
-        Expr::Case(case) => unify::case(case, schema),
+        Expr::Case(case) => unify::case(unify::compared(case, schema)?, schema),
         Expr::ScalarFunction(call) if call.func.name() == "array_has" => match functions::converted(call, schema)? {
             Expr::ScalarFunction(call) => Ok(member(call, schema)),
             other => Ok(other),
@@ -273,50 +272,9 @@ fn against_literal(left: &Expr, l: &DataType, op: Operator, right: &Expr, r: &Da
     })
 }
 
-fn bounded(between: Between, schema: &DFSchema) -> Result<Expr> {
-    let Between { expr, negated, mut low, mut high } = between;
-    if expr.get_type(schema).is_ok_and(|t| is_exact(&t)) {
-        for bound in [&mut low, &mut high] {
-            if let Some(read) = is_text_literal(bound).map(literal).transpose()? {
-                **bound = read;
-            }
-        }
-    }
-    let types = [&expr, &low, &high].map(|e| e.get_type(schema).unwrap_or(DataType::Null));
-    let has_float = types.iter().any(DataType::is_floating);
-    let open = [&expr, &low, &high].iter().any(|e| is_open(e));
-    if !types.iter().any(is_exact) || !(types.iter().any(is_numeric) || has_float || open) {
-        return Ok(Expr::Between(Between { expr, negated, low, high }));
-    }
-    let compare = |op: Operator, bound: &Expr, ty: &DataType| {
-        // With a decimal as the other bound, DataFusion would compare a float as a decimal.
-        if types[0].is_floating() && (ty.is_floating() || ty.is_integer()) {
-            let [left, right] = [expr.as_ref(), bound].map(|e| Box::new(cast(e.clone(), DataType::Float64)));
-            return Some(Expr::BinaryExpr(BinaryExpr::new(left, op, right)));
-        }
-        planned(expr.as_ref().clone(), op, bound.clone(), schema).ok()?.ok()
-    };
-    let bounds = (compare(Operator::GtEq, &low, &types[1]), compare(Operator::LtEq, &high, &types[2]));
-    if let (Some(above), Some(below)) = bounds {
-        let inside = above.and(below);
-        return Ok(if negated { not(inside) } else { inside });
-    }
-    Ok(Expr::Between(Between { expr, negated, low, high }))
-}
-
 fn listed(list: InList, schema: &DFSchema) -> Result<Expr> {
     let InList { expr, list, negated } = list;
     let ty = expr.get_type(schema)?;
-    let types =
-        unify::types(&std::iter::once(expr.as_ref()).chain(&list).collect::<Vec<_>>(), schema).unwrap_or_default();
-    if let Some(float) = unify::common(&types).filter(DataType::is_floating) {
-        // Several constants are an array of the common type; anything else is compared as `=` does.
-        let is_array = list.len() > 1 && !list.iter().any(Expr::any_column_refs);
-        let float = if is_array { float } else { DataType::Float64 };
-        let all = std::iter::once(*expr).chain(list).zip(&types).map(|(e, from)| unify::converted(e, from, &float));
-        let mut list = all.collect::<Result<Vec<_>>>()?;
-        return Ok(Expr::InList(InList { expr: Box::new(list.remove(0)), list, negated }));
-    }
     let numbers =
         |e: &Expr| is_open(e) || is_text_literal(e).is_some() || e.get_type(schema).is_ok_and(|t| is_numeric(&t));
     // A literal is a number where another item is one.

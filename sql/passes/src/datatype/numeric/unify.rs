@@ -85,11 +85,11 @@ pub(super) fn types(exprs: &[&Expr], schema: &DFSchema) -> Result<Vec<DataType>>
 
 /// A CASE whose branches are numbers, with one type for all.
 pub(crate) fn case(case: Case, schema: &DFSchema) -> Result<Expr> {
-    with_branches(compared(case, schema)?, schema, common)
+    with_branches(case, schema, common)
 }
 
 /// A CASE whose branches are added up.
-pub(super) fn summed(case: Case, schema: &DFSchema) -> Result<Expr> {
+pub(crate) fn summed(case: Case, schema: &DFSchema) -> Result<Expr> {
     with_branches(case, schema, summable)
 }
 
@@ -117,18 +117,11 @@ fn with_branches(mut case: Case, schema: &DFSchema, common: fn(&[DataType]) -> O
 }
 
 /// `CASE x WHEN 1.0 …` compares by keys.
-fn compared(mut case: Case, schema: &DFSchema) -> Result<Case> {
+pub(super) fn compared(mut case: Case, schema: &DFSchema) -> Result<Case> {
     let Some(operand) = &case.expr else { return Ok(case) };
     let whens = case.when_then_expr.iter().map(|(when, _)| when.as_ref());
     let sides = std::iter::once(operand.as_ref()).chain(whens).collect::<Vec<_>>();
     let types = types(&sides, schema)?;
-    if common(&types).is_some_and(|t| t.is_floating()) {
-        let slots = case.expr.iter_mut().chain(case.when_then_expr.iter_mut().map(|(when, _)| when));
-        for (slot, from) in slots.zip(&types) {
-            **slot = converted(std::mem::take(slot.as_mut()), from, &DataType::Float64)?;
-        }
-        return Ok(case);
-    }
     let numbers = types.iter().all(|t| t.is_null() || number(t));
     let read = types[0] != DataType::Null && is_exact(&types[0]) && sides.iter().any(|e| is_text_literal(e).is_some());
     if !numbers || !(types.iter().any(is_numeric) || read) {

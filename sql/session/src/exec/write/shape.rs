@@ -21,6 +21,7 @@ use sightline_context::partition::{self, KeyPart};
 use sightline_context::protect::Readers;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence;
+use sightline_functions::comparable::one_nan;
 use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
@@ -214,7 +215,9 @@ impl Shape {
     ///
     /// # Errors
     /// 23502, 23514, 42501 from a row policy, those of generated columns.
-    pub(crate) fn checked(&self, mut columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch> {
+    pub(crate) fn checked(&self, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch> {
+        // Binary formats can bring a NaN with any bits.
+        let mut columns = Vec::from_iter(columns.into_iter().map(one_nan));
         self.generated.compute(&mut columns, rows)?;
         for (position, domain) in &self.domains {
             domain.check(&columns[*position])?;
