@@ -113,6 +113,15 @@ class DerivedProtection(ServerTest):
         self.db.run("DROP MATERIALIZED VIEW over_v; CREATE MATERIALIZED VIEW over_v AS TABLE v")
         self.assertEqual(self.ann.run("SELECT max(x) FROM over_v"), "b")
 
+    def test_row_policies_cover_a_replaced_query(self):
+        definition = "CREATE OR REPLACE VIEW v AS SELECT count(*) FROM {}"
+        self.db.run(f"CREATE TABLE other (n int); {definition.format('staff')}")
+        self.db.run("CREATE MATERIALIZED VIEW lower AS TABLE v; CREATE MATERIALIZED VIEW upper AS TABLE lower")
+        self.db.run(definition.format("other"))
+        self.assertEqual(self.ann.run("TABLE upper"), "2")
+        self.db.run(POLICY.format("staff"))
+        self.assertEqual([self.may_read(f"TABLE {name}") for name in ("lower", "upper")], [False, False])
+
     def test_a_partition_needs_each_mask_of_its_parent(self):
         self.db.run("""
             CREATE TABLE p (id int, email text, salary int) PARTITION BY LIST (id);

@@ -81,6 +81,15 @@ class LocalDisk(ServerTest):
             self.assertRegex(self.db.error("SELECT sum(x % 7) FROM t"), '^XX001 part "…/[^/]*" is damaged: .* missing')
         self.assertEqual(self.db.run(f"RESET ROLE; {DAMAGES}"), "t|read|f")
 
+    def test_a_key_check_does_not_name_the_partition(self):
+        self.db.run(
+            "CREATE TABLE p (id int PRIMARY KEY, org text) WITH (partition_by = 'org'); INSERT INTO p VALUES (1, 'hidden')"
+        )
+        self.db.run("OPTIMIZE TABLE p")
+        (self.server.data / self.db.run("SELECT path FROM sys.parts WHERE path LIKE '%hidden%'")).unlink()
+        self.assertRegex(self.db.error("INSERT INTO p VALUES (1, 'own')"), '^XX001 part "…/[^/]*" is damaged')
+        self.db.run("DROP TABLE p")
+
     def test_the_scrub_raises_an_alert_that_survives_a_restart(self):
         self.db.run("CALL sys.install_pack('server'); PAUSE ALERT ALL")
         self.assertRegex(self.db.error("ALTER SYSTEM SET scrub_interval = '5ms'"), "^22023")

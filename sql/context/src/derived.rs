@@ -44,6 +44,14 @@ pub fn list_inputs<'a>(
     oids: &[u32],
     stops: impl Fn(&ObjectDef) -> bool,
 ) -> Vec<&'a TableDef> {
+    collect_inputs(catalog, oids, |object| if stops(object) { Vec::new() } else { object.reads.clone() })
+}
+
+fn collect_inputs<'a>(
+    catalog: &'a TenantCatalog,
+    oids: &[u32],
+    list_reads: impl Fn(&ObjectDef) -> Vec<u32>,
+) -> Vec<&'a TableDef> {
     let (mut pending, mut seen, mut tables) = (oids.to_vec(), HashSet::new(), Vec::new());
     while let Some(oid) = pending.pop() {
         if !seen.insert(oid) {
@@ -52,8 +60,7 @@ pub fn list_inputs<'a>(
         tables.extend(catalog.table(TableId(oid)).map(|table| &**table));
         pending.extend(catalog.find_parent(TableId(oid)).map(|parent| parent.0));
         match (catalog.object(ObjectId(oid)), catalog.view(ViewId(oid))) {
-            (Some(object), _) if stops(object) => {}
-            (Some(object), _) => pending.extend(&object.reads),
+            (Some(object), _) => pending.extend(list_reads(object)),
             (None, Some(view)) => pending.extend(&view.depends_on),
             (None, None) => pending.extend(crate::routine::list_possible_reads(catalog, oid)),
         }
@@ -77,7 +84,11 @@ pub fn list_bypassed_tables<'a>(catalog: &'a TenantCatalog, view: &ViewDef) -> V
 /// Finds a table below an object whose row policies bind the reader.
 fn find_filtered_input<'a>(ctx: &'a QueryContext, def: &ObjectDef, reader: &Identity) -> Option<&'a TableDef> {
     let catalog = &ctx.snapshot.catalog;
-    let inputs = list_inputs(catalog, &def.reads, |object| replaces_row_policies(catalog, object));
+    let list_reads = |object: &ObjectDef| [object.reads.clone(), former::list_former_tables(ctx, object)].concat();
+    let inputs = collect_inputs(catalog, &list_reads(def), |object| match replaces_row_policies(catalog, object) {
+        true => Vec::new(),
+        false => list_reads(object),
+    });
     inputs.into_iter().find(|table| policy::is_active(ctx, table, reader))
 }
 

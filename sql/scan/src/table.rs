@@ -138,7 +138,7 @@ impl Table {
     pub fn part_store(&self) -> PartStore {
         let engine = self.options.engine.as_ref();
         let mut store = engine.map_or_else(|| PartStore::new(self.objects.clone()), |e| e.part_store().clone());
-        store.hides_partitions = self.is_protected();
+        store.hides_partitions = Some(self.is_protected());
         store
     }
 

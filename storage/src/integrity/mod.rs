@@ -57,6 +57,14 @@ fn extract_file_name(path: &str) -> &str {
     path.rsplit_once('/').map_or(path, |(_, name)| name)
 }
 
+/// Shortens a part's path in an error for a client. Unless `is_hidden` decides, it does so if the path has a partition's value.
+pub(crate) fn hide_folders(message: &str, path: &str, is_hidden: Option<bool>) -> String {
+    match is_hidden.unwrap_or_else(|| path.contains('=')) {
+        true => message.replace(path, &format!("…/{}", extract_file_name(path))),
+        false => message.to_string(),
+    }
+}
+
 /// Empty if the folder cannot be read.
 fn list_folder(folder: &Path) -> impl Iterator<Item = DirEntry> + use<> {
     std::fs::read_dir(folder).into_iter().flatten().flatten()

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use object_store::Result;
 
 use super::read::{Failure, Purpose, Source};
-use super::{REPAIR_LOCKS, extract_file_name};
+use super::{REPAIR_LOCKS, hide_folders};
 use crate::cluster::parts::PartId;
 use crate::error::{Error, SqlState};
 use crate::table::PartStore;
@@ -30,10 +30,8 @@ impl PartStore {
         };
         read.map_err(|failure| match failure {
             Failure::Damaged(problem) => {
-                let mut message = format!("part \"{}\" is damaged: {problem}", part.path);
-                if self.hides_partitions {
-                    message = message.replace(&part.path, &format!("…/{}", extract_file_name(&part.path)));
-                }
+                let message = format!("part \"{}\" is damaged: {problem}", part.path);
+                let message = hide_folders(&message, &part.path, self.hides_partitions);
                 object_store::Error::Generic { store: STORE, source: message.into() }
             }
             Failure::Store(error) => error,

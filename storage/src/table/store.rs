@@ -37,8 +37,8 @@ pub struct PartStore {
     pub bucket: Option<Arc<Bucket>>,
     /// Copies of what was read of the bucket.
     pub cache: Option<Arc<Cache>>,
-    /// Errors about damage omit the values of partitions from a path.
-    pub hides_partitions: bool,
+    /// Whether errors about damage omit the folders of a path. None if the reader's rights are not known here.
+    pub hides_partitions: Option<bool>,
     /// Set in a cluster.
     ledger: Option<Arc<Ledger>>,
     /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
@@ -51,7 +51,7 @@ impl PartStore {
         PartStore {
             objects,
             integrity: Arc::default(),
-            hides_partitions: false,
+            hides_partitions: None,
             local_root: None,
             bucket: None,
             cache: None,

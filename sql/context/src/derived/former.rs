@@ -24,6 +24,8 @@ enum Effect {
     Column(u16),
     Filter,
     Arrangement,
+    /// The table is read, if only by `count(*)`. The column means nothing.
+    Rows,
 }
 
 /// The table, the column and its effect.
@@ -41,14 +43,23 @@ pub(super) fn load_former(ctx: &QueryContext, def: &ObjectDef) -> Result<Derivat
     let mut former = Derivation::default();
     for (table, column, effect) in load_edges(ctx, def)? {
         let origin = (TableId(table), ColumnId(column));
-        former.tables.insert(origin.0);
         match effect {
+            Effect::Rows => continue,
             Effect::Column(target) => former.columns.push((ColumnId(target), Origins::from([origin]))),
             Effect::Filter => former.filters.extend([origin]),
             Effect::Arrangement => former.arrangements.extend([origin]),
         }
+        former.tables.insert(origin.0);
     }
     Ok(former)
+}
+
+/// The OIDs of the tables that replaced queries have read. If the record is damaged, it may have been any.
+pub(super) fn list_former_tables(ctx: &QueryContext, def: &ObjectDef) -> Vec<u32> {
+    match load_edges(ctx, def) {
+        Ok(edges) => edges.into_iter().map(|(table, ..)| table).collect(),
+        Err(_) => ctx.snapshot.tables.keys().map(|table| table.0).collect(),
+    }
 }
 
 /// The operations that record the lineage of the objects whose query, or a view or routine in it, a statement has replaced.
@@ -97,11 +108,14 @@ fn has_replaced_input(old: &TenantCatalog, new: &TenantCatalog, def: &ObjectDef)
 fn list_edges(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Edges {
     let (catalog, traced) = (&ctx.snapshot.catalog, trace_derivation(ctx, def).unwrap_or_default());
     let mut unknown = list_nearest_tables(catalog, &def.reads);
+    let tables = Vec::from_iter(unknown.iter().map(|table| (table.id.0, 0, Effect::Rows)));
     unknown.retain(|table| !traced.tables.contains(&table.id));
     unknown.extend(list_nearest_tables(catalog, &list_opaque_reads(catalog, def)));
     let unknown: Origins = unknown.iter().flat_map(|table| table.columns.iter().map(|c| (table.id, c.id))).collect();
     let rows =
         [(Effect::Filter, &unknown), (Effect::Filter, &traced.filters), (Effect::Arrangement, &traced.arrangements)];
     let all = traced.columns.iter().map(|(target, origins)| (Effect::Column(target.0), origins)).chain(rows);
-    all.flat_map(|(effect, origins)| origins.iter().map(move |(table, column)| (table.0, column.0, effect))).collect()
+    all.flat_map(|(effect, origins)| origins.iter().map(move |(table, column)| (table.0, column.0, effect)))
+        .chain(tables)
+        .collect()
 }

@@ -16,7 +16,7 @@ use object_store::{
 
 use super::ledger::Ledger;
 use crate::error::SqlState;
-use crate::integrity::parse_damage_error;
+use crate::integrity::{hide_folders, parse_damage_error};
 
 const STORE: &str = "cluster";
 const OUTLIVED: &str = "the snapshot needs a part that the leader has deleted";
@@ -48,9 +48,10 @@ impl Fetching {
             return Err(error);
         };
         let recovered = match self.ledger.peers().filter(|_| self.ledger.is_local) {
-            Some(peers) => {
-                peers.fetch(&part).await.map_err(|e| Error::Generic { store: STORE, source: e.message().into() })
-            }
+            Some(peers) => peers.fetch(&part).await.map_err(|e| Error::Generic {
+                store: STORE,
+                source: hide_folders(e.message(), &part.path, None).into(),
+            }),
             None => Err(error),
         };
         // Other nodes do not know which snapshots this one holds.

@@ -45,6 +45,6 @@ CREATE ALERT IF NOT EXISTS security_audit_overflow EVERY '5 minutes' SEVERITY CR
 AS SELECT sum(rows) AS lost_events FROM sys.audit_log
    WHERE event_type = 'overflow' AND at > now() - interval '1 hour' HAVING count(*) > 0;
 
-CREATE ALERT IF NOT EXISTS security_audit_damage EVERY '1 day' SEVERITY CRITICAL
+CREATE ALERT IF NOT EXISTS security_audit_damage EVERY '1 day' SEVERITY CRITICAL ON ERROR FIRING
   COMMENT 'The hash chain of the audit log is broken.'
 AS SELECT count(*) AS problems, min(seq) AS first_seq FROM sys.verify_audit() WHERE NOT ok HAVING count(*) > 0;
