@@ -24,7 +24,7 @@ pub struct Candidate {
     pub node: NodeId,
     pub state: NodeState,
     pub reachable: bool,
-    /// Its clock is right, and it is not stopping.
+    /// Its clock is right, its disk has space, and it is not stopping.
     pub can_lead: bool,
     /// It holds every listed part.
     pub has_parts: bool,
@@ -70,7 +70,7 @@ pub fn plan_step(group: GroupId, me: NodeId, view: &GroupView, nodes: &[Candidat
     })
 }
 
-/// Returns an active, reachable voter that has caught up: the preferred leader if possible.
+/// Returns an active, reachable voter that has caught up: one with all parts, and the preferred leader, if possible.
 pub fn choose_successor(
     group: GroupId,
     me: NodeId,
@@ -79,11 +79,15 @@ pub fn choose_successor(
     target: &Target,
 ) -> Option<NodeId> {
     let planner = Planner { group, me, view, nodes, target };
-    if let Some(preferred) = planner.find_preferred_leader().filter(|node| planner.can_succeed(node)) {
+    if let Some(preferred) = planner.find_preferred_leader().filter(|node| node.has_parts && planner.can_succeed(node))
+    {
         return Some(preferred.node);
     }
     // The groups of one leader are congruent modulo the number of voters. The quotient spreads them over the others.
     let mut able: Vec<&Candidate> = planner.list_voters().filter(|node| planner.can_succeed(node)).collect();
+    if able.iter().any(|node| node.has_parts) {
+        able.retain(|node| node.has_parts);
+    }
     let stays = |node: &&Candidate| target.holders.as_ref().is_none_or(|holders| holders.contains(&node.node));
     if able.iter().any(stays) {
         able.retain(stays);
@@ -120,11 +124,12 @@ impl Planner<'_> {
     fn choose_voters(&self) -> Option<BTreeSet<NodeId>> {
         let (mut pool, unready): (Vec<&Candidate>, Vec<&Candidate>) =
             self.list_wanted().partition(|node| self.is_voter(node.node) || self.is_promotable(node));
+        let count_voters = |nodes| if nodes == 2 && self.keeps_two_voters() { 2 } else { count_voters(nodes) };
         let count = count_voters(pool.len());
         // A leaving voter waits for its replacement, unless that is down and three voters remain without it.
         let shrinks_early =
             count < count_voters(pool.len() + unready.len()).min(count_voters(self.view.members.voters.len()));
-        if count == 0 || (shrinks_early && (count == 1 || unready.iter().any(|node| node.reachable))) {
+        if count == 0 || (shrinks_early && (count < 3 || unready.iter().any(|node| node.reachable))) {
             return None;
         }
         pool.sort_by_key(|node| {
@@ -155,7 +160,12 @@ impl Planner<'_> {
     /// Of two nodes, the one that should be the only voter. If each group chose its own leader, both would be indispensable.
     fn find_sole_voter(&self) -> Option<&Candidate> {
         let is_able = |node: &&Candidate| node.should_lead() && node.has_parts && self.responds(node.node);
-        self.list_voters().find(is_able).filter(|_| self.list_wanted().count() == 2)
+        self.list_voters().find(is_able).filter(|_| self.list_wanted().count() == 2 && !self.keeps_two_voters())
+    }
+
+    /// Whether the cluster has shrunk. With one voter, a commit would then be on fewer disks than while the third node was down.
+    fn keeps_two_voters(&self) -> bool {
+        self.nodes.len() > 2 && self.view.members.voters.len() > 1
     }
 
     /// Depends only on replicated state. Leaders that disagreed on who is reachable would pass a group back and forth.
@@ -350,7 +360,7 @@ mod tests {
         let without_parts = Scene::new(2, &[1], &[2]).with(1, |node, _| node.has_parts = false);
         assert_eq!(without_parts.with_state(1, NodeState::Removing).run(), alone(NodeState::Removing));
         let of_three = Scene::new(3, &[1, 2, 3], &[]).with_state(1, NodeState::Removing);
-        assert_eq!(of_three.run(), [hand_over(2, true), members(&[2], &[3])]);
+        assert_eq!(of_three.run(), [hand_over(2, true), members(&[2, 3], &[])]);
         assert_eq!(Scene::new(2, &[1], &[2]).with(1, |node, _| node.can_lead = false).plan(1), None);
     }
 
@@ -399,10 +409,29 @@ mod tests {
     }
 
     #[test]
-    fn when_three_nodes_become_two_all_groups_choose_the_same_voter() {
-        let mut scene = Scene::new(3, &[1, 2, 3], &[]).with_state(3, NodeState::Removing);
-        assert_eq!(scene.plan(2), members(&[1], &[2]));
-        scene.view.leader = Some(NodeId(2));
-        assert_eq!(scene.plan(2), hand_over(1, true));
+    fn when_three_nodes_become_two_both_vote() {
+        assert_eq!(
+            Scene::new(3, &[1, 2, 3], &[]).without(3).with_state(3, NodeState::Removing).run(),
+            [members(&[1, 2], &[])]
+        );
+        let replaced = || {
+            let mut scene = Scene::new(4, &[1, 2], &[4]);
+            scene.nodes[2].state = NodeState::Removed;
+            scene
+        };
+        assert_eq!(replaced().with(4, |node, _| node.has_parts = false).plan(1), None);
+        assert_eq!(replaced().run(), [members(&[1, 2, 4], &[])]);
+        assert_eq!(replaced().with_state(2, NodeState::Removing).run(), [members(&[1, 4], &[])]);
+    }
+
+    #[test]
+    fn a_successor_with_all_parts_is_preferred() {
+        let scene = || {
+            Scene::new(3, &[1, 2, 3], &[])
+                .with(1, |node, _| node.can_lead = false)
+                .with(2, |node, _| node.has_parts = false)
+        };
+        assert_eq!((scene().plan(1), scene().plan(2)), (hand_over(3, true), hand_over(3, true)));
+        assert_eq!(scene().without(3).plan(1), hand_over(2, true));
     }
 }

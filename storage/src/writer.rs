@@ -260,7 +260,14 @@ impl Writer {
     /// 53100 on a full disk, 58030 after a failure of the log.
     pub(crate) fn ready(&mut self) -> Result<()> {
         self.store.raft.ready()?;
-        if self.disk_is_full() { Err(disk_full()) } else { Ok(()) }
+        if self.disk_is_full() { Err(self.describe_full_disk()) } else { Ok(()) }
+    }
+
+    fn describe_full_disk(&self) -> Error {
+        match &self.published.identity {
+            Some(identity) => disk_full().detail(format!("The disk of node {} is full.", identity.node)),
+            None => disk_full(),
+        }
     }
 
     pub(crate) fn disk_is_full(&self) -> bool {

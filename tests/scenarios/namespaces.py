@@ -15,8 +15,8 @@ PEER_PORT = 7000
 
 
 def isolate_command(command):
-    """The command in a new network namespace. Without root it also needs a user namespace."""
-    return ["unshare", "--net", *([] if os.geteuid() == 0 else ["--map-root-user"]), *command]
+    """The command in new network and mount namespaces. Without root it also needs a user namespace."""
+    return ["unshare", "--net", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"]), *command]
 
 
 def _run(*command, script=None):

@@ -1,7 +1,8 @@
 """Injects faults into a cluster while a Workload runs. As a script, it runs all of them for SECONDS:
 
-    unshare --net python nemesis.py SECONDS [bucket] [spread]
+    unshare --net --mount python nemesis.py SECONDS [bucket] [spread] [disks]
 
+With `disks` each node has a file system in memory, which gets full.
 With `spread` the cluster has five nodes, and replaces a lost one so soon that groups move during the faults.
 SIGHTLINE_TEST_SEED repeats the order of the faults, but not their timing. SIGHTLINE_TEST_FAULTS selects some by name.
 """
@@ -14,6 +15,7 @@ from contextlib import closing
 
 from bucket import Bucket
 from cluster import Cluster
+from disks import ClusterOnDisks, fill_disk, free_disk
 from namespaces import CLIENTS, Namespaces
 from workload import Workload
 
@@ -79,11 +81,6 @@ class Nemesis:
         for node in nodes:
             node.start()
 
-    def _heal_later(self):
-        time.sleep(self.hold)
-        self._linger()
-        self.network.heal()
-
     def kill_leader(self, leader, others):
         leader.kill()
         self._expect_service(others)
@@ -130,7 +127,19 @@ class Nemesis:
 
     def cut_one_link(self, leader, others):
         self.network.cut(leader.host, others[0].host)
-        self._heal_later()
+        for node in (leader, others[0]):
+            self._expect_service([node])
+        self.network.heal()
+
+    def fill_disk(self, leader, others, free=4 << 20):
+        self.workload.expected_states.add("53100")
+        fill_disk(leader, free)
+        self._expect_service(others)
+        free_disk(leader)
+
+    def exhaust_disk(self, leader, others):
+        """Also takes the reserve, so that writes to the log fail."""
+        self.fill_disk(leader, others, free=0)
 
     def drop_inbound(self, leader, others):
         for other in others:
@@ -179,14 +188,15 @@ class Nemesis:
         self.cluster.remove(leader, node_id)
 
 
-def main(seconds, with_bucket, spread):
-    every_fault = FAULTS + ["lose_until_replaced"] * spread
+def main(seconds, with_bucket, spread, with_disks):
+    every_fault = FAULTS + ["lose_until_replaced"] * spread + ["fill_disk", "exhaust_disk"] * 3 * with_disks
     seed, faults = choose_seed(), os.environ.get("SIGHTLINE_TEST_FAULTS", "").split() or every_fault
     print(f"SIGHTLINE_TEST_SEED={seed}", flush=True)
     network = Namespaces()
     settings = SETTINGS | (Bucket(CLIENTS).settings if with_bucket else {})
     settings |= {"size": 5, "cluster_replace_after": "2s"} if spread else {}
-    with closing(network), Cluster(network=network, optimised=True, trust_remote="true", **settings) as cluster:
+    kind = ClusterOnDisks if with_disks else Cluster
+    with closing(network), kind(network=network, optimised=True, trust_remote="true", **settings) as cluster:
         with Workload(cluster, seed) as workload:
             nemesis, order, deadline = Nemesis(cluster, workload, seed, hold=5), [], time.monotonic() + seconds
             shuffler = random.Random(seed)
@@ -200,4 +210,4 @@ def main(seconds, with_bucket, spread):
 
 
 if __name__ == "__main__":
-    main(float(sys.argv[1]), "bucket" in sys.argv[2:], "spread" in sys.argv[2:])
+    main(float(sys.argv[1]), *(word in sys.argv[2:] for word in ("bucket", "spread", "disks")))

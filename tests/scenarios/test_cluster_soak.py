@@ -26,6 +26,9 @@ class Soak(ClusterTest):
     def test_histories_under_all_faults_on_five_nodes(self):
         self.run_nemesis(duration(5 * 60), "spread")
 
+    def test_histories_under_all_faults_and_full_disks(self):
+        self.run_nemesis(duration(5 * 60), "disks")
+
     def run_nemesis(self, *arguments):
         command = [sys.executable, "-B", Path(__file__).with_name("nemesis.py"), *arguments]
         process = spawn(isolate_command(command), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -78,7 +78,7 @@ class ClusterSqlTest(ClusterTest):
 
         admin = self.connect("sightline")
         names = admin.run("SELECT name FROM sys.alerts WHERE name LIKE 'cluster%'").split()
-        self.assertEqual(len(names), 6)
+        self.assertEqual(len(names), 8)
         for name in set(names) - {"cluster_elections"}:
             self.assertEqual(admin.rows(f"EXECUTE ALERT {name} DRY RUN"), [], name)
 

@@ -155,7 +155,7 @@ class ServerPackTest(PackTest):
         self.addCleanup(self.db.close)
         wait_for(lambda: self.server.http("/health") and self.db.run("SELECT count(*) > 0 FROM sys.metrics") == "t")
         self.db.run("CALL sys.install_pack('server', schema => 'ops'); SET log_min_duration_statement = 0")
-        self.assertEqual(self.db.run("SELECT count(*) FROM sys.alerts WHERE schema_name = 'ops'"), "12")
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.alerts WHERE schema_name = 'ops'"), "13")
 
         def fail_statements():
             for _ in range(20):

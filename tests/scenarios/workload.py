@@ -128,6 +128,7 @@ class Workload:
     def __init__(self, cluster, seed, tenants=3, writers=3, watchers=4):
         self.cluster, self.random = cluster, random.Random(seed)
         self.tenants = [Tenant(cluster.create_tenant(f"history_{number}")) for number in range(tenants)]
+        self.expected_states = set(FAILOVER_STATES)
         self.stopping, self.errors, self.unexpected, self.threads = threading.Event(), Counter(), [], []
         for tenant in self.tenants:
             self._create_schema(tenant.name)
@@ -150,7 +151,7 @@ class Workload:
 
     def count_error(self, error, sql):
         self.errors[getattr(error, "sqlstate", type(error).__name__)] += 1
-        if isinstance(error, ServerError) and error.sqlstate not in FAILOVER_STATES:
+        if isinstance(error, ServerError) and error.sqlstate not in self.expected_states:
             self.unexpected.append(f"{sql[:60]}: {error}")
 
     def __enter__(self):

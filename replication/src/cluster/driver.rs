@@ -167,7 +167,8 @@ impl Driver {
         let mut state = self.node.link.state.lock();
         state.stalled = self.unsynced.front().is_some_and(|(_, at)| self.ticks - at > STALL_TICKS);
         core.set_eligible(state.find_obstacle(now_us).is_none());
-        core.set_reluctant(meta.cluster.nodes.get(&self.node.id).is_some_and(|own| own.state != NodeState::Active));
+        let is_drained = meta.cluster.nodes.get(&self.node.id).is_some_and(|own| own.state != NodeState::Active);
+        core.set_reluctant(is_drained || state.is_disk_full);
         let is_unfit = |def: &&NodeDef| {
             def.state != NodeState::Active || state.peers.get(&def.id).is_some_and(|peer| !peer.report.can_lead)
         };

@@ -91,7 +91,7 @@ fn assess_group(node: &Node, group: GroupId) -> Option<Situation> {
         let (reachable, can_lead, has_parts) = match state.peers.get(&def.id) {
             _ if def.id == node.id => {
                 let missing = if is_spread { node.parts.missing_in(group) } else { node.parts.missing() };
-                (true, state.find_obstacle(now_us).is_none(), missing == 0)
+                (true, state.should_lead(now_us), missing == 0)
             }
             Some(peer) => {
                 // A node that lacks a group, or has an old copy of it, cannot know which parts it misses.

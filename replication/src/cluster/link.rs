@@ -109,6 +109,13 @@ impl Link {
         if cluster.nodes.get(&self.me).is_some_and(|own| !own.state.is_member()) {
             return Some(self.me.removed_error().message().to_string());
         }
+        // A stray node must not make a grown cluster unready.
+        if let Some(address) = self.peers.find_foreign_caller().filter(|_| cluster.nodes.len() <= 1) {
+            return Some(format!(
+                "the node at {address} takes this address for a member of its cluster; if this node has lost its disk, \
+                 start it with an empty data directory and --join"
+            ));
+        }
         let is_spread = state.should_spread(cluster);
         for (group, own) in all_groups().zip(&state.views) {
             let view = state.elsewhere.get(&group).unwrap_or(own);

@@ -187,6 +187,7 @@ impl Cluster {
         roster::publish_addresses(node);
         node.spawn(&node.replication, Driver::new(node.clone()).run(inputs));
         node.spawn(&node.replication, reports::poll_peers(node.clone()));
+        node.spawn(&node.replication, reports::watch_disk(node.clone()));
         node.spawn(&node.main, roster::maintain(node.clone()));
     }
 

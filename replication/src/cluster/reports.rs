@@ -21,6 +21,8 @@ const SERVICE: &str = "report";
 const INTERVAL: Duration = Duration::from_millis(500);
 /// A peer that takes this many ticks to respond is unreachable.
 const TIMEOUT_TICKS: u32 = 20;
+/// A disk counts as full for this long, so that groups do not return whenever a flush frees a little space.
+const FULL_DISK_HOLD: Duration = Duration::from_secs(10);
 
 pub(super) fn serve(node: &Arc<Node>) {
     let own = node.clone();
@@ -39,11 +41,11 @@ fn describe(node: &Node) -> Report {
     let groups = all_groups().zip(&state.views).map(describe_group);
     Report {
         clock_us,
-        can_lead: obstacle.is_none(),
+        can_lead: state.should_lead(clock_us),
         missing_parts: node.parts.missing(),
         has_failed: state.failure.is_some(),
         replicates_all: state.replicates_all,
-        problem: obstacle.or(unready),
+        problem: obstacle.or(unready).or_else(|| state.find_impairment()),
         integrity: Some(node.engine.report_integrity()),
         groups: groups.collect(),
         members: state.list_members().into_iter().map(|node| node.0).collect(),
@@ -73,6 +75,20 @@ pub(super) async fn poll_peers(node: Arc<Node>) {
     }
 }
 
+/// Follows the free space until the node stops.
+pub(super) async fn watch_disk(node: Arc<Node>) {
+    let mut full_at = None;
+    while let Ok(is_full) = node.replica.is_disk_full().await {
+        full_at = is_full.then(Instant::now).or(full_at).filter(|at| at.elapsed() < FULL_DISK_HOLD);
+        match (std::mem::replace(&mut node.link.state.lock().is_disk_full, full_at.is_some()), full_at) {
+            (false, Some(_)) => error!("the disk is full; this node leads only the groups that no other node can"),
+            (true, None) => info!("the disk has space again"),
+            _ => {}
+        }
+        tokio::time::sleep(INTERVAL).await;
+    }
+}
+
 /// Asks one peer for its report now.
 pub(super) async fn poll(node: &Node, id: NodeId) {
     let commits = node.link.state.lock().list_commits();
@@ -88,6 +104,7 @@ pub(super) async fn poll(node: &Node, id: NodeId) {
         state.clocks.record(id, sent, sent.elapsed(), report.clock_us);
     }
     let peer = state.peers.entry(id).or_default();
+    peer.detour = node.link.peers.find_detour(id);
     let is_failing = !result.as_ref().is_ok_and(|report| !report.has_failed);
     peer.failing_since = is_failing.then(|| peer.failing_since.unwrap_or(sent));
     match result {

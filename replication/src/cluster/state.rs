@@ -26,6 +26,7 @@ pub(super) struct State {
     pub(super) failure: Option<String>,
     /// The writer has not synced for a long time.
     pub(super) stalled: bool,
+    pub(super) is_disk_full: bool,
     pub(super) stopping: bool,
     /// Whether every group has had a leader since the start.
     pub(super) has_served: bool,
@@ -63,6 +64,8 @@ pub(super) struct Peer {
     pub(super) failing_since: Option<Instant>,
     /// Why the last call failed.
     pub(super) error: Option<String>,
+    /// The node through which it is reached.
+    pub(super) detour: Option<NodeId>,
 }
 
 impl Peer {
@@ -139,6 +142,19 @@ impl State {
         }
     }
 
+    /// A full node still leads if no other can, so that reads and DROP work.
+    pub(super) fn should_lead(&self, now_us: i64) -> bool {
+        !self.is_disk_full && self.find_obstacle(now_us).is_none()
+    }
+
+    /// A fault that needs an operator, although the node serves.
+    pub(super) fn find_impairment(&self) -> Option<String> {
+        let detour = self.peers.iter().find_map(|(node, peer)| Some((node, peer.detour?)));
+        let broken =
+            detour.map(|(node, via)| format!("the link to node {node} is broken; node {via} carries its traffic"));
+        self.is_disk_full.then(|| "the disk is full".to_string()).or(broken)
+    }
+
     pub(super) fn describe_nodes(&self, me: NodeId, cluster: &ClusterDef, now_us: i64) -> Vec<NodeStatus> {
         let (median, unknown) = (self.clocks.median(now_us), Peer::default());
         let describe = |def: &NodeDef| match self.peers.get(&def.id).unwrap_or(&unknown) {
@@ -148,7 +164,7 @@ impl State {
                 silence: Some(Duration::ZERO),
                 clock_offset_us: Some(now_us - median),
                 missing_parts: self.missing_parts,
-                problem: self.find_obstacle(now_us),
+                problem: self.find_obstacle(now_us).or_else(|| self.find_impairment()),
                 ..NodeStatus::default()
             },
             peer => NodeStatus {

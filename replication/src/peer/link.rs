@@ -16,13 +16,16 @@ use tokio::sync::oneshot;
 use tokio_rustls::TlsStream;
 use tracing::{debug, info, warn};
 
+use super::detour::{greet_peer, maintain_route};
 use super::frame::{limit_wait, read_frame, read_frame_within, write_frame};
 use super::greeting::wrong_key;
 use super::message::{ENVELOPE_BYTES, Hello, Purpose, Request, Response};
 use super::queue::Queue;
 use super::stream::detect_loss;
 use super::tls::{Tls, is_wrong_key};
-use super::{CALL_BYTES_MAX, Greeting, JOIN_SERVICE, JOINING, Local, Peer, PeerStream, connection_failure};
+use super::{
+    CALL_BYTES_MAX, Greeting, JOIN_SERVICE, JOINING, Local, Peer, PeerStream, connection_closed, connection_failure,
+};
 
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Shorter than the kernel's growing pauses between SYNs, so that the end of a partition is noticed soon.
@@ -134,7 +137,7 @@ fn select_link(peer: &Peer, purpose: Purpose) -> &Link {
     match purpose {
         Purpose::Control => &peer.control,
         Purpose::Append => &peer.append,
-        Purpose::Calls | Purpose::Stream => &peer.calls,
+        Purpose::Calls | Purpose::Stream | Purpose::Detour => &peer.calls,
     }
 }
 
@@ -144,6 +147,10 @@ pub(super) fn start<'a>(local: &Arc<Local>, peer: &'a Arc<Peer>, purpose: Purpos
     if !link.started.swap(true, Ordering::Relaxed) {
         let running = Box::pin(run(Arc::clone(local), Arc::clone(peer), purpose));
         local.runtime.spawn(peer.closed.clone().run_until_cancelled_owned(running));
+        if purpose == Purpose::Calls {
+            let routing = maintain_route(Arc::clone(local), Arc::clone(peer));
+            local.runtime.spawn(peer.closed.clone().run_until_cancelled_owned(routing));
+        }
     }
     link
 }
@@ -198,13 +205,20 @@ pub(super) async fn dial(
     service: &str,
     header: Bytes,
 ) -> Result<PeerStream> {
-    let unknown = || connection_failure(format!("the address of node {} is not known", peer.id)).refusal();
-    let address = peer.address().ok_or_else(unknown)?;
     let hello =
         Hello { purpose: purpose.into(), service: service.to_owned(), header, ..local.greeting.to_hello(peer.id) };
-    let (stream, reply) = exchange_hellos(&local.tls, &address, &hello).await?;
+    let (route, (stream, reply)) = loop {
+        let route = peer.outbound.lock().clone();
+        let greeting = Box::pin(greet_peer(local, peer, route.via, hello.clone()));
+        match route.closed.run_until_cancelled(greeting).await {
+            Some(greeted) => break (route, greeted?),
+            // The service of a stream may have started already.
+            None if purpose == Purpose::Stream || peer.closed.is_cancelled() => return Err(connection_closed(peer.id)),
+            None => {}
+        }
+    };
     (local.admit)(&local.greeting.check(&reply)?)?;
-    Ok(PeerStream::new(stream, Arc::clone(peer)))
+    Ok(PeerStream::new(stream, Arc::clone(peer), &route))
 }
 
 /// Returns the connection and the other side's first frame, unless that is a refusal.
@@ -213,12 +227,16 @@ pub(super) async fn exchange_hellos(
     address: &str,
     hello: &Hello,
 ) -> Result<(Box<TlsStream<TcpStream>>, Hello)> {
-    let failed = |e: io::Error| match is_wrong_key(&e) {
-        true => wrong_key(address),
-        false => connection_failure(format!("could not connect to the node at {address}: {e}"))
-            .hint("Check that the node is running, and that the address is its peer port."),
-    };
-    let socket = connect(address).await.map_err(|e| failed(e).refusal())?;
+    greet_over(tls, connect_to(address).await?, address, hello).await
+}
+
+/// As [`exchange_hellos`], over a socket that leads to `address`.
+pub(super) async fn greet_over(
+    tls: &Tls,
+    socket: TcpStream,
+    address: &str,
+    hello: &Hello,
+) -> Result<(Box<TlsStream<TcpStream>>, Hello)> {
     let handshake = async {
         socket.set_nodelay(true)?;
         detect_loss(&socket, hello.purpose())?;
@@ -227,11 +245,24 @@ pub(super) async fn exchange_hellos(
         let reply = read_frame(&mut stream, ENVELOPE_BYTES).await?.ok_or(io::ErrorKind::UnexpectedEof)?;
         Ok((stream, Hello::decode(reply)?))
     };
-    let (stream, mut reply) = limit_wait(Some(HANDSHAKE_TIMEOUT), Box::pin(handshake)).await.map_err(failed)?;
+    let (stream, mut reply) =
+        limit_wait(Some(HANDSHAKE_TIMEOUT), Box::pin(handshake)).await.map_err(|e| describe_failure(address, &e))?;
     match reply.refusal.take() {
         Some(refusal) => Err(refusal.into()),
         None => Ok((stream, reply)),
     }
+}
+
+fn describe_failure(address: &str, e: &io::Error) -> Error {
+    match is_wrong_key(e) {
+        true => wrong_key(address),
+        false => connection_failure(format!("could not connect to the node at {address}: {e}"))
+            .hint("Check that the node is running, and that the address is its peer port."),
+    }
+}
+
+pub(super) async fn connect_to(address: &str) -> Result<TcpStream> {
+    connect(address).await.map_err(|e| describe_failure(address, &e).refusal())
 }
 
 async fn connect(address: &str) -> io::Result<TcpStream> {

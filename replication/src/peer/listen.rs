@@ -16,6 +16,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio_rustls::TlsStream;
 use tracing::{debug, warn};
 
+use super::detour::{connect_onward, join_sockets};
 use super::frame::{read_frame, write_frame};
 use super::greeting::wrong_key;
 use super::message::{ENVELOPE_BYTES, Failure, Hello, Purpose, Request, Response};
@@ -83,16 +84,30 @@ async fn greet(local: Arc<Local>, socket: TcpStream) -> io::Result<Option<Error>
     let hello = read_frame(&mut connection, HEADER_BYTES_MAX + ENVELOPE_BYTES).await?;
     let hello = Hello::decode(hello.ok_or(io::ErrorKind::UnexpectedEof)?)?;
     let checked = check(&local, &hello);
-    let refusal = checked.as_ref().err().map(Failure::from);
+    let onward = match checked.is_ok() && hello.purpose() == Purpose::Detour {
+        true => Some(connect_onward(&local, NodeId(hello.target)).await),
+        false => None,
+    };
+    let refusal = checked.as_ref().err().or_else(|| onward.as_ref()?.as_ref().err()).map(Failure::from);
     let reply = Hello { refusal, ..local.greeting.to_hello(NodeId(hello.node)) };
     write_frame(&mut connection, &reply.encode_to_vec()).await?;
-    match checked {
-        Ok(greeting) => serve(local, connection, &greeting, hello).map(|()| None),
-        Err(refusal) => Ok(Some(refusal)),
+    match (checked, onward) {
+        (Err(refusal), _) => return Ok(Some(refusal)),
+        (Ok(greeting), None) if !hello.is_probe => serve(local, connection, &greeting, hello)?,
+        (Ok(greeting), Some(Ok(onward))) => {
+            tokio::spawn(
+                local.peer(greeting.node).closed.clone().run_until_cancelled_owned(join_sockets(connection, onward)),
+            );
+        }
+        (Ok(_), _) => {}
     }
+    Ok(None)
 }
 
 fn check(local: &Local, hello: &Hello) -> Result<Greeting> {
+    if hello.to != JOINING.0 && hello.cluster != local.greeting.cluster {
+        *local.foreign_call.lock() = Some((hello.address.clone(), Instant::now()));
+    }
     let greeting = local.greeting.check(hello)?;
     (local.admit)(&greeting)?;
     match Purpose::try_from(hello.purpose) {
@@ -117,7 +132,10 @@ fn serve(local: Arc<Local>, connection: Connection, greeting: &Greeting, hello: 
     }
     let peer = local.peer(from);
     peer.record_greeting(greeting);
-    let mut stream = PeerStream::new(connection, peer);
+    let mut route = peer.inbound.lock();
+    route.switch(hello.via.map(NodeId), &peer.closed);
+    let mut stream = PeerStream::new(connection, Arc::clone(&peer), &route);
+    drop(route);
     if purpose != Purpose::Stream {
         tokio::spawn(serve_frames(local, stream, from, purpose));
         return Ok(());

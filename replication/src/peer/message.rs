@@ -14,6 +14,8 @@ pub(super) enum Purpose {
     Append = 1,
     Calls = 2,
     Stream = 3,
+    /// Another connection, to the `target` of the first frame.
+    Detour = 4,
 }
 
 /// The first frame in each direction.
@@ -44,6 +46,15 @@ pub(super) struct Hello {
     /// Why the accepting side refuses.
     #[prost(message, optional, tag = "11")]
     pub refusal: Option<Failure>,
+    /// Of a detour.
+    #[prost(uint64, tag = "12")]
+    pub target: u64,
+    /// The node that carries this connection.
+    #[prost(uint64, optional, tag = "13")]
+    pub via: Option<u64>,
+    /// The sender only tries a route, and closes the connection.
+    #[prost(bool, tag = "14")]
+    pub is_probe: bool,
 }
 
 #[derive(Clone, PartialEq, Message)]

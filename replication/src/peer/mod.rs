@@ -2,9 +2,10 @@
 //!
 //! A node dials each peer for two lanes of one-way messages, for calls, and for every stream, so that a large transfer never
 //! delays a vote. [`tls`] proves that both sides hold the secret key, and [`greeting`] that they belong together. [`link`] is
-//! the dialling side and [`listen`] the accepting side.
+//! the dialling side and [`listen`] the accepting side. [`detour`] goes around a broken link.
 
 mod census;
+mod detour;
 mod frame;
 mod greeting;
 mod link;
@@ -30,6 +31,7 @@ use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 pub use census::detect_cluster;
+use detour::Route;
 pub use frame::{read_frame, write_frame};
 pub use greeting::Greeting;
 use link::Link;
@@ -99,6 +101,8 @@ struct Local {
     peers: RwLock<HashMap<NodeId, Arc<Peer>>>,
     calls: RwLock<HashMap<&'static str, (Handle, CallHandler)>>,
     streams: RwLock<HashMap<&'static str, (Handle, StreamHandler)>>,
+    /// The address of the last node of another cluster that took this one for its peer, and when.
+    foreign_call: Mutex<Option<(String, Instant)>>,
 }
 
 /// Another node.
@@ -107,6 +111,9 @@ struct Peer {
     /// Ends every connection with it.
     closed: CancellationToken,
     addresses: Mutex<Addresses>,
+    /// Of the connections that this node dials, and of those that it accepts.
+    outbound: Mutex<Route>,
+    inbound: Mutex<Route>,
     last_heard: Mutex<Option<Instant>>,
     /// It has dialled this node, so it is worth dialling again at once.
     greeted: Notify,
@@ -147,6 +154,7 @@ impl Peers {
             peers: RwLock::default(),
             calls: RwLock::default(),
             streams: RwLock::default(),
+            foreign_call: Mutex::default(),
         });
         let accepting = listen::accept_all(Arc::clone(&local), listener);
         local.runtime.spawn(local.stop.clone().run_until_cancelled_owned(accepting));
@@ -242,6 +250,17 @@ impl Peers {
         self.0.streams.write().insert(service, (runtime, Arc::new(handler)));
     }
 
+    /// The node through which this one reaches a peer, if their link is broken.
+    pub fn find_detour(&self, node: NodeId) -> Option<NodeId> {
+        self.0.peers.read().get(&node)?.outbound.lock().via
+    }
+
+    /// The address of a node of another cluster that keeps taking this one for its peer.
+    pub fn find_foreign_caller(&self) -> Option<String> {
+        let last = self.0.foreign_call.lock().clone();
+        last.filter(|(_, at)| at.elapsed() < CALL_TIMEOUT).map(|(address, _)| address)
+    }
+
     /// The time since anything was last received from the node; none if nothing ever was.
     pub fn silence(&self, node: NodeId) -> Option<Duration> {
         let last_heard = *self.0.peers.read().get(&node)?.last_heard.lock();
@@ -285,6 +304,8 @@ impl Peer {
     fn new(id: NodeId, closed: CancellationToken) -> Peer {
         Peer {
             id,
+            outbound: Mutex::new(Route::new(None, &closed)),
+            inbound: Mutex::new(Route::new(None, &closed)),
             closed,
             addresses: Mutex::default(),
             last_heard: Mutex::default(),
@@ -297,9 +318,10 @@ impl Peer {
         }
     }
 
-    fn address(&self) -> Option<String> {
+    fn address(&self) -> Result<String> {
         let addresses = self.addresses.lock();
-        addresses.greeted.as_ref().or(addresses.listed.as_ref()).cloned()
+        let known = addresses.greeted.as_ref().or(addresses.listed.as_ref()).cloned();
+        known.ok_or_else(|| connection_failure(format!("the address of node {} is not known", self.id)).refusal())
     }
 
     fn record_contact(&self) {

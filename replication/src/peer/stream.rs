@@ -14,12 +14,14 @@ use tokio_rustls::TlsStream;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
 use super::Peer;
+use super::detour::Route;
 use super::message::Purpose;
 
 /// A connection to a peer. Flush after writing: TLS buffers.
 ///
 /// As with TCP, reading returns 0 bytes when the peer closes or dies, so a transfer needs its own end mark. A stream has no
-/// timeout, because its reader may be slow; watch [`Peers::silence`](super::Peers::silence). It fails once the node is forgotten.
+/// timeout, because its reader may be slow; watch [`Peers::silence`](super::Peers::silence). It fails once the node is forgotten,
+/// or is reached by another route.
 pub struct PeerStream {
     tls: Box<TlsStream<TcpStream>>,
     peer: Arc<Peer>,
@@ -29,9 +31,9 @@ pub struct PeerStream {
 }
 
 impl PeerStream {
-    pub(super) fn new(tls: Box<TlsStream<TcpStream>>, peer: Arc<Peer>) -> PeerStream {
+    pub(super) fn new(tls: Box<TlsStream<TcpStream>>, peer: Arc<Peer>, route: &Route) -> PeerStream {
         peer.record_contact();
-        let closed = || Box::pin(peer.closed.clone().cancelled_owned());
+        let closed = || Box::pin(route.closed.clone().cancelled_owned());
         PeerStream { tls, read_closed: closed(), write_closed: closed(), peer }
     }
 
@@ -98,7 +100,7 @@ pub(super) fn detect_loss(socket: &TcpStream, purpose: Purpose) -> io::Result<()
     socket.set_tcp_keepalive(&keepalive)?;
     // Retransmissions back off, so after a partition a new connection works sooner than the old one. Streams are exempt,
     // because the timeout also ends a connection whose reader pauses.
-    if purpose != Purpose::Stream {
+    if !matches!(purpose, Purpose::Stream | Purpose::Detour) {
         #[cfg(target_os = "linux")]
         socket.set_tcp_user_timeout(Some(Duration::from_secs(2)))?;
     }

@@ -72,6 +72,30 @@ async fn lanes_keep_order_and_a_large_message_delays_no_other_lane() {
 }
 
 #[tokio::test]
+async fn a_broken_link_is_bypassed_until_it_works_again() {
+    let (one, two) = start_pair();
+    let (three, target) = (start_node(KEY, greeting(3)), NodeId(3));
+    // A socket that does not listen refuses connections.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    one.peers.set_address(target, &closed.local_addr().unwrap().to_string());
+    two.peers.set_address(target, &three.address);
+    one.peers.call(NodeId(2), "echo", Bytes::new()).await.unwrap();
+    let call_by = async |via| loop {
+        let response = one.peers.call(target, "echo", "hi".into()).await;
+        match response.ok().filter(|_| one.peers.find_detour(target) == via) {
+            Some(response) => return response,
+            None => tokio::time::sleep(Duration::from_millis(50)).await,
+        }
+    };
+    for via in [Some(NodeId(2)), None] {
+        let response = tokio::time::timeout(Duration::from_secs(60), call_by(via)).await;
+        assert_eq!(response.unwrap(), "\x01hi");
+        one.peers.set_address(target, &three.address);
+    }
+}
+
+#[tokio::test]
 async fn a_queue_is_bounded() {
     let (one, _two) = start_pair();
     let message = Bytes::from(vec![0; 1 << 20]);

@@ -188,8 +188,10 @@ impl World {
         let (wanted, others): (Vec<NodeId>, Vec<NodeId>) =
             present.iter().partition(|node| holders.as_ref().is_none_or(|holders| holders.contains(node)));
         let latest = self.checker.latest(group);
-        let voters = [0, 1, 1, 3, 3, 5][wanted.len().min(5)];
         let members = &latest.members;
+        // Two nodes both vote if the group has had three voters.
+        let of_two = if self.nodes.len() > 2 { members.voters.len() } else { 1 };
+        let voters = [0, 1, of_two, 3, 3, 5][wanted.len().min(5)];
         let has_members =
             members.all().iter().eq(&wanted) && members.voters.len() == voters && members.outgoing.is_empty();
         if !has_members || present.iter().any(|node| !self.node(*node).state.is_member()) {

@@ -66,6 +66,7 @@ pub(crate) fn refuse(path: &str, error: Error) -> Response {
     match path {
         _ if has_envelope(path) => Failure::from(error).into_response(),
         _ if flight::is_flight(path) => flight::status::refuse(error),
+        _ if crate::push::influx::is_write(path) => crate::push::influx::refuse_write(error.into()),
         _ => http::error::refused(&error),
     }
 }

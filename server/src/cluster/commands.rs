@@ -40,8 +40,8 @@ pub(crate) async fn initialize(config: &Config) -> Result<String> {
 Start it:
   sightline serve --data-dir {directory} --peer-listen THIS_HOST:5434
 
-To add a node, copy {key_file} into its empty data directory as secret.key, and start it:
-  sightline serve --data-dir DIR --peer-listen ITS_HOST:5434 --join THIS_HOST:5434
+To add a node, copy {key_file} to its machine, and start it with an empty data directory:
+  SIGHTLINE_SECRET_KEY_FILE=COPY sightline serve --data-dir DIR --peer-listen ITS_HOST:5434 --join THIS_HOST:5434
 
 A cluster needs three nodes to survive the loss of one.
 ",

@@ -102,7 +102,8 @@ fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {
     if config.join.is_empty() && !identity.is_some_and(Identity::has_joined) {
         return refuse(
             &format!("peer_listen is set, but data directory \"{directory}\" is in no cluster"),
-            "Run `sightline cluster init` to start a cluster with it, or name a node of a cluster with --join.",
+            "Name a node of its cluster with --join, also if this was the first node and has lost its disk. \
+             Run `sightline cluster init` only to start a new cluster.",
         );
     }
     if peer_listen.ip().is_unspecified() && config.peer_advertise.is_none() {

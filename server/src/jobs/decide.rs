@@ -19,8 +19,6 @@ const WINDOW_US: i64 = 86_400_000_000;
 const CAUGHT_UP_MAX: usize = 100;
 /// They are counted up to so many.
 const COUNTED_MAX: u64 = 10_000;
-/// A run is taken up again after so many ends of the server. One that outlives none of them may be their reason.
-const LOSSES_MAX: u32 = 10;
 /// The usual jitter of a grid: a twentieth of its width, and no more than this.
 const JITTER_US: i64 = 30_000_000;
 
@@ -106,12 +104,7 @@ fn take_up(seen: &Seen, draft: &mut Draft) {
         |run: &&Arc<Run>| run.status == RunStatus::Running && !(run.epoch == seen.epoch && (seen.goes_on)(run.number));
     for run in seen.job.runs.values().filter(alone) {
         let run = Run { losses: run.losses + 1, message: Some("the server ended".to_string()), ..Run::clone(run) };
-        if run.losses <= LOSSES_MAX {
-            draft.put(Run { status: RunStatus::Queued, not_before: seen.now_us, ..run });
-        } else {
-            draft.put(Run { status: RunStatus::Lost, ended_at: Some(seen.now_us), ..run });
-            draft.job.failures += 1;
-        }
+        draft.put(Run { status: RunStatus::Queued, not_before: seen.now_us, ..run });
     }
 }
 

@@ -22,6 +22,11 @@ use crate::outbound::Outbound;
 /// Classes of errors that another attempt would only repeat: wrong data, constraints, logins, states, statements.
 const PERMANENT: [&str; 6] = ["0A", "22", "23", "25", "28", "42"];
 
+/// A run is resumed after this many crashes. One that outlives none of them may be their cause.
+const LOSSES_MAX: u32 = 10;
+/// The pause between barriers while there is no majority.
+const BARRIER_PAUSE: Duration = Duration::from_millis(500);
+
 /// What an attempt knows.
 pub(super) struct Attempt {
     pub(super) tenure: Tenure,
@@ -57,11 +62,12 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
         last_success_at: *last_success_at,
         lease,
     };
-    // To a probe and to an alert it is a finding that their time is up.
-    let worked = match def.kind {
-        ObjectKind::Probe => Box::pin(probe(&database, &outbound, tenure, &work)).await,
-        ObjectKind::Alert => database.work(&work).await,
-        _ => in_time(database.work(&work), def.options.timeout_us).await,
+    let is_lost = run.losses > LOSSES_MAX;
+    let worked = match is_lost {
+        true => {
+            Err(Error::new(SqlState::new("57P02"), format!("the server ended {} times during the run", run.losses)))
+        }
+        false => Box::pin(work_with_majority(&database, &outbound, tenure, &work)).await,
     };
     span.record_result(&worked);
     let now_us = database.engine.clock().now_us();
@@ -73,6 +79,16 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
         Ok(Worked::Done { rows }) => RunEnd { rows: Some(rows), ..lease.ends(RunStatus::Succeeded, now_us) },
         Ok(Worked::Skipped) => {
             RunEnd { reason: Some("condition".to_string()), ..lease.ends(RunStatus::Skipped, now_us) }
+        }
+        Err(error) if is_lost => {
+            warn!(
+                kind = def.kind.noun(),
+                name = def.name,
+                tenant = tenant_name(&database, *tenant),
+                number = run.number,
+                "run lost"
+            );
+            RunEnd { status: RunStatus::Lost, ..failed(&attempt, lease, &error, now_us) }
         }
         // Nothing is recorded. A run whose commit went through has ended with it; any other is resumed as after a crash.
         Err(error) if database.is_interruption(tenure, &error) => {
@@ -93,9 +109,34 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
     database.jobs_changed.notify_one();
 }
 
+/// Does the work once there is a majority. Waiting for one counts neither against the timeout nor as an attempt.
+async fn work_with_majority(
+    database: &Arc<Database>,
+    outbound: &Outbound,
+    tenure: &Tenure,
+    work: &Work,
+) -> Result<Worked> {
+    let has_majority = async || database.engine.tenure_barrier(tenure).await.is_ok();
+    loop {
+        while !has_majority().await {
+            tenure.check()?;
+            tokio::time::sleep(BARRIER_PAUSE).await;
+        }
+        // To a probe and to an alert it is a finding that their time is up.
+        let worked = match work.def.kind {
+            ObjectKind::Probe => Box::pin(probe(database, outbound, tenure, work)).await,
+            ObjectKind::Alert => database.work(work).await,
+            _ => in_time(database.work(work), work.def.options.timeout_us).await,
+        };
+        // A statement can also get this code from elsewhere, and must not be repeated for ever then.
+        if !worked.as_ref().is_err_and(|error| error.code() == SqlState::CANNOT_CONNECT_NOW) || has_majority().await {
+            return worked;
+        }
+    }
+}
+
 /// Asks the target of a probe, and notes the answer together with the end of the run.
 async fn probe(database: &Database, outbound: &Outbound, tenure: &Tenure, work: &Work) -> Result<Worked> {
-    database.engine.tenure_barrier(tenure).await?;
     let target = Endpoint::open(
         &database.options.secret_key,
         &*database.engine.snapshot(work.tenant)?,

@@ -109,8 +109,16 @@ async fn write(call: Call) -> Result<Response, Failure> {
             Some(failure) => refuse(failure, Some(&outcome)),
             None => StatusCode::NO_CONTENT.into_response(),
         },
-        Err(failure) => refuse(adjust_status(failure), None),
+        Err(failure) => refuse_write(failure),
     })
+}
+
+pub(crate) fn is_write(path: &str) -> bool {
+    matches!(path, WRITE_V1 | WRITE_V2)
+}
+
+pub(crate) fn refuse_write(failure: Failure) -> Response {
+    refuse(adjust_status(failure), None)
 }
 
 async fn store(mut call: Call) -> Result<Outcome, Failure> {

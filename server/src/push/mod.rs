@@ -1,6 +1,6 @@
 //! The routes that other systems push to. Each responds after the commit.
 
-mod influx;
+pub(crate) mod influx;
 mod prometheus;
 mod webhook;
 
@@ -67,7 +67,9 @@ fn adjust_status(failure: Failure) -> Failure {
     let (code, exceeded) = (failure.error.code(), classify_error(&failure.error));
     if is_too_large(&failure.error) || (code == SqlState::CONFIGURATION_LIMIT_EXCEEDED && exceeded.is_none()) {
         failure.with_status(StatusCode::PAYLOAD_TOO_LARGE)
-    } else if ["40", "55", "57"].iter().any(|class| code.as_str().starts_with(class)) {
+    } else if ["40", "55", "57"].iter().any(|class| code.as_str().starts_with(class))
+        || failure.status() == StatusCode::BAD_GATEWAY
+    {
         failure.with_status(StatusCode::SERVICE_UNAVAILABLE)
     } else {
         failure

@@ -61,6 +61,14 @@ impl Replica {
         self.log.call_async(move |writer| writer.pipeline.is_idle(group)).await
     }
 
+    /// Whether this node refuses to write rows.
+    ///
+    /// # Errors
+    /// 57P01 after the engine has closed.
+    pub async fn is_disk_full(&self) -> Result<bool> {
+        self.log.call_async(|writer| writer.disk_is_full()).await
+    }
+
     /// This node's limit for hot rows, in bytes.
     ///
     /// # Errors

@@ -15,7 +15,6 @@ use crate::cluster::{
     home_moved, outcome_unknown,
 };
 use crate::command::Outcome;
-use crate::directory::disk_full;
 use crate::entry::{Draft, Entry, EntryBuilder};
 use crate::error::{Error, Result, SqlState};
 use crate::failpoint;
@@ -229,7 +228,8 @@ impl Writer {
 
     /// Takes waiting commands up to the caps.
     fn gather_entry(&mut self, group: GroupId) -> Gathered {
-        let (full, meta_version) = (self.disk_is_full(), self.published.meta().version);
+        let (full, meta_version) =
+            (self.disk_is_full().then(|| self.describe_full_disk()), self.published.meta().version);
         let waiting = &mut self.pipeline.queue(group).waiting;
         let may_be_rejected = waiting.iter().take(BATCH_COMMANDS).any(|arrival| arrival.premise.is_some());
         let (mut entry, mut bytes, mut rows) = (Gathered::default(), 0, 0);
@@ -244,8 +244,8 @@ impl Writer {
                 answer((reply, permit), Err(e));
             } else if premise.is_some_and(|premise| premise.meta_version != meta_version) {
                 answer((reply, permit), Ok(Outcome::Conflict));
-            } else if full && draft.grows() {
-                answer((reply, permit), Err(disk_full()));
+            } else if let Some(error) = full.as_ref().filter(|_| draft.grows()) {
+                answer((reply, permit), Err(error.again()));
             } else {
                 (bytes, rows) = (bytes + draft.bytes, rows + draft.row_count);
                 entry.premise = entry.premise.into_iter().chain(premise).max_by_key(|premise| premise.barrier);

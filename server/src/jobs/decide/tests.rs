@@ -2,7 +2,7 @@
 
 use sightline_storage::catalog::{Every, JobOptions, Overlap, Paused};
 use sightline_storage::ids::{RoleId, SchemaId};
-use sightline_storage::jobs::RunStatus::{Cancelled, Failed, Lost, Missed, Queued, Running, Skipped, Succeeded};
+use sightline_storage::jobs::RunStatus::{Cancelled, Failed, Missed, Queued, Running, Skipped, Succeeded};
 
 use super::*;
 
@@ -194,16 +194,13 @@ fn a_run_that_goes_on_is_in_the_way_as_the_options_say() {
 fn runs_of_a_server_that_ended_are_taken_up() {
     let mut world = World::new(vec![schedule(1, every(HOUR))]);
     world.at(START + HOUR);
-    for epoch in 2..=LOSSES_MAX as u64 + 1 {
+    for epoch in 2..=4 {
         world.epoch = epoch;
         world.at(START + HOUR + 1);
         let run = world.jobs[&1].runs[&1].clone();
         assert_eq!((run.status, run.epoch, u64::from(run.attempt)), (Running, epoch, epoch));
     }
-    world.epoch += 1;
-    world.at(START + HOUR + 2);
-    assert_eq!(world.runs(1), [(Lost, "", 1)]);
-    assert_eq!(world.jobs[&1].failures, 1);
+    assert_eq!((world.jobs[&1].runs[&1].losses, world.jobs[&1].failures), (3, 0));
 }
 
 #[test]

@@ -1,8 +1,9 @@
 //! ALTER CLUSTER. The statement records the request in the meta group; the leaders of the groups carry it out afterwards.
 
+use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
-use sightline_storage::cluster::{ClusterChange, NodeId, NodeState};
+use sightline_storage::cluster::{ClusterChange, NodeId, NodeState, REPLICAS};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::cluster::ClusterStatement;
 use sightline_types::error::{Error, Result, SqlState};
@@ -32,6 +33,11 @@ pub(super) async fn run(session: &mut Session, statement: ClusterStatement) -> R
         ClusterStatement::Rebalance => ClusterChange::Rebalance,
     };
     change_meta(&ctx, allowed, vec![Op::Cluster(change)]).await?;
+    let remaining = ctx.database.engine.meta().cluster.present().filter(|def| def.state.is_member()).count();
+    if matches!(statement, ClusterStatement::Remove(_)) && remaining < REPLICAS {
+        let message = "fewer than three nodes remain, so the cluster does not survive the loss of another";
+        session.notice(Notice::warning(SqlState::new("01000"), message));
+    }
     Ok(done(TAG))
 }
 

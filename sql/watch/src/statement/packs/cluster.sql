@@ -3,6 +3,14 @@ CREATE ALERT IF NOT EXISTS cluster_node_lost EVERY '15 seconds' SEVERITY CRITICA
   COMMENT 'A node cannot be reached.'
 AS SELECT node_id, address, problem FROM sys.nodes WHERE NOT reachable AND state <> 'removing';
 
+CREATE ALERT IF NOT EXISTS cluster_node_problem EVERY '1 minute' KEYED BY (node_id) FOR '2 minutes'
+  COMMENT 'A node responds, but reports a problem such as a full disk or a broken link.'
+AS SELECT node_id, address, problem FROM sys.nodes WHERE reachable AND problem IS NOT NULL AND state <> 'removing';
+
+CREATE ALERT IF NOT EXISTS cluster_few_voters EVERY '1 minute' FOR '5 minutes'
+  COMMENT 'Some groups have fewer than three voters, and would stop with the loss of one.'
+AS SELECT count(*) AS groups FROM sys.groups WHERE cardinality(voters) < 3 HAVING count(*) > 0;
+
 CREATE ALERT IF NOT EXISTS cluster_node_lag EVERY '1 minute' KEYED BY (node_id) FOR '5 minutes'
   COMMENT 'A node is far behind the leaders, or lacks parts.'
 AS SELECT node_id, address, lag, missing_parts FROM sys.nodes WHERE reachable AND (lag > 10000 OR missing_parts > 0);
