@@ -80,7 +80,12 @@ impl Script {
 
     /// The schemas of the result and of the parameters, as far as they are known before it runs.
     pub(super) async fn describe(&self, session: &mut Session) -> Result<(Schema, Schema), Failure> {
-        let Some(Prepared { columns, parameters, .. }) = self.prepare(session).await? else {
+        let prepared = match self.prepare(session).await {
+            // The types of the parameters, which arrive later, may decide between several functions.
+            Err(failure) if failure.error.code().as_str() == "42725" && self.0[0].statement.text.contains('$') => None,
+            prepared => prepared?,
+        };
+        let Some(Prepared { columns, parameters, .. }) = prepared else {
             return Ok((Schema::empty(), Schema::empty()));
         };
         let build = |(n, ty): (usize, &SqlType)| Ok(Field::new(format!("${}", n + 1), find_arrow_type(ty)?, true));
