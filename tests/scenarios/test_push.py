@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import REPOSITORY, SOAK, ServerTest, wait_for
-from influxdb_client import InfluxDBClient, Point
+from influxdb_client import HealthService, InfluxDBClient, Point
 from influxdb_client.client.write_api import SYNCHRONOUS
 from influxdb_client.rest import ApiException
 from pushing import (
@@ -46,6 +46,15 @@ class Push(ServerTest):
         found = response[1].get("sqlstate") or response[1]["error"]["code"]
         self.assertEqual((response[0], found), (status, code), response)
 
+    def assert_rejected(self, lines, codes, **options):
+        status, error = self.write(lines, **options)
+        self.assertEqual(status, 400, error)
+        self.assertEqual({reject["line"]: reject["code"] for reject in error["rejected"]}, codes, error)
+
+    def create_points(self, columns):
+        key = "time timestamptz, _series bigint, _nanos smallint, PRIMARY KEY (time, _series, _nanos)"
+        self.db.run(f"CREATE TABLE m ({key}, {columns})")
+
     def create_key(self, definition):
         return self.db.rows(f"CREATE API KEY {definition}")[0][1]
 
@@ -61,6 +70,7 @@ class Push(ServerTest):
         url = f"http://{self.server.host}:{self.server.http_port}"
         client = self.enterContext(InfluxDBClient(url, self.create_key("agent"), org=self.tenant, enable_gzip=True))
         self.assertTrue(client.ping())
+        self.assertEqual(HealthService(client.api_client).get_health().status, "pass")
         writer = client.write_api(SYNCHRONOUS)
         point = Point("天气 now").tag("城市", "北京, a=b").field("c", 21.5).field("n", 3).field("ok", True)
         point.field('say "x"', 'a "b"\n\\').time(1_700_000_000_000_000_123)
@@ -107,7 +117,7 @@ class Push(ServerTest):
         self.db.run("CREATE TABLE plain (v float8); CREATE VIEW shown AS SELECT 1")
         self.assert_written("m v=1 1")
         self.db.run("ALTER TABLE m ADD CHECK (v >= 0), ADD small smallint")
-        bad = ["m v=", 'm v="text",extra=1 3', "m v=-1 4", "m small=70000i 5", "plain v=1", "shown v=1", "m w=1i 7"]
+        bad = ["m v=", 'm v="text",extra=1 3', "m v=-1 4", "m small=70000i 5", "plain v=1", "shown v=1", "m w=t 7"]
         body = "\n".join(["m v=2,w=1 2", *bad, "m v=3,small=7i 8"]).encode() + b"\nm,t=\xb1\xb1 v=1"
         for _ in range(2):
             status, error = self.write(body)
@@ -121,12 +131,69 @@ class Push(ServerTest):
         self.assertEqual(self.db.run("SELECT v, small FROM m ORDER BY time"), "1|\n2|\n3|7")
         self.assertNotIn("extra", self.list_columns("m"))
 
+    def test_every_name_gets_a_column(self):
+        long = "segments_remote_store_download_total_download_size_succeeded_"
+        for _ in range(2):
+            self.assert_written(
+                f"\ufeffm,status=ok status=1i,time=2,xmin=3,{long}bytes=4,{long}count=5 1\n{'温' * 22} v=1 1"
+            )
+        self.assertEqual(self.db.run("SELECT status, status_1, time_1, xmin_1 FROM m"), "ok|1|2|3")
+        # Names are stored, so the hashes must not change.
+        self.assertEqual(self.db.run(f"SELECT {long[:54]}_b4f23a5e, {long[:54]}_93bd9a3c FROM m"), "4|5")
+        self.assertEqual(self.db.run(f"SELECT v FROM {'温' * 18}_2fa074d5"), "1")
+
+    def test_a_full_table_accepts_its_own_columns(self):
+        self.assert_written("m " + ",".join(f"f{n}=1" for n in range(497)) + " 1")
+        lines = ["m new=1 2", "m newer=1 2", *(f"m f{n}=2 2" for n in range(497))]
+        self.assert_rejected("\n".join(lines), {1: "54011", 2: "54011"})
+        self.assertEqual(self.db.run("SELECT sum(f0), sum(f496) FROM m"), "3|3")
+
+    def test_a_column_accepts_the_numbers_that_it_holds(self):
+        self.create_points("f float8, i int, n numeric, price numeric(5,2)")
+        self.assert_written("m f=1.5,i=1i,n=0.1,price=1.25 1\nm f=2i,i=2,n=2i,price=2i 2\nm f=3u,i=3u,n=3u,price=3u 3")
+        lines = "m f=9007199254740993i 4\nm i=1.5 5\nm price=0.125 6\nm price=1000i 7\nm i=1e10 8\nm f=4i,i=4 9"
+        self.assert_rejected(lines, {1: "42804", 2: "42804", 3: "42804", 4: "42804", 5: "22003"})
+        rows = self.db.run("SELECT f, i, n, price FROM m ORDER BY time")
+        self.assertEqual(rows, "1.5|1|0.1|1.25\n2|2|2|2.00\n3|3|3|3.00\n4|4||")
+
+    def test_defaults_and_constraints_apply_to_the_merged_row(self):
+        self.create_points("a float8 NOT NULL, b float8 DEFAULT 7, u bigint UNIQUE, CHECK (a < b)")
+        self.assert_written("m a=1 1\nm b=9 2\nm a=2,u=1i 2")
+        self.assert_written("m b=3 1\nm a=8,u=1i 2")
+        lines = "m a=5 1\nm b=1 3\nm a=1,u=1i 4\nm a=1,u=2i 5\nm a=1,u=2i 6\nm a=1 7\nm a=99 7"
+        self.assert_rejected(lines, {1: "23514", 2: "23502", 3: "23505", 5: "23505", 7: "23514"})
+        rows = self.db.run("SELECT extract(epoch FROM time)::int, a, b, u FROM m ORDER BY 1")
+        self.assertEqual(rows, "1|1|3|\n2|8|9|1\n5|1|7|2\n7|1|7|")
+
+    def test_a_sender_that_may_not_merge_loses_no_field_silently(self):
+        self.create_points("x float8, y float8, z float8")
+        self.db.run("CREATE ROLE adder; GRANT INSERT ON m TO adder")
+        ingest, adder = (f"any:{self.create_key(key)}" for key in ("a WITH (scope = 'ingest')", "b FOR ROLE adder"))
+        for lines in "m x=1 1", "m y=2 1", "m x=1,y=2 1":
+            self.assert_written(lines, login=ingest)
+        lines = "m x=9 1\nm x=3 2\nm new=1 3\nother v=1 1"
+        self.assert_rejected(lines, {1: "42501", 3: "42501", 4: "42501"}, login=ingest)
+        self.assert_rejected("m z=1 1\nm x=3 2\nm x=4 3", {1: "42501"}, login=adder)
+        self.assertEqual(self.db.run("SELECT x, y, z FROM m ORDER BY time"), "1|2|\n3||\n4||")
+        self.db.run("CREATE MASKING POLICY zero (v float8) RETURNS float8 AS 0::float8")
+        self.db.run("ALTER TABLE m ALTER COLUMN x SET MASKING POLICY zero")
+        self.assert_rejected("m x=1 1\nm x=0 2", {1: "42501", 2: "42501"}, login=adder)
+
+    def test_a_dead_letter_has_no_hidden_stored_value(self):
+        self.create_points("x float8, y float8 DEFAULT 0")
+        self.assert_written("m x=12345,y=1 1")
+        self.db.run("CREATE EXPECTATION small ON m CHECK (y < 9) ON VIOLATION DEAD LETTER INTO odd")
+        self.db.run("CREATE ROLE agent; GRANT INSERT, UPDATE, SELECT (time, _series, _nanos, y) ON m TO agent")
+        self.assert_written("m y=10 1", login=f"any:{self.create_key('k FOR ROLE agent')}")
+        self.assertEqual(self.db.run("SELECT line::jsonb ->> 'x', line::jsonb ->> 'y' FROM odd"), "|10")
+
     def test_limits_and_malformed_requests_store_nothing(self):
         packed = {"Content-Encoding": "gzip"}
         self.assert_refused(self.write(gzip.compress(b"m v=1\n" + b" " * (32 << 20), 1), headers=packed), 413, "54000")
         self.assert_refused(self.write(gzip.compress(b"m v=1\n")[:-6], headers=packed), 400, "22P03")
         self.assert_refused(self.write("m v=1", headers={"Content-Encoding": "br"}), 415, "22023")
         self.assert_refused(self.write("m v=1\n" + "x\n" * 10_001), 400, "54000")
+        self.assert_refused(self.write("".join(f"m v=1 {day * 86400}\n" for day in range(1001))), 413, "54000")
         self.assert_refused(self.write("m v=1", precision="days"), 400, "22023")
         self.assert_refused(self.write("m v=1", bucket="nowhere"), 404, "3F000")
         self.assert_refused(self.write("m v=1", bucket="pg_temp"), 404, "3F000")
@@ -146,8 +213,8 @@ class Push(ServerTest):
         self.assert_refused(self.write("m v=1", headers={"Authorization": "Token wrong"}), 401, "28000")
         self.db.run("GRANT INSERT, SELECT, UPDATE ON m TO agent; ALTER TABLE m ENABLE ROW LEVEL SECURITY")
         self.db.run("CREATE POLICY east ON m USING (site = 'east')")
-        for lines in ("m,site=west v=2 2", "m,site=east v=2 2\nnew v=1", "m,site=east wider=2 2"):
-            self.assert_refused(self.write(lines, headers=token), 403, "42501")
+        self.assert_refused(self.write("m,site=east v=2 2\nm,site=west v=2 2", headers=token), 403, "42501")
+        self.assert_rejected("new v=1\nm,site=east wider=2 2", {1: "42501", 2: "42501"}, headers=token)
         self.assertEqual(self.db.run("SELECT count(*) FROM m"), "1")
         self.assert_written("m,site=east v=2 1", headers=token)
         self.assertEqual(
@@ -174,6 +241,7 @@ class Push(ServerTest):
         self.assert_refused(self.write(packed, headers=headers | {"Content-Encoding": "gzip"}), 413, "53400")
         self.assert_written("m v=1 1", headers=headers)
         self.assert_refused(self.write("m v=1 2", headers=headers), 429, "53400")
+        self.assert_refused(post(self.server, f"/write?db={self.tenant}", "m v=1 2", headers=headers), 503, "53400")
         series = encode_series({"__name__": "up"}, [(1, 1.0)])
         self.assert_refused(write_samples(self.server, self.tenant, series, headers), 503, "53400")
 
@@ -274,6 +342,17 @@ class Push(ServerTest):
         self.assertEqual(self.db.run("SELECT event FROM app.s0"), "push")
         old = {"Stripe-Signature": f"t={now - 400},v1={sign(f'{now - 400}.{body}').hex()}"}
         self.assert_refused(self.deliver(body, old, "app.s1"), 401, "28000")
+
+    def test_a_signed_delivery_is_not_lost(self):
+        self.db.run("CREATE SECRET s AS 's3cret'; CREATE SECRET plain AS 'not base64!'")
+        self.db.run("CREATE SOURCE git TYPE webhook WITH (secret = SECRET s, signature = 'github')")
+        body = json.dumps({"text": "a\0 \ud83d 😀 \\u0000", "padding": "x" * 1_100_000})
+        headers = {"X-GitHub-Delivery": "d1", "X-Hub-Signature-256": "sha256=" + sign(body).hex()}
+        self.assertEqual(self.deliver(body, headers, "git")[0], 200)
+        self.assertEqual(self.db.run("SELECT body ->> 'text' FROM git"), "a\ufffd \ufffd 😀 \\u0000")
+        for scheme, warning in (("hmac", "stored only once"), ("standard", "every delivery fails")):
+            self.db.run(f"CREATE SOURCE {scheme} TYPE webhook WITH (secret = SECRET plain, signature = '{scheme}')")
+            self.assertIn(warning, self.db.notices[0])
 
     def test_a_delivery_runs_as_the_owner(self):
         create_standard_source(self.db.run)

@@ -67,7 +67,8 @@ async fn translate(mut request: Request, next: Next) -> Response {
     let arguments = url::form_urlencoded::parse(query).into_owned().collect::<Vec<_>>();
     let find =
         |name: &str| arguments.iter().find(|(key, value)| key == name && !value.is_empty()).map(|(_, value)| value);
-    let names: &[&str] = if request.uri().path() == WRITE_V1 { &["db"] } else { &["org", "orgID"] };
+    let is_v1 = request.uri().path() == WRITE_V1;
+    let names: &[&str] = if is_v1 { &["db"] } else { &["org", "orgID"] };
     let Some(tenant) = names.iter().find_map(|name| find(name)) else {
         return refuse(Failure::invalid(names[0], "must name a tenant"), None);
     };
@@ -81,7 +82,12 @@ async fn translate(mut request: Request, next: Next) -> Response {
         request.headers_mut().insert(header::AUTHORIZATION, value);
     }
     request.extensions_mut().insert(Destination(tenant.clone()));
-    next.run(request).await
+    let mut response = next.run(request).await;
+    // Senders of version 1 drop their data after any 4xx.
+    if is_v1 && response.status() == StatusCode::TOO_MANY_REQUESTS {
+        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+    }
+    response
 }
 
 fn translate_authorization(given: &str) -> Option<String> {

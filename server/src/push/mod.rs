@@ -11,6 +11,7 @@ use sightline_quotas::classify_error;
 use sightline_sql::meter::Size;
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
+use sightline_storage::table::partition::is_too_scattered;
 
 use crate::api::body::BodyReader;
 use crate::api::call::Call;
@@ -65,7 +66,9 @@ async fn read_payload(call: &mut Call, session: &mut Session) -> Result<Payload,
 /// Senders repeat a request after a 5xx and drop it after most 4xx, so whatever may pass with time is 503.
 fn adjust_status(failure: Failure) -> Failure {
     let (code, exceeded) = (failure.error.code(), classify_error(&failure.error));
-    if is_too_large(&failure.error) || (code == SqlState::CONFIGURATION_LIMIT_EXCEEDED && exceeded.is_none()) {
+    if is_too_scattered(&failure.error) {
+        failure.with_status(StatusCode::PAYLOAD_TOO_LARGE).with_hint("Send a shorter range of time in each request.")
+    } else if is_too_large(&failure.error) || (code == SqlState::CONFIGURATION_LIMIT_EXCEEDED && exceeded.is_none()) {
         failure.with_status(StatusCode::PAYLOAD_TOO_LARGE)
     } else if ["40", "55", "57"].iter().any(|class| code.as_str().starts_with(class))
         || failure.status() == StatusCode::BAD_GATEWAY

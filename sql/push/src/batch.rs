@@ -143,8 +143,11 @@ impl Batch {
         Ok(())
     }
 
-    /// Combines the rows that have the same time and series as the table would. Returns whether there were any.
-    pub(crate) fn merge_repeated(&mut self) -> Result<bool> {
+    /// Combines the rows that have the same time and series as the table would. Returns the new position of each row.
+    pub(crate) fn merge_repeated(&mut self) -> Result<Vec<u32>> {
+        if !self.layout.has_series {
+            return Ok((0..self.count_rows() as u32).collect());
+        }
         let (times, series) = self.read_series();
         let nanos =
             self.columns[..self.layout.key.len()].get(2).map(|column| column.values.as_primitive::<Int16Type>());
@@ -158,7 +161,7 @@ impl Batch {
             }));
         }
         if firsts.len() == groups.len() {
-            return Ok(false);
+            return Ok(groups);
         }
         for column in &mut self.columns {
             let mut chosen = firsts.clone();
@@ -169,6 +172,6 @@ impl Batch {
             column.values = take(&column.values, &UInt32Array::from(chosen), None)?;
         }
         self.origins = Arc::new(firsts.iter().map(|row| self.origins[*row as usize]).collect());
-        Ok(true)
+        Ok(groups)
     }
 }

@@ -4,6 +4,7 @@
 //! tables, and commits rows and dead letters together.
 
 mod batch;
+mod convert;
 mod dead_letters;
 mod layout;
 mod line;

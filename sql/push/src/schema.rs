@@ -1,11 +1,13 @@
 //! Creates and widens tables by ordinary statements. Names enter their trees, and are never parsed.
 
+use std::borrow::Cow;
 use std::sync::{Arc, OnceLock};
 
 use sightline_context::query::QueryContext;
 use sightline_session::session::Session;
 use sightline_session::statement::names;
 use sightline_storage::catalog::TableDef;
+use sightline_storage::table::partition::hash_bytes;
 use sightline_syntax::parser::definition::{AlterAction, AlterTable, CreateTable};
 use sightline_syntax::parser::plan_slot::PlanSlot;
 use sightline_syntax::parser::{self, Body, NAME_BYTES_MAX, Statement};
@@ -31,6 +33,15 @@ pub(crate) fn check_name(name: &str) -> Result<()> {
         ));
     }
     Ok(())
+}
+
+/// Replaces the end of a name that is too long with a hash of all of it. Names are stored: this must never change.
+pub(crate) fn shorten_name(name: Cow<str>) -> Cow<str> {
+    if name.len() <= NAME_BYTES_MAX {
+        return name;
+    }
+    let suffix = format!("_{:08x}", hash_bytes(name.as_bytes()) >> 32);
+    format!("{}{suffix}", &name[..name.floor_char_boundary(NAME_BYTES_MAX - suffix.len())]).into()
 }
 
 pub(crate) fn refuse_width(table: &str) -> Error {

@@ -14,6 +14,7 @@ use sightline_session::session::Session;
 use sightline_session::statement::{done, names};
 use sightline_syntax::parser::Body;
 use sightline_syntax::parser::feature::FeatureStatement;
+use sightline_syntax::parser::object::object_name;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::keywords::quote_ident;
@@ -25,7 +26,7 @@ use crate::line::{Precision, parse_lines};
 use crate::metrics::{Protocol, record_outcome};
 use crate::payload::{Allowance, Compression, Payload};
 use crate::prometheus::decode_samples;
-use crate::schema::{build_statement, check_name};
+use crate::schema::{build_statement, check_name, find_table};
 use crate::watermark::update_watermark;
 use crate::write::Write;
 
@@ -181,7 +182,10 @@ impl Push {
         let (mut memory, mut rejects) = (Allowance::new(self.payload.pool()), Rejects::default());
         let check = || ctx.limits.check();
         let mut batches = match &self.format {
-            Format::Lines(precision) => parse_lines(body, (*precision, ctx.now_us), &mut memory, &mut rejects, &check)?,
+            Format::Lines(precision) => {
+                let find = |name: &str| find_table(ctx, &object_name(&[self.schema.clone(), name.to_string()])).ok()?;
+                parse_lines(body, (*precision, ctx.now_us), &mut memory, &mut rejects, &find, &check)?
+            }
             Format::Samples(table) => vec![decode_samples(body, table, &mut memory, &mut rejects, &check)?],
             Format::Delivery(batch) => vec![batch.clone()],
         };

@@ -1,11 +1,14 @@
 //! Writes one batch: finds, creates or widens its table, rejects the rows that do not fit, and adds the rest to the transaction.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use arrow::array::{Array, RecordBatch};
+use arrow::array::Array;
+use arrow::compute::is_null;
+use arrow::compute::kernels::zip::zip;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_session::session::Session;
-use sightline_session::statement::insert::batch::BatchWriter;
+use sightline_session::statement::insert::batch::{BatchWriter, Verdict};
 use sightline_session::statement::names;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::object::object_name;
@@ -14,7 +17,9 @@ use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::ObjectName;
 
-use crate::batch::{Batch, Rejects};
+use crate::batch::{Batch, Column, REJECTS_MAX, Rejects};
+use crate::convert::{convert_numbers, find_carrier, is_number};
+use crate::layout::POINTS;
 use crate::payload::Allowance;
 use crate::schema::{COLUMNS_MAX, add_columns, create_table, find_table, refuse_width};
 use crate::watermark::update_watermark;
@@ -72,58 +77,117 @@ impl Write<'_> {
             }
         };
         let is_long = batch.count_rows() > INLINE_ROWS_MAX;
-        self.reject_misfits(&mut batch, found.as_deref())?;
+        run_blocking(is_long, || self.conform_columns(&mut batch, found.as_deref()))?;
         if batch.count_rows() == 0 {
             return Ok(None);
         }
-        let (ctx, table) = self.prepare_table(ctx, &name, found, &batch).await?;
+        let (ctx, table) = match self.prepare_table(ctx.clone(), &name, found.clone(), &batch).await {
+            // Only line protocol lets each line choose its table and its columns.
+            Err(error)
+                if error.code() == SqlState::INSUFFICIENT_PRIVILEGE
+                    && std::ptr::eq(batch.layout, &raw const POINTS) =>
+            {
+                self.reject_missing(&mut batch, found.as_deref())?;
+                let Some(table) = found else { return Ok(None) };
+                (ctx, table)
+            }
+            prepared => prepared?,
+        };
         let filled = table.columns.len().saturating_sub(batch.columns.len());
         let mut memory = Allowance::new(&ctx.memory.loads());
         memory.add(filled * batch.count_rows() * FILLED_CELL_BYTES)?;
-        let Some((mut writer, rows)) = run_blocking(is_long, || self.shape_rows(&ctx, &table, &mut batch))? else {
-            return Ok(None);
-        };
-        let count = rows.num_rows() as u64;
-        let suspects = find_suspects(&ctx, &table, &batch).await?;
-        if is_exclusive {
-            writer.exclude_others();
-        }
-        let stored = writer.finish(self.session, rows, suspects, batch.layout.on_conflict).await?;
-        Ok(Some(Written { table: table.id, stored, skipped: count.saturating_sub(stored) }))
-    }
-
-    /// Rejects the rows with a value whose type is not that of its column. The first value decides the type of a new column.
-    fn reject_misfits(&mut self, batch: &mut Batch, table: Option<&TableDef>) -> Result<()> {
-        let (mut wanted, mut width) = (Vec::new(), table.map_or(0, |table| table.columns.len()));
-        let mut last_added: Option<(&str, &SqlType)> = None;
-        for column in &batch.columns {
-            let stored = table.and_then(|table| table.column(&column.name));
-            let added = last_added.filter(|(name, _)| *name == column.name).map(|(_, ty)| ty);
-            let error = match stored.map(|stored| &stored.ty).or(added) {
-                Some(_) if stored.is_some_and(|c| c.generated.is_some() || c.identity.is_some_and(|i| i.always)) => {
-                    Error::new(SqlState::GENERATED_ALWAYS, format!("column \"{}\" is generated", column.name))
+        while batch.count_rows() > 0 {
+            let (mut merged, on_conflict) = (batch.clone(), batch.layout.on_conflict);
+            let groups = run_blocking(is_long, || merged.merge_repeated())?;
+            let mut writer = open_writer(&ctx, &table, &batch)?;
+            let suspects = find_suspects(&ctx, &table, &merged).await?;
+            match writer.check(&merged.to_records()?, &suspects, on_conflict, REJECTS_MAX + 1).await? {
+                Verdict::Valid(rows) => {
+                    let count = rows.num_rows() as u64;
+                    if is_exclusive {
+                        writer.exclude_others();
+                    }
+                    let stored = writer.finish(self.session, rows, suspects, on_conflict).await?;
+                    return Ok(Some(Written { table: table.id, stored, skipped: count.saturating_sub(stored) }));
                 }
-                Some(ty) if accepts(ty, &column.ty) => continue,
-                Some(ty) => {
-                    let (name, given) = (&column.name, &column.ty);
-                    let message =
-                        format!("column \"{name}\" of table \"{}\" is of type {ty}, not {given}", batch.table);
-                    Error::new(SqlState::DATATYPE_MISMATCH, message)
-                }
-                None if width >= COLUMNS_MAX => refuse_width(&batch.table),
-                None => {
-                    (last_added, width) = (Some((column.name.as_str(), &column.ty)), width + 1);
-                    continue;
-                }
-            };
-            wanted.resize(batch.count_rows(), true);
-            for (row, wanted) in wanted.iter_mut().enumerate() {
-                if column.values.is_valid(row) && std::mem::take(wanted) {
-                    batch.reject(row, &error, self.body, &mut self.rejects)?;
+                Verdict::Invalid(faults) => {
+                    run_blocking(true, || self.reject_faults(&ctx, &mut writer, &mut batch, &groups, faults))?;
                 }
             }
         }
+        Ok(None)
+    }
+
+    /// Leaves one column for each name, and rejects the rows with a value that does not fit it. The first value decides the type of
+    /// a new column.
+    fn conform_columns(&mut self, batch: &mut Batch, table: Option<&TableDef>) -> Result<()> {
+        let (mut wanted, mut width) = (Vec::new(), table.map_or(0, |table| table.columns.len()));
+        let mut conformed: Vec<Column> = Vec::new();
+        for column in &batch.columns {
+            let (name, given) = (&column.name, &column.ty);
+            let stored = table.and_then(|table| table.column(name));
+            let added = conformed.last().filter(|last| last.name == *name).map(|last| &last.ty);
+            let refuse_type = |ty: &SqlType, problem: &str| {
+                let message =
+                    format!("column \"{name}\" of table \"{}\" is of type {ty}, {problem} {given}", batch.table);
+                Some(Error::new(SqlState::DATATYPE_MISMATCH, message))
+            };
+            let (fitting, error) = match stored.map(|stored| &stored.ty).or(added) {
+                Some(_) if stored.is_some_and(|c| c.generated.is_some() || c.identity.is_some_and(|i| i.always)) => {
+                    (None, Some(Error::new(SqlState::GENERATED_ALWAYS, format!("column \"{name}\" is generated"))))
+                }
+                Some(ty) if ty.base() == given || find_carrier(ty) == *given => (Some(column.clone()), None),
+                Some(ty) if is_number(given) && is_number(&find_carrier(ty)) => {
+                    (Some(convert_numbers(column, ty)?), refuse_type(ty, "which does not hold exactly this"))
+                }
+                Some(ty) => (None, refuse_type(ty, "not")),
+                None if width >= COLUMNS_MAX => (None, Some(refuse_width(&batch.table))),
+                None => {
+                    width += 1;
+                    (Some(column.clone()), None)
+                }
+            };
+            if let Some(error) = error {
+                let is_lost =
+                    |row| column.values.is_valid(row) && fitting.as_ref().is_none_or(|c| c.values.is_null(row));
+                self.reject_where(batch, &mut wanted, is_lost, &error)?;
+            }
+            match (fitting, conformed.last_mut().filter(|last| last.name == *name)) {
+                (Some(more), Some(last)) => last.values = zip(&is_null(&last.values)?, &more.values, &last.values)?,
+                (fitting, _) => conformed.extend(fitting),
+            }
+        }
+        batch.columns = conformed;
         if wanted.is_empty() { Ok(()) } else { batch.retain(wanted) }
+    }
+
+    /// Rejects the rows that need a table or a column which the role may not create.
+    fn reject_missing(&mut self, batch: &mut Batch, table: Option<&TableDef>) -> Result<()> {
+        let mut wanted = vec![true; batch.count_rows()];
+        for column in batch.columns.iter().filter(|c| table.is_none_or(|table| table.column(&c.name).is_none())) {
+            let change = table.map_or_else(|| "create".to_string(), |_| format!("add column \"{}\" to", column.name));
+            let message = format!("permission denied to {change} table \"{}\"", batch.table);
+            let error = Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message);
+            self.reject_where(batch, &mut wanted, |row| column.values.is_valid(row), &error)?;
+        }
+        batch.retain(wanted)
+    }
+
+    /// `wanted` is false for the rows that are rejected, or else empty.
+    fn reject_where(
+        &mut self,
+        batch: &Batch,
+        wanted: &mut Vec<bool>,
+        is_invalid: impl Fn(usize) -> bool,
+        error: &Error,
+    ) -> Result<()> {
+        wanted.resize(batch.count_rows(), true);
+        for (row, wanted) in wanted.iter_mut().enumerate() {
+            if is_invalid(row) && std::mem::take(wanted) {
+                batch.reject(row, error, self.body, &mut self.rejects)?;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the table with all columns of the batch, and a context that shows it.
@@ -155,57 +219,38 @@ impl Write<'_> {
         Ok((ctx, table))
     }
 
-    /// Rejects the rows that break a constraint, and merges those with the same key. Returns the rest in the table's columns.
-    fn shape_rows(
-        &mut self,
-        ctx: &Arc<QueryContext>,
-        table: &Arc<TableDef>,
-        batch: &mut Batch,
-    ) -> Result<Option<(BatchWriter, RecordBatch)>> {
-        let (mut writer, records) = (open_writer(ctx, table, batch)?, batch.to_records()?);
-        let mut shaped = match writer.shape(records.clone()) {
-            Err(error) if is_row_error(&error) => {
-                let mut wanted = vec![true; batch.count_rows()];
-                run_blocking(true, || self.reject_invalid(ctx, &mut writer, batch, &records, &mut wanted))?;
-                batch.retain(wanted)?;
-                if batch.count_rows() == 0 {
-                    return Ok(None);
-                }
-                writer = open_writer(ctx, table, batch)?;
-                None
-            }
-            shaped => Some(shaped?),
-        };
-        if batch.layout.has_series && batch.merge_repeated()? {
-            shaped = None;
-        }
-        let rows = shaped.map_or_else(|| writer.shape(batch.to_records()?), Ok)?;
-        Ok(Some((writer, rows)))
-    }
-
-    /// Finds the invalid rows by halving.
-    fn reject_invalid(
+    /// `faults` refer to merged rows, and `groups` says which of those each row is in. Of the rows of a group, it rejects those that
+    /// are invalid by themselves, or else all.
+    fn reject_faults(
         &mut self,
         ctx: &QueryContext,
         writer: &mut BatchWriter,
-        batch: &Batch,
-        records: &RecordBatch,
-        wanted: &mut [bool],
+        batch: &mut Batch,
+        groups: &[u32],
+        faults: Vec<(usize, Error)>,
     ) -> Result<()> {
-        let mut pending = vec![(0, records.num_rows())];
-        while let Some((start, count)) = pending.pop() {
-            ctx.limits.check()?;
-            match writer.shape(records.slice(start, count)) {
-                Ok(_) => {}
-                Err(error) if !is_row_error(&error) => return Err(error),
-                Err(error) if count == 1 => {
-                    wanted[start] = false;
-                    batch.reject(start, &error, self.body, &mut self.rejects)?;
+        let mut faults =
+            faults.into_iter().map(|(group, error)| (group, (error, Vec::new()))).collect::<BTreeMap<_, _>>();
+        for (row, group) in groups.iter().enumerate() {
+            faults.entry(*group as usize).and_modify(|(_, rows)| rows.push(row));
+        }
+        let (records, mut wanted) = (batch.to_records()?, vec![true; batch.count_rows()]);
+        for (error, rows) in faults.into_values() {
+            for row in rows.iter().filter(|_| rows.len() > 1) {
+                ctx.limits.check()?;
+                if let Some(own) = writer.find_own_error(&records.slice(*row, 1)) {
+                    wanted[*row] = false;
+                    batch.reject(*row, &own, self.body, &mut self.rejects)?;
                 }
-                Err(_) => pending.extend([(start + count / 2, count - count / 2), (start, count / 2)]),
+            }
+            if rows.iter().all(|row| wanted[*row]) {
+                for row in rows {
+                    wanted[row] = false;
+                    batch.reject(row, &error, self.body, &mut self.rejects)?;
+                }
             }
         }
-        Ok(())
+        batch.retain(wanted)
     }
 }
 
@@ -224,22 +269,6 @@ async fn find_suspects(ctx: &QueryContext, table: &TableDef, batch: &Batch) -> R
         return Ok(watermark.find_suspects(batch.read_series()));
     }
     Ok((0..batch.count_rows() as u32).collect())
-}
-
-/// Each type of column accepts one type of value, as in InfluxDB.
-fn accepts(column: &SqlType, value: &SqlType) -> bool {
-    match column.base() {
-        same if same == value => true,
-        SqlType::Real => *value == SqlType::Double,
-        SqlType::SmallInt | SqlType::Integer => *value == SqlType::BigInt,
-        SqlType::Numeric(_) => matches!(value, SqlType::Numeric(_)),
-        SqlType::Varchar(_) => *value == SqlType::Text,
-        _ => false,
-    }
-}
-
-fn is_row_error(error: &Error) -> bool {
-    matches!(&error.code().as_str()[..2], "22" | "23")
 }
 
 pub(crate) fn refuse_key(batch: &Batch) -> Error {

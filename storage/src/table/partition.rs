@@ -137,10 +137,17 @@ impl Partitioner {
 
     fn too_many(&self) -> Error {
         let message = format!("a write to table \"{}\" may touch at most {PARTITIONS_MAX} partitions", self.table);
-        Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)
-            .hint("Choose a coarser partition_by, or write the rows in several statements of fewer partitions each.")
+        Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).hint(TOO_MANY_HINT)
     }
 }
+
+/// Whether this is the error of a write to more than [`PARTITIONS_MAX`] partitions.
+pub fn is_too_scattered(error: &Error) -> bool {
+    error.code() == SqlState::PROGRAM_LIMIT_EXCEEDED && error.get_hint() == Some(TOO_MANY_HINT)
+}
+
+const TOO_MANY_HINT: &str =
+    "Choose a coarser partition_by, or write the rows in several statements of fewer partitions each.";
 
 /// A dictionary encoding of printed values.
 struct Labels {

@@ -9,6 +9,7 @@ use arrow::array::{
 };
 use hashbrown::HashMap;
 use sightline_context::table_columns::SYSTEM_COLUMNS;
+use sightline_storage::catalog::TableDef;
 use sightline_storage::table::partition::hash_bytes;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -17,7 +18,7 @@ use super::scan::{Scanner, Value, quote, refuse};
 use crate::batch::{Batch, Column, Origin};
 use crate::layout::POINTS;
 use crate::payload::Allowance;
-use crate::schema::{COLUMNS_MAX, check_name, refuse_width};
+use crate::schema::{COLUMNS_MAX, check_name, refuse_width, shorten_name};
 
 /// The memory of one value in a builder, with room to grow.
 const CELL_BYTES: usize = 24;
@@ -91,12 +92,15 @@ impl Builder {
 pub(super) struct Key<'a> {
     pub(super) name: Cow<'a, str>,
     pub(super) hash: u64,
-    /// As it is written, with the equals sign.
-    written: &'a str,
-    /// The last line that had it.
-    line: u32,
+    /// The last line that had it, and whether it was a tag there.
+    last_use: (u32, bool),
     /// One for each type of its values.
     builders: Vec<Builder>,
+}
+
+/// The column of a key whose own name is taken.
+fn derive_name(key: &str) -> Cow<'static, str> {
+    format!("{key}_1").into()
 }
 
 /// A parsed line.
@@ -111,10 +115,11 @@ pub(super) struct Point<'a> {
 #[derive(Default)]
 pub(super) struct Measurement<'a> {
     pub(super) name: Cow<'a, str>,
+    table: Option<Arc<TableDef>>,
     pub(super) keys: Vec<Key<'a>>,
     numbers: HashMap<Cow<'a, str>, usize>,
-    /// The keys of the last line, in order. The next line probably has the same.
-    expected: Vec<usize>,
+    /// The keys of the last line, in order and as they were written. The next line probably has the same.
+    expected: Vec<(usize, &'a str)>,
     /// How many keys the valid lines have.
     accepted_keys: usize,
     builder_count: usize,
@@ -125,8 +130,8 @@ pub(super) struct Measurement<'a> {
 }
 
 impl<'a> Measurement<'a> {
-    pub(super) fn new(name: Cow<'a, str>) -> Measurement<'a> {
-        Measurement { name, ..Measurement::default() }
+    pub(super) fn new(name: Cow<'a, str>, table: Option<Arc<TableDef>>) -> Measurement<'a> {
+        Measurement { name, table, ..Measurement::default() }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -135,14 +140,24 @@ impl<'a> Measurement<'a> {
 
     /// Reads `key=`, which is at `position` among the keys of its line, and returns the key's number.
     #[inline]
-    pub(super) fn read_key(&mut self, scanner: &mut Scanner<'a>, position: usize, line: u32) -> Result<usize> {
-        let number = match self.expected.get(position) {
-            Some(number) if scanner.consume_text(self.keys[*number].written) => *number,
+    pub(super) fn read_key(
+        &mut self,
+        scanner: &mut Scanner<'a>,
+        position: usize,
+        line: u32,
+        is_tag: bool,
+    ) -> Result<usize> {
+        let mut number = match self.expected.get(position) {
+            Some((number, written)) if scanner.consume_text(written) => *number,
             _ => self.read_other_key(scanner, position)?,
         };
+        if !is_tag && self.keys[number].last_use == (line, true) {
+            number = self.find_key(derive_name(&self.keys[number].name))?;
+        }
         let key = &mut self.keys[number];
-        if std::mem::replace(&mut key.line, line) == line {
-            return Err(Error::new(SqlState::DUPLICATE_COLUMN, format!("key {} appears twice", quote(&key.name))));
+        if std::mem::replace(&mut key.last_use, (line, is_tag)).0 == line {
+            let message = format!("the line has two values for column {}", quote(&key.name));
+            return Err(Error::new(SqlState::DUPLICATE_COLUMN, message));
         }
         Ok(number)
     }
@@ -153,27 +168,29 @@ impl<'a> Measurement<'a> {
         if name.is_empty() || !scanner.consume(b'=') {
             return Err(refuse(format!("expected key=value, found {}", quote(scanner.slice_from(start)))));
         }
-        let number = match self.numbers.get(&name) {
-            Some(number) => *number,
-            None => self.add_key(name, scanner.slice_from(start))?,
-        };
+        let is_reserved = SYSTEM_COLUMNS.contains(&&*name) || POINTS.key.iter().any(|(reserved, _)| *reserved == name);
+        let number = self.find_key(if is_reserved { derive_name(&name) } else { name })?;
         match self.expected.get_mut(position) {
-            Some(expected) => *expected = number,
-            None => self.expected.push(number),
+            Some(expected) => *expected = (number, scanner.slice_from(start)),
+            None => self.expected.push((number, scanner.slice_from(start))),
         }
         Ok(number)
     }
 
-    fn add_key(&mut self, name: Cow<'a, str>, written: &'a str) -> Result<usize> {
-        check_name(&name)?;
-        if SYSTEM_COLUMNS.contains(&&*name) || POINTS.key.iter().any(|(reserved, _)| *reserved == name) {
-            return Err(Error::new(SqlState::RESERVED_NAME, format!("key \"{name}\" is reserved")));
+    /// Adds the key if it is new.
+    fn find_key(&mut self, name: Cow<'a, str>) -> Result<usize> {
+        let name = shorten_name(name);
+        if let Some(number) = self.numbers.get(&name) {
+            return Ok(*number);
         }
-        if POINTS.key.len() + self.keys.len() >= COLUMNS_MAX {
+        check_name(&name)?;
+        if POINTS.key.len() + self.keys.len() >= COLUMNS_MAX
+            && self.table.as_ref().is_none_or(|table| table.column(&name).is_none())
+        {
             return Err(refuse_width(&self.name));
         }
         self.numbers.insert(name.clone(), self.keys.len());
-        self.keys.push(Key { hash: hash_bytes(name.as_bytes()), name, written, line: 0, builders: Vec::new() });
+        self.keys.push(Key { hash: hash_bytes(name.as_bytes()), name, last_use: (0, false), builders: Vec::new() });
         Ok(self.keys.len() - 1)
     }
 

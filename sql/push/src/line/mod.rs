@@ -1,4 +1,4 @@
-//! Parses InfluxDB's line protocol straight into Arrow columns, without a look at the catalog.
+//! Parses InfluxDB's line protocol straight into Arrow columns.
 
 mod columns;
 mod scan;
@@ -6,9 +6,11 @@ mod scan;
 mod tests;
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use hashbrown::HashMap;
 use memchr::{memchr, memchr_iter};
+use sightline_storage::catalog::TableDef;
 use sightline_types::error::{Error, Result, SqlState};
 
 use self::columns::{Measurement, Point};
@@ -16,7 +18,7 @@ use self::scan::{Scanner, Value, quote, refuse};
 use crate::batch::{Batch, Origin, Rejects, hash_label};
 use crate::dead_letters;
 use crate::payload::Allowance;
-use crate::schema::check_name;
+use crate::schema::{check_name, shorten_name};
 
 /// The most measurements of one request.
 const MEASUREMENTS_MAX: usize = 1000;
@@ -48,7 +50,11 @@ impl Precision {
     }
 }
 
+/// Finds the table of a measurement.
+type TableFinder<'a> = &'a dyn Fn(&str) -> Option<Arc<TableDef>>;
+
 struct Parser<'a> {
+    find_table: TableFinder<'a>,
     scanner: Scanner<'a>,
     precision: Precision,
     now_ns: i64,
@@ -68,11 +74,13 @@ pub(crate) fn parse_lines(
     (precision, now_us): (Precision, i64),
     memory: &mut Allowance,
     rejects: &mut Rejects,
+    find_table: TableFinder,
     check: &dyn Fn() -> Result<()>,
 ) -> Result<Vec<Batch>> {
     let text = read_text(body, memory)?;
     let (has_nul, has_quotes) = (memchr(0, text.as_bytes()).is_some(), memchr(b'"', body).is_some());
     let mut parser = Parser {
+        find_table,
         scanner: Scanner::new(&text),
         precision,
         now_ns: now_us.saturating_mul(1000),
@@ -81,6 +89,7 @@ pub(crate) fn parse_lines(
         current: 0,
         point: Point::default(),
     };
+    parser.scanner.consume_text("\u{feff}");
     let mut number = 0_u32;
     while parser.scanner.peek().is_some() {
         number += 1;
@@ -139,7 +148,7 @@ fn read_text<'a>(body: &'a [u8], memory: &mut Allowance) -> Result<Cow<'a, str>>
 impl<'a> Parser<'a> {
     /// Fills `point`, and stops at the end of the line.
     fn parse_line(&mut self, number: u32) -> Result<()> {
-        let name = self.scanner.read_measurement();
+        let name = shorten_name(self.scanner.read_measurement());
         if self.measurements.get(self.current).is_none_or(|last| last.name != name) {
             self.current = self.find_measurement(name)?;
         }
@@ -147,7 +156,7 @@ impl<'a> Parser<'a> {
         point.values.clear();
         point.series = 0;
         while scanner.consume(b',') {
-            let key = measurement.read_key(scanner, point.values.len(), number)?;
+            let key = measurement.read_key(scanner, point.values.len(), number, true)?;
             let value = scanner.read_tag_value();
             if value.is_empty() {
                 return Err(refuse(format!("tag {} has no value", quote(&measurement.keys[key].name))));
@@ -160,7 +169,7 @@ impl<'a> Parser<'a> {
             return Err(refuse("the line has no fields"));
         }
         loop {
-            let key = measurement.read_key(scanner, point.values.len(), number)?;
+            let key = measurement.read_key(scanner, point.values.len(), number, false)?;
             point.values.push((key, scanner.read_field_value()?));
             if !scanner.consume(b',') {
                 break;
@@ -194,7 +203,8 @@ impl<'a> Parser<'a> {
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
         self.numbers.insert(name.clone(), self.measurements.len());
-        self.measurements.push(Measurement::new(name));
+        let table = (self.find_table)(&name);
+        self.measurements.push(Measurement::new(name, table));
         Ok(self.measurements.len() - 1)
     }
 

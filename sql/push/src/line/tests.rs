@@ -16,7 +16,8 @@ const NOW_US: i64 = 42;
 fn parse_within(body: &[u8], precision: &str, bytes: usize) -> Result<(Vec<Batch>, Vec<Reject>)> {
     let pool: Arc<dyn MemoryPool> = Arc::new(GreedyMemoryPool::new(bytes));
     let (mut memory, mut rejects) = (Allowance::new(&pool), Rejects::default());
-    let batches = parse_lines(body, (Precision::parse(precision)?, NOW_US), &mut memory, &mut rejects, &|| Ok(()))?;
+    let batches =
+        parse_lines(body, (Precision::parse(precision)?, NOW_US), &mut memory, &mut rejects, &|_| None, &|| Ok(()))?;
     Ok((batches, rejects.0))
 }
 
@@ -58,8 +59,13 @@ fn escapes_are_resolved() {
 }
 
 #[test]
+fn names_that_are_taken_get_a_suffix() {
+    let (batches, _) = parse("\u{feff}m,s=ok s=1i,time=2i\nm,s=ok s_1=3i,xmin=4i\nm,t=a s=\"b\"");
+    assert_eq!(list_rows(&batches), ["m|s=ok|s_1=1|time_1=2", "m|s=ok|s_1=3|xmin_1=4", "m|s=b|t=a"]);
+}
+
+#[test]
 fn an_invalid_line_leaves_no_trace() {
-    let long = format!("m {}=1", "k".repeat(64));
     for (line, code) in [
         ("m", "22P02"),
         ("other,t=a", "22P02"),
@@ -77,13 +83,11 @@ fn an_invalid_line_leaves_no_trace() {
         ("m f=\"a\"5", "22P02"),
         ("m f=1 soon", "22P02"),
         ("m f=1 1 2", "22P02"),
-        ("m,f=a f=1", "42701"),
-        ("m time=1", "42939"),
-        ("m xmin=1", "42939"),
+        ("m f=1,f=2", "42701"),
+        ("m,f=a f=1,f_1=2", "42701"),
         ("_dead_letters f=1", "42939"),
         (",t=a f=1", "42602"),
         ("m,t=a\0 f=1", "22021"),
-        (long.as_str(), "42622"),
     ] {
         let (batches, rejects) = parse(format!("m f=1\n\n# note\n{line}\nm f=2"));
         assert_eq!(list_rows(&batches), ["m|f=1.0", "m|f=2.0"], "{line}");
@@ -125,7 +129,7 @@ fn timestamps_keep_their_nanoseconds() {
 #[test]
 fn repeated_points_merge_their_fields() {
     let (mut batches, _) = parse("m,t=a f=1,g=1 5\nm,t=b f=2 5\nm,t=a g=3,h=4 5\nm,t=a f=5 6");
-    assert!(batches[0].merge_repeated().unwrap());
+    assert_eq!(batches[0].merge_repeated().unwrap(), [0, 1, 0, 2]);
     assert_eq!(list_rows(&batches), ["m|t=a|f=1.0|g=3.0|h=4.0", "m|t=b|f=2.0", "m|t=a|f=5.0"]);
 }
 

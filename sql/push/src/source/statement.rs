@@ -131,7 +131,6 @@ async fn alter_source(
             keys.iter().any(|key| key == RETENTION).then_some(DEFAULT_RETENTION)
         }
     };
-    WebhookOptions::parse(&source)?;
     store_source(session, table, &source)?;
     set_retention(session, name, retention).await
 }
@@ -174,6 +173,9 @@ fn store_source(session: &mut Session, table: &TableDef, source: &Source) -> Res
     let allowed = authorize_change(&ctx, table)?;
     if schema_name(&ctx, table.schema.0).is_none_or(is_temporary) {
         return Err(refuse_temporary());
+    }
+    for warning in WebhookOptions::parse(source)?.list_warnings(&ctx) {
+        session.notice(warning);
     }
     session.apply(allowed, vec![source.put(&ctx.snapshot.catalog.definitions, table.id.0, "")])
 }

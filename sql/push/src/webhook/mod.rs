@@ -1,5 +1,6 @@
 //! Webhook sources: a signed request becomes one row, written as the source's owner.
 
+mod escapes;
 mod signature;
 
 use std::net::IpAddr;
@@ -8,10 +9,11 @@ use std::sync::Arc;
 use arrow::array::{StringViewArray, TimestampMicrosecondArray};
 use ring::hmac::Key;
 use serde::Deserialize;
+use sightline_context::answer::Notice;
 use sightline_context::database::{Database, find_tenant, identity_of};
 use sightline_context::login::{Login, Scope};
 use sightline_context::memory::Owner;
-use sightline_context::query::run_blocking;
+use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::settings::Settings;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{TableDef, TableKind};
@@ -20,6 +22,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::sql_type::SqlType;
 
+use self::escapes::replace_unstorable;
 use self::signature::{Scheme, hash_body, require_header};
 use crate::batch::{Batch, Column, Origin};
 use crate::layout::DELIVERIES;
@@ -30,6 +33,8 @@ use crate::statement::{Format, execute};
 const OPTIONS: [&str; 6] = ["signature", "secret", "previous_secret", "header", "id_header", "max_bytes"];
 const DEFAULT_SCHEMA: &str = "public";
 const DEFAULT_BYTES_MAX: usize = 1 << 20;
+/// GitHub sends no larger body, and never repeats a refused one.
+const GITHUB_BYTES_MAX: usize = 25 << 20;
 const ID_BYTES_MAX: usize = 256;
 /// A smaller body is checked faster than its task is moved to another thread.
 const INLINE_BYTES_MAX: usize = 8 << 10;
@@ -84,7 +89,8 @@ impl WebhookOptions {
             name => Ok(name.map(str::to_ascii_lowercase)),
         };
         let secret = read_secret("secret")?.ok_or_else(|| refuse_option("secret", "is required"))?;
-        let bytes_max = read_text("max_bytes")?.map_or(Some(DEFAULT_BYTES_MAX), |text| text.parse().ok());
+        let default_max = if scheme == Scheme::Github { GITHUB_BYTES_MAX } else { DEFAULT_BYTES_MAX };
+        let bytes_max = read_text("max_bytes")?.map_or(Some(default_max), |text| text.parse().ok());
         Ok(WebhookOptions {
             scheme,
             secrets: [secret].into_iter().chain(read_secret("previous_secret")?).collect(),
@@ -94,6 +100,23 @@ impl WebhookOptions {
                 .filter(|bytes| (1..=BODY_BYTES_MAX).contains(bytes))
                 .ok_or_else(|| refuse_option("max_bytes", &format!("must be between 1 and {BODY_BYTES_MAX}")))?,
         })
+    }
+
+    /// Warns of options with which deliveries would be lost.
+    pub(crate) fn list_warnings(&self, ctx: &QueryContext) -> Vec<Notice> {
+        let secrets = self.secrets.iter().filter_map(|oid| ctx.snapshot.catalog.object(ObjectId(*oid)));
+        let values =
+            secrets.filter_map(|secret| ctx.database.options.secret_key.open(ctx.identity.tenant, secret).ok());
+        let warn = |error: Error| {
+            Notice::warning(SqlState::new("01000"), format!("{}, so every delivery fails", error.message()))
+                .hint(error.get_hint().unwrap_or_default())
+        };
+        let mut warnings = Vec::from_iter(values.filter_map(|value| self.scheme.derive_key(&value).err()).map(warn));
+        if self.scheme == Scheme::Hmac && self.id_header.is_none() {
+            let warning = Notice::warning(SqlState::new("01000"), "deliveries with the same body are stored only once");
+            warnings.push(warning.hint("If different events can have the same body, set id_header."));
+        }
+        warnings
     }
 
     /// The columns that a new table gets besides those of every webhook source.
@@ -201,7 +224,8 @@ impl Webhook {
             claim.verify(&self.keys, body)?;
             memory.add(body.len() * JSON_EXPANSION)?;
             let not_text = |_| Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, "the body is not valid UTF-8");
-            let json = normalize(std::str::from_utf8(body).map_err(not_text)?)?;
+            let text = std::str::from_utf8(body).map_err(not_text)?;
+            let json = normalize(text).or_else(|_| normalize(&replace_unstorable(text)))?;
             let id = match (claim.id, &self.options.id_header) {
                 (Some(id), _) => id,
                 (None, Some(name)) => require_header(headers, name)?,

@@ -36,7 +36,7 @@ use sightline_types::ids::{ColumnId, IndexId, TenantId};
 
 use self::distinct::Distinct;
 use self::expect::{Screen, divert_rows, finish_screen, open_screen};
-pub(crate) use self::shape::{Shape, has_more_checks};
+pub(crate) use self::shape::{Shape, StoredRows, has_more_checks};
 use self::unique::Known;
 use crate::session::PendingWrite;
 
@@ -216,6 +216,11 @@ impl TableWriter {
     /// As for [`write`](TableWriter::write).
     pub(crate) fn shaped(&mut self, batch: RecordBatch) -> Result<RecordBatch> {
         self.shape.apply(batch)
+    }
+
+    /// See [`Shape::apply_sparse`].
+    pub(crate) fn shape_sparse(&mut self, batch: &RecordBatch, stored: Option<&StoredRows>) -> Result<RecordBatch> {
+        self.shape.apply_sparse(batch, stored, self.screen.is_some())
     }
 
     /// Takes rows that are already in the table's columns, and checked.

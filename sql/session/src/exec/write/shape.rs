@@ -6,10 +6,12 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, RecordBatchOptions};
-use arrow::compute::{cast, filter_record_batch};
-use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch, RecordBatchOptions, new_null_array};
+use arrow::compute::kernels::zip::zip;
+use arrow::compute::{and, cast, filter_record_batch, is_null};
+use arrow::datatypes::{DataType, Schema, SchemaRef};
 use datafusion::common::{Column, DFSchema};
+use datafusion::execution::memory_pool::MemoryReservation;
 use datafusion::logical_expr::{Expr, ExprSchemable};
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::scalar::ScalarValue;
@@ -44,6 +46,8 @@ pub(crate) struct Shape {
     schema: SchemaRef,
     /// What fills each column of the table.
     fills: Vec<Fill>,
+    /// By position, the defaults of columns that the source has, once a row omits them.
+    defaults: HashMap<usize, Fill>,
     policies: Option<Box<RowCheck>>,
     checks: Vec<Check>,
     expectations: Vec<EnforcedRule>,
@@ -56,6 +60,21 @@ pub(crate) struct Shape {
     partitions: Option<Box<Partitions>>,
     /// The columns of the last batch, and how each is cast to its target; none needs no cast.
     known: Option<(SchemaRef, Casts)>,
+}
+
+/// For each proposed row, the stored row with its key.
+pub(crate) struct StoredRows {
+    pub(crate) is_found: BooleanArray,
+    /// All columns of the table. They are NULL where no row was found.
+    pub(crate) columns: Vec<ArrayRef>,
+    pub(crate) memory: Arc<MemoryReservation>,
+}
+
+impl StoredRows {
+    pub(crate) fn slice(&self, start: usize, count: usize) -> StoredRows {
+        let columns = self.columns.iter().map(|column| column.slice(start, count)).collect();
+        StoredRows { is_found: self.is_found.slice(start, count), columns, memory: self.memory.clone() }
+    }
 }
 
 struct Partitions {
@@ -139,6 +158,7 @@ impl Shape {
             table: table.clone(),
             schema: ctx.schema_of(table),
             fills,
+            defaults: HashMap::new(),
             policies: RowCheck::new(ctx, table, commands, Subject::NewRow)?,
             checks,
             expectations,
@@ -170,14 +190,75 @@ impl Shape {
     /// # Errors
     /// 22003, 22001, 23502, 23514, 42804.
     pub(crate) fn apply(&mut self, batch: RecordBatch) -> Result<RecordBatch> {
-        let rows = batch.num_rows();
+        let sources = self.cast_sources(&batch)?;
+        self.complete(&sources, batch.num_rows())
+    }
+
+    /// As [`apply`](Shape::apply), where a NULL stands for an omitted value. That is taken from the stored row if there is one, and
+    /// is otherwise the default.
+    pub(crate) fn apply_sparse(
+        &mut self,
+        batch: &RecordBatch,
+        stored: Option<&StoredRows>,
+        is_screened: bool,
+    ) -> Result<RecordBatch> {
+        // A screen can make a dead letter of the row, which must not have stored values that the role cannot see.
+        let conceals = is_screened && self.hides_values();
+        let (sources, rows) = (self.cast_sources(batch)?, batch.num_rows());
+        let mut columns = self.fill_columns(&sources, rows)?;
+        for (at, (column, values)) in self.table.columns.iter().zip(&mut columns).enumerate() {
+            let is_omitted = match self.fills[at] {
+                Fill::Source(_) if values.null_count() == 0 => continue,
+                Fill::Source(_) => Some(is_null(values)?),
+                _ if conceals => continue,
+                _ => None,
+            };
+            if let Some(is_omitted) = &is_omitted
+                && let Some(text) = column_default(&self.ctx, column)
+            {
+                if let Entry::Vacant(entry) = self.defaults.entry(at) {
+                    entry.insert(default_fill(&self.ctx, &text, &column.ty, &column.name)?);
+                }
+                let defaults = in_type(self.fill_column(&self.defaults[&at], &[], rows)?, values.data_type())?;
+                *values = zip(is_omitted, &defaults, &*values)?;
+            }
+            if let Some(StoredRows { is_found, columns: old, .. }) = stored {
+                let is_kept =
+                    is_omitted.map_or_else(|| Ok(is_found.clone()), |is_omitted| and(&is_omitted, is_found))?;
+                let old = if conceals { new_null_array(values.data_type(), rows) } else { old[at].clone() };
+                *values = zip(&is_kept, &in_type(old, values.data_type())?, &*values)?;
+            }
+        }
+        self.checked(columns, rows)
+    }
+
+    fn cast_sources(&mut self, batch: &RecordBatch) -> Result<Vec<ArrayRef>> {
         let casts = self.casts(&batch.schema())?;
         let sources = batch.columns().iter().zip(casts).map(|(column, cast)| match cast {
             None => Ok(column.clone()),
-            Some(cast) => evaluated(cast.as_ref(), &batch),
+            Some(cast) => evaluated(cast.as_ref(), batch),
         });
-        let sources = sources.collect::<Result<Vec<_>>>()?;
-        self.complete(&sources, rows)
+        sources.collect()
+    }
+
+    fn fill_columns(&self, sources: &[ArrayRef], rows: usize) -> Result<Vec<ArrayRef>> {
+        let fills = self.fills.iter().zip(self.schema.fields());
+        fills.map(|(fill, field)| in_type(self.fill_column(fill, sources, rows)?, field.data_type())).collect()
+    }
+
+    fn fill_column(&self, fill: &Fill, sources: &[ArrayRef], rows: usize) -> Result<ArrayRef> {
+        match fill {
+            Fill::Source(position) => Ok(sources[*position].clone()),
+            Fill::Constant(value) => value.to_array_of_size(rows).map_err(from_datafusion),
+            Fill::Each(expr) => {
+                let options = RecordBatchOptions::new().with_row_count(Some(rows));
+                evaluated(
+                    expr.as_ref(),
+                    &RecordBatch::try_new_with_options(Arc::new(Schema::empty()), vec![], &options)?,
+                )
+            }
+            Fill::Sequence(id, ty) => sequence::column(&self.ctx, *id, rows, ty),
+        }
     }
 
     /// As [`apply`](Shape::apply), for columns that have the types of those that they go to.
@@ -185,21 +266,7 @@ impl Shape {
     /// # Errors
     /// 22003, 22001, 23502, 23514.
     pub(crate) fn complete(&self, sources: &[ArrayRef], rows: usize) -> Result<RecordBatch> {
-        let empty = RecordBatch::try_new_with_options(
-            Arc::new(Schema::empty()),
-            vec![],
-            &RecordBatchOptions::new().with_row_count(Some(rows)),
-        )?;
-        let fill = |(fill, field): (&Fill, &Arc<Field>)| {
-            let array = match fill {
-                Fill::Source(position) => sources[*position].clone(),
-                Fill::Constant(value) => value.to_array_of_size(rows).map_err(from_datafusion)?,
-                Fill::Each(expr) => evaluated(expr.as_ref(), &empty)?,
-                Fill::Sequence(id, ty) => sequence::column(&self.ctx, *id, rows, ty)?,
-            };
-            in_type(array, field.data_type())
-        };
-        let columns = self.fills.iter().zip(self.schema.fields()).map(fill).collect::<Result<Vec<_>>>()?;
+        let columns = self.fill_columns(sources, rows)?;
         let Some(filter) = &self.filter else { return self.checked(columns, rows) };
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let whole = RecordBatch::try_new_with_options(self.schema.clone(), columns, &options)?;

@@ -47,7 +47,7 @@ pub(super) fn arbiters(table: &TableDef, conflict: &Conflict<'_>) -> Result<Vec<
     }
 }
 
-fn of(indexes: &[&IndexDef]) -> Arbiter {
+pub(super) fn of(indexes: &[&IndexDef]) -> Arbiter {
     let whole = indexes.iter().find(|index| index.predicate.is_none());
     let predicates = indexes.iter().filter(|_| whole.is_none()).filter_map(|index| index.predicate.clone());
     let index = whole.unwrap_or(&indexes[0]);

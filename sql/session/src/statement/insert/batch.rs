@@ -3,6 +3,8 @@
 //! The caller says which rows may have a stored key. Unless one of them does, nothing is planned. Otherwise the batch takes the
 //! path of `INSERT … ON CONFLICT`.
 
+mod check;
+
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -11,6 +13,7 @@ use arrow::compute::take;
 use datafusion::sql::sqlparser::ast::{self, Assignment, AssignmentTarget, Expr, Ident};
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::objects::schema_name;
+use sightline_context::login::Scope;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_storage::keys::KeySearch;
@@ -21,11 +24,13 @@ use sightline_syntax::walk;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::ColumnId;
 
+pub use self::check::Verdict;
+use self::check::build_skip;
 use super::upsert::Upsert;
 use crate::exec::write::{TableWriter, Written};
 use crate::session::Session;
 use crate::statement::made;
-use crate::statement::reads::Reads;
+use crate::statement::reads::{Reads, assigned};
 
 /// What the stored row is called in a merge.
 const STORED: &str = "stored";
@@ -34,7 +39,7 @@ const STORED: &str = "stored";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnConflict {
     Skip,
-    /// Its values replace the stored ones, except NULLs. A role that may not read and update them skips the row.
+    /// Its values replace the stored ones, except NULLs. [`BatchWriter::check`] finds the rows for which that is not allowed.
     Merge,
 }
 
@@ -47,6 +52,10 @@ pub struct BatchWriter {
     targets: Vec<usize>,
     allowed: Allowed,
     writer: TableWriter,
+    /// Whether a key may be stored, if a check has found that out.
+    has_keys: Option<bool>,
+    /// Whether rows are merged, if a check has decided that.
+    merges: Option<bool>,
 }
 
 impl BatchWriter {
@@ -67,7 +76,7 @@ impl BatchWriter {
         let key_positions = key_positions.ok_or_else(|| Error::internal("the key of a batch has an expression"))?;
         let writer = TableWriter::new(ctx, table, targets.clone())?;
         let (ctx, table, key) = (ctx.clone(), table.clone(), key.clone());
-        Ok(BatchWriter { ctx, table, key, key_positions, targets, allowed, writer })
+        Ok(BatchWriter { ctx, table, key, key_positions, targets, allowed, writer, has_keys: None, merges: None })
     }
 
     /// Casts, completes and checks rows. The result has the table's columns.
@@ -97,7 +106,11 @@ impl BatchWriter {
         on_conflict: OnConflict,
     ) -> Result<u64> {
         session.transaction().goes_around = true;
-        let written = if self.may_have_keys(&rows, suspects.into()).await? {
+        let has_keys = match self.has_keys {
+            Some(has_keys) => has_keys,
+            None => self.may_have_keys(&rows.project(&self.key_positions)?, suspects.into()).await?,
+        };
+        let written = if has_keys {
             Box::pin(self.upsert(rows, on_conflict)).await?
         } else {
             self.writer.held_against(self.key.id);
@@ -111,7 +124,7 @@ impl BatchWriter {
     }
 
     /// False is certain.
-    async fn may_have_keys(&self, rows: &RecordBatch, suspects: UInt32Array) -> Result<bool> {
+    async fn may_have_keys(&self, keys: &RecordBatch, suspects: UInt32Array) -> Result<bool> {
         // The caller knows only the table's own rows, and those of a partition are its root's.
         if self.ctx.snapshot.catalog.find_parent(self.table.id).is_some() {
             return Ok(true);
@@ -122,34 +135,47 @@ impl BatchWriter {
         let stored = self.ctx.snapshot.tables.get(&self.table.id);
         let search = KeySearch::new(self.ctx.identity.tenant, &self.table, &self.key);
         let Some((stored, search)) = stored.zip(search) else { return Ok(true) };
-        let keys = self.key_positions.iter().map(|at| take(rows.column(*at), &suspects, None));
+        let keys = keys.columns().iter().map(|key| take(key, &suspects, None));
         let keys = keys.collect::<Result<Vec<_>, _>>()?;
         let hashes = search.hashes(&keys)?;
         self.ctx.database.engine.may_have_keys(stored, &search, &keys, &hashes).await
     }
 
-    async fn upsert(&mut self, rows: RecordBatch, on_conflict: OnConflict) -> Result<Written> {
-        let table = &self.table;
-        let quote = |at: &usize| Expr::Identifier(Ident::with_quote('"', &table.columns[*at].name));
-        let keys = self.key_positions.iter().map(quote).collect::<Vec<_>>();
-        let merged = self.targets.iter().filter(|at| !self.key_positions.contains(at));
+    /// The key, and the assignments that merge rows in the batch's columns.
+    fn build_merge(&self, records: &RecordBatch) -> Result<(Vec<Expr>, Vec<Assignment>)> {
+        let name = |at: &usize| self.table.columns[*at].name.as_str();
+        let keys = self.key_positions.iter().map(|at| Expr::Identifier(Ident::with_quote('"', name(at))));
+        let merged = self.targets.iter().zip(records.columns());
         let merged =
-            merged.filter(|at| on_conflict == OnConflict::Merge && rows.column(**at).null_count() < rows.num_rows());
-        let (mut assignments, mut updated) = (Vec::new(), Vec::new());
-        for at in merged {
-            assignments.push(build_assignment(&table.columns[*at].name, rows.column(*at).null_count() > 0)?);
-            updated.push(table.columns[*at].id);
-        }
-        let target = Target::Keys { keys: keys.iter().collect(), filter: None };
-        let merge = Conflict { target, assignments: Some(&assignments), selection: None, place: None };
-        let may_merge = !updated.is_empty()
-            && authorize(&self.ctx.identity, Action::UpdateColumns(table, &updated)).is_ok()
-            && Reads::new(table, STORED.to_string()).conflict(&merge).check(&self.ctx.identity).is_ok();
-        let skip = Conflict { target: Target::All, assignments: None, selection: None, place: None };
-        let insert = build_insert(&self.ctx, table)?;
-        let upsert = Upsert { table, insert: &insert, conflict: if may_merge { merge } else { skip } };
+            merged.filter(|(at, values)| !self.key_positions.contains(at) && values.null_count() < values.len());
+        let assignments = merged.map(|(at, values)| build_assignment(name(at), values.null_count() > 0));
+        Ok((keys.collect(), assignments.collect::<Result<_>>()?))
+    }
+
+    /// Whether the role could merge such rows with a key of this scope.
+    fn may_merge(&self, scope: Scope, records: &RecordBatch) -> Result<bool> {
+        let (mut identity, (keys, assignments)) = (self.ctx.identity.clone(), self.build_merge(records)?);
+        identity.scope = scope;
+        let reads = Reads::new(&self.table, STORED.to_string()).conflict(&build_conflict(&keys, &assignments));
+        Ok(!assignments.is_empty()
+            && authorize(&identity, Action::UpdateColumns(&self.table, &assigned(&self.table, &assignments))).is_ok()
+            && reads.check(&identity).is_ok())
+    }
+
+    async fn upsert(&mut self, rows: RecordBatch, on_conflict: OnConflict) -> Result<Written> {
+        let records = rows.project(&self.targets)?;
+        let merges = on_conflict == OnConflict::Merge
+            && self.merges.map_or_else(|| self.may_merge(self.ctx.identity.scope, &records), Ok)?;
+        let ((keys, assignments), insert) = (self.build_merge(&records)?, build_insert(&self.ctx, &self.table)?);
+        let conflict = if merges { build_conflict(&keys, &assignments) } else { build_skip() };
+        let upsert = Upsert { table: &self.table, insert: &insert, conflict };
         upsert.run(&self.ctx, (vec![rows], None), &[], Vec::new(), None).await
     }
+}
+
+fn build_conflict<'a>(keys: &'a [Expr], assignments: &'a [Assignment]) -> Conflict<'a> {
+    let target = Target::Keys { keys: keys.iter().collect(), filter: None };
+    Conflict { target, assignments: Some(assignments), selection: None, place: None }
 }
 
 /// `INSERT INTO table AS stored`.

@@ -8,6 +8,8 @@
 //!
 //! If another transaction has one of the keys or rows, the statement waits for it and runs again.
 
+mod lookup;
+
 use sightline_context::masking::{list_masked, refuse_masked};
 use sightline_context::protect::policy::Command;
 use sightline_plan::protect::check::{RowCheck, Subject};
