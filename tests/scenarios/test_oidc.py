@@ -35,6 +35,7 @@ LOOPBACK = "127.0.0.1/32, ::1/128"
 SESSION, TICKET = "__Host-sightline_session", "__Host-sightline_login"
 INVALID = "401 28000 the token is not valid, or has expired"
 NOT_STARTED = "401 28000 the login has expired, or was not started in this browser"
+UNAVAILABLE = "503 57P03 the keys of the identity provider are not available"
 ROLES = "CREATE ROLE analyst; CREATE ROLE viewer"
 MAPPING = """roles = '{"bi": "analyst", "all": "viewer"}'"""
 RSA_KEY, OTHER_RSA_KEY = (rsa.generate_private_key(65537, 2048) for _ in range(2))
@@ -275,7 +276,8 @@ class Providers(ServerTest):
         redeemed = len(provider.list_requests("token"))
         first, second = (read_query(self.browser.get(self.start).headers["Location"]) for _ in range(2))
         self.assertEqual([first[name] == second[name] for name in ("state", "nonce", "code_challenge")], [False] * 3)
-        for state in first["state"], "":
+        foreign = read_query(Browser(self.server, tls=True).get(self.start).headers["Location"])
+        for state in foreign["state"], "":
             self.assertEqual(self.browser.get(f"{self.start}/callback?code=c&state={state}").outcome, NOT_STARTED)
         self.assertEqual(len(provider.list_requests("token")), redeemed)
 
@@ -321,7 +323,7 @@ class Providers(ServerTest):
         self.assertEqual(find_role(), "guest")
         self.db.run("DROP ROLE analyst; CREATE ROLE analyst")
         self.assertEqual(find_role("z"), "guest")
-        token = provider.issue(level=3, org={"region": "华北"})
+        token = provider.issue(uti="of this token", level=3, org={"region": "华北"})
         expected = {"iss": provider.issuer, "sub": "u1", "groups": '["bi"]', "level": "3", "org": '{"region":"华北"}'}
         self.assertEqual(self.describe(token).json["claims"], expected)
         self.db.run("""ALTER IDENTITY PROVIDER corp SET (claims = '{"region": "org.region", "absent": "x"}')""")
@@ -399,12 +401,31 @@ class Providers(ServerTest):
             provider = FakeProvider(self.http, f"faulty-{name}")
             spoil(provider)
             self.db.run(f"ALTER IDENTITY PROVIDER corp SET (issuer = '{provider.issuer}')")
-            self.assertEqual(self.describe(provider.issue()).outcome, INVALID, name)
+            began = time.monotonic()
+            self.assertEqual(self.describe(provider.issue()).outcome, UNAVAILABLE, name)
             self.assertEqual(
                 self.browser.get(self.start).outcome, '502 08001 identity provider "corp" is not available'
             )
             self.assertIn(error, self.db.run("SELECT last_error FROM sys.identity_providers"))
-            self.assertEqual(provider.count_fetches()[0], 1, name)
+            self.assertLessEqual(provider.count_fetches()[0], 1 + (time.monotonic() - began) // 5, name)
+
+    def test_a_provider_without_usable_keys_is_asked_again(self):
+        provider = self.create_fake()
+        provider.keys = []
+        response = self.describe(provider.issue())
+        self.assertEqual((response.outcome, response.headers["Retry-After"]), (UNAVAILABLE, "1"))
+        self.assertIn("no usable", self.db.run("SELECT last_error FROM sys.identity_providers"))
+        padded = describe_key(RSA_KEY)
+        provider.keys = [padded | {"n": padded["n"] + "=="}]
+        wait_for(lambda: self.describe(provider.issue()).status == 200, 45)
+
+    def test_two_tabs_log_in(self):
+        provider = self.create_fake()
+        for query in [read_query(self.browser.get(self.start).headers["Location"]) for _ in range(2)]:
+            body = json.dumps({"id_token": provider.issue(nonce=query["nonce"])})
+            provider.answer("token", lambda _, body=body: (200, body))
+            self.assertEqual(self.browser.get(f"{self.start}/callback?code=c&state={query['state']}").outcome, "200")
+        self.assertEqual(list(self.browser.cookies), [SESSION])
 
 
 class Guard(unittest.TestCase):

@@ -18,8 +18,10 @@ use super::error::refused;
 
 /// With this prefix, a browser lets no other host and no plain connection set the cookie.
 pub(super) const SESSION: &str = "__Host-sightline_session";
-/// A login at an identity provider that is in progress.
+/// The latest login at an identity provider that is in progress.
 pub(super) const LOGIN: &str = "__Host-sightline_login";
+/// Proxies refuse a request with more than about 8 kB of cookies.
+const LOGIN_BYTES_MAX: usize = 3 << 10;
 const SESSION_LIFETIME_MAX: Duration = Duration::from_hours(12);
 
 const CSRF_HEADER: &str = "x-csrf-token";
@@ -32,10 +34,27 @@ pub(super) fn adapt_issuer(issuer: SessionIssuer<'_>) -> SessionIssuer<'_> {
     SessionIssuer { lifetimes: Lifetimes { access: lifetime, session: lifetime }, ..issuer }
 }
 
+/// As bytes, because another program's cookie on the same line may not be ASCII.
+fn list_pairs(headers: &HeaderMap) -> impl Iterator<Item = &[u8]> {
+    headers
+        .get_all(header::COOKIE)
+        .into_iter()
+        .flat_map(|line| line.as_bytes().split(|b| *b == b';'))
+        .map(<[u8]>::trim_ascii)
+}
+
+/// The cookie of the login with this `state`, which a login in another tab does not replace.
+pub(super) fn name_login(state: &str) -> String {
+    format!("{LOGIN}_{}", &hash(state.as_bytes())[..8])
+}
+
+pub(super) fn has_room_for_login(headers: &HeaderMap) -> bool {
+    list_pairs(headers).filter(|pair| pair.starts_with(LOGIN.as_bytes())).map(<[u8]>::len).sum::<usize>()
+        < LOGIN_BYTES_MAX
+}
+
 pub(super) fn find<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
-    // As bytes, because another program's cookie on the same line may not be ASCII.
-    let mut pairs = headers.get_all(header::COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|b| *b == b';'));
-    let value = pairs.find_map(|pair| pair.trim_ascii().strip_prefix(name.as_bytes())?.strip_prefix(b"="))?;
+    let value = list_pairs(headers).find_map(|pair| pair.strip_prefix(name.as_bytes())?.strip_prefix(b"="))?;
     std::str::from_utf8(value).ok().filter(|value| !value.is_empty())
 }
 

@@ -38,7 +38,11 @@ pub(super) async fn start(
         let callback = callback.ok_or_else(|| Error::new(SqlState::INVALID_PARAMETER_VALUE, "invalid Host header"))?;
         let redirect = flow::start_login(caller.database, &tenant, &provider, callback.into(), return_to).await?;
         let mut response = redirect_to(redirect.url.as_str());
-        cookie::set(&mut response, cookie::LOGIN, &redirect.ticket, Duration::from_secs(LOGIN_SECONDS_MAX));
+        let lifetime = Duration::from_secs(LOGIN_SECONDS_MAX);
+        cookie::set(&mut response, cookie::LOGIN, &redirect.ticket, lifetime);
+        if cookie::has_room_for_login(&headers) {
+            cookie::set(&mut response, &cookie::name_login(&redirect.state), &redirect.ticket, lifetime);
+        }
         Ok(response)
     };
     Box::pin(starting).await.unwrap_or_else(|e: Error| refuse_login(&e))
@@ -52,11 +56,11 @@ pub(super) async fn finish(
     Query(arguments): Query<HashMap<String, String>>,
     headers: HeaderMap,
 ) -> Response {
-    let callback = Callback {
-        ticket: cookie::find(&headers, cookie::LOGIN).unwrap_or_default(),
-        state: arguments.get("state").map_or("", String::as_str),
-        code: arguments.get("code").map(String::as_str),
-    };
+    let state = arguments.get("state").map_or("", String::as_str);
+    let names = [cookie::name_login(state), cookie::LOGIN.to_string()];
+    let ticket = names.iter().find_map(|name| cookie::find(&headers, name));
+    let callback =
+        Callback { ticket: ticket.unwrap_or_default(), state, code: arguments.get("code").map(String::as_str) };
     let finishing = async {
         let caller = Caller::new(&shared, peer, &tenant, &headers)?;
         let verifying = async {
@@ -68,7 +72,9 @@ pub(super) async fn finish(
         let session = caller.start_external_session(user, lifetime).await?;
         let mut response = return_to.map_or_else(|| cookie::describe_session(&session), |path| redirect_to(&path));
         cookie::set(&mut response, cookie::SESSION, &session, lifetime);
-        cookie::clear(&mut response, cookie::LOGIN);
+        for name in names.iter().filter(|name| cookie::find(&headers, name) == ticket) {
+            cookie::clear(&mut response, name);
+        }
         Ok(response)
     };
     Box::pin(finishing).await.unwrap_or_else(|e: Error| refuse_login(&e))

@@ -1,4 +1,4 @@
-//! The endpoints and keys of issuers. A node fetches them at most once a minute for each issuer, whatever tokens arrive.
+//! The endpoints and keys of issuers. A node limits how often it fetches them, whatever tokens arrive.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -8,6 +8,7 @@ use serde_json::Value;
 use sightline_context::database::Database;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use tracing::warn;
 use url::Url;
 
@@ -18,6 +19,8 @@ use super::{ProviderRequest, Transport};
 const MINUTE_US: i64 = 60_000_000;
 /// The shortest time between two fetches.
 const FETCH_INTERVAL_US: i64 = MINUTE_US;
+/// The same after a fetch that failed.
+const RETRY_INTERVAL_US: i64 = 5_000_000;
 /// Keys are fetched again at this age, so that a withdrawn one stops working.
 const REFRESH_AGE_US: i64 = 10 * MINUTE_US;
 /// While the provider is unreachable, its keys are used up to this age.
@@ -45,6 +48,11 @@ pub(super) struct FetchState {
 }
 
 impl FetchState {
+    fn is_due(&self, now_us: i64) -> bool {
+        let interval_us = if self.error.is_some() { RETRY_INTERVAL_US } else { FETCH_INTERVAL_US };
+        self.attempted_us.is_none_or(|at| (now_us - at).abs() >= interval_us)
+    }
+
     fn find_metadata(&self, now_us: i64, age_max_us: i64) -> Option<Arc<Metadata>> {
         self.metadata.clone().filter(|metadata| now_us - metadata.fetched_us < age_max_us)
     }
@@ -100,17 +108,18 @@ pub(super) async fn load_metadata(database: &Database, url: &str) -> Result<Arc<
     Ok(metadata)
 }
 
-pub(super) async fn verify_signature(database: &Database, issuer: &str, token: &Token<'_>) -> Result<(), String> {
+/// An error means that it is not known, because the newest keys are not.
+pub(super) async fn verify_signature(database: &Database, issuer: &str, token: &Token<'_>) -> Result<bool, String> {
     let cached = load_metadata(database, issuer).await?;
     if token.is_signed_by(&cached.keys) {
-        return Ok(());
+        return Ok(true);
     }
     // The provider may have a new key.
     let newest = refresh_metadata(database, issuer).await?;
     if !Arc::ptr_eq(&cached, &newest) && token.is_signed_by(&newest.keys) {
-        return Ok(());
+        return Ok(true);
     }
-    Err("no key of the provider verifies its signature and algorithm".to_string())
+    database.extension::<Issuers>().read_state(issuer).error.map_or(Ok(false), Err)
 }
 
 /// Fetches the metadata if that is due, and returns the newest that is usable.
@@ -125,7 +134,7 @@ async fn refresh_metadata(database: &Database, url: &str) -> Result<Arc<Metadata
     state.find_metadata(now_us, AGE_MAX_US).ok_or_else(|| state.error.clone().unwrap_or_default())
 }
 
-/// Starts a fetch unless one was tried within the last minute. It is a task, so a client that leaves does not waste the attempt.
+/// Starts a fetch if one is due. It is a task, so a client that leaves does not waste the attempt.
 fn start_fetch(
     database: &Database,
     url: &str,
@@ -133,16 +142,21 @@ fn start_fetch(
     guard: OwnedMutexGuard<()>,
 ) -> Result<Option<JoinHandle<()>>, String> {
     let now_us = database.engine.clock().now_us();
-    if issuer.state.lock().attempted_us.is_some_and(|at| (now_us - at).abs() < FETCH_INTERVAL_US) {
+    if !issuer.state.lock().is_due(now_us) {
         return Ok(None);
     }
     let (transport, issuer, url) = (database.extension::<Issuers>().find_transport()?, issuer.clone(), url.to_string());
     Ok(Some(tokio::spawn(async move {
+        let started = Instant::now();
         let fetched = fetch_metadata(&*transport, &url, now_us).await;
         let mut state = issuer.state.lock();
-        state.attempted_us = Some(now_us);
+        // The pause begins now, or each request that has waited for a timeout would start another attempt.
+        state.attempted_us = Some(now_us + started.elapsed().as_micros() as i64);
         match fetched {
-            Ok(metadata) => (state.metadata, state.error) = (Some(Arc::new(metadata)), None),
+            Ok(metadata) => {
+                state.error = metadata.keys.is_empty().then(|| "the key set has no usable signing key".to_string());
+                state.metadata = Some(Arc::new(metadata));
+            }
             Err(error) => {
                 warn!(issuer = url, error, "could not fetch the keys of an identity provider");
                 state.error = Some(error);

@@ -43,6 +43,8 @@ pub struct Redirect {
     pub url: Url,
     /// What the browser must present at the callback.
     pub ticket: String,
+    /// What the provider passes to the callback.
+    pub state: String,
 }
 
 /// What a browser brings back from the provider.
@@ -89,7 +91,7 @@ pub async fn start_login(
         .append_pair("code_challenge", &hash(&pending.verifier))
         .append_pair("code_challenge_method", "S256");
     let sealed = database.options.secret_key.sealed(&make_purpose(snapshot.tenant), encode_value(&pending).to_vec())?;
-    Ok(Redirect { url, ticket: BASE64_URL_SAFE_NO_PAD.encode(sealed) })
+    Ok(Redirect { url, ticket: BASE64_URL_SAFE_NO_PAD.encode(sealed), state: pending.state })
 }
 
 /// Redeems the code of a callback. Returns the user, and the `return_to` of the start.
@@ -126,8 +128,8 @@ pub async fn finish_login(
     if token.text_claim("nonce").map(hash) != Some(hash(&pending.nonce)) {
         return Err(refuse("it has another nonce"));
     }
-    let user = authenticate(database, &snapshot.catalog, id, &provider, &token).await;
-    Ok((user.map_err(|reason| refuse(&reason))?, pending.return_to))
+    let user = authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await?;
+    Ok((user, pending.return_to))
 }
 
 /// Exchanges a code for the ID token.

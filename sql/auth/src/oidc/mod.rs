@@ -85,7 +85,7 @@ pub fn is_current(catalog: &TenantCatalog, provider: u32) -> bool {
 /// Verifies a JWT that one of the tenant's providers has issued.
 ///
 /// # Errors
-/// 28000, which does not say what is wrong; the log does.
+/// 28000, which does not say what is wrong; the log does. 57P03 if the provider's keys cannot be fetched.
 pub async fn verify_token(database: &Database, tenant: &str, token: &str) -> Result<ExternalUser> {
     let refuse = |reason: &str| refuse_token(tenant, reason);
     let snapshot = find_snapshot(database, tenant)?.ok_or_else(|| refuse("there is no such tenant"))?;
@@ -99,22 +99,29 @@ pub async fn verify_token(database: &Database, tenant: &str, token: &str) -> Res
         }
     }
     let (id, provider) = found.ok_or_else(|| refuse("no provider has its issuer and audience"))?;
-    authenticate(database, &snapshot.catalog, id, &provider, &token).await.map_err(|reason| refuse(&reason))
+    authenticate(database, tenant, &snapshot.catalog, id, &provider, &token).await
 }
 
 /// Checks the signature and the times of a token whose issuer and audience are the provider's, and chooses the role.
 async fn authenticate(
     database: &Database,
+    tenant: &str,
     catalog: &TenantCatalog,
     id: u32,
     provider: &Provider,
     token: &Token<'_>,
-) -> Result<ExternalUser, String> {
-    let expires_us = token.check_times(database.engine.clock().now_us())?;
-    let subject = token.subject().ok_or("it has no valid subject")?;
-    discovery::verify_signature(database, &provider.issuer, token).await?;
+) -> Result<ExternalUser> {
+    let refuse = |reason: &str| refuse_token(tenant, reason);
+    let expires_us = token.check_times(database.engine.clock().now_us()).map_err(refuse)?;
+    let subject = token.subject().ok_or_else(|| refuse("it has no valid subject"))?;
+    // Senders drop their data after a refusal, but repeat it after an outage. The log has the cause.
+    let unavailable =
+        |_| Error::new(SqlState::CANNOT_CONNECT_NOW, "the keys of the identity provider are not available");
+    if !discovery::verify_signature(database, &provider.issuer, token).await.map_err(unavailable)? {
+        return Err(refuse("no key of the provider verifies its signature and algorithm"));
+    }
     Ok(ExternalUser {
-        role: provider.choose_role(catalog, token).ok_or("no role is mapped to its user")?,
+        role: provider.choose_role(catalog, token).ok_or_else(|| refuse("no role is mapped to its user"))?,
         provider: id,
         issuer: provider.issuer.clone(),
         subject: subject.to_string(),

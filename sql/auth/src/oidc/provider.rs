@@ -23,8 +23,27 @@ use super::token::Token;
 const OPTION_BYTES_MAX: usize = 16 << 10;
 
 /// Claims about the token rather than its user. They differ with each login.
-const PROTOCOL_CLAIMS: [&str; 11] =
-    ["aud", "azp", "exp", "iat", "nbf", "jti", "nonce", "auth_time", "at_hash", "c_hash", "sid"];
+const PROTOCOL_CLAIMS: [&str; 18] = [
+    "aud",
+    "azp",
+    "exp",
+    "iat",
+    "nbf",
+    "jti",
+    "nonce",
+    "auth_time",
+    "at_hash",
+    "c_hash",
+    "s_hash",
+    "sid",
+    "session_state",
+    // Microsoft Entra ID and Amazon Cognito.
+    "uti",
+    "aio",
+    "rh",
+    "xms_ftd",
+    "origin_jti",
+];
 
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -101,11 +101,12 @@ impl PublicKey {
         if field("use").is_some_and(|purpose| purpose != "sig") {
             return None;
         }
-        let read_point = || DecodingKey::from_ec_components(field("x")?, field("y")?).ok();
+        let number = |name: &str| field(name).map(|text| text.trim_end_matches('='));
+        let read_point = || DecodingKey::from_ec_components(number("x")?, number("y")?).ok();
         // The first algorithm is that of a key that names none.
         let (key, algorithms): (_, &[Algorithm]) = match (field("kty")?, field("crv")) {
             ("RSA", _) => {
-                let key = DecodingKey::from_rsa_components(field("n")?, field("e")?).ok()?;
+                let key = DecodingKey::from_rsa_components(number("n")?, number("e")?).ok()?;
                 (key, &[RS256, RS384, RS512, PS256, PS384, PS512])
             }
             ("EC", Some("P-256")) => (read_point()?, &[ES256]),
