@@ -281,6 +281,7 @@ class OneNode(Clients, unittest.TestCase):
         self.assert_denied(
             narrowed,
             "SET ROLE viewer",
+            "SELECT set_config('role', 'viewer', false)",
             "DO $$ BEGIN SET ROLE viewer; END $$",
             "ALTER ROLE ann PASSWORD 'mine'",
             "ALTER ROLE ann ENROLL TOTP",

@@ -182,6 +182,14 @@ class Enforcement(QuotaTest):
         self.assert_refused(self.ann, "SELECT 1", "execution_time")
         self.ann.run("BEGIN; DROP TABLE IF EXISTS missing; COMMIT")
 
+    def test_execution_time_stops_a_join_that_does_not_yield(self):
+        self.db.run("CREATE TABLE ev AS SELECT generate_series(1, 60000) AS id")
+        self.limit(f"{LONG} (execution_time = '300 ms')")
+        self.ann.run("SET statement_timeout = '60s'")
+        join = "SELECT count(*) FROM ev a, ev b WHERE md5((a.id + b.id)::text) = 'x'"
+        self.assert_refused(self.ann, join, "execution_time")
+        self.ann.run("BEGIN; ROLLBACK")
+
     def test_concurrent_queries_wait_but_not_for_a_lock_or_a_client(self):
         self.limit("LIMIT (concurrent_queries = 1)")
         bob, pool = self.connect("bob"), self.enterContext(ThreadPoolExecutor(1))

@@ -48,6 +48,7 @@ use crate::s3_files::S3Files;
 use crate::secret_key::SecretKey;
 use crate::sequence::Sequences;
 use crate::session_handle::{CursorInfo, PreparedStatementInfo};
+use crate::settings::Acting;
 use crate::settings::system::Configuration;
 use crate::slow_queries::SlowQueries;
 use crate::statement_stats::{Measured, StatementStats};
@@ -190,6 +191,8 @@ pub struct Requested {
     pub value: Option<String>,
     /// For the transaction only.
     pub local: bool,
+    /// For the setting `role`: whose rights the session takes.
+    pub acting: Option<Acting>,
 }
 
 /// What a session keeps under names, for `pg_cursors` and `pg_prepared_statements`.
@@ -556,7 +559,7 @@ impl Database {
     /// Has the session change a setting before its next statement, for `set_config`.
     pub fn request_setting(&self, pid: i32, name: &str, value: Option<String>, local: bool) {
         if let Some(session) = self.sessions.lock().get(&pid) {
-            session.settings.lock().push(Requested { name: name.to_string(), value, local });
+            session.settings.lock().push(Requested { name: name.to_string(), value, local, acting: None });
         }
     }
 

@@ -102,6 +102,8 @@ pub struct Meter {
     timed_until: AtomicU64,
     /// Whether the running statement can run out of time.
     is_timed: AtomicBool,
+    /// Whether it has, so that all of its threads stop.
+    is_overtime: AtomicBool,
     slot: Mutex<Option<QuerySlot>>,
 }
 
@@ -112,6 +114,7 @@ impl Default for Meter {
             created: Instant::now(),
             timed_until: AtomicU64::new(0),
             is_timed: AtomicBool::new(false),
+            is_overtime: AtomicBool::new(false),
             slot: Mutex::default(),
         }
     }
@@ -214,6 +217,29 @@ impl Meter {
     /// Sets whether the running statement is stopped once its account has no execution time left.
     pub fn set_timed(&self, is_timed: bool) {
         self.is_timed.store(is_timed, Ordering::Relaxed);
+        self.is_overtime.store(false, Ordering::Relaxed);
+    }
+
+    /// As [`wait_for_overtime`](Meter::wait_for_overtime), for work that computes without yielding. It cannot renew a lease.
+    pub(crate) fn check_time(&self) -> Result<()> {
+        let since = self.timed_until.load(Ordering::Relaxed);
+        let Some(account) = self.account().filter(|_| since != 0 && self.is_timed.load(Ordering::Relaxed)) else {
+            return Ok(());
+        };
+        let is_due = Duration::from_micros(self.read_clock().saturating_sub(since)) >= TIME_CHECK_INTERVAL;
+        if !is_due && !self.is_overtime.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.record_time(account);
+        account.charge(Metric::ExecutionTime, 0).inspect_err(|_| self.is_overtime.store(true, Ordering::Relaxed))
+    }
+
+    fn record_time(&self, account: &dyn Account) {
+        let now = self.read_clock();
+        let advance = |since| (since != 0 && since < now).then_some(now);
+        if let Ok(since) = self.timed_until.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance) {
+            account.record(Metric::ExecutionTime, now - since);
+        }
     }
 
     /// Returns when the running statement has run out of time, which may be never.
@@ -226,11 +252,7 @@ impl Meter {
 
     async fn watch_time(&self, account: &dyn Account) -> Error {
         let charge = || async {
-            let now = self.read_clock();
-            let advance = |since| (since != 0).then_some(now);
-            if let Ok(since) = self.timed_until.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance) {
-                account.record(Metric::ExecutionTime, now.saturating_sub(since));
-            }
+            self.record_time(account);
             account.renew_lease().await?;
             account.charge(Metric::ExecutionTime, 0)
         };

@@ -130,7 +130,7 @@ impl SessionHandle {
     /// Fails if the statement has been stopped.
     ///
     /// # Errors
-    /// 57014; 57P01 if the session is to end.
+    /// As for [`race`](SessionHandle::race).
     pub fn check(&self) -> Result<()> {
         let running = self.0.running.lock();
         let (is_cancelled, deadline) = (running.cancel.is_cancelled(), running.deadline);
@@ -141,7 +141,7 @@ impl SessionHandle {
         if deadline.is_some_and(|deadline| deadline <= Instant::now()) {
             return Err(self.timed_out());
         }
-        Ok(())
+        self.0.meter.check_time().map_err(|error| self.report_pending_commit(error))
     }
 
     /// 57P01: why the session ends.

@@ -693,11 +693,17 @@ impl Session {
     /// Makes the changes that `set_config` asked for; it has checked them.
     fn take_requested(&mut self) {
         let requested = std::mem::take(&mut *self.registered.settings.lock());
-        for Requested { name, value, local } in requested {
+        for Requested { name, value, local, acting } in requested {
             if local && self.transaction.is_none() {
                 continue;
             }
-            if let Err(e) = self.change_settings(local, |s| s.set_text(&name, value.as_ref())) {
+            let login = self.login();
+            let change = |settings: &mut Settings| {
+                let Some(acting) = &acting else { return settings.set_text(&name, value.as_ref()) };
+                settings.act_as(acting.clone(), &login);
+                Ok(())
+            };
+            if let Err(e) = self.change_settings(local, change) {
                 self.notice(Notice::warning(e.code(), e.message()));
             }
         }

@@ -232,7 +232,7 @@ fn set(p: &mut Parser) -> Result<Body, ParserError> {
     if words(p, &["SCHEMA"]) {
         return of("search_path", Some(vec![string(p)?]));
     }
-    if words(p, &["ROLE"]) {
+    if after_scope(p) && words(p, &["ROLE"]) {
         let none = words(p, &["NONE"]) || words(p, &["DEFAULT"]);
         return of("role", if none { None } else { Some(vec![set_value(p)?]) });
     }

@@ -1,9 +1,13 @@
 //! `current_setting`, `set_config` and the functions that reload the configuration.
 
+use sightline_context::authorize::members::is_member;
+use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::rows::Value;
+use sightline_context::database::Requested;
 use sightline_context::query::QueryContext;
 use sightline_context::registry;
 use sightline_context::settings::system::ReloadConfiguration;
+use sightline_context::settings::{Acting, Actor};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Arg, Function, returns};
@@ -46,9 +50,35 @@ fn set_config(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     };
     // NULL is the default.
     let value = args[1].text().map(str::to_string);
+    if name.eq_ignore_ascii_case("role") {
+        return request_role(ctx, value.as_deref().unwrap_or("none"), args[2].bool().unwrap_or_default());
+    }
     let mut settings = (*ctx.settings).clone();
     settings.set_text(name, value.as_ref())?;
     let shown = settings.show(name)?.to_string();
     ctx.database.request_setting(ctx.pid, name, value, args[2].bool().unwrap_or_default());
     Ok(shown.into())
+}
+
+/// Makes the checks of SET ROLE now, because a later failure would leave the session with its old rights.
+fn request_role(ctx: &QueryContext, name: &str, local: bool) -> Result<Value> {
+    let (session, before) = (&ctx.limits.0, ctx.settings.acting());
+    let from = before.session.as_ref().map_or(session.info.role, |actor| actor.id);
+    if ctx.identity.role != before.role.as_ref().map_or(from, |actor| actor.id) {
+        let message = "cannot set parameter \"role\" within security-definer function";
+        return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
+    }
+    let mut acting = Acting { role: None, ..before.clone() };
+    if name != "none" {
+        if name != session.info.role_name {
+            ctx.login().require_unnarrowed("changing the role")?;
+        }
+        let missing = || Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("role \"{name}\" does not exist"));
+        let role = ctx.snapshot.catalog.roles.get(name).or_else(|| ctx.meta.roles.get(name)).ok_or_else(missing)?;
+        let member = is_member(&ctx.meta, &ctx.snapshot.catalog, from, role.id);
+        authorize(&ctx.identity_of(from)?, Action::BecomeRole(role, member))?;
+        acting.role = Some(Actor { id: role.id, name: name.into(), superuser: role.superuser });
+    }
+    session.settings.lock().push(Requested { name: "role".to_string(), value: None, local, acting: Some(acting) });
+    Ok(name.to_string().into())
 }
