@@ -68,6 +68,11 @@ class FilesTest(unittest.TestCase):
         (rule,) = objects["NetworkPolicy/db-sightline"]["spec"]["ingress"]
         self.assertEqual(rule["ports"], [{"port": 5434}])
 
+    def test_the_flight_port_is_reachable(self):
+        objects = render_chart(settings={"flight_listen": "0.0.0.0:32010"})
+        self.assertEqual(objects["Service/db-sightline"]["spec"]["ports"][-1]["targetPort"], 32010)
+        self.assertIn({"port": 32010}, objects["NetworkPolicy/db-sightline"]["spec"]["ingress"][-1]["ports"])
+
     def test_more_replicas_restart_no_pod(self):
         three, five = (render_chart(replicas=count)["StatefulSet/db-sightline"]["spec"] for count in (3, 5))
         self.assertEqual(three["template"], five["template"])

@@ -40,3 +40,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ $key }} = {{ toJson $value }}
 {{- end }}
 {{- end -}}
+
+{{- define "sightline.flightPort" -}}
+{{- get (.Values.settings | default dict) "flight_listen" | toString | regexFind "[0-9]+$" -}}
+{{- end -}}

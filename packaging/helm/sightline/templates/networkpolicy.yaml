@@ -25,5 +25,8 @@ spec:
       ports:
         - port: 5433
         - port: 8080
+        {{- with include "sightline.flightPort" $ }}
+        - port: {{ . }}
+        {{- end }}
     {{- end }}
 {{- end }}

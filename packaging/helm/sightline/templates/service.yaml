@@ -16,3 +16,6 @@ spec:
   ports:
     - {name: postgres, port: 5433, targetPort: postgres}
     - {name: http, port: 8080, targetPort: http}
+    {{- with include "sightline.flightPort" . }}
+    - {name: flight, port: {{ . }}, targetPort: {{ . }}}
+    {{- end }}
