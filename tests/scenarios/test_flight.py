@@ -193,6 +193,13 @@ class Flight(ServerTest):
         self.assertEqual(find_code(lambda: self.ingest("keyed", batches, mode="append", db_schema_name="s")), "23505")
         self.assertEqual(self.db.run("SELECT count(*) FROM s.keyed"), "0")
 
+    def test_categories_of_polars_are_ingested(self):
+        labels = pa.DictionaryArray.from_arrays(
+            pa.array([1, None], pa.uint32()), pa.array(["a", "华东"], pa.string_view())
+        )
+        self.ingest("t", pa.table({"label": labels, "labels": pa.LargeListArray.from_arrays([0, 2, 2], labels)}))
+        self.assertEqual(self.db.run("SELECT * FROM t ORDER BY 1"), "华东|{华东,NULL}\n|{}")
+
     def test_parameters_and_ingestion_store_the_same(self):
         self.db.run("CREATE TABLE t (day date, n int, id uuid, span interval, doc jsonb)")
         rows = pa.table(

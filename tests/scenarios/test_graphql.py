@@ -2,6 +2,7 @@
 
 import base64
 import io
+from decimal import Decimal
 
 import pyarrow as pa
 import pyarrow.parquet
@@ -145,6 +146,27 @@ class Graphql(ServerTest):
         self.db.run("CREATE ENDPOINT shop_top AS SELECT 2 AS n")
         self.assertEqual(self.refuse("{ shop_top { n } }"), "42601")
         self.assertEqual(self.run_ok("{ a: shop_top_1 { n } b: shop_top_2 { n } }"), {"a": [{"n": 1}], "b": [{"n": 2}]})
+
+    def test_strings_floats_and_descriptions(self):
+        self.db.run('CREATE ENDPOINT echo (t text, f float8 DEFAULT 0) COMMENT \'a """ b\' AS SELECT t AS s, f AS n')
+        for literal, text in [
+            ('"""\n  a\\"""b\n  \\u0041\n"""', 'a"""b\n\\u0041'),
+            (r'"\uD83D\uDE00 \u{1F600} \\u{41} \u{22}"', '😀 😀 \\u{41} "'),
+        ]:
+            self.assertEqual(self.run_ok(f"{{ echo(t: {literal}) {{ s }} }}"), {"echo": [{"s": text}]})
+        self.assertEqual(self.refuse(r'{ echo(t: "\uD83D") { s } }'), "42601")
+        query = 'query ($f: Float) { echo(t: "", f: $f) { n } }'
+        reply = self.api.get("graphql", query=query, variables='{"f": 0.10000000000000001}')
+        self.assertEqual(reply.json, {"data": {"echo": [{"n": Decimal("0.1")}]}})
+        schema = build_schema(self.api.get("graphql").body.decode())
+        self.assertEqual(schema.query_type.fields["echo"].description, 'a """ b')
+
+    def test_get_runs_no_mutation_and_no_link(self):
+        mutation = 'query a { __typename } mutation b { runAnalysis(sql: "CREATE TABLE t ()") { rows } }'
+        statuses = [self.api.get("graphql", query=mutation, operationName=name).status for name in ("a", "b", "")]
+        self.assertEqual((statuses[:2], self.db.run("SELECT to_regclass('t')")), ([200, 405], ""))
+        for headers in {"Sec-Fetch-Site": "cross-site"}, {"User-Agent": "Mozilla/5.0"}:
+            self.assertEqual(self.api.get("graphql", headers, query="{ __typename }").status, 403)
 
     def test_upload(self):
         upload = """mutation ($data: String!, $format: DataFormat!, $create: Boolean) {

@@ -293,6 +293,28 @@ class Http(ServerTest):
         ]:
             self.assertEqual(self.api.get(path, **arguments).refusal, (400, code, next(iter(arguments))), arguments)
 
+    def test_pages_return_each_row_once(self):
+        self.db.run("""CREATE TYPE pair AS (n int, doc json); CREATE TABLE t AS SELECT n % 3 AS day, to_jsonb(n) AS b,
+            to_json(n) AS j, ARRAY[n] AS a, ROW(n, '1')::pair AS p FROM generate_series(1, 300) n;
+            CREATE ENDPOINT e AS SELECT day, b FROM t""")
+        for path, column in [*(("tables/t/rows", column) for column in "bjap"), ("endpoints/e", "b")]:
+            pages = [self.api.get(path, select=f"day,{column}", sort="day", limit=60, page=n) for n in range(1, 6)]
+            self.assertEqual(len({str(row) for page in pages for row in page.data}), 300, column)
+        self.assertIn("no effect", self.api.get("endpoints/e", order="desc").json["notices"][0]["message"])
+
+    def test_quoted_items_and_whole_numbers(self):
+        self.db.run("CREATE TABLE t (n bigint, name text, doc jsonb)")
+        names = {1.0: "Portland, OR", 2.0: "Portland", 3.0: 'a "b"', 1e18: "Salem"}
+        self.api.post("tables/t/rows", [{"n": n, "name": name, "doc": name} for n, name in names.items()])
+        self.assertEqual(self.api.post("tables/t/rows", {"n": 1.5}).status, 400)
+        for items, expected in [
+            ('name.in:"Portland, OR",Salem', [1, 10**18]),
+            ('name.in:Portland,"a ""b"""', [2, 3]),
+            ('name.in:a "b"', [3]),
+            ('doc.in:"Portland",1', [2]),
+        ]:
+            self.assertEqual([row["n"] for row in self.api.get("tables/t/rows", filter=items).data], expected, items)
+
     def test_writing_rows(self):
         self.db.run("CREATE TABLE t (id serial PRIMARY KEY, name varchar(3) NOT NULL DEFAULT 'new', n int)")
         path = "tables/t/rows"

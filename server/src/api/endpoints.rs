@@ -5,9 +5,10 @@ use axum::http::{HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Map, Value, json};
 use sightline_endpoints::{Endpoint, RESERVED_NAMES, Signature, build_path, build_signed_request, compute_etag};
+use sightline_sql::answer::Notice;
 use sightline_sql::chart::pass::SIGNATURE;
 use sightline_sql::session::Session;
-use sightline_storage::error::{Error, Result};
+use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::call::Call;
@@ -114,6 +115,9 @@ async fn call_endpoint(
         Some(_) => Box::pin(choose_tie_breakers(&mut session, query.clone())).await?,
         None => Vec::new(),
     };
+    if call.argument("sort").is_none() && call.argument("order") == Some("desc") {
+        session.notice(Notice::warning(SqlState::new("01000"), "order has no effect on an endpoint without sort"));
+    }
     query.push_filters(&call)?;
     push_order(&mut query, &call, &tie_breakers)?;
     query.push(&format!(" LIMIT {} OFFSET {}", page.limit + 1, page.offset()));

@@ -5,7 +5,6 @@ use arrow::datatypes::Int64Type;
 use axum::response::Response;
 use futures::TryStreamExt;
 use serde_json::{Value, json};
-use sightline_sql::answer::Column;
 use sightline_sql::session::Session;
 use sightline_storage::ids::TableId;
 use sightline_storage::types::SqlType;
@@ -13,7 +12,7 @@ use sightline_storage::types::SqlType;
 use super::call::Call;
 use super::envelope::Failure;
 use super::params::Argument;
-use super::template::{Template, read_name};
+use super::template::{Identifier, Template, read_name};
 use super::work::{Output, Presentation, Step, Work};
 
 pub(crate) const LIMIT_DEFAULT: u64 = 100;
@@ -111,7 +110,7 @@ impl Listing {
 }
 
 /// Without a total order, pages could repeat or skip rows. Returns the positions of the primary key among the selected columns,
-/// or else of all that are cheap to sort.
+/// or else terms for all of them. JSON has no order, and may be nested in arrays and rows.
 pub(super) async fn choose_tie_breakers(session: &mut Session, query: Template) -> Result<Vec<String>, Failure> {
     let columns = query.into_step(session)?.describe(session).await?.unwrap_or_default();
     let catalog = session.database.engine.snapshot(session.identity().tenant)?.catalog.clone();
@@ -121,15 +120,20 @@ pub(super) async fn choose_tie_breakers(session: &mut Session, query: Template) 
         key.map(|id| columns.iter().position(|c| table.column_by_id(id).is_some_and(|def| def.name == c.name)))
             .collect::<Option<Vec<_>>>()
     };
-    let is_sortable = |column: &Column| {
-        !matches!(
-            column.ty.base(),
-            SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Composite(_) | SqlType::Void
-        )
-    };
-    let positions: Vec<usize> =
-        find_key().unwrap_or_else(|| (0..columns.len()).filter(|n| is_sortable(&columns[*n])).collect());
-    Ok(positions.into_iter().map(|n| (n + 1).to_string()).collect())
+    if let Some(key) = find_key() {
+        return Ok(key.into_iter().map(|n| (n + 1).to_string()).collect());
+    }
+    let (mut terms, mut texts) = (Vec::new(), Vec::new());
+    for (n, column) in columns.iter().enumerate() {
+        match column.ty.base() {
+            SqlType::Void => {}
+            SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Composite(_) => {
+                texts.push(format!("{}::text", Identifier::new("select", column.name.as_str())?.quote()));
+            }
+            _ => terms.push((n + 1).to_string()),
+        }
+    }
+    Ok([terms, texts].concat())
 }
 
 pub(super) fn push_order(query: &mut Template, call: &Call, tie_breakers: &[String]) -> Result<(), Failure> {

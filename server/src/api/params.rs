@@ -103,12 +103,28 @@ pub(crate) fn format_value<'a>(value: &'a Json, ty: &SqlType) -> Result<Option<C
     match (value, ty.base()) {
         (Json::Null, _) => return Ok(None),
         (_, SqlType::Json | SqlType::Jsonb) => value.write(&mut out),
+        (Json::Number(text), SqlType::SmallInt | SqlType::Integer | SqlType::BigInt)
+            if text.contains(['.', 'e', 'E']) =>
+        {
+            out = parse_whole(text).map_or_else(|| text.clone(), |number| number.to_string());
+        }
         (Json::Text(text) | Json::Number(text), _) => return Ok(Some(text.into())),
         (Json::Array(items), SqlType::Array(item)) => write_array(items, item, &mut out)?,
         (Json::Object(members), SqlType::Composite(composite)) => write_row(members, &composite.fields, &mut out)?,
         _ => value.write(&mut out),
     }
     Ok(Some(out.into()))
+}
+
+/// Reads a JSON number such as `1.0` or `1e3`, if it is whole.
+fn parse_whole(text: &str) -> Option<i64> {
+    let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let fraction = fraction.trim_end_matches('0');
+    let digits = format!("{whole}{fraction}").parse::<i64>().ok()?;
+    let shift = exponent.parse::<i32>().ok()?.checked_sub(i32::try_from(fraction.len()).ok()?)?;
+    let power = 10_i64.checked_pow(shift.unsigned_abs())?;
+    if shift >= 0 { digits.checked_mul(power) } else { (digits % power == 0).then_some(digits / power) }
 }
 
 fn write_array(items: &[Json], ty: &SqlType, out: &mut String) -> Result<()> {

@@ -5,6 +5,7 @@ use sightline_sql::session::Session;
 
 use super::call::Call;
 use super::envelope::Failure;
+use super::json::Json;
 use super::params::Argument;
 use super::work::{Step, Values, remove_position};
 
@@ -100,12 +101,9 @@ impl Template {
             ("null", "true") => self.push(" IS NULL"),
             ("null", "false") => self.push(" IS NOT NULL"),
             ("null", _) => return Err(Failure::invalid("filter", "must have true or false after the operator null")),
-            ("in", _) if value.split(',').count() > LIST_ITEMS_MAX => {
-                return Err(Failure::invalid("filter", &format!("lists more than {LIST_ITEMS_MAX} values")));
-            }
             ("in", _) => {
-                for (n, item) in value.split(',').enumerate() {
-                    self.push(if n == 0 { " IN (" } else { ", " }).bind("filter", Argument::Text(item.to_string()));
+                for (n, item) in parse_items(value)?.into_iter().enumerate() {
+                    self.push(if n == 0 { " IN (" } else { ", " }).bind("filter", item);
                 }
                 self.push(")")
             }
@@ -163,24 +161,44 @@ impl From<Identifier> for String {
 
 /// Reads a name that is in double quotes or ends at a separator. Returns it and the rest of the text.
 pub(crate) fn read_name<'a>(field: &str, text: &'a str, separators: &[char]) -> Result<(Identifier, &'a str), Failure> {
-    let Some(mut rest) = text.strip_prefix('"') else {
+    if !text.starts_with('"') {
         let (name, rest) = text.split_at(text.find(separators).unwrap_or(text.len()));
         return Ok((Identifier::new(field, name)?, rest));
-    };
-    let mut name = String::new();
-    loop {
-        let (part, after) =
-            rest.split_once('"').ok_or_else(|| Failure::invalid(field, "has an unterminated quoted name"))?;
-        name.push_str(part);
-        match after.strip_prefix('"') {
-            Some(after) => rest = after,
-            None if after.is_empty() || after.starts_with(separators) => {
-                return Ok((Identifier::new(field, name)?, after));
-            }
-            None => return Err(Failure::invalid(field, "has text after a quoted name")),
-        }
-        name.push('"');
     }
+    let (name, rest) = read_quoted(text).ok_or_else(|| Failure::invalid(field, "has an unterminated quoted name"))?;
+    if !rest.is_empty() && !rest.starts_with(separators) {
+        return Err(Failure::invalid(field, "has text after a quoted name"));
+    }
+    Ok((Identifier::new(field, name)?, rest))
+}
+
+/// Reads a text in double quotes, in which two of them stand for one. Returns it and the rest.
+fn read_quoted(text: &str) -> Option<(String, &str)> {
+    let (mut value, mut rest) = (String::new(), text.strip_prefix('"')?);
+    loop {
+        let (part, after) = rest.split_once('"')?;
+        value.push_str(part);
+        let Some(more) = after.strip_prefix('"') else { return Some((value, after)) };
+        value.push('"');
+        rest = more;
+    }
+}
+
+/// The values of the operator `in`.
+fn parse_items(mut text: &str) -> Result<Vec<Argument>, Failure> {
+    let mut items = Vec::new();
+    while items.len() < LIST_ITEMS_MAX {
+        let (plain, rest) = text.split_at(text.find(',').unwrap_or(text.len()));
+        let (item, rest) = match read_quoted(text).filter(|(_, rest)| rest.is_empty() || rest.starts_with(',')) {
+            // For a column of JSON it remains a string.
+            Some((value, rest)) => (Argument::Json(Json::Text(value)), rest),
+            None => (Argument::Text(plain.to_string()), rest),
+        };
+        items.push(item);
+        let Some(more) = rest.strip_prefix(',') else { return Ok(items) };
+        text = more;
+    }
+    Err(Failure::invalid("filter", &format!("lists more than {LIST_ITEMS_MAX} values")))
 }
 
 pub(crate) fn parse_names(field: &str, mut text: &str, separator: char) -> Result<Vec<Identifier>, Failure> {

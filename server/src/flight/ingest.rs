@@ -144,9 +144,18 @@ fn write_batch(
     Ok((std::mem::take(writer.inner_mut()).into(), Some(writer)))
 }
 
-/// Parquet's own intervals have neither a sign nor microseconds.
+/// Parquet's own intervals have neither a sign nor microseconds. Its writer cannot take a dictionary of views.
 fn find_written_type(ty: &DataType) -> DataType {
-    if matches!(ty, DataType::Interval(_)) { DataType::Utf8 } else { ty.clone() }
+    let convert_item =
+        |item: &FieldRef| Arc::new(Field::clone(item).with_data_type(find_written_type(item.data_type())));
+    match ty {
+        DataType::Interval(_) => DataType::Utf8,
+        DataType::Dictionary(_, values) => find_written_type(values),
+        DataType::List(item) => DataType::List(convert_item(item)),
+        DataType::LargeList(item) => DataType::LargeList(convert_item(item)),
+        DataType::FixedSizeList(item, size) => DataType::FixedSizeList(convert_item(item), *size),
+        other => other.clone(),
+    }
 }
 
 fn convert_schema(schema: &Schema) -> SchemaRef {

@@ -14,7 +14,7 @@ use sightline_storage::types::SqlType;
 use super::fields::{QUERIES, add_page_arguments, take_page};
 use super::runner::{Arguments, Turn, define_member, define_root};
 use super::values::take_member;
-use super::{BIG_INT, DECIMAL, JSON_SCALAR};
+use super::{BIG_INT, DECIMAL, Escape, JSON_SCALAR};
 use crate::api::encode::rename_duplicates;
 use crate::api::envelope::Failure;
 use crate::api::params::Argument;
@@ -32,6 +32,7 @@ pub(super) async fn add_fields(
     session: &mut Session,
     mut query: Object,
     wanted: Option<&HashSet<String>>,
+    escape: Escape,
 ) -> Result<(Object, Vec<Object>)> {
     let mut types = Vec::new();
     if wanted.is_some_and(|wanted| wanted.iter().all(|name| QUERIES.contains(&name.as_str()))) {
@@ -50,8 +51,8 @@ pub(super) async fn add_fields(
         session.settings = settings;
         match signature {
             Ok(signature) if !signature.columns.is_empty() => {
-                let row = define_row(&name, &signature);
-                query = query.field(define_field(&name, row.type_name(), endpoint, &signature));
+                let row = define_row(&name, &signature, escape);
+                query = query.field(define_field(&name, row.type_name(), endpoint, &signature, escape));
                 types.push(row);
             }
             Err(e) if wanted.is_some() => return Err(e),
@@ -62,19 +63,19 @@ pub(super) async fn add_fields(
     Ok((query, types))
 }
 
-fn define_row(field: &str, signature: &Signature) -> Object {
+fn define_row(field: &str, signature: &Signature, escape: Escape) -> Object {
     let columns = rename_duplicates(&signature.columns);
     let names = choose_names(columns.iter().map(|column| column.name.as_str()), &[]);
     columns.iter().zip(names).fold(Object::new(format!("{field}_row")), |row, (column, name)| {
         let member = define_member(&name, &column.name, TypeRef::named(map_type(&column.ty)));
-        row.field(member.description(format!("{} {}", column.name, column.ty)))
+        row.field(member.description(escape(&format!("{} {}", column.name, column.ty))))
     })
 }
 
-fn define_field(name: &str, row: &str, endpoint: Endpoint, signature: &Signature) -> Field {
+fn define_field(name: &str, row: &str, endpoint: Endpoint, signature: &Signature, escape: Escape) -> Field {
     let declared = signature.parameters.iter().map(|parameter| parameter.name.as_str());
     let names = choose_names(declared.clone(), &["limit", "page"]);
-    let description = endpoint.comment().unwrap_or(endpoint.path_name()).to_string();
+    let description = escape(endpoint.comment().unwrap_or(endpoint.path_name()));
     let target =
         Arc::new(Target { endpoint, parameters: names.iter().cloned().zip(declared.map(String::from)).collect() });
     let field = define_root(name, TypeRef::named_nn_list(row), move |turn, arguments| {
@@ -84,7 +85,9 @@ fn define_field(name: &str, row: &str, endpoint: Endpoint, signature: &Signature
         let (scalar, default) = (map_type(&parameter.ty), parameter.default.as_ref());
         let ty = if default.is_some() { TypeRef::named(scalar) } else { TypeRef::named_nn(scalar) };
         let default = default.map(|default| format!(" DEFAULT {default}")).unwrap_or_default();
-        field.argument(InputValue::new(name, ty).description(format!("{} {}{default}", parameter.name, parameter.ty)))
+        field.argument(
+            InputValue::new(name, ty).description(escape(&format!("{} {}{default}", parameter.name, parameter.ty))),
+        )
     });
     add_page_arguments(field).description(description)
 }

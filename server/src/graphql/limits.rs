@@ -6,6 +6,7 @@ use async_graphql::parser::types::{ExecutableDocument, Selection, SelectionSet};
 use async_graphql::{Request, SelectionField, ServerError};
 use sightline_storage::error::SqlState;
 
+use super::tokens::{rewrite_strings, split_tokens};
 use super::values::parse_exact;
 use super::{Checked, refuse_document};
 
@@ -27,8 +28,9 @@ pub(super) fn check_request(request: &mut Request) -> Checked<()> {
         return Err(refuse(format!("the document has more than {BRACKETS_MAX} brackets; pass data as variables")));
     }
     if let Some(number) = find_rounded_number(&request.query) {
-        return Err(refuse(format!("the number {number:.40} does not fit into 64 bits; write it as a string")));
+        return Err(refuse(format!("the number {number:.40} does not fit into 64 bits; pass it as a variable")));
     }
+    request.query = rewrite_strings(&request.query);
     let document = request.parsed_query()?;
     let mut walk = Walk { document, selections: 0 };
     // Validation also follows the fragments that nothing uses.
@@ -38,37 +40,11 @@ pub(super) fn check_request(request: &mut Request) -> Checked<()> {
 }
 
 /// The first number outside strings and comments that the parser would round.
-fn find_rounded_number(mut text: &str) -> Option<&str> {
-    let is_word = |c: char| c.is_ascii_alphanumeric() || "_.+-".contains(c);
-    while let Some(first) = text.chars().next() {
-        let length = match first {
-            '"' => measure_string(text)?,
-            '#' => text.find(['\n', '\r'])?,
-            _ if is_word(first) => text.find(|c| !is_word(c)).unwrap_or(text.len()),
-            _ => first.len_utf8(),
-        };
-        let (token, rest) = text.split_at(length);
+fn find_rounded_number(text: &str) -> Option<&str> {
+    split_tokens(text).find(|token| {
         let is_number = token.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-        if is_number && token.parse::<f64>().is_ok() && parse_exact(token).is_none() {
-            return Some(token);
-        }
-        text = rest;
-    }
-    None
-}
-
-/// The length of the string that a text starts with; none if it does not end.
-fn measure_string(text: &str) -> Option<usize> {
-    let quote = if text.starts_with("\"\"\"") { "\"\"\"" } else { "\"" }.as_bytes();
-    let mut at = quote.len();
-    loop {
-        at += match text.as_bytes().get(at..).filter(|rest| !rest.is_empty())? {
-            rest if rest.starts_with(quote) => return Some(at + quote.len()),
-            [b'\\', rest @ ..] if rest.starts_with(quote) => 1 + quote.len(),
-            [b'\\', b'\\', ..] if quote.len() == 1 => 2,
-            _ => 1,
-        };
-    }
+        is_number && token.parse::<f64>().is_ok() && parse_exact(token).is_none()
+    })
 }
 
 struct Walk<'a> {

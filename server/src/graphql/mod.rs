@@ -7,6 +7,7 @@ mod fields;
 mod limits;
 mod operation;
 mod runner;
+mod tokens;
 mod values;
 
 use std::collections::HashSet;
@@ -14,8 +15,8 @@ use std::sync::Arc;
 
 use async_graphql::dynamic::{Object, Scalar, Schema};
 use async_graphql::{ErrorExtensionValues, Request, ServerError, Value, Variables};
-use axum::http::{Method, StatusCode};
-use axum::response::Response;
+use axum::http::{HeaderMap, Method, StatusCode, header};
+use axum::response::{IntoResponse, Response};
 use serde_json::json;
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -35,6 +36,8 @@ const JSON_SCALAR: &str = "JSON";
 const BIG_INT: &str = "BigInt";
 const DECIMAL: &str = "Decimal";
 
+/// Prepares a user's text for a description.
+type Escape = fn(&str) -> String;
 type Checked<T> = Result<T, Box<ServerError>>;
 
 pub(crate) fn routes() -> Vec<Route> {
@@ -49,40 +52,77 @@ pub(crate) fn routes() -> Vec<Route> {
     request["examples"] = json!([{"query": "{ datasets { schema name } }"}]);
     let response = open_object(json!({"data": optional("object"), "errors": array(json!({"type": "object"}))}), &[]);
     let routes = [
-        Route::api(Method::POST, PATH, "runGraphql", "Run a GraphQL operation", run_operation)
+        Route::api(Method::POST, PATH, "runGraphql", "Run a GraphQL operation", serve_post)
             .describe("An error in the document, or in a field, is reported in errors, with the status 200.")
             .json_body(request)
-            .response(200, "The result.", Some((JSON, response))),
-        Route::api(Method::GET, PATH, "getGraphqlSchema", "Read the GraphQL schema", get_schema).response(
-            200,
-            "The schema definition, with the endpoints that the caller may use.",
-            Some(("text/plain", string())),
-        ),
+            .response(200, "The result.", Some((JSON, response.clone()))),
+        Route::api(Method::GET, PATH, "getGraphqlSchema", "Read the GraphQL schema, or run a query", serve_get)
+            .query("query", string(), "A document. Its operation cannot be a mutation.")
+            .query("operationName", string(), "The operation to run.")
+            .query("variables", string(), "A JSON object.")
+            .query("extensions", string(), "It is ignored.")
+            .response(200, "The schema definition, or the result of the query.", Some(("text/plain", string())))
+            .response(200, "The schema definition, or the result of the query.", Some((JSON, response))),
     ];
     routes.into_iter().map(|route| route.tag("GraphQL")).collect()
 }
 
-async fn get_schema(call: Call) -> Result<Response, Failure> {
+async fn serve_get(call: Call) -> Result<Response, Failure> {
     let mut session = call.open_any_session().await?;
-    let schema = Box::pin(build_schema(&mut session, None)).await?;
-    Ok(build_response(StatusCode::OK, TEXT, schema.sdl()))
+    if call.arguments.is_empty() {
+        let schema = Box::pin(build_schema(&mut session, None, tokens::escape_description)).await?;
+        return Ok(build_response(StatusCode::OK, TEXT, schema.sdl()));
+    }
+    if may_be_forged(&call.headers) {
+        let error = Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "a link on another site cannot run a query");
+        return Err(error.hint("Use POST.").into());
+    }
+    let mut members = Vec::new();
+    for (name, text) in call.arguments.iter().filter(|(_, text)| !text.is_empty()) {
+        members.push((name.clone(), if name == "variables" { Json::parse(text)? } else { Json::Text(text.clone()) }));
+    }
+    Box::pin(run_operation(call, session, parse_request(Json::Object(members))?, false)).await
 }
 
-async fn run_operation(mut call: Call) -> Result<Response, Failure> {
-    let mut session = call.open_any_session().await?;
+/// A query can call functions with effects. For a link or an image, a browser sends its cookie or password but no `Origin`.
+fn may_be_forged(headers: &HeaderMap) -> bool {
+    let starts_with = |name, prefix: &[u8]| headers.get(name).is_some_and(|value| value.as_bytes().starts_with(prefix));
+    !headers.contains_key(header::ORIGIN)
+        && match headers.get("sec-fetch-site") {
+            Some(site) => site != "same-origin" && site != "none",
+            // Without TLS a browser does not say where a request comes from.
+            None => starts_with(header::USER_AGENT, b"Mozilla/") && !starts_with(header::AUTHORIZATION, b"Bearer "),
+        }
+}
+
+async fn serve_post(mut call: Call) -> Result<Response, Failure> {
+    let session = call.open_any_session().await?;
     if call.headers.contains_key("idempotency-key") {
         let error = Error::unsupported("a GraphQL request cannot have an Idempotency-Key");
         return Err(Failure::from(error).with_field("Idempotency-Key"));
     }
     let body = call.read_json(&session).await?;
-    let mut request = parse_request(body)?;
+    Box::pin(run_operation(call, session, parse_request(body)?, true)).await
+}
+
+async fn run_operation(
+    call: Call,
+    mut session: Session,
+    mut request: Request,
+    may_mutate: bool,
+) -> Result<Response, Failure> {
     let roots = match limits::check_request(&mut request).and_then(|()| operation::prepare_operation(&mut request)) {
         Ok(roots) => roots,
         Err(error) => return write_response(async_graphql::Response::from_errors(vec![*error])).await,
     };
+    if !may_mutate && roots.iter().any(|root| root.is_mutation) {
+        let failure =
+            Failure::invalid("query", "is a mutation, which needs POST").with_status(StatusCode::METHOD_NOT_ALLOWED);
+        return Ok(([(header::ALLOW, "POST")], failure).into_response());
+    }
     let wanted = roots.iter().map(|root| root.name.clone()).collect::<HashSet<_>>();
     let is_inspected = wanted.contains("__schema") || wanted.contains("__type");
-    let schema = Box::pin(build_schema(&mut session, Some(&wanted).filter(|_| !is_inspected))).await?;
+    let schema = Box::pin(build_schema(&mut session, Some(&wanted).filter(|_| !is_inspected), str::to_string)).await?;
     // It counts the memory of the results, so it lives until they are written.
     let runner = Arc::new(Runner::new(call, session, &roots));
     let mut response = Box::pin(schema.execute(request.data(Arc::clone(&runner)))).await;
@@ -124,14 +164,14 @@ fn set_code(error: &mut ServerError, code: SqlState) {
 }
 
 /// With `wanted`, only the endpoints of those fields are planned and included.
-async fn build_schema(session: &mut Session, wanted: Option<&HashSet<String>>) -> Result<Schema> {
+async fn build_schema(session: &mut Session, wanted: Option<&HashSet<String>>, escape: Escape) -> Result<Schema> {
     let scalars = [
         (JSON_SCALAR, "Any JSON value."),
         (BIG_INT, "A 64-bit integer. It is returned as a string."),
         (DECIMAL, "An exact number. It is returned as a string."),
     ];
     let (query, mutation) = (fields::add_queries(Object::new("Query")), fields::add_mutations(Object::new("Mutation")));
-    let (query, rows) = endpoints::add_fields(session, query, wanted).await?;
+    let (query, rows) = endpoints::add_fields(session, query, wanted, escape).await?;
     let builder = scalars.into_iter().fold(Schema::build("Query", Some("Mutation"), None), |builder, (name, text)| {
         builder.register(Scalar::new(name).description(text))
     });

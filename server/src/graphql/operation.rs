@@ -1,8 +1,8 @@
 //! Prepares the operation of a request, where the library departs from GraphQL's rules: its directives ignore the defaults of
 //! variables, it accepts a missing required variable, and it runs a field as often as it is selected.
 
-use async_graphql::parser::types::{ExecutableDocument, Field, Selection, SelectionSet};
-use async_graphql::{Request, Value};
+use async_graphql::parser::types::{BaseType, ExecutableDocument, Field, OperationType, Selection, SelectionSet};
+use async_graphql::{Number, Request, Value};
 use sightline_storage::error::SqlState;
 
 use super::{Checked, refuse_document};
@@ -15,6 +15,7 @@ pub(super) struct Root {
     pub key: String,
     pub name: String,
     pub is_repeated: bool,
+    pub is_mutation: bool,
 }
 
 /// Completes the variables, and returns the root fields in the order of the response. The document must be within the limits.
@@ -30,6 +31,13 @@ pub(super) fn prepare_operation(request: &mut Request) -> Checked<Vec<Root>> {
         if let Some(default) = &definition.default_value {
             request.variables.entry(name.clone()).or_insert_with(|| default.node.clone());
         }
+        // A number with more digits than a double has become a string.
+        if matches!(&definition.var_type.node.base, BaseType::Named(ty) if ty == "Float")
+            && let Some(Value::String(text)) = request.variables.get(name)
+            && let Some(number) = text.parse().ok().and_then(Number::from_f64)
+        {
+            request.variables.insert(name.clone(), Value::Number(number));
+        }
         if !definition.var_type.node.nullable && request.variables.get(name).is_none_or(|value| *value == Value::Null) {
             return Err(refuse_document(
                 SqlState::INVALID_PARAMETER_VALUE,
@@ -40,7 +48,7 @@ pub(super) fn prepare_operation(request: &mut Request) -> Checked<Vec<Root>> {
     let mut fields = Vec::new();
     collect_fields(&document, &operation.node.selection_set.node, &mut fields);
     check_conditions(request, &document)?;
-    list_roots(&fields)
+    list_roots(&fields, operation.node.ty == OperationType::Mutation)
 }
 
 /// The library takes a condition that is not a Boolean for false, and drops the directive before it validates.
@@ -87,7 +95,7 @@ fn collect_fields<'a>(document: &'a ExecutableDocument, set: &'a SelectionSet, f
     }
 }
 
-fn list_roots(fields: &[&Field]) -> Checked<Vec<Root>> {
+fn list_roots(fields: &[&Field], is_mutation: bool) -> Checked<Vec<Root>> {
     if fields.len() > ROOT_FIELDS_MAX {
         let message = format!("an operation can have at most {ROOT_FIELDS_MAX} root fields");
         return Err(refuse_document(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
@@ -106,6 +114,7 @@ fn list_roots(fields: &[&Field]) -> Checked<Vec<Root>> {
                 key: key.to_string(),
                 name: field.name.node.to_string(),
                 is_repeated: same_key.count() > 1,
+                is_mutation,
             });
         }
     }

@@ -3,7 +3,11 @@
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::time::Duration;
 
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use serde_json::json;
+
+use crate::api::envelope::{JSON, build_response};
 
 /// How far a node is in its life, as its listeners tell it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,9 +38,12 @@ impl Readiness {
     }
 }
 
-/// Alive: 200 as long as the process can answer at all.
-pub(super) fn health() -> (StatusCode, &'static str) {
-    (StatusCode::OK, "ok\n")
+/// Alive: 200 as long as the process can answer at all. The JSON is what InfluxDB's clients expect.
+pub(super) async fn health(headers: HeaderMap) -> Response {
+    if headers.get(header::ACCEPT).is_none_or(|accepted| accepted != "application/json") {
+        return "ok\n".into_response();
+    }
+    build_response(StatusCode::OK, JSON, json!({"name": "sightline", "status": "pass"}).to_string())
 }
 
 /// Ready: 200 while clients are served; 503 before and after, and once nothing can be written any more, so that a load

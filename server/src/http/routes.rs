@@ -83,11 +83,13 @@ fn list_browser_routes() -> [Route; 3] {
 fn list_operation_routes() -> [Route; 3] {
     let report_readiness = async |State(shared): State<Arc<Shared>>| shared.ready();
     [
-        Route::plain(Method::GET, "/health", "getHealth", "Liveness", async || health::health()).response(
-            200,
-            "The process responds.",
-            Some((TEXT, string())),
-        ),
+        Route::plain(Method::GET, "/health", "getHealth", "Liveness", health::health)
+            .response(200, "The process responds.", Some((TEXT, string())))
+            .response(
+                200,
+                "The process responds.",
+                Some((JSON, open_object(json!({"status": string()}), &["status"]))),
+            ),
         Route::plain(Method::GET, "/ready", "getReadiness", "Readiness", report_readiness)
             .response(200, "The node serves queries.", Some((TEXT, string())))
             .response(503, "Why it does not.", Some((TEXT, string()))),
