@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Runs each construct that compares values, for each pair of related types, on PostgreSQL 15 and on Sightline.
 
-The values are extreme, or equal but spelled differently. A query that PostgreSQL answers must give the same rows and types.
+The values are extreme, or equal but spelled differently.
+A query that PostgreSQL answers must give the same rows and types.
 """
 
 import argparse
@@ -107,11 +108,14 @@ QUERIES = {
     "correlated": "SELECT id, v IN (SELECT v FROM {b} b WHERE b.id >= a.id) FROM {a} a",
     "string in subquery": "SELECT {string} IN (SELECT v FROM {b} b WHERE id > 0)",
     "all subquery": "SELECT id, v >= ALL (SELECT v FROM {b} b WHERE id IN (2, 3)) FROM {a} a",
-    "between subqueries": "SELECT id FROM {a} a WHERE v BETWEEN (SELECT v FROM {a} WHERE id = 1) AND (SELECT v FROM {b} WHERE id = 3)",
-    "having": "SELECT count(*) FROM {a} a, {b} b GROUP BY a.id, b.id, a.v, b.v HAVING a.v IN (b.v) OR a.v BETWEEN b.v AND b.v",
+    "between subqueries": "SELECT id FROM {a} a "
+    "WHERE v BETWEEN (SELECT v FROM {a} WHERE id = 1) AND (SELECT v FROM {b} WHERE id = 3)",
+    "having": "SELECT count(*) FROM {a} a, {b} b GROUP BY a.id, b.id, a.v, b.v "
+    "HAVING a.v IN (b.v) OR a.v BETWEEN b.v AND b.v",
     "using": "SELECT a.id, b.id FROM {a} a JOIN {b} b USING (v)",
     "over union": "SELECT count(*) FROM (SELECT v FROM {a} UNION ALL SELECT v FROM {b}) q WHERE v BETWEEN {y} AND {y}",
-    "over with": "WITH q AS (SELECT v FROM {a} UNION ALL SELECT v FROM {b}) SELECT count(*) FROM q WHERE v IN ({y}, {y})",
+    "over with": "WITH q AS (SELECT v FROM {a} UNION ALL SELECT v FROM {b}) "
+    "SELECT count(*) FROM q WHERE v IN ({y}, {y})",
     "intersect": "SELECT count(*) FROM (SELECT v FROM {a} INTERSECT SELECT v FROM {b}) q",
     "union": "SELECT count(*) FROM (SELECT v FROM {a} UNION SELECT v FROM {b}) q",
 }

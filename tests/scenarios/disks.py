@@ -1,4 +1,7 @@
-"""Gives each node of a Cluster a file system of its own, which can be filled. It needs the mount namespace of `isolate_command`."""
+"""Gives each node of a Cluster a file system of its own, which can be filled.
+
+It needs the mount namespace of `isolate_command`.
+"""
 
 import os
 import shutil

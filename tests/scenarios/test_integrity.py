@@ -82,9 +82,8 @@ class LocalDisk(ServerTest):
         self.assertEqual(self.db.run(f"RESET ROLE; {DAMAGES}"), "t|read|f")
 
     def test_a_key_check_does_not_name_the_partition(self):
-        self.db.run(
-            "CREATE TABLE p (id int PRIMARY KEY, org text) WITH (partition_by = 'org'); INSERT INTO p VALUES (1, 'hidden')"
-        )
+        self.db.run("CREATE TABLE p (id int PRIMARY KEY, org text) WITH (partition_by = 'org')")
+        self.db.run("INSERT INTO p VALUES (1, 'hidden')")
         self.db.run("OPTIMIZE TABLE p")
         (self.server.data / self.db.run("SELECT path FROM sys.parts WHERE path LIKE '%hidden%'")).unlink()
         self.assertRegex(self.db.error("INSERT INTO p VALUES (1, 'own')"), '^XX001 part "…/[^/]*" is damaged')
