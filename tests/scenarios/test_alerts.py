@@ -50,6 +50,22 @@ class AlertTest(ServerTest):
         self.alert("WHEN cpu > 90 THEN P1 ON NO DATA OK", average)
         self.assertEqual([self.evaluate("('x', 95)"), self.evaluate("")], [["firing"], ["resolved"]])
 
+    def test_a_minimum_sample_does_not_hide_no_data(self):
+        for condition, expected in [
+            ("cpu IS NOT NULL AND cpu > 90", "resolved"),
+            ("coalesce(cpu, 0) > 90", "resolved"),
+            ("cpu > 90 AND n >= 1", "nodata"),
+        ]:
+            self.alert(f"WHEN {condition} THEN P1 ON NO DATA FIRING", "SELECT avg(cpu) AS cpu, count(*) AS n FROM load")
+            self.assertEqual([self.evaluate("('x', 95)"), self.evaluate("")], [["firing"], [expected]])
+
+    def test_an_owner_is_told_how_to_get_an_operators_channel(self):
+        self.db.run("CREATE ROLE boss")
+        self.db.run(f"ALTER TENANT {self.tenant} OWNER TO boss")
+        create = "SET ROLE boss; CREATE ALERT b MANUAL NOTIFY hook AS SELECT 1 AS n"
+        self.assertRegex(self.db.error(create), "^42501 .*GRANT USAGE ON CHANNEL hook")
+        self.db.run(f"GRANT USAGE ON CHANNEL hook TO boss; {create}")
+
     def test_one_silent_host_fires(self):
         self.alert(f"{KEYED} ON NO DATA FIRING", notify="hook MIN SEVERITY CRITICAL")
         self.assertEqual(self.evaluate("('x', 1), ('y', 1), ('z', 1)"), [])

@@ -145,6 +145,14 @@ class EventTest(ServerTest):
         names = ["failed_logins", "privilege_change", "refusals", "unusual_reading"]
         self.assertEqual(firing, [f"security_{name}" for name in names])
 
+    def test_a_new_tenant_has_no_change_of_privileges(self):
+        self.db.run("CREATE TENANT untouched WITH (default_roles = true)")
+        self.addCleanup(self.db.run, "DROP TENANT untouched WITH (FORCE)")
+        with contextlib.closing(self.server.connect("untouched")) as db:
+            db.run("CALL sys.install_pack('security'); PAUSE ALERT ALL")
+            self.assertEqual(db.run("SELECT wait_run(run_alert('security_privilege_change'))"), "succeeded")
+            self.assertEqual(db.run("SELECT name FROM sys.alerts WHERE state = 'firing'"), "")
+
     def test_default_roles_survive_a_dump_of_the_server(self):
         self.db.run("CREATE TENANT shop WITH (default_roles = true)")
         restore_script(self.server, "sightline", "CREATE ROLE local IN ROLE sl_read_secret;")

@@ -139,11 +139,13 @@ class ChannelTest(ServerTest):
         self.assertEqual([body["to"] for body in self.receiver.bodies("sms")], ["1", "2", "3", "1"])
 
     def test_retry_after_may_be_a_date(self):
-        self.channel(
-            "hook",
-            "webhook",
-            answer=lambda _: (429, "", {"Retry-After": email.utils.formatdate(time.time() + 120, usegmt=True)}),
-        )
+        self.check_retry_date(lambda at: email.utils.formatdate(at, usegmt=True))
+
+    def test_retry_after_may_be_a_date_of_rfc_850(self):
+        self.check_retry_date(lambda at: time.strftime("%A, %d-%b-%y %H:%M:%S GMT", time.gmtime(at)))
+
+    def check_retry_date(self, write):
+        self.channel("hook", "webhook", answer=lambda _: (429, "", {"Retry-After": write(time.time() + 120)}))
         self.fire("hook")
         self.outcome("hook", "'retrying'")
         self.assertEqual(

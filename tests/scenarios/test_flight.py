@@ -58,6 +58,17 @@ class Flight(ServerTest):
     def refuse(self, sql, *parameters):
         return find_code(lambda: fetch(self.client, sql, *parameters))
 
+    def test_aggregates_can_be_numbers(self):
+        sql = "SELECT sum(n), avg(n), max(n) FILTER (WHERE n > 5) FROM unnest('{0.5,0.5,1}'::numeric(12,2)[]) n"
+        for setting, expected in [
+            ("text", ["2.00", "0.66666666666666666667", None]),
+            ("float8", [2.0, 2 / 3, None]),
+            ("decimal", [Decimal(2), Decimal("0.666666667"), None]),
+        ]:
+            self.db.run(f"ALTER TENANT {self.tenant} SET arrow_numeric = {setting}")
+            self.assertEqual([column[0].as_py() for column in fetch(self.client, sql).columns], expected)
+        self.assertEqual([self.refuse(f"SELECT '{text}'::numeric") for text in ("NaN", "1e30")], ["22003"] * 2)
+
     def ingest(self, table, rows, **options):
         with self.client.cursor() as cursor:
             return cursor.adbc_ingest(table, rows, **options)

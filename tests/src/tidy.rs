@@ -40,7 +40,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/auth", "auth", &["session"]),
     ("sql/quotas", "quotas", &["session"]),
     ("sql/audit", "audit", &["session"]),
-    ("sql/backup", "backup", &["session"]),
+    ("sql/backup", "backup", &["auth"]),
     ("sql/endpoints", "endpoints", &["session"]),
     ("sql/push", "push", &["session"]),
     ("sql/config", "config", &["session"]),

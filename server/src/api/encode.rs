@@ -238,7 +238,7 @@ pub(crate) fn encode_rows(
             run_encoder(JsonEncoder { writer, lines: format == Format::Ndjson, started: false }, rows)
         }
         Format::Csv => run_encoder(CsvEncoder::new(rename_duplicates(columns), style), rows),
-        Format::Arrow => run_encoder(ArrowEncoder::new(rename_duplicates(columns), style), rows),
+        Format::Arrow => run_encoder(ArrowEncoder::new(rename_duplicates(columns), session.settings()), rows),
         Format::Parquet => {
             let columns = Arc::from(rename_duplicates(columns));
             copy_first_column(export(&*session.context()?, ExportFormat::Parquet, columns, rows)?)

@@ -1,8 +1,9 @@
-//! Tenants, users, charts, alerts and sources. Each is read from a system view and changed by a statement, which is built as a
+//! Tenants, users, keys, charts, alerts and sources. Each is read from a system view and changed by a statement, which is built as a
 //! tree.
 
 mod alerts;
 pub(crate) mod charts;
+mod keys;
 mod sources;
 mod tenants;
 mod users;
@@ -26,6 +27,7 @@ pub(super) fn routes() -> Vec<Route> {
         ("Alerts", alerts::routes()),
         ("Sources", sources::routes()),
         ("Users", users::routes()),
+        ("Keys", keys::routes()),
         ("Tenants", tenants::routes()),
     ];
     sections.into_iter().flat_map(|(tag, routes)| routes.into_iter().map(move |route| route.tag(tag))).collect()

@@ -1,4 +1,4 @@
-//! Ends the connections whose credential was revoked or has expired, and removes the records of ended login sessions.
+//! Ends the connections whose credential was revoked or has expired, or whose tenant was swapped, and removes the records of ended login sessions.
 //!
 //! Each node checks the sessions that it runs. A relayed connection ends with its session at the home.
 
@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use sightline_auth::{Realm, network, revocation};
 use sightline_sql::database::Database;
+use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::error::Result;
 use sightline_storage::ids::{GroupId, META_GROUP};
 use tokio::time::{Instant, sleep, timeout};
@@ -33,8 +34,9 @@ async fn watch_sessions(database: &Database) {
     loop {
         sleep(CHECK_INTERVAL).await;
         let unconfirmed = confirm_replicas(database, &mut confirmed).await;
-        let mut realms = HashMap::new();
-        for session in database.list_sessions().into_iter().filter(|session| !session.end.is_cancelled()) {
+        // In this order, so that no session is newer than the catalog.
+        let (sessions, meta, mut realms) = (database.list_sessions(), database.engine.meta(), HashMap::new());
+        for session in sessions.into_iter().filter(|session| !session.end.is_cancelled()) {
             let mut is_revoked = || {
                 let tenant = session.info.tenant;
                 let realm = realms.entry(tenant).or_insert_with(|| Realm::load(database, tenant).ok());
@@ -43,11 +45,16 @@ async fn watch_sessions(database: &Database) {
                         .as_ref()
                         .is_some_and(|realm| revocation::is_current(realm, &session.login).unwrap_or(false))
             };
+            // RESTORE CLUSTER replaces the default tenant under its own session.
+            let is_swapped = session.info.tenant_name != DEFAULT_TENANT
+                && meta.tenants.get(&session.info.tenant_name).is_some_and(|named| named.id != session.info.tenant)
+                && meta.tenant(session.info.tenant).is_some();
             let reason = match network::check_session(database, &session.info) {
                 Err(_) => "a network policy refuses its address",
                 Ok(()) if revocation::is_revocable(&session.login) && is_revoked() => {
                     "its credential is no longer valid"
                 }
+                Ok(()) if is_swapped => "another tenant has taken the name of its own",
                 Ok(()) => continue,
             };
             info!(

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sightline_auth::oidc::{self, ExternalUser};
 use sightline_auth::sessions::{SessionIssuer, Tokens};
-use sightline_auth::{Proof, Realm, factor, keys, network, report_login, revocation, tokens};
+use sightline_auth::{Proof, Realm, delegated, factor, keys, network, report_login, revocation, tokens};
 use sightline_sql::chart::Request;
 use sightline_sql::chart::pass::{open_pass, refuse_pass};
 use sightline_sql::database::Database;
@@ -300,19 +300,22 @@ impl Visit<'_> {
         Ok(tokens)
     }
 
-    /// Verifies an API key, an access token, or a token of an identity provider. None of them can be guessed, so a wrong one is
+    /// Verifies an API key, an access token, a token with given claims, or a token of an identity provider. None of them can be guessed, so a wrong one is
     /// not delayed.
     ///
     /// # Errors
     /// That of [`refuse_token`]; 28000 if the address is not admitted.
     pub(crate) async fn verify_token(&self, token: &str) -> Result<Verified> {
+        let is_delegated = delegated::read_tenant(token).is_some();
         let method = match (keys::read_tenant(token), tokens::read_tenant(token)) {
+            _ if is_delegated => Method::Token,
             (Some(_), _) => Method::ApiKey,
             (None, None) if token.contains('.') => Method::Provider,
             _ => Method::Token,
         };
         let proof = match (Realm::find(self.database, self.tenant)?, method) {
             (None, _) => None,
+            (Some(realm), _) if is_delegated => delegated::verify(self.database, &realm, token)?,
             (Some(realm), Method::ApiKey) => keys::verify(&realm, token)?,
             (Some(realm), Method::Token) => self.issuer().verify(&realm, token)?,
             (Some(_), _) => match Box::pin(oidc::verify_token(self.database, self.tenant, token)).await {
@@ -334,7 +337,8 @@ impl Visit<'_> {
             let realm = Realm::find(self.database, self.tenant)?.ok_or_else(|| refuse_pass(request))?;
             let is_current = revocation::is_current(&realm, &login)?;
             let role = realm.find_role(&user).filter(|_| is_current).ok_or_else(|| refuse_pass(request))?;
-            Ok(Proof { role, login })
+            let key_name = login.key.as_ref().map_or(Ok(None), |id| keys::find_name(&realm, id))?;
+            Ok(Proof { role, login: Login { key_name, ..login } })
         };
         self.check_verified(self.accept(open().map_err(|e| self.refuse("", Method::ChartPass, e))?))
     }

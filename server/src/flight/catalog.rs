@@ -216,7 +216,11 @@ async fn list_tables(session: &mut Session, command: CommandGetTables) -> Result
         let mut fields = Vec::new();
         for row in table.iter().copied().filter(|_| has_columns) {
             let ty = find_type(session, read_integer(4, row) as u32, read_integer(5, row))?;
-            fields.push(Field::new(read_text(3, row), find_arrow_type(&ty)?, !found[6].as_boolean().value(row)));
+            fields.push(Field::new(
+                read_text(3, row),
+                find_arrow_type(&ty, session.settings())?,
+                !found[6].as_boolean().value(row),
+            ));
         }
         let [schema, name, kind] = [0, 1, 2].map(|column| read_text(column, table[0]));
         builder.append(&tenant, schema, name, kind, &Schema::new(fields)).map_err(refuse_metadata)?;

@@ -26,8 +26,8 @@ use crate::telemetry::request::inherit;
 pub(super) type DataStream = BoxStream<'static, Result<FlightData, Status>>;
 
 /// The schema of a result. An array is declared with one dimension, whatever its values have.
-pub(super) fn build_schema(columns: &[Column]) -> Result<Schema> {
-    let build = |column: Column| Ok(Field::new(column.name, find_arrow_type(&column.ty)?, true));
+pub(super) fn build_schema(session: &Session, columns: &[Column]) -> Result<Schema> {
+    let build = |column: Column| Ok(Field::new(column.name, find_arrow_type(&column.ty, session.settings())?, true));
     Ok(Schema::new(rename_duplicates(columns).into_iter().map(build).collect::<Result<Vec<_>>>()?))
 }
 

@@ -88,9 +88,11 @@ impl Script {
         let Some(Prepared { columns, parameters, .. }) = prepared else {
             return Ok((Schema::empty(), Schema::empty()));
         };
-        let build = |(n, ty): (usize, &SqlType)| Ok(Field::new(format!("${}", n + 1), find_arrow_type(ty)?, true));
+        let build = |(n, ty): (usize, &SqlType)| {
+            Ok(Field::new(format!("${}", n + 1), find_arrow_type(ty, session.settings())?, true))
+        };
         let parameters = parameters.iter().enumerate().map(build).collect::<Result<Vec<_>>>()?;
-        Ok((build_schema(&columns.unwrap_or_default())?, Schema::new(parameters)))
+        Ok((build_schema(session, &columns.unwrap_or_default())?, Schema::new(parameters)))
     }
 
     fn into_work(self) -> Work {
@@ -109,7 +111,7 @@ pub(super) async fn issue_ticket(session: &mut Session, handle: Handle) -> Resul
         return Ok(if has_array {
             info
         } else {
-            info.try_with_schema(&build_schema(&columns)?).map_err(Error::from)?
+            info.try_with_schema(&build_schema(session, &columns)?).map_err(Error::from)?
         });
     }
     // The statement may change the session's role, and the ticket is for the one that has logged in.

@@ -1,5 +1,5 @@
 //! What every request passes on the node that receives it: the client behind a proxy is identified, TLS is required, a
-//! foreign `Origin` is refused, and the response gets its security headers. A relayed request has passed it already.
+//! foreign `Origin` is refused, and the response gets its security and CORS headers. A relayed request has passed it already.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -13,8 +13,8 @@ use sightline_sql::chart::pass::SIGNATURE;
 use sightline_storage::error::{Error, Result, SqlState};
 use url::{Origin, Url};
 
-use super::cookie;
 use super::listener::Remote;
+use super::{cookie, cors};
 use crate::api;
 use crate::config::Config;
 
@@ -47,10 +47,15 @@ pub(crate) async fn guard(
 ) -> Response {
     let secure = edge.is_secure(remote, request.headers());
     let is_from_script = request.headers().contains_key(REQUESTED_WITH);
+    let origin = cors::find_listed_origin(&edge.origins, request.headers());
     let mut response = match edge.admit(remote, secure, &mut request) {
+        Ok(()) if origin.is_some() && cors::is_preflight(&request) => cors::answer_preflight(request.headers()),
         Ok(()) => next.run(request).await,
         Err(e) => api::refuse(request.uri().path(), e),
     };
+    if !edge.origins.is_empty() {
+        cors::add_headers(response.headers_mut(), origin);
+    }
     // The challenge of basic authentication would make the browser open its own dialog over the page's login.
     if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| is_from_script) {
         *challenge = HeaderValue::from_static("Bearer realm=\"sightline\"");

@@ -4,6 +4,7 @@ pub(crate) mod auth;
 pub mod caller;
 pub(crate) mod chart;
 mod cookie;
+mod cors;
 mod dashboard;
 pub(crate) mod edge;
 pub(crate) mod error;

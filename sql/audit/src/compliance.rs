@@ -15,6 +15,7 @@ use sightline_context::settings::find_audit_retention_us;
 use sightline_context::stored::decode_value;
 use sightline_storage::catalog::access::EVERYBODY;
 use sightline_storage::catalog::{RoleDef, TableDef};
+use sightline_storage::records::RecordKind;
 use sightline_types::codec::datetime::US_PER_DAY;
 use sightline_types::error::Result;
 use sightline_types::ids::ColumnId;
@@ -49,6 +50,7 @@ const CREATE_ROLE: Check =
 const BYPASS: Check = Check("medium", "bypasses_policies", "Row policies do not apply to the role.");
 const SHORT_RETENTION: Check =
     Check("medium", "short_audit_retention", "Audit events are retained for less than a year.");
+const NO_BACKUP: Check = Check("medium", "no_backup", "The database has never been backed up.");
 const ETERNAL_KEY: Check = Check("low", "key_without_expiry", "The API key never expires.");
 const NO_NETWORK_POLICY: Check =
     Check("low", "no_network_policy", "No network policy restricts the database's clients.");
@@ -88,6 +90,8 @@ fn check_tenant(ctx: &QueryContext, findings: &mut Findings) {
     findings.add(is_trusting, TRUST, &tenant.name, || "Give a superuser a password.".to_owned());
     let is_short = find_audit_retention_us(&tenant.settings).is_some_and(|us| us < 365 * US_PER_DAY);
     findings.add(is_short, SHORT_RETENTION, &tenant.name, || format!("ALTER TENANT {name} RESET audit_retention"));
+    let has_backup = ctx.snapshot.records.objects(RecordKind::Backup).next().is_some();
+    findings.add(!has_backup, NO_BACKUP, &tenant.name, || format!("Run BACKUP TENANT {name} with an archive."));
     let is_restricted = [0, tenant.id.0].into_iter().any(|subject| {
         let catalogs = [&meta.definitions, &ctx.snapshot.catalog.definitions];
         catalogs.into_iter().any(|all| all.list_subject(NETWORK_ASSIGNMENT, subject).next().is_some())

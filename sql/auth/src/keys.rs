@@ -3,6 +3,8 @@
 //! The key id is the role's OID, a digest of the key's name and a random part, in hex. The first two locate the definition, and
 //! the last tells a key from an earlier one of the same name.
 
+pub mod restored;
+
 use serde::{Deserialize, Serialize};
 use sightline_context::login::{Claims, Login, Method, Scope};
 use sightline_context::stored::Stored;
@@ -44,7 +46,8 @@ impl Stored for ApiKey {
     const KIND: &'static str = "api key";
 }
 
-/// What a new key allows.
+/// What a key allows.
+#[derive(Default)]
 pub(crate) struct Grant {
     pub scope: Scope,
     pub claims: Claims,
@@ -113,14 +116,34 @@ pub fn strip_secret(user: &str) -> &str {
     user.rsplit_once('_').map(|(id, _)| id).filter(|id| is_id(id)).unwrap_or(user)
 }
 
+/// After a restore, the tenant and an operator role have other OIDs than those in the id.
+fn find_stored(realm: &Realm, id: &str) -> Result<Option<(ApiKey, RoleId)>> {
+    let Some((_, named, name)) = parse_id(id) else { return Ok(None) };
+    let operators = realm.meta.roles.values().take_while(|_| named.is_operator()).map(|role| role.id);
+    for role in std::iter::once(named).chain(operators) {
+        if let Some(key) = ApiKey::find(&realm.snapshot.catalog.definitions, role.0, name)?.filter(|key| key.id == id) {
+            return Ok(Some((key, role)));
+        }
+    }
+    Ok(None)
+}
+
+/// The name of the key with this id.
+///
+/// # Errors
+/// XX001 if the definition is damaged.
+pub fn find_name(realm: &Realm, id: &str) -> Result<Option<String>> {
+    Ok(find_stored(realm, id)?.map(|(key, _)| key.name))
+}
+
 fn find_active(realm: &Realm, id: &str) -> Result<Option<(ApiKey, Proof)>> {
-    let Some((_, role, name)) = parse_id(id).filter(|(tenant, ..)| *tenant == realm.tenant()) else { return Ok(None) };
-    let key = ApiKey::find(&realm.snapshot.catalog.definitions, role.0, name)?;
-    let found = key.zip(realm.find_role_by_id(role)).filter(|(key, role)| key.id == id && key.is_active(realm, role));
+    let found = find_stored(realm, id)?.and_then(|(key, role)| Some((key, realm.find_role_by_id(role)?)));
+    let found = found.filter(|(key, role)| key.is_active(realm, role));
     Ok(found.map(|(key, role)| {
         let login = Login {
             method: Method::ApiKey,
             key: Some(key.id.clone()),
+            key_name: Some(key.name.clone()),
             scope: key.scope,
             claims: key.claims.clone(),
             expires_us: key.valid_until,
@@ -130,9 +153,15 @@ fn find_active(realm: &Realm, id: &str) -> Result<Option<(ApiKey, Proof)>> {
     }))
 }
 
-/// Whether the key with this id exists and may be used.
-pub(crate) fn is_current(realm: &Realm, id: &str) -> Result<bool> {
-    Ok(find_active(realm, id)?.is_some())
+/// Whether the key with this id may be used, and still has these claims and all that this scope allows.
+pub(crate) fn is_current(realm: &Realm, id: &str, scope: Scope, claims: &Claims) -> Result<bool> {
+    let covers = |own: Scope| match own {
+        Scope::All => true,
+        Scope::Write => scope != Scope::All,
+        Scope::Read => scope.is_read_only(),
+        Scope::Ingest | Scope::Endpoints => scope == own,
+    };
+    Ok(find_active(realm, id)?.is_some_and(|(key, _)| covers(key.scope) && key.claims == *claims))
 }
 
 /// The verifier of an active key, and what a client that satisfies it has proved.

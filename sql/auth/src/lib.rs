@@ -2,6 +2,7 @@
 
 pub mod credentials;
 pub mod crypto;
+pub mod delegated;
 pub mod factor;
 pub mod keys;
 pub mod metrics;
@@ -22,6 +23,7 @@ pub use self::realm::{Proof, Realm, report_login};
 pub fn register(registry: &mut Registry) {
     crypto::install();
     credentials::register(registry);
+    sightline_system::functions::register_in_sys(registry, delegated::FUNCTIONS);
     metrics::register(registry);
     network::register(registry);
     oidc::register(registry);

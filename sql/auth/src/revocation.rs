@@ -1,8 +1,11 @@
 //! Finds credentials that have been revoked or have expired since they were verified.
 
 use sightline_context::database::Database;
-use sightline_context::login::{Login, Method, list_logouts, list_sessions, make_logout_key};
+use sightline_context::login::{
+    Claims, Delegation, Login, Method, Scope, list_logouts, list_sessions, make_logout_key,
+};
 use sightline_context::stored::decode_value;
+use sightline_session::delegation::digest_roles;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
 use sightline_types::ids::{RoleId, TenantId};
@@ -16,7 +19,7 @@ const REMOVALS_MAX: usize = 1000;
 
 /// Whether a credential can end while its connection is open.
 pub fn is_revocable(login: &Login) -> bool {
-    login.key.is_some() || login.session.is_some() || login.provider.is_some()
+    login.key.is_some() || login.session.is_some() || login.provider.is_some() || login.delegation.is_some()
 }
 
 /// Whether a credential is still valid.
@@ -26,8 +29,18 @@ pub fn is_revocable(login: &Login) -> bool {
 pub fn is_current(realm: &Realm, login: &Login) -> Result<bool> {
     Ok(!realm.is_past(login.expires_us)
         && login.provider.as_ref().is_none_or(|external| oidc::is_current(&realm.snapshot.catalog, external.provider))
-        && login.key.as_ref().map_or(Ok(true), |id| keys::is_current(realm, id))?
+        && login.key.as_ref().map_or(Ok(true), |id| keys::is_current(realm, id, login.scope, &login.claims))?
+        && login.delegation.as_ref().map_or(Ok(true), |delegation| is_delegation_current(realm, delegation))?
         && login.session.as_ref().map_or(Ok(true), |id| find_live(realm, id).map(|found| found.is_some()))?)
+}
+
+fn is_delegation_current(realm: &Realm, delegation: &Delegation) -> Result<bool> {
+    let Delegation { key, session, provider, expires_us, state, .. } = delegation;
+    Ok(!realm.is_past(*expires_us)
+        && digest_roles(&realm.meta, &realm.snapshot, delegation, realm.now_us).as_ref() == Some(state)
+        && provider.is_none_or(|provider| oidc::is_current(&realm.snapshot.catalog, provider))
+        && key.as_ref().map_or(Ok(true), |id| keys::is_current(realm, id, Scope::All, &Claims::new()))?
+        && session.as_ref().map_or(Ok(true), |id| find_live(realm, id).map(|found| found.is_some()))?)
 }
 
 /// The state of an account that has logged in without a key or token. A WebSocket ends when it changes, as a login session would.

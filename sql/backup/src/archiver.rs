@@ -19,6 +19,7 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::backup::add_base;
+use crate::cluster_archive::ClusterArchive;
 use crate::destination::{Activity, Archive, Backups, Destination, commit};
 use crate::manifest::{LATEST_ARCHIVE, Point};
 use crate::progress::Progress;
@@ -28,9 +29,9 @@ use crate::secrets::open_secret;
 use crate::writer::{Writer, find_tenant};
 
 /// How often the records are checked for changes.
-const POLL_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The longest wait after a failure.
-const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const SEGMENT_BYTES: usize = 8 << 20;
 /// Archives that write at a time, which bounds their memory.
 const WRITERS_MAX: usize = 8;
@@ -50,7 +51,16 @@ pub async fn run_archives(database: Arc<Database>, stop: CancellationToken) -> R
         for tenant in database.engine.meta().tenants.values() {
             let Some(tenure) = database.engine.homes().open_tenure(tenant.group) else { continue };
             let Ok(snapshot) = database.engine.snapshot(tenant.id) else { continue };
-            for (location, _) in Destination::list(&snapshot).filter(|(_, destination)| destination.archive.is_some()) {
+            for (location, destination) in
+                Destination::list(&snapshot).filter(|(_, destination)| destination.archive.is_some())
+            {
+                if let Some(whole) =
+                    ClusterArchive::find(&database, tenant, location).filter(|_| destination.is_of_superuser)
+                {
+                    running.entry((tenant.id, whole.location.clone())).or_insert_with(|| {
+                        tasks.spawn(tenure.closed.clone().run_until_cancelled_owned(Box::pin(whole.run())))
+                    });
+                }
                 running.entry((tenant.id, location.to_string())).or_insert_with(|| {
                     let archiver = Archiver::new(&database, &tenure, tenant.id, location);
                     let work = Box::pin(archiver.run(permits.clone()));
@@ -84,6 +94,19 @@ pub(crate) async fn ship_remainder(
     }
 }
 
+/// None once the archive is stopped or the tenant dropped.
+pub(crate) fn read_archive(database: &Database, tenant: TenantId, location: &str) -> Option<(Destination, Archive)> {
+    let destination = Destination::find(&*database.engine.snapshot(tenant).ok()?, location).ok()??;
+    destination.archive.clone().map(|archive| (destination, archive))
+}
+
+pub(crate) fn open_key(database: &Database, tenant: TenantId, sealed: &str) -> Result<Secret> {
+    open_secret(&database.options.secret_key, tenant, sealed).map(Secret::new).ok_or_else(|| {
+        let message = "the backup's key was sealed with another secret_key_file; run BACKUP again";
+        Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+    })
+}
+
 /// The archive of one tenant in one location.
 struct Archiver {
     database: Arc<Database>,
@@ -102,11 +125,8 @@ impl Archiver {
         Archiver { database, tenure, tenant, location, activity, repository: None }
     }
 
-    /// None once the archive is stopped or the tenant dropped.
     fn read_record(&self) -> Option<(Destination, Archive)> {
-        let snapshot = self.database.engine.snapshot(self.tenant).ok()?;
-        let destination = Destination::find(&snapshot, &self.location).ok()??;
-        destination.archive.clone().map(|archive| (destination, archive))
+        read_archive(&self.database, self.tenant, &self.location)
     }
 
     async fn run(mut self, permits: Arc<Semaphore>) {
@@ -180,7 +200,7 @@ impl Archiver {
         let repository = match self.repository.take().filter(|(key, _)| *key == archive.key) {
             Some((_, repository)) => repository,
             None => {
-                let key = archive.key.as_deref().map(|sealed| self.open_key(sealed)).transpose()?;
+                let key = archive.key.as_deref().map(|sealed| open_key(&database, tenant, sealed)).transpose()?;
                 let accept = |source| match source == Source::of_tenant(def) {
                     true => Ok(()),
                     false => {
@@ -193,13 +213,6 @@ impl Archiver {
         self.repository = Some((archive.key.clone(), repository.clone()));
         let (tenure, is_superuser) = (self.tenure.clone(), identity.superuser);
         Ok(Writer { database, tenure, tenant, repository, is_superuser, progress: Progress::default() })
-    }
-
-    fn open_key(&self, sealed: &str) -> Result<Secret> {
-        open_secret(&self.database.options.secret_key, self.tenant, sealed).map(Secret::new).ok_or_else(|| {
-            let message = "the backup's key was sealed with another secret_key_file; run BACKUP again";
-            Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
-        })
     }
 
     /// Returns false if there is no base that the archive could continue from.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use sightline_auth::keys::restored::ROUTE_KIND;
 use sightline_context::answer::Notice;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
@@ -20,11 +21,11 @@ use crate::destination::{Backups, check_outcome};
 use crate::manifest::{
     ClusterManifest, Contents, decode_catalog, encode_catalog, name_cluster, name_tenant_location, show_time,
 };
-use crate::options::{Keep, Options};
+use crate::options::{BackupOptions, Keep, Options};
 use crate::progress::Progress;
 use crate::reader::{Recovered, Target, recover, report_uncovered};
 use crate::repository::{Document, Repository, Source};
-use crate::restore::{DROPPED_KINDS, Installer, Summary, adapt_definition, verify, warn_of_lost_secrets};
+use crate::restore::{Installer, Summary, adapt_definition, verify, warn_of_lost_secrets};
 use crate::retention::remove_files;
 use crate::roles::{RoleMap, choose_free_name};
 use crate::secrets::{Disclosure, SecretExport, SecretImport};
@@ -34,38 +35,61 @@ use crate::statement::Request;
 const SERVER: TenantId = TenantId(0);
 /// The kind of the definitions that hold OIDs for those of the backup, which may refer to each other.
 const PLACEHOLDER: &str = "restore placeholder";
+/// What signs sessions, and what belongs to an earlier or unfinished restore.
+const DROPPED_KINDS: [&str; 4] = ["token signing key", ROUTE_KIND, PLACEHOLDER, "tenant reservation"];
 
 pub(crate) async fn back_up_cluster(request: &Request<'_>) -> Result<Vec<(String, Report)>> {
     let Request { ctx, location, options, .. } = *request;
-    let (database, meta) = (&ctx.database, ctx.database.engine.meta());
+    let (database, mut meta) = (&ctx.database, ctx.database.engine.meta());
     let source = Source::Cluster { created_at: find_default(&meta)?.created_at };
     let repository = Repository::open_or_create(database, location, options.key.as_ref(), source).await?;
-    let (mut saved, mut reports) = (MetaCatalog::clone(&meta), Vec::new());
-    for tenant in meta.tenants.values() {
-        match request.run_task(tenant, name_tenant_location(location, tenant.id.0), request.build_backup()).await {
-            Ok(report) => reports.push((tenant.name.clone(), report)),
-            Err(_) if database.engine.meta().tenant(tenant.id).is_none() => drop(saved.tenants.remove(&tenant.name)),
-            Err(error) => return Err(error.context(format!("backup of tenant \"{}\"", tenant.name))),
+    let mut reports = BTreeMap::new();
+    // Until no tenant is new: the manifest must not omit one that the archive has added meanwhile.
+    while meta.tenants.values().any(|tenant| !reports.contains_key(&tenant.id)) {
+        for tenant in Vec::from_iter(meta.tenants.values().filter(|tenant| !reports.contains_key(&tenant.id))) {
+            match request.run_task(tenant, name_tenant_location(location, tenant.id.0), request.build_backup()).await {
+                Ok(report) => drop(reports.insert(tenant.id, report)),
+                Err(_) if database.engine.meta().tenant(tenant.id).is_none() => {}
+                Err(error) => return Err(error.context(format!("backup of tenant \"{}\"", tenant.name))),
+            }
         }
+        meta = database.engine.meta();
     }
+    let reports = Vec::from_iter(meta.tenants.values().filter_map(|tenant| reports.remove(&tenant.id)));
+    write_manifest(database, &repository, &meta, &reports, &options.backup).await?;
+    Ok(meta.tenants.keys().cloned().zip(reports).collect())
+}
+
+/// The server-wide definitions that RESTORE CLUSTER brings back.
+pub(crate) fn list_restored_definitions(meta: &MetaCatalog) -> impl Iterator<Item = &Arc<Definition>> {
+    meta.definitions.list().filter(|definition| !DROPPED_KINDS.contains(&definition.kind.as_str()))
+}
+
+/// Writes the manifest of a server whose tenants all have a base, and removes those that have expired.
+pub(crate) async fn write_manifest(
+    database: &Database,
+    repository: &Repository,
+    meta: &MetaCatalog,
+    reports: &[Report],
+    options: &BackupOptions,
+) -> Result<()> {
     let disclosure = if repository.is_encrypted() { Disclosure::All } else { Disclosure::Nothing };
     let key = &database.options.secret_key;
     let mut secrets = SecretExport { key, tenant: SERVER, disclosure, values: BTreeMap::new() };
-    let restored = meta.definitions.list().filter(|definition| !DROPPED_KINDS.contains(&definition.kind.as_str()));
-    restored.for_each(|definition| secrets.add_definition(definition));
+    list_restored_definitions(meta).for_each(|definition| secrets.add_definition(definition));
     // Not before any of its bases, whichever node's clock timed them.
-    let at = reports.iter().map(|(_, report)| report.at).fold(database.engine.clock().now_us(), i64::max);
-    let bytes = reports.iter().map(|(_, report)| report.bytes).sum();
-    let manifest = ClusterManifest { at, meta: encode_catalog(&saved), secrets: secrets.values, bytes };
+    let at = reports.iter().map(|report| report.at).fold(database.engine.clock().now_us(), i64::max);
+    let bytes = reports.iter().map(|report| report.bytes).sum();
+    let manifest = ClusterManifest { at, meta: encode_catalog(meta), secrets: secrets.values, bytes };
     repository.write_document(&name_cluster(at), &manifest, false).await?;
-    if let Some(Keep::Microseconds(keep)) = options.backup.keep {
-        let mut expired = Contents::list(&repository).await?.clusters;
+    if let Some(Keep::Microseconds(keep)) = options.keep {
+        let mut expired = Contents::list(repository).await?.clusters;
         expired.retain(|other| *other < at.saturating_sub(keep));
         // A restore to the start of the period needs the last of them, if the tenants have archives.
-        expired.truncate(expired.len().saturating_sub(options.backup.archive_us.is_some().into()));
-        remove_files(&repository, expired.into_iter().map(name_cluster).collect()).await?;
+        expired.truncate(expired.len().saturating_sub(options.archive_us.is_some().into()));
+        remove_files(repository, expired.into_iter().map(name_cluster).collect()).await?;
     }
-    Ok(reports)
+    Ok(())
 }
 
 fn find_default(meta: &MetaCatalog) -> Result<&Arc<TenantDef>> {
@@ -96,6 +120,27 @@ impl ClusterBackup {
             return Err(repository.report_damage(&file, "has no default tenant"));
         }
         Ok(ClusterBackup { location, meta, document })
+    }
+
+    /// The last manifest that lists a tenant, which may have been dropped since; else the oldest. A time fixes the manifest.
+    pub(crate) async fn read_with_tenant(
+        repository: &Repository,
+        as_of: Option<i64>,
+        name: &str,
+    ) -> Result<ClusterBackup> {
+        let mut backup = ClusterBackup::read(repository, as_of).await?;
+        for at in Contents::list(repository).await?.clusters.into_iter().rev().skip(1) {
+            if as_of.is_some() || backup.meta.tenants.contains_key(name) {
+                break;
+            }
+            backup = ClusterBackup::read(repository, Some(at)).await?;
+        }
+        Ok(backup)
+    }
+
+    /// Stands for its bases in the next manifest.
+    pub(crate) fn summarize(&self) -> Report {
+        Report { at: self.get_time() + 1, bytes: self.document.body.bytes, ..Report::default() }
     }
 
     pub(crate) fn get_time(&self) -> i64 {
@@ -149,8 +194,10 @@ impl ClusterBackup {
         self.verify(request).await?;
         let mut undo = Undo { engine: engine.clone(), tenants: Vec::new(), roles: Vec::new(), is_done: false };
         let mut ids = self.reserve_oids(&mut undo).await?;
-        let (installer, mut summaries) =
-            (Installer { ctx, progress, is_vouched_for, is_whole_server: true }, Vec::new());
+        let (installer, mut summaries) = (
+            Installer { ctx, progress, is_vouched_for, has_api_keys: options.has_api_keys, server: Some(&self.meta) },
+            Vec::new(),
+        );
         let is_taken = |name: &str| self.meta.tenants.contains_key(name);
         for tenant in self.meta.tenants.values() {
             let is_default = tenant.name == DEFAULT_TENANT;
@@ -192,10 +239,7 @@ impl ClusterBackup {
     }
 
     fn list_definitions(&self) -> impl Iterator<Item = &Arc<Definition>> {
-        self.meta
-            .definitions
-            .list()
-            .filter(|old| old.kind != PLACEHOLDER && !DROPPED_KINDS.contains(&old.kind.as_str()))
+        list_restored_definitions(&self.meta)
     }
 
     /// Creates the operator roles and the definitions in forms that have no effect until the last command.

@@ -118,6 +118,8 @@ pub(crate) struct Health {
     pub(crate) archived_until: Option<i64>,
     /// Why the archive's last attempt failed.
     pub(crate) error: Option<String>,
+    /// For the default tenant: why the archive of the whole server lacks something new.
+    pub(crate) cluster_error: Option<String>,
 }
 
 /// The state of backups on one node.

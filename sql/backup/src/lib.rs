@@ -4,13 +4,14 @@
 //! | Job | Modules |
 //! |---|---|
 //! | Files | `location`, `repository`, `manifest` |
-//! | Writing, at the tenant's home | `backup`, `archiver`, `writer`, `retention`, `destination`, `remote` |
+//! | Writing, at the tenant's home | `backup`, `archiver`, `cluster_archive`, `writer`, `retention`, `destination`, `remote` |
 //! | Reading | `reader`, `restore`, `roles`, `secrets`, `show` |
-//! | SQL | `statement`, `options`, `cluster`, `status`, `progress` |
+//! | SQL | `statement`, `options`, `cluster`, `swap`, `status`, `progress` |
 
 mod archiver;
 mod backup;
 mod cluster;
+mod cluster_archive;
 mod destination;
 mod location;
 mod manifest;
@@ -26,12 +27,14 @@ mod secrets;
 mod show;
 mod statement;
 mod status;
+mod swap;
 mod writer;
 
 use sightline_context::progress::ProgressSource;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_session::hooks::FeatureStatements;
 use sightline_syntax::parser::feature::backup::BackupStatement;
+use sightline_syntax::parser::feature::recovery::SwapTenants;
 
 pub use self::archiver::run_archives;
 pub use self::remote::{SERVICE, serve_call};
@@ -43,6 +46,13 @@ pub fn register(registry: &mut Registry) {
         handles: |statement| statement.downcast::<BackupStatement>().is_some(),
         run: |session, statement| Box::pin(statement::run(session, statement)),
         columns: statement::list_columns,
+    });
+    registry.add(FeatureStatements {
+        handles: |statement| statement.downcast::<SwapTenants>().is_some(),
+        run: |session, statement| {
+            Box::pin(swap::swap_tenants(session, statement.downcast().expect("it is handled here")))
+        },
+        columns: |_| None,
     });
     registry.add(status::BACKUPS);
     registry.add(ProgressSource(status::list_progress));

@@ -1,5 +1,8 @@
 //! The options of the statements.
 
+use std::sync::Arc;
+
+use datafusion::scalar::ScalarValue;
 use serde::{Deserialize, Serialize};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::duration::parse_duration_us;
@@ -8,11 +11,12 @@ use sightline_context::query::QueryContext;
 use sightline_storage::backup::BACKLOG_BYTES_MAX;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::backup::{BackupStatement, BackupVerb};
+use sightline_syntax::parser::parse_expr;
 use sightline_types::codec::datetime::US_PER_DAY;
-use sightline_types::codec::datetime_input::parse_timestamptz;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::secret::Secret;
+use sightline_types::sql_type::SqlType;
 
 const ARCHIVE_US_MIN: i64 = 100_000;
 const BACKLOG_BYTES_MIN: u64 = 1 << 10;
@@ -39,15 +43,16 @@ pub(crate) struct Options {
     pub(crate) as_of: Option<i64>,
     /// The superuser vouches for a backup that this server did not sign.
     pub(crate) is_trusted: bool,
+    pub(crate) has_api_keys: bool,
     pub(crate) backup: BackupOptions,
 }
 
 /// # Errors
 /// 22023 for an unknown option or an invalid value; 42704 and 42501 for the key's secret.
-pub(crate) fn parse_options(ctx: &QueryContext, statement: &BackupStatement) -> Result<Options> {
+pub(crate) fn parse_options(ctx: &Arc<QueryContext>, statement: &BackupStatement) -> Result<Options> {
     let known: &[&str] = match statement.verb {
         BackupVerb::Backup(_) => &["key", "archive", "keep", "full", "backlog_limit"],
-        BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster => &["key", "trusted"],
+        BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster => &["key", "trusted", "api_keys"],
         BackupVerb::Verify | BackupVerb::Show => &["key"],
         BackupVerb::StopArchive(_) => &[],
     };
@@ -86,12 +91,21 @@ pub(crate) fn parse_options(ctx: &QueryContext, statement: &BackupStatement) -> 
                 options.backup.backlog_limit = Some(limit.ok_or_else(|| wrong("Use a size from 1 kB to 1 GB."))?);
             }
             "full" => options.backup.full = parse_flag()?,
+            "api_keys" => options.has_api_keys = parse_flag()?,
             _ => options.is_trusted = parse_flag()?,
         }
     }
-    options.as_of = statement.as_of.as_ref().map(|text| parse_timestamptz(text, ctx.settings.style())).transpose()?;
+    options.as_of = statement.as_of.as_ref().map(|text| evaluate_time(ctx, text)).transpose()?;
     options.key = statement.key.as_ref().map(|name| read_key(ctx, name)).transpose()?;
     Ok(options)
+}
+
+fn evaluate_time(ctx: &Arc<QueryContext>, expression: &str) -> Result<i64> {
+    match sightline_plan::evaluate(ctx, &parse_expr(&format!("({expression}\n)::timestamptz"))?, &SqlType::TimestampTz)?
+    {
+        ScalarValue::TimestampMicrosecond(Some(us), _) => Ok(us),
+        _ => Err(Error::new(SqlState::new("22004"), "the time after AS OF must not be null")),
+    }
 }
 
 fn read_key(ctx: &QueryContext, name: &[String]) -> Result<Secret> {

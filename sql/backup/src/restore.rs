@@ -3,13 +3,15 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use sightline_auth::keys::restored::{RestoredKeys, find_tenant};
 use sightline_context::answer::Notice;
 use sightline_context::database::{ALIAS, Database};
+use sightline_context::object::RESTORE_PAUSE_REASON;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::encode_value;
 use sightline_session::session::temporary::list_temporary_drops;
 use sightline_session::statement::stored_sql::remove_tenant_qualifiers;
-use sightline_storage::catalog::{Definition, ObjectDef, ObjectKind, Paused, TenantDef, Trigger};
+use sightline_storage::catalog::{Definition, MetaCatalog, ObjectDef, ObjectKind, Paused, TenantDef, Trigger};
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -21,10 +23,6 @@ use crate::reader::Recovered;
 use crate::roles::{RoleMap, check_roles, map_operators, revoke_server_privileges};
 use crate::secrets::SecretImport;
 use crate::statement::report_copy;
-
-/// The kinds of definitions that are not restored: credentials that may have been revoked since, and what signs sessions.
-pub(crate) const DROPPED_KINDS: [&str; 2] = ["api key", "token signing key"];
-const PAUSE_REASON: &str = "restored from a backup";
 
 /// What was restored or verified.
 #[derive(Debug)]
@@ -81,7 +79,9 @@ pub(crate) struct Installer<'a> {
     pub(crate) progress: &'a Progress,
     /// Whether the backup is trusted even without this server's signature.
     pub(crate) is_vouched_for: bool,
-    pub(crate) is_whole_server: bool,
+    pub(crate) has_api_keys: bool,
+    /// The meta catalog of the backup, if the whole server is restored.
+    pub(crate) server: Option<&'a MetaCatalog>,
 }
 
 impl Installer<'_> {
@@ -93,17 +93,20 @@ impl Installer<'_> {
         on_reserved: impl FnOnce(TenantId),
     ) -> Result<Summary> {
         let (ctx, engine) = (self.ctx, &self.ctx.database.engine);
-        let summary = recovered.prepare(self.is_whole_server).await?;
+        let summary = recovered.prepare(self.server.is_some()).await?;
         let mut warnings = Vec::new();
-        if !self.is_whole_server && !recovered.server_kinds.is_empty() {
+        if self.server.is_none() && !recovered.server_kinds.is_empty() {
             let kinds = Vec::from_iter(recovered.server_kinds.iter().map(String::as_str)).join(", ");
             let warning = build_warning(format!("what an operator had set for it must be set again: {kinds}"));
-            warnings.push(warning.detail("The same goes for quotas that name the original tenant."));
+            warnings.push(warning.detail(
+                "The same goes for quotas that name the original tenant. ALTER TENANT … SWAP WITH copies them all.",
+            ));
         }
         let (roles, withheld) = self.adapt_roles(&mut recovered, &mut warnings).await?;
         let reservation = engine.reserve_tenant().await?;
         let id = reservation.tenant();
         on_reserved(id);
+        let routes = self.adapt_keys(&mut recovered, id, &mut warnings).await?;
         let mut secrets = SecretImport {
             key: &ctx.database.options.secret_key,
             values: &recovered.secrets,
@@ -120,13 +123,35 @@ impl Installer<'_> {
         }
         self.progress.start_phase("copying parts", recovered.measure_parts());
         let def = TenantDef { name: name.to_string(), created_at: engine.clock().now_us(), ..recovered.tenant };
-        Box::pin(recovered.replay.install(reservation, def, Vec::new(), &recovered.parts)).await?;
+        Box::pin(recovered.replay.install(reservation, def, routes, &recovered.parts)).await?;
         report_copy(ctx, id, "RESTORE", &recovered.parts.repository.location.name, summary.at);
         for warning in warnings {
             let message = format!("tenant \"{}\": {}", summary.name, warning.message);
             ctx.limits.push_notice(Notice { message, ..warning });
         }
         Ok(Summary { name: name.to_string(), ..summary })
+    }
+
+    /// Returns the operations of the meta group that lead the restored keys to their tenant.
+    async fn adapt_keys(&self, recovered: &mut Recovered, id: TenantId, warnings: &mut Vec<Notice>) -> Result<Vec<Op>> {
+        let mut keys = RestoredKeys::select(&recovered.replay.snapshot().catalog, self.has_api_keys)?;
+        if !keys.drops.is_empty() {
+            let reason = match self.has_api_keys {
+                true => "They belong to server-wide roles that were replaced.",
+                false => "They may have been dropped since the backup. WITH (api_keys = true) restores them.",
+            };
+            warnings
+                .push(build_warning(format!("API keys that were not restored: {}", keys.drops.len())).detail(reason));
+        }
+        if !keys.ids.is_empty() {
+            let notice =
+                Notice::new(SqlState::new("00000"), format!("API keys that were restored: {}", keys.ids.len()));
+            warnings.push(notice.detail("They include any that were dropped or changed after the restored time."));
+        }
+        recovered.apply(std::mem::take(&mut keys.drops)).await?;
+        // The old server may have had several copies of a key.
+        keys.ids.retain(|key| self.server.is_none_or(|meta| find_tenant(meta, key) == Some(recovered.tenant.id)));
+        Ok(keys.build_routes(&recovered.tenant, id))
     }
 
     /// Also returns the OIDs of the secrets that must lose their values, because the tenant's owner could not use them before.
@@ -195,11 +220,10 @@ fn is_record_restored(key: &RecordKey, is_whole_server: bool) -> bool {
     }
 }
 
-/// Drops credentials, sessions and undelivered notifications, and makes the next refreshes full ones.
+/// Drops sessions and undelivered notifications, and makes the next refreshes full ones.
 fn list_resets(snapshot: &TenantSnapshot, is_whole_server: bool) -> Vec<Op> {
     let (catalog, records) = (&snapshot.catalog, &snapshot.records);
-    let definitions = DROPPED_KINDS.iter().flat_map(|kind| catalog.definitions.list_kind(kind));
-    let mut ops = definitions.map(|definition| Op::DropDefinition(definition.id)).collect::<Vec<_>>();
+    let mut ops = Vec::new();
     for kind in RecordKind::ALL {
         let all = records.objects(kind).flat_map(|object| records.of(kind, object));
         let dropped = all.filter(|(key, _)| !is_record_restored(key, is_whole_server));
@@ -241,7 +265,7 @@ fn list_adaptations(
             ops.push(Op::PutRecord(mark));
         }
         if (is_marked || object.kind.runs() && object.trigger != Trigger::Manual) && object.paused.is_none() {
-            object.paused = Some(Paused { at: now_us, reason: Some(PAUSE_REASON.to_string()) });
+            object.paused = Some(Paused { at: now_us, reason: Some(RESTORE_PAUSE_REASON.to_string()) });
         }
         ops.extend((object != **old).then_some(Op::PutObject(object)));
     }

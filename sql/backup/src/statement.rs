@@ -10,9 +10,10 @@ use sightline_context::database::find_tenant;
 use sightline_context::query::QueryContext;
 use sightline_session::answer::{Answer, RowsTag};
 use sightline_session::session::Session;
-use sightline_session::statement::{done, names};
+use sightline_session::statement::{done, names, require_level};
 use sightline_storage::audit::AuditEvent;
 use sightline_storage::catalog::TenantDef;
+use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::cluster::{DEFINITIONS_LEVEL, LEVEL};
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::backup::{BackupScope, BackupStatement, BackupVerb};
@@ -83,10 +84,7 @@ pub(crate) async fn run(session: &mut Session, feature: &dyn FeatureStatement) -
         session.writable()?;
         // A backup may hold anything that this binary can store.
         let restores = matches!(statement.verb, BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster);
-        if !ctx.meta.supports(if restores { LEVEL } else { DEFINITIONS_LEVEL }) {
-            let message = format!("{} needs every node of the cluster to be upgraded", feature.command());
-            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
-        }
+        require_level(&ctx, if restores { LEVEL } else { DEFINITIONS_LEVEL }, feature.command())?;
     }
     let location = normalize_name(&ctx.database, &statement.location)?;
     let (options, operation) = (parse_options(&ctx, statement)?, start_operation(&ctx, feature.command()));
@@ -183,14 +181,21 @@ impl Request<'_> {
         Ok(report)
     }
 
-    async fn stop_all_archives(&self) -> Result<()> {
-        let mut has_stopped = false;
-        for tenant in self.ctx.meta.tenants.values() {
-            match self.run_task(tenant, name_tenant_location(self.location, tenant.id.0), Action::StopArchive).await {
-                Ok(_) => has_stopped = true,
-                Err(error) if [SqlState::UNDEFINED_OBJECT, SqlState::INVALID_CATALOG_NAME].contains(&error.code()) => {}
-                Err(error) => return Err(error),
+    /// Returns whether the tenant had an archive within that of the whole server.
+    async fn stop_archive(&self, tenant: &TenantDef) -> Result<bool> {
+        match self.run_task(tenant, name_tenant_location(self.location, tenant.id.0), Action::StopArchive).await {
+            Err(error) if [SqlState::UNDEFINED_OBJECT, SqlState::INVALID_CATALOG_NAME].contains(&error.code()) => {
+                Ok(false)
             }
+            stopped => stopped.map(|_| true),
+        }
+    }
+
+    async fn stop_all_archives(&self) -> Result<()> {
+        // This one first, since new tenants are added for as long as it runs.
+        let mut has_stopped = self.stop_archive(self.find_tenant(DEFAULT_TENANT)?).await?;
+        for tenant in self.ctx.database.engine.meta().tenants.values() {
+            has_stopped |= self.stop_archive(tenant).await?;
         }
         let missing =
             || Error::new(SqlState::UNDEFINED_OBJECT, format!("there is no archive in \"{}\"", self.location));
@@ -219,8 +224,9 @@ impl Request<'_> {
         let Request { ctx, options, progress, .. } = *self;
         check_name_is_free(&ctx.database, name)?;
         let (mut repository, mut target) = (self.open().await?, self.choose_target());
-        if !repository.source.is_of_tenant() {
-            let backup = ClusterBackup::read(&repository, options.as_of).await?;
+        let is_of_tenant = repository.source.is_of_tenant();
+        if !is_of_tenant {
+            let backup = ClusterBackup::read_with_tenant(&repository, options.as_of, tenant).await?;
             let missing = || self.refuse_foreign(&format!("no tenant \"{tenant}\""));
             repository = backup
                 .open_tenant(&ctx.database, backup.meta.tenants.get(tenant).ok_or_else(missing)?, options)
@@ -231,10 +237,16 @@ impl Request<'_> {
             }
         }
         let recovered = Box::pin(recover(&ctx.database.engine, &repository, target, progress)).await?;
-        if !recovered.names.iter().any(|known| known == tenant) {
+        if is_of_tenant && !recovered.names.iter().any(|known| known == tenant) {
             return Err(self.refuse_foreign(&format!("tenant \"{}\", not \"{tenant}\"", recovered.tenant.name)));
         }
-        let installer = Installer { ctx, progress, is_vouched_for: options.is_trusted, is_whole_server: false };
+        let installer = Installer {
+            ctx,
+            progress,
+            is_vouched_for: options.is_trusted,
+            has_api_keys: options.has_api_keys,
+            server: None,
+        };
         Box::pin(installer.install(recovered, name, |_| {})).await
     }
 

@@ -70,7 +70,7 @@ pub(crate) fn list_local(database: &Database, only: Option<TenantId>) -> Vec<Sta
                 backlog_bytes: snapshot.find_backlog(location).map(|backlog| backlog.bytes),
                 gaps: destination.gaps,
                 last_gap_at: destination.last_gap_at,
-                error: archive.and(health.error),
+                error: archive.and(health.error.or(health.cluster_error)),
             });
         }
     }
@@ -103,6 +103,15 @@ fn build_backups(ctx: &QueryContext, relation: &'static Relation) -> Result<Reco
             status.error.into(),
         ])
     }))
+}
+
+/// Where a tenant is backed up to.
+pub(crate) async fn list_locations(ctx: &QueryContext, tenant: TenantId) -> Vec<String> {
+    let all = match ctx.database.engine.is_clustered() {
+        true => collect_status(ctx, Some(tenant)).await,
+        false => list_local(&ctx.database, Some(tenant)),
+    };
+    all.into_iter().map(|status| status.location).collect()
 }
 
 async fn collect_status(ctx: &QueryContext, only: Option<TenantId>) -> Vec<Status> {

@@ -149,7 +149,8 @@ impl Writer {
         let tenant = find_tenant(&meta, self.tenant)?;
         let own = MetaCatalog { tenants: [(tenant.name.clone(), tenant.clone())].into(), ..MetaCatalog::default() };
         let operators = meta.roles.values().map(|role| (role.id.0, role.name.clone())).collect();
-        let attached = meta.definitions.list().filter(|definition| definition.subject == self.tenant.0);
+        let attached =
+            crate::cluster::list_restored_definitions(&meta).filter(|definition| definition.subject == self.tenant.0);
         let server_kinds = attached.map(|definition| definition.kind.clone()).collect();
         let (name, secrets) = (tenant.name.clone(), secrets.values);
         Ok(Manifest { end, name, meta: encode_catalog(&own), operators, server_kinds, secrets, data, parts })

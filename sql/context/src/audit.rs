@@ -18,7 +18,7 @@ pub use self::objects::describe_ops;
 use self::queue::RowCount;
 use crate::database::Database;
 use crate::identity::Identity;
-use crate::login::Login;
+use crate::login::{Claims, Login};
 use crate::query::QueryContext;
 use crate::session_handle::SessionHandle;
 use crate::settings::Settings;
@@ -85,6 +85,7 @@ pub fn add_client(event: AuditEvent, user: &str, login: &Login) -> AuditEvent {
         login.key.as_ref().map(|id| format!("key {id}")),
         login.session.as_ref().map(|id| format!("session {id}")),
         login.provider.as_ref().map(|user| format!("subject {}", user.subject)),
+        login.delegation.as_ref().map(|by| format!("issued by {}, {}", by.issuer_name, describe_claims(&login.claims))),
     ];
     AuditEvent {
         user_name: shorten(user, NAME_BYTES_MAX),
@@ -93,6 +94,10 @@ pub fn add_client(event: AuditEvent, user: &str, login: &Login) -> AuditEvent {
         device: shorten(&devices.into_iter().flatten().collect::<Vec<_>>().join(", "), NAME_BYTES_MAX),
         ..event
     }
+}
+
+fn describe_claims(claims: &Claims) -> String {
+    format!("claims {}", serde_json::json!(claims))
 }
 
 /// Cuts a text, and removes the NUL characters that no SQL text may hold.

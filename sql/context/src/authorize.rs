@@ -149,7 +149,7 @@ pub fn authorize(identity: &Identity, action: Action) -> Result<Allowed> {
             let granted = held(&Identity { owner: false, ..identity.clone() }, &Object::of(o)).0;
             match granted.common(Privileges::EXECUTE.and(Privileges::USAGE).and(Privileges::MAINTAIN)).is_empty() {
                 true if o.kind.runs() => authorize(identity, Action::ChangeObject(o)),
-                true => check(speaks_for(identity, o.owner), || denied(o.kind.noun(), &o.name)),
+                true => check(speaks_for(identity, o.owner), || deny_use(identity, o)),
                 false => Ok(Allowed(())),
             }
         }
@@ -299,13 +299,25 @@ fn no_files(role: &str, what: &str) -> Error {
     }
 }
 
+fn deny_use(identity: &Identity, object: &ObjectDef) -> Error {
+    let (noun, error) = (object.kind.noun(), denied(object.kind.noun(), &object.name));
+    if !identity.owner {
+        return error;
+    }
+    let (noun, name) = (noun.to_uppercase(), sightline_types::keywords::quote_ident(&object.name));
+    error
+        .detail("It belongs to a server-wide role.")
+        .hint(format!("Its owner can GRANT USAGE ON {noun} {name} to you."))
+}
+
 fn not_owner(kind: &str, name: &str) -> Error {
     privilege(&format!("must be owner of {kind} {name}"))
 }
 
 /// The functions that make one. SQL that is stored does not find them: it runs as who reads the view or writes the row, and its
 /// author would get that role's pass.
-pub const ISSUERS: [&str; 5] = ["chart_token", "chart_url", "dashboard_url", "endpoint_url", "report_url"];
+pub const ISSUERS: [&str; 6] =
+    ["chart_token", "chart_url", "create_token", "dashboard_url", "endpoint_url", "report_url"];
 
 #[cfg(test)]
 mod tests;

@@ -99,12 +99,29 @@ pub struct External {
     pub subject: String,
 }
 
+/// The origin of a token or signature that a tenant's owner has issued for another role. It ends with the issuer's credential.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Delegation {
+    pub role: u32,
+    pub issuer: u32,
+    pub issuer_name: String,
+    /// The issuer's key, login session, identity provider, and the end of that provider's token.
+    pub key: Option<String>,
+    pub session: Option<String>,
+    pub provider: Option<u32>,
+    pub expires_us: Option<i64>,
+    /// A digest of what must not change about the two roles.
+    pub state: String,
+}
+
 /// The credential of a session. It is fixed when the session opens, and holds no secret.
 #[derive(Clone, Debug, Default)]
 pub struct Login {
     pub method: Method,
     /// The id of the API key. The session ends with the key.
     pub key: Option<String>,
+    pub key_name: Option<String>,
+    pub delegation: Option<Delegation>,
     /// The id of the login session in `sys.sessions`. The session ends with it.
     pub session: Option<String>,
     /// Set if an identity provider authenticated the user.
@@ -132,9 +149,9 @@ impl Login {
         is_shared.then(|| crate::digest::identity(&(&self.claims, &self.provider)).into())
     }
 
-    /// Whether the role needs LOGIN. A key or a provider may also stand for a group role.
+    /// Whether the role needs LOGIN. A key, a provider or a delegation may also stand for a group role.
     pub fn needs_login_attribute(&self) -> bool {
-        self.key.is_none() && self.provider.is_none()
+        self.key.is_none() && self.provider.is_none() && self.delegation.is_none()
     }
 
     /// Refuses an action by which a narrowed session could obtain its role's full privileges.

@@ -17,6 +17,7 @@ use tokio::time::Instant;
 
 use crate::answer::Notice;
 use crate::database::Database;
+use crate::login::Login;
 use crate::registry::{self, ExtensionPoint};
 
 /// How often a statement with a limit on its time is charged.
@@ -86,6 +87,11 @@ pub trait Account: Debug + Send + Sync {
 
     /// Reports to that node, if the lease is used up.
     fn renew_lease(&self) -> BoxFuture<'_, Result<()>>;
+
+    /// The account of those sessions of the role that have this key and these claims; none if it is this one.
+    fn open_client(&self, _database: &Database, _login: &Login) -> Option<Arc<dyn Account>> {
+        None
+    }
 }
 
 /// Returns the account of a login role.
@@ -154,8 +160,14 @@ impl Drop for SlotGuard<'_> {
 impl Meter {
     /// Charges the role from now on.
     pub fn open_account(&self, database: &Database, tenant: TenantId, role: RoleId) {
+        self.open_client_account(database, tenant, role, &Login::default());
+    }
+
+    /// Charges the role, and the key or claims of the login, from now on.
+    pub fn open_client_account(&self, database: &Database, tenant: TenantId, role: RoleId, login: &Login) {
         if let Some(opener) = registry::entries::<AccountOpener>().first() {
-            self.account.get_or_init(|| (opener.0)(database, tenant, role));
+            let account = (opener.0)(database, tenant, role);
+            self.account.get_or_init(|| account.open_client(database, login).unwrap_or(account));
         }
     }
 

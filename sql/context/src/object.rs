@@ -23,6 +23,9 @@ use crate::query::QueryContext;
 use crate::resolve::TEMPORARY;
 use crate::settings::{Settings, at_startup};
 
+/// Why a restore has paused an object. It is stored.
+pub const RESTORE_PAUSE_REASON: &str = "restored from a backup";
+
 /// An object with its clauses read.
 #[derive(Clone, Debug)]
 pub struct Object {

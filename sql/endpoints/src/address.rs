@@ -12,7 +12,7 @@ use url::{Position, Url, form_urlencoded};
 use crate::Endpoint;
 
 pub(crate) const FUNCTIONS: &[Function] =
-    &[Function::new("endpoint_url", &[Arg::Text, Arg::Text], returns::text, sign_address).required(1)];
+    &[Function::new("endpoint_url", &[Arg::Text; 4], returns::text, sign_address).required(1)];
 
 /// What the signature of an address with this last segment and these arguments is bound to. It leaves the page and its form open.
 pub fn build_signed_request(name: &str, arguments: &[(String, String)]) -> Request {
@@ -35,7 +35,7 @@ pub fn build_path(tenant: &str, collection: &str, name: &str) -> String {
     build_url(tenant, collection, name).path().to_string()
 }
 
-/// `endpoint_url('name?parameter=value' [, lifetime])`.
+/// `endpoint_url('name?parameter=value' [, valid_for [, role, claims]])`.
 fn sign_address(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let wanted = args[0].text().unwrap_or_default();
     let (name, query) = wanted.split_once('?').unwrap_or((wanted, ""));
@@ -45,7 +45,7 @@ fn sign_address(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let request = build_signed_request(&name, &arguments);
     let parameters = Vec::from_iter(request.arguments.iter().map(|(name, _)| name.as_str()));
     Endpoint::load(ctx, &def)?.object().check_arguments(&parameters)?;
-    let signature = token::issue(ctx, Some(&request), args.get(1).and_then(Value::text))?;
+    let signature = token::issue_pass(ctx, Some(&request), &token::Terms::from_arguments(ctx, &args[1..])?)?;
     let mut url = build_url(&ctx.identity.tenant_name, "endpoints", &name);
     url.query_pairs_mut().extend_pairs(&arguments).append_pair(token::SIGNATURE, &signature);
     Ok(url[Position::BeforePath..].to_string().into())

@@ -74,6 +74,11 @@ pub(crate) struct Statement {
     /// The role that is charged.
     #[prost(uint32, tag = "30")]
     pub login_role: u32,
+    /// The id and name of the API key that is charged.
+    #[prost(string, optional, tag = "31")]
+    pub key: Option<String>,
+    #[prost(string, optional, tag = "32")]
+    pub key_name: Option<String>,
 }
 
 #[derive(Clone, Message)]

@@ -50,6 +50,8 @@ pub(crate) fn describe_statement(ctx: &QueryContext, source: &Source) -> Result<
         meta_version: ctx.meta.version,
         catalog_version: ctx.snapshot.catalog.version,
         login_role: ctx.limits.0.info.role.0,
+        key: ctx.login().key.clone(),
+        key_name: ctx.login().key_name.clone(),
     })
 }
 
@@ -155,7 +157,12 @@ pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> R
         pid,
         secret: [0; 32],
         info,
-        login: Arc::new(Login { claims, ..Login::default() }),
+        login: Arc::new(Login {
+            claims,
+            key: statement.key.clone(),
+            key_name: statement.key_name.clone(),
+            ..Login::default()
+        }),
         running: Mutex::default(),
         settings: Mutex::default(),
         shown: Mutex::default(),
@@ -168,7 +175,7 @@ pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> R
         end: CancellationToken::new(),
         tenure: Tenure { group: database.engine.group(tenant)?, term: 0, closed: CancellationToken::new() },
     };
-    session.meter.open_account(database, tenant, RoleId(statement.login_role));
+    session.meter.open_client_account(database, tenant, RoleId(statement.login_role), &session.login);
     Ok(Arc::new(QueryContext {
         database: database.clone(),
         memory: database.memory.statement(Owner::statement(pid, tenant, &meta, &settings)).with_meter(&session.meter),

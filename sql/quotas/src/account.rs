@@ -1,4 +1,4 @@
-//! The account of one login role in one tenant, which all of its sessions on a node share.
+//! The account of one login role in one tenant, or of one of its clients, which all of their sessions on a node share.
 //!
 //! Without a quota, a charge is one atomic load and one addition. With one, the home takes the lock of the tenant's counters, and
 //! any other node spends its [lease](crate::lease).
@@ -10,6 +10,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
 use sightline_context::answer::Notice;
+use sightline_context::database::Database;
+use sightline_context::login::Login;
 use sightline_context::meter::{Account, Metric, QuerySlot, Size, Weight};
 use sightline_context::settings::system::Limits;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
@@ -18,7 +20,9 @@ use sightline_storage::records::RecordKind;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
 
+use crate::Quotas;
 use crate::calendar::find_hour_start;
+use crate::client::Client;
 use crate::counters::Counters;
 use crate::definition::{METRICS, Resource, Totals, Unit};
 use crate::lease::{Grant, Lease, Report, list_admission};
@@ -36,6 +40,7 @@ const WINDOW_BITS: u32 = (1 << METRICS.len()) - 1;
 pub(crate) struct RoleAccount {
     pub(crate) ledger: Arc<Ledger>,
     role: RoleId,
+    client: Option<Client>,
     index: Arc<Mutex<QuotaIndex>>,
     node_limits: Arc<Limits>,
     /// Usage that the ledger has yet to collect.
@@ -66,12 +71,14 @@ impl RoleAccount {
     pub(crate) fn new(
         ledger: Arc<Ledger>,
         role: RoleId,
+        client: Option<Client>,
         index: Arc<Mutex<QuotaIndex>>,
         node_limits: Arc<Limits>,
     ) -> Self {
         RoleAccount {
             ledger,
             role,
+            client,
             index,
             node_limits,
             pending: Default::default(),
@@ -101,7 +108,13 @@ impl RoleAccount {
             Some(role) if role.superuser => Rules::default(),
             _ => {
                 let operators = self.index.lock().list_for_tenant(&meta, self.ledger.tenant)?;
-                Rules::collect(&meta, catalog, (&operators, &list_quotas(&catalog.definitions)?), role)
+                Rules::collect(
+                    &meta,
+                    catalog,
+                    (&operators, &list_quotas(&catalog.definitions)?),
+                    role,
+                    self.client.as_ref(),
+                )
             }
         };
         let bits = rules.windows.iter().map(|rule| 1 << rule.key.metric as u32);
@@ -126,7 +139,15 @@ impl RoleAccount {
         }
         let totals: Totals = self.pending.each_ref().map(|amount| amount.swap(0, Ordering::Relaxed));
         let (terms, hour_us) = (self.terms.read(), find_hour_start(self.ledger.now_us()));
-        self.ledger.add_usage(UsageKey { hour_us, role: terms.role_name.clone(), priced_us: terms.priced_us }, &totals);
+        self.ledger.add_usage(
+            UsageKey {
+                hour_us,
+                role: terms.role_name.clone(),
+                priced_us: terms.priced_us,
+                client: self.client.clone(),
+            },
+            &totals,
+        );
     }
 
     fn is_limited(&self, bits: u32) -> bool {
@@ -182,6 +203,7 @@ impl RoleAccount {
         let report = Report {
             tenant: ledger.tenant.0,
             lessee: (ledger.engine.node().0, self.role.0),
+            client: self.client.clone(),
             spent: self.lease.lock().read_spent(),
             admission: list_admission(weight).to_vec(),
         };
@@ -237,6 +259,10 @@ impl RoleAccount {
 }
 
 impl Account for RoleAccount {
+    fn open_client(&self, database: &Database, login: &Login) -> Option<Arc<dyn Account>> {
+        Some(Quotas::of(database).open_account(self.ledger.tenant, self.role, Some(Client::of(login)?)))
+    }
+
     fn try_admit(&self, weight: Weight) -> Result<Option<Vec<Notice>>> {
         self.refresh_terms()?;
         let amounts = list_admission(weight);

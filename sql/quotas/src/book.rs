@@ -20,13 +20,15 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 
 use crate::calendar::{US_PER_HOUR, find_hour_start, format_month};
+use crate::counters::Page;
 use crate::definition::{METRICS, Totals, Unit, add_totals};
+use crate::key_usage::OpenRows;
 use crate::ledger::{Entries, find_tenure};
 use crate::prices::{Line, Prices, STORAGE, find_billing_unit, format_decimal};
 use crate::views::{TENANT_STATEMENTS_TABLE, USAGE_TABLE};
 
 const BOOK_RECORD: &str = "usage";
-pub(crate) const WINDOWS_RECORD: &str = "windows";
+const WINDOWS_RECORD: &str = "windows";
 /// Followed by the month.
 const STATEMENT_RECORD: &str = "statement ";
 /// In the operator's tenant, followed by a tenant's id: the last month that was copied.
@@ -47,6 +49,8 @@ pub(crate) struct Book {
     measured_us: i64,
     /// Closed months that the operator's tenant may lack, oldest first.
     pub(crate) uncopied: Vec<String>,
+    #[serde(default)]
+    pub(crate) clients: OpenRows,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -69,13 +73,16 @@ impl Book {
     }
 
     pub(crate) fn add_entries(&mut self, entries: Entries, prices: &Prices) {
+        let mut clients = Vec::new();
         for (key, totals) in entries {
             let hour_us = key.hour_us.max(self.open_from_us);
+            clients.extend(key.client.map(|client| ((hour_us, key.role.clone(), client), totals)));
             add_totals(self.hours.entry(hour_us).or_default().roles.entry(key.role).or_default(), &totals);
             for ((_, item), used) in METRICS.into_iter().zip(totals) {
                 self.add_line(hour_us, item, prices.find_price(item, key.priced_us), used.into());
             }
         }
+        self.clients.add(clients);
     }
 
     /// Counts the storage up to now, at the size that was last measured.
@@ -107,6 +114,7 @@ impl Book {
         self.open_from_us = self.open_from_us.max(find_hour_start(now_us - CLOSING_DELAY_US));
         let rows = list_usage_rows(self.hours.range(..self.open_from_us));
         let mut ops = if rows.is_empty() { Vec::new() } else { USAGE_TABLE.append(snapshot, rows, now_us)? };
+        ops.extend(self.clients.close(snapshot, self.open_from_us, now_us)?);
         self.hours = self.hours.split_off(&self.open_from_us);
         let open = self.months.split_off(&format_month(self.open_from_us));
         for (month, lines) in std::mem::replace(&mut self.months, open) {
@@ -128,13 +136,21 @@ impl Book {
     }
 }
 
+/// The values of the columns for the metrics.
+pub(crate) fn convert_totals(totals: &Totals) -> impl Iterator<Item = Value> {
+    METRICS.into_iter().zip(*totals).map(|((metric, _), used)| match Unit::of(metric) {
+        unit @ Unit::Microseconds => Value::Float(unit.to_view(used as f64)),
+        Unit::Count | Unit::Bytes => Value::Int(i64::try_from(used).unwrap_or(i64::MAX)),
+    })
+}
+
 fn list_usage_rows<'a>(hours: impl Iterator<Item = (&'a i64, &'a Hour)>) -> Vec<Vec<Value>> {
     let build_row = |hour_us: i64, role: Option<&String>, totals: &Totals, byte_hours: f64| {
-        let metrics = METRICS.into_iter().zip(*totals).map(|((metric, _), used)| match Unit::of(metric) {
-            unit @ Unit::Microseconds => Value::Float(unit.to_view(used as f64)),
-            Unit::Count | Unit::Bytes => Value::Int(i64::try_from(used).unwrap_or(i64::MAX)),
-        });
-        [Value::Int(hour_us), role.into()].into_iter().chain(metrics).chain([Value::Float(byte_hours)]).collect()
+        [Value::Int(hour_us), role.into()]
+            .into_iter()
+            .chain(convert_totals(totals))
+            .chain([Value::Float(byte_hours)])
+            .collect()
     };
     let mut rows = Vec::new();
     for (hour_us, hour) in hours {
@@ -228,6 +244,10 @@ pub(crate) async fn commit_ops(
             Err(Error::new(SqlState::SERIALIZATION_FAILURE, "the stored usage has changed meanwhile").refusal())
         }
     }
+}
+
+pub(crate) fn name_windows(page: Page) -> String {
+    page.map_or_else(|| WINDOWS_RECORD.to_owned(), |number| format!("{WINDOWS_RECORD} {number}"))
 }
 
 fn build_key(name: &str) -> RecordKey {

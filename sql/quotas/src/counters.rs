@@ -3,7 +3,7 @@
 //! A lease lets a node spend before it reports. The home does not set leased amounts aside, so no budget is stranded on an idle
 //! or lost node; instead all leases of a counter together are at most a twentieth of it, which bounds the overshoot.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use sightline_context::meter::Metric;
@@ -24,8 +24,22 @@ const WARNING_SHARE: f64 = 0.8;
 /// A window is not restarted because a new home's clock is behind by this much.
 const CLOCK_TOLERANCE_US: i64 = 60 * US_PER_SECOND;
 
-/// A node and a login role.
-pub(crate) type Lessee = (u64, u32);
+/// The counters of clients are spread over so many records, so that a save writes only a few of thousands.
+const CLIENT_PAGES: u64 = 256;
+
+/// A node, a login role, and the hash of a client.
+pub(crate) type Lessee = (u64, u32, Option<u64>);
+
+/// Which record holds a counter; none for that of the tenant and its roles.
+pub(crate) type Page = Option<u64>;
+
+pub(crate) fn list_pages() -> impl Iterator<Item = Page> {
+    (0..CLIENT_PAGES).map(Some).chain([None])
+}
+
+fn find_page(key: &CounterKey) -> Page {
+    key.budget.share.map(|id| id % CLIENT_PAGES)
+}
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Counter {
@@ -35,12 +49,19 @@ pub(crate) struct Counter {
     /// When nothing of `used` counts any more.
     pub(crate) end_us: i64,
     is_warned: bool,
+    /// Names the client whose budget it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) label: Option<String>,
     /// Amounts, and when they expire.
     #[serde(skip)]
     leases: BTreeMap<Lessee, (f64, i64)>,
 }
 
 impl Counter {
+    fn is_used(&self, now_us: i64) -> bool {
+        self.used > 0.0 && self.end_us > now_us
+    }
+
     /// Refills a bucket, or starts the next window.
     pub(crate) fn advance(&mut self, rule: &WindowRule, now_us: i64) {
         if let Some(length_us) = rule.key.period.to_bucket_us() {
@@ -90,17 +111,20 @@ impl Counter {
 #[derive(Debug, Default)]
 pub(crate) struct Counters {
     counters: BTreeMap<CounterKey, Counter>,
-    /// A long window has changed since it was saved.
-    pub(crate) is_dirty: bool,
+    /// Where a long window has changed since it was saved.
+    pub(crate) dirty: BTreeSet<Page>,
 }
 
 impl Counters {
     pub(crate) fn new(saved: Vec<(CounterKey, Counter)>) -> Counters {
-        Counters { counters: saved.into_iter().collect(), is_dirty: false }
+        Counters { counters: saved.into_iter().collect(), dirty: BTreeSet::new() }
     }
 
     fn find_current(&mut self, rule: &WindowRule, now_us: i64) -> &mut Counter {
-        let counter = self.counters.entry(rule.key).or_default();
+        let counter = self
+            .counters
+            .entry(rule.key)
+            .or_insert_with(|| Counter { label: rule.label.clone(), ..Counter::default() });
         counter.advance(rule, now_us);
         counter
     }
@@ -118,7 +142,7 @@ impl Counters {
         for (metric, amount) in amounts.iter().filter(|(_, amount)| *amount > 0) {
             for rule in rules.iter().filter(|rule| rule.key.metric == *metric) {
                 self.find_current(rule, now_us).add(rule, *amount);
-                self.is_dirty |= rule.key.period.to_bucket_us().is_none();
+                self.dirty.extend(rule.key.period.to_bucket_us().is_none().then(|| find_page(&rule.key)));
             }
         }
     }
@@ -182,8 +206,17 @@ impl Counters {
     }
 
     pub(crate) fn list_used(&self, now_us: i64) -> Vec<(CounterKey, Counter)> {
-        let used = self.counters.iter().filter(|(_, counter)| counter.used > 0.0 && counter.end_us > now_us);
+        let used = self.counters.iter().filter(|(_, counter)| counter.is_used(now_us));
         used.map(|(key, counter)| (*key, counter.clone())).collect()
+    }
+
+    /// The contents of the pages that must be saved.
+    pub(crate) fn take_dirty(&mut self, now_us: i64) -> BTreeMap<Page, Vec<(CounterKey, Counter)>> {
+        let mut pages = BTreeMap::from_iter(std::mem::take(&mut self.dirty).into_iter().map(|page| (page, Vec::new())));
+        for (key, counter) in self.counters.iter().filter(|(_, counter)| counter.is_used(now_us)) {
+            pages.entry(find_page(key)).and_modify(|page| page.push((*key, counter.clone())));
+        }
+        pages
     }
 
     /// Forgets windows that are over, which includes those of dropped quotas.

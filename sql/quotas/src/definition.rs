@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::duration::parse_interval;
 use sightline_context::meter::Metric;
 use sightline_context::stored::Stored;
+use sightline_syntax::parser::object::literal;
 use sightline_types::codec::datetime::{US_PER_DAY, US_PER_SECOND};
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -39,6 +40,9 @@ pub(crate) struct Quota {
     /// Identifies its counters, whatever it is called.
     pub(crate) id: u64,
     pub(crate) keyed_by: Key,
+    /// The name for [`Key::Claim`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) claim: Option<String>,
     pub(crate) windows: Vec<Window>,
     pub(crate) limits: BTreeMap<Resource, u64>,
     /// It applies to every tenant, or to every role.
@@ -60,15 +64,23 @@ pub(crate) enum Key {
     Role,
     /// The sessions of one login role.
     User,
+    /// Those of one API key, or without a key those with equal claims; with neither, as `User`.
+    Credential,
+    /// Those with one value of a claim; without the claim, as `User`.
+    Claim,
 }
 
-impl Key {
-    pub(crate) fn name(self) -> &'static str {
-        match self {
+impl Quota {
+    /// What follows KEYED BY.
+    pub(crate) fn format_key(&self) -> String {
+        let word = match self.keyed_by {
             Key::Tenant => "tenant",
             Key::Role => "role",
             Key::User => "user",
-        }
+            Key::Credential => "key",
+            Key::Claim => "claim",
+        };
+        self.claim.as_ref().map_or_else(|| word.to_owned(), |claim| format!("{word} {}", literal(claim)))
     }
 }
 

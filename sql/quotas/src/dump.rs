@@ -26,7 +26,7 @@ fn write_quota(ctx: &QueryContext, NamedQuota { name, quota }: &NamedQuota) -> O
     let limits = Vec::from_iter(quota.limits.iter().map(|(resource, max)| format!("{} = {max}", resource.name())));
     let limits = if limits.is_empty() { String::new() } else { format!(" LIMIT ({})", limits.join(", ")) };
     let roles = Vec::from_iter(list_role_names(ctx, quota).iter().map(|role| ident(role))).join(", ");
-    let (name, key) = (ident(name), quota.keyed_by.name());
+    let (name, key) = (ident(name), quota.format_key());
     (!roles.is_empty())
         .then(|| format!("CREATE OR REPLACE QUOTA {name} KEYED BY {key}{windows}{limits} TO ROLE {roles}").into())
 }

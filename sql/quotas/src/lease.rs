@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use sightline_context::meter::{Metric, Weight};
 
-use crate::counters::{Counters, LEASE_US, Lessee};
+use crate::client::Client;
+use crate::counters::{Counters, LEASE_US};
 use crate::definition::{METRICS, Totals};
 use crate::refusal::Refusal;
 use crate::rules::WindowRule;
@@ -20,7 +21,10 @@ pub(crate) fn list_admission(weight: Weight) -> &'static [(Metric, u64)] {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Report {
     pub(crate) tenant: u32,
-    pub(crate) lessee: Lessee,
+    /// A node and a login role.
+    pub(crate) lessee: (u64, u32),
+    #[serde(default)]
+    pub(crate) client: Option<Client>,
     pub(crate) spent: Totals,
     /// A statement that the lease did not cover, and that the home admits or refuses.
     pub(crate) admission: Vec<(Metric, u64)>,
@@ -40,7 +44,8 @@ impl Report {
         let (refusal, warnings) = counters.admit(rules, &self.admission, now_us);
         let check = |(metric, _): (Metric, &str)| Some((metric, counters.check(rules, &[(metric, 0)], now_us)?));
         let exhausted = METRICS.into_iter().filter_map(check).collect();
-        Grant { refusal, warnings, allowed: counters.grant_lease(rules, self.lessee, now_us), exhausted }
+        let lessee = (self.lessee.0, self.lessee.1, self.client.as_ref().map(Client::hash_identity));
+        Grant { refusal, warnings, allowed: counters.grant_lease(rules, lessee, now_us), exhausted }
     }
 }
 

@@ -12,8 +12,9 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::ids::{GroupId, TenantId};
 use tokio::sync::Semaphore;
 
-use crate::book::{WINDOWS_RECORD, find_book_version, load_record};
-use crate::counters::Counters;
+use crate::book::{find_book_version, load_record, name_windows};
+use crate::client::Client;
+use crate::counters::{Counters, list_pages};
 use crate::definition::{Totals, add_totals};
 use crate::rules::{BudgetKey, LimitRule};
 
@@ -24,6 +25,8 @@ pub(crate) struct UsageKey {
     /// When the price list began that was in force.
     pub(crate) priced_us: i64,
     pub(crate) role: String,
+    #[serde(default)]
+    pub(crate) client: Option<Client>,
 }
 
 pub(crate) type Entries = Vec<(UsageKey, Totals)>;
@@ -86,11 +89,13 @@ impl Ledger {
         let mut counters = self.counters.lock();
         if counters.as_ref().is_none_or(|(loaded, _)| *loaded < term) {
             let snapshot = self.engine.snapshot(self.tenant).ok()?;
-            let saved = load_record(&snapshot, WINDOWS_RECORD).unwrap_or_else(|error| {
-                tracing::error!(tenant = %self.tenant, %error, "the windows of quotas start anew");
-                None
-            });
-            *counters = Some((term, Counters::new(saved.unwrap_or_default())));
+            let load = |page| {
+                load_record::<Vec<_>>(&snapshot, &name_windows(page)).unwrap_or_else(|error| {
+                    tracing::error!(tenant = %self.tenant, %error, "the windows of quotas start anew");
+                    None
+                })
+            };
+            *counters = Some((term, Counters::new(list_pages().filter_map(load).flatten().collect())));
         }
         counters.as_mut().map(|(_, counters)| work(counters, self.now_us()))
     }

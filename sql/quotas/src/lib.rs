@@ -6,9 +6,11 @@
 mod account;
 mod book;
 mod calendar;
+mod client;
 mod counters;
 mod definition;
 mod dump;
+mod key_usage;
 mod lease;
 mod ledger;
 mod prices;
@@ -37,6 +39,7 @@ use sightline_syntax::parser::feature::quota::QuotaStatement;
 use sightline_types::ids::{RoleId, TenantId};
 
 use self::account::RoleAccount;
+use self::client::Client;
 use self::definition::{METRICS, Unit};
 use self::ledger::Ledger;
 pub use self::recorder::{record_usage, save_group};
@@ -47,7 +50,7 @@ use self::rules::QuotaIndex;
 /// Registers the statements, relations and functions of this feature.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|database| Ok(Quotas::new(database))));
-    registry.add(AccountOpener(|database, tenant, role| Quotas::of(database).open_account(tenant, role)));
+    registry.add(AccountOpener(|database, tenant, role| Quotas::of(database).open_account(tenant, role, None)));
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<QuotaStatement>().is_some(),
         run: |session, statement| {
@@ -57,6 +60,7 @@ pub fn register(registry: &mut Registry) {
     });
     registry.add(SqlMacros { names: &[statement_function::NAME], expand: statement_function::expand_calls });
     registry.add(DumpStatements(dump::list_statements));
+    key_usage::register(registry);
     views::register(registry);
 }
 
@@ -73,7 +77,7 @@ pub(crate) struct Quotas {
 #[derive(Default)]
 struct State {
     ledgers: BTreeMap<TenantId, Arc<Ledger>>,
-    accounts: BTreeMap<(TenantId, RoleId), Arc<RoleAccount>>,
+    accounts: BTreeMap<(TenantId, RoleId, Option<Client>), Arc<RoleAccount>>,
 }
 
 impl Quotas {
@@ -102,11 +106,13 @@ impl Quotas {
         ledger
     }
 
-    fn open_account(&self, tenant: TenantId, role: RoleId) -> Arc<RoleAccount> {
+    fn open_account(&self, tenant: TenantId, role: RoleId, client: Option<Client>) -> Arc<RoleAccount> {
         let ledger = self.open_ledger(tenant);
-        let create = || Arc::new(RoleAccount::new(ledger.clone(), role, self.index.clone(), self.limits.clone()));
+        let key = (tenant, role, client.clone());
+        let create =
+            || Arc::new(RoleAccount::new(ledger.clone(), role, client, self.index.clone(), self.limits.clone()));
         let account = match ledger.group {
-            Some(_) => self.state.lock().accounts.entry((tenant, role)).or_insert_with(create).clone(),
+            Some(_) => self.state.lock().accounts.entry(key).or_insert_with(create).clone(),
             None => create(),
         };
         // The first statement reports the error.
@@ -125,7 +131,7 @@ impl Quotas {
     /// Brings a tenant's ledger up to date with its accounts.
     fn collect_usage(&self, tenant: TenantId) {
         let state = self.state.lock();
-        let accounts = state.accounts.range((tenant, RoleId(0))..=(tenant, RoleId(u32::MAX)));
+        let accounts = state.accounts.range((tenant, RoleId(0), None)..=(tenant, RoleId(u32::MAX), None));
         accounts.for_each(|(_, account)| account.collect_usage());
     }
 }

@@ -17,7 +17,8 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, warn};
 
 use crate::Quotas;
-use crate::book::{Book, ClosedMonth, WINDOWS_RECORD, commit_ops, put_record, store_copy};
+use crate::book::{Book, ClosedMonth, commit_ops, name_windows, put_record, store_copy};
+use crate::counters::Counters;
 use crate::ledger::{Ledger, find_tenure};
 use crate::prices::Prices;
 use crate::remote::{Request, call_home};
@@ -116,7 +117,7 @@ fn sweep_tenants(quotas: &Quotas) {
     });
     // Read under the lock, so that it is at least as new as the ledgers.
     let tenants = engine.meta().tenants.values().map(|tenant| tenant.id).collect::<HashSet<_>>();
-    state.accounts.retain(|(tenant, _), _| tenants.contains(tenant));
+    state.accounts.retain(|(tenant, ..), _| tenants.contains(tenant));
     state.ledgers.retain(|tenant, _| tenants.contains(tenant));
     state.ledgers.values().for_each(|ledger| ledger.remove_unused());
 }
@@ -140,17 +141,17 @@ async fn save_tenant(quotas: &Quotas, ledger: Arc<Ledger>) -> Result<()> {
     let (engine, _saving) = (&ledger.engine, ledger.saving.lock().await);
     let Some(tenure) = ledger.find_tenure() else { return Ok(()) };
     let is_due = ledger.is_due.swap(false, Ordering::Relaxed);
-    if !is_due && !ledger.has_unsaved() && ledger.with_counters(|counters, _| counters.is_dirty) != Some(true) {
+    if !is_due && !ledger.has_unsaved() && ledger.with_counters(|counters, _| counters.dirty.is_empty()) != Some(false)
+    {
         return Ok(());
     }
     let snapshot = engine.snapshot(ledger.tenant)?;
     let (mut book, prices) = (Book::load(&snapshot)?, Prices::load(&engine.meta(), ledger.tenant)?);
     let has_copied = copy_closed_months(quotas, &snapshot, &mut book).await;
     let (stored_bytes, now_us) = (measure_storage(&snapshot), ledger.now_us());
-    let windows = ledger
-        .with_counters(|counters, now_us| std::mem::take(&mut counters.is_dirty).then(|| counters.list_used(now_us)));
-    let (windows, entries) = (windows.flatten(), ledger.begin_save(&snapshot));
-    if !has_copied && windows.is_none() && entries.is_empty() && !book.is_outdated(stored_bytes, now_us) {
+    let windows = ledger.with_counters(Counters::take_dirty);
+    let (windows, entries) = (windows.unwrap_or_default(), ledger.begin_save(&snapshot));
+    if !has_copied && windows.is_empty() && entries.is_empty() && !book.is_outdated(stored_bytes, now_us) {
         return Ok(());
     }
     book.add_entries(entries, &prices);
@@ -159,10 +160,10 @@ async fn save_tenant(quotas: &Quotas, ledger: Arc<Ledger>) -> Result<()> {
     let has_room = matches!(engine.room().now_or_never(), Some(Ok(())));
     let mut ops = if has_room { book.close_periods(&snapshot, now_us)? } else { Vec::new() };
     ops.push(book.save(&snapshot, stored_bytes));
-    ops.extend(windows.iter().map(|windows| put_record(&snapshot, WINDOWS_RECORD, windows)));
+    ops.extend(windows.iter().map(|(page, windows)| put_record(&snapshot, &name_windows(*page), windows)));
     let saved = commit_ops(engine, &tenure, &snapshot, ops).await;
     if let Err(error) = &saved {
-        ledger.with_counters(|counters, _| counters.is_dirty |= windows.is_some());
+        ledger.with_counters(|counters, _| counters.dirty.extend(windows.keys()));
         if error.is_refusal() {
             ledger.undo_save();
         }

@@ -46,7 +46,7 @@ pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes>
     let quotas = Quotas::of(database);
     let response = match decode_value(request)? {
         Request::Report(report) => {
-            let account = quotas.open_account(TenantId(report.tenant), RoleId(report.lessee.1));
+            let account = quotas.open_account(TenantId(report.tenant), RoleId(report.lessee.1), report.client.clone());
             account.accept_report(&report).map(|grant| encode_value(&grant))
         }
         Request::Counters { tenant } => {

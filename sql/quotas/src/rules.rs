@@ -11,6 +11,7 @@ use sightline_storage::catalog::{Definitions, MetaCatalog, RoleDef, TenantCatalo
 use sightline_types::error::Result;
 use sightline_types::ids::{RoleId, TenantId};
 
+use crate::client::{Client, Share};
 use crate::definition::{Key, Period, Quota, Resource};
 
 #[derive(Debug)]
@@ -58,8 +59,11 @@ impl QuotaIndex {
 pub(crate) struct BudgetKey {
     pub(crate) is_operators: bool,
     pub(crate) quota: u64,
-    /// The role that has it; none for the whole tenant.
+    /// The role that has it; none for the whole tenant, and for a client.
     pub(crate) holder: Option<u32>,
+    /// The id of a client's [`Share`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) share: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -73,6 +77,8 @@ pub(crate) struct CounterKey {
 pub(crate) struct WindowRule {
     pub(crate) quota: Arc<str>,
     pub(crate) key: CounterKey,
+    /// That of a client's [`Share`].
+    pub(crate) label: Option<String>,
     pub(crate) max: u64,
 }
 
@@ -80,6 +86,7 @@ pub(crate) struct WindowRule {
 pub(crate) struct LimitRule {
     pub(crate) quota: Arc<str>,
     pub(crate) budget: BudgetKey,
+    pub(crate) label: Option<String>,
     pub(crate) resource: Resource,
     pub(crate) max: u64,
 }
@@ -99,14 +106,16 @@ impl Rules {
         catalog: &TenantCatalog,
         (operators, own): (&[Arc<NamedQuota>], &[Arc<NamedQuota>]),
         role: Option<&RoleDef>,
+        client: Option<&Client>,
     ) -> Rules {
         let mut rules = Rules::default();
         if role.is_some_and(|role| role.superuser) {
             return rules;
         }
         let user = role.map(|role| role.id.0);
+        let find_share = |named: &NamedQuota| client?.find_share(&named.quota);
         for named in operators.iter().filter(|named| user.is_some() || named.quota.keyed_by == Key::Tenant) {
-            rules.add(named, true, user.filter(|_| named.quota.keyed_by != Key::Tenant));
+            rules.add(named, true, user.filter(|_| named.quota.keyed_by != Key::Tenant), find_share(named));
         }
         if let Some(role) = role.filter(|_| !own.is_empty()) {
             let memberships = roles_of(meta, catalog, role, false);
@@ -115,9 +124,11 @@ impl Rules {
                 let mut targets = memberships.iter().map(|id| id.0).filter(|id| quota.roles.contains(id)).peekable();
                 match quota.keyed_by {
                     _ if !quota.is_for_all && targets.peek().is_none() => {}
-                    Key::Tenant => rules.add(named, false, None),
-                    Key::Role if !quota.is_for_all => targets.for_each(|id| rules.add(named, false, Some(id))),
-                    Key::Role | Key::User => rules.add(named, false, user),
+                    Key::Tenant => rules.add(named, false, None, None),
+                    Key::Role if !quota.is_for_all => targets.for_each(|id| rules.add(named, false, Some(id), None)),
+                    Key::Role | Key::User | Key::Credential | Key::Claim => {
+                        rules.add(named, false, user, find_share(named))
+                    }
                 }
             }
         }
@@ -125,16 +136,25 @@ impl Rules {
         rules
     }
 
-    fn add(&mut self, NamedQuota { name, quota }: &NamedQuota, is_operators: bool, holder: Option<u32>) {
-        let budget = BudgetKey { is_operators, quota: quota.id, holder };
+    pub(crate) fn add(
+        &mut self,
+        NamedQuota { name, quota }: &NamedQuota,
+        is_operators: bool,
+        holder: Option<u32>,
+        share: Option<Share>,
+    ) {
+        let (share, label) = share.map(|share| (share.id, share.label)).unzip();
+        let budget = BudgetKey { is_operators, quota: quota.id, holder: holder.filter(|_| share.is_none()), share };
         self.windows.extend(quota.windows.iter().map(|window| WindowRule {
             quota: name.clone(),
             key: CounterKey { budget, metric: window.metric, period: window.period },
+            label: label.clone(),
             max: window.max,
         }));
         let limit = |(resource, max): (&Resource, &u64)| LimitRule {
             quota: name.clone(),
             budget,
+            label: label.clone(),
             resource: *resource,
             max: *max,
         };

@@ -10,8 +10,9 @@ use sightline_context::query::QueryContext;
 use sightline_context::stored::{Stored, decode_value, encode_value};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
-use sightline_session::statement::{change_meta, changes_node, done, names};
+use sightline_session::statement::{change_meta, changes_node, done, names, require_level};
 use sightline_storage::catalog::{Definition, Definitions};
+use sightline_storage::cluster::SOURCES_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::quota::{QuotaClauses, QuotaStatement, Targets};
@@ -125,6 +126,7 @@ fn create_quota(ctx: &QueryContext, name: &str, or_replace: bool, clauses: &Quot
     let mut quota = Quota {
         id: old.map_or_else(|| uuid::Uuid::new_v4().as_u64_pair().1, |old| old.id),
         keyed_by: if scope == Scope::Server { Key::Tenant } else { Key::Role },
+        claim: None,
         windows: Vec::new(),
         limits: BTreeMap::new(),
         is_for_all: false,
@@ -155,9 +157,17 @@ fn apply_clauses(ctx: &QueryContext, scope: Scope, quota: &mut Quota, clauses: &
     quota.keyed_by = match clauses.keyed_by {
         Some("TENANT") => Key::Tenant,
         Some("ROLE") => Key::Role,
+        Some("KEY") => Key::Credential,
+        Some("CLAIM") => Key::Claim,
         Some(_) => Key::User,
         None => quota.keyed_by,
     };
+    if clauses.keyed_by.is_some() {
+        quota.claim.clone_from(&clauses.claim);
+    }
+    if matches!(quota.keyed_by, Key::Credential | Key::Claim) {
+        require_level(ctx, SOURCES_LEVEL, "a quota by key or claim")?;
+    }
     set_windows(quota, clauses)?;
     set_limits(quota, clauses)?;
     if scope == Scope::Tenant && quota.limits.contains_key(&Resource::Storage) {

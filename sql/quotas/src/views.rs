@@ -1,13 +1,13 @@
 //! The relations of `sys` about quotas, usage and prices.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
 use datafusion::common::Result as PlanResult;
 use datafusion::datasource::{MemTable, provider_as_source};
-use datafusion::logical_expr::{LogicalPlan, LogicalPlanBuilder, col, lit};
+use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, col, lit};
 use sightline_context::catalog::internal::{InternalTable, StoredRows};
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::{self, Relation};
@@ -22,10 +22,13 @@ use sightline_types::sql_type::SqlType;
 
 use crate::Quotas;
 use crate::book::{Book, list_closed_months, list_statement_rows};
+use crate::client::{Client, Share};
+use crate::counters::Counter;
 use crate::definition::{Quota, Resource, Unit, name_metric};
+use crate::key_usage::may_see_clients;
 use crate::prices::{Prices, find_billing_unit, format_decimal};
 use crate::remote::{Request, STATEMENT_PATIENCE, call_home, list_counters};
-use crate::rules::{BudgetKey, Rules, find_role, list_quotas};
+use crate::rules::{BudgetKey, CounterKey, Rules, find_role, list_quotas};
 use crate::storage::measure_storage;
 
 const USAGE: &str = "usage";
@@ -47,7 +50,7 @@ const RELATIONS: [SystemRelation; 6] = [
         "15231\tsys\tquota_usage\tv\tquota:name key:name metric:text used:float8 max:float8 interval:text \
          interval_start:timestamptz interval_end:timestamptz",
         build_quota_usage,
-        "How much of each budget of this database is used now. `key` is the database or role that has the budget.",
+        "How much of each budget of this database is used now. `key` is the database, role, API key or value of a claim that has the budget.",
     ),
     SystemRelation::new(
         "15232\tsys\tusage\tv\thour:timestamptz role:name requests:int8 queries:int8 execution_time:float8 read_bytes:int8 \
@@ -80,11 +83,11 @@ pub(crate) fn register(registry: &mut Registry) {
     registry.add(StoredRows { relation: TENANT_STATEMENTS, plan: plan_tenant_statements });
 }
 
-fn find_relation(name: &str) -> &'static Relation {
+pub(crate) fn find_relation(name: &str) -> &'static Relation {
     relation::find("sys", name).expect("it is registered")
 }
 
-fn list_columns(name: &str) -> Vec<(&'static str, SqlType)> {
+pub(crate) fn list_columns(name: &str) -> Vec<(&'static str, SqlType)> {
     find_relation(name).columns.iter().map(|column| (column.name, column.ty.clone())).collect()
 }
 
@@ -128,8 +131,7 @@ fn build_quotas(ctx: &QueryContext, relation: &'static Relation) -> Result<Recor
         let limits = quota.limits.iter().map(|(resource, max)| (resource.name(), resource.unit(), *max, None));
         for (metric, unit, max, period) in windows.chain(limits) {
             let (max, interval) = (Value::Float(unit.to_view(max as f64)), period.map(|period| period.to_string()));
-            let row =
-                [named.name.to_string().into(), quota.keyed_by.name().into(), metric.into(), max, interval.into()];
+            let row = [named.name.to_string().into(), quota.format_key().into(), metric.into(), max, interval.into()];
             rows.push(Ok(row.into_iter().chain(targets.clone()).collect()));
         }
     }
@@ -145,30 +147,51 @@ fn list_visible_rules(ctx: &QueryContext) -> Result<Vec<Rules>> {
     let is_visible =
         |role: &&RoleDef| role.id == login || sees_all && (!role.id.is_operator() || Some(role.id) == owner);
     let roles = catalog.roles.values().chain(meta.roles.values()).map(Arc::as_ref).filter(is_visible);
-    let collect = |role| ctx.limits.check().map(|()| Rules::collect(meta, catalog, (&operators, &own), role));
+    let client = Client::of(ctx.login());
+    let collect = |role: Option<&RoleDef>| {
+        let client = client.as_ref().filter(|_| role.is_some_and(|role| role.id == login));
+        ctx.limits.check().map(|()| Rules::collect(meta, catalog, (&operators, &own), role, client))
+    };
     [None].into_iter().chain(roles.map(Some)).map(collect).collect()
 }
 
+/// The rules of the clients that have used a budget of their own.
+fn list_client_rules(ctx: &QueryContext, counters: &[(CounterKey, Counter)]) -> Result<Rules> {
+    let operators = Quotas::of(&ctx.database).index.lock().list_for_tenant(&ctx.meta, ctx.identity.tenant)?;
+    let (own, mut rules) = (list_quotas(&ctx.snapshot.catalog.definitions)?, Rules::default());
+    for (budget, label) in BTreeMap::from_iter(counters.iter().map(|(key, counter)| (key.budget, &counter.label))) {
+        let named =
+            if budget.is_operators { &operators } else { &own }.iter().find(|named| named.quota.id == budget.quota);
+        let share = budget.share.zip(label.clone()).map(|(id, label)| Share { id, label });
+        if let Some((named, share)) = named.zip(share).filter(|(named, share)| share.is_of(&named.quota)) {
+            rules.add(named, budget.is_operators, None, Some(share));
+        }
+    }
+    Ok(rules)
+}
+
 fn build_quota_usage(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    let (all, ledger) = (list_visible_rules(ctx)?, Quotas::of(&ctx.database).open_ledger(ctx.identity.tenant));
+    let (mut all, ledger) = (list_visible_rules(ctx)?, Quotas::of(&ctx.database).open_ledger(ctx.identity.tenant));
     let request = Request::Counters { tenant: ledger.tenant.0 };
     let counters = match list_counters(&ledger) {
         Some(counters) => counters,
         None if all.iter().all(|rules| rules.windows.is_empty()) => Vec::new(),
         None => ctx.wait_for(call_home(&ledger, &request, STATEMENT_PATIENCE, || list_counters(&ledger)))?,
     };
+    if may_see_clients(ctx) {
+        all.push(list_client_rules(ctx, &counters)?);
+    }
     let (counters, now_us) = (BTreeMap::from_iter(counters), ledger.now_us());
-    let (mut rows, mut seen) = (Vec::new(), HashSet::new());
+    let (mut rows, mut seen) = (Vec::new(), BTreeSet::new());
     let mut add_row = |quota: &str,
-                       budget: BudgetKey,
+                       (budget, label): (BudgetKey, Option<String>),
                        metric: &'static str,
                        amounts: [f64; 2],
                        window: Option<(String, i64, i64)>| {
         let interval = window.as_ref().map(|(interval, ..)| interval.clone());
-        if seen.insert((budget.is_operators, budget.quota, budget.holder, metric, interval.clone())) {
-            let key = budget
-                .holder
-                .map_or_else(|| ctx.identity.tenant_name.clone(), |role| objects::role_name(ctx, role).into_owned());
+        if seen.insert((budget, metric, interval.clone())) {
+            let key = label.or_else(|| budget.holder.map(|role| objects::role_name(ctx, role).into_owned()));
+            let key = key.unwrap_or_else(|| ctx.identity.tenant_name.clone());
             let (start, end) = window.map(|(_, start, end)| (start, end)).unzip();
             let [used, max] = amounts.map(Value::Float);
             rows.push(Ok(vec![
@@ -188,13 +211,19 @@ fn build_quota_usage(ctx: &QueryContext, relation: &'static Relation) -> Result<
         counter.advance(rule, now_us);
         let amounts = [counter.used, rule.max as f64].map(|amount| Unit::of(rule.key.metric).to_view(amount));
         let window = (rule.key.period.to_string(), counter.start_us, counter.end_us.max(now_us));
-        add_row(&rule.quota, rule.key.budget, name_metric(rule.key.metric), amounts, Some(window));
+        add_row(
+            &rule.quota,
+            (rule.key.budget, rule.label.clone()),
+            name_metric(rule.key.metric),
+            amounts,
+            Some(window),
+        );
     }
     let stored = measure_storage(&ctx.snapshot) as f64;
     for rule in all.iter().flat_map(|rules| &rules.limits) {
         let (budget, used) = match rule.resource {
-            Resource::Storage => (BudgetKey { holder: None, ..rule.budget }, stored),
-            Resource::ConcurrentQueries => (rule.budget, ledger.count_running(rule) as f64),
+            Resource::Storage => ((BudgetKey { holder: None, share: None, ..rule.budget }, None), stored),
+            Resource::ConcurrentQueries => ((rule.budget, rule.label.clone()), ledger.count_running(rule) as f64),
             Resource::RequestBytes => continue,
         };
         add_row(&rule.quota, budget, rule.resource.name(), [used, rule.max as f64], None);
@@ -203,7 +232,7 @@ fn build_quota_usage(ctx: &QueryContext, relation: &'static Relation) -> Result<
 }
 
 /// The tenant's book with all that this node knows of up to now.
-fn load_current_book(ctx: &QueryContext) -> Result<Book> {
+pub(crate) fn load_current_book(ctx: &QueryContext) -> Result<Book> {
     let (quotas, tenant) = (Quotas::of(&ctx.database), ctx.identity.tenant);
     let (mut book, prices, ledger) =
         (Book::load(&ctx.snapshot)?, Prices::load(&ctx.meta, tenant)?, quotas.open_ledger(tenant));
@@ -220,15 +249,26 @@ fn build_usage(ctx: &QueryContext, relation: &'static Relation) -> Result<Record
 }
 
 fn plan_usage(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
-    let Some(mut closed) = USAGE_TABLE.scan(ctx)? else { return Ok(None) };
-    if !may_see_all(ctx) {
+    let Some(closed) = USAGE_TABLE.scan(ctx)? else { return Ok(None) };
+    let visible = (!may_see_all(ctx)).then(|| col("role").eq(lit(ctx.identity.role_name.as_str())));
+    plan_stored_and_open(USAGE, closed, visible, build_usage(ctx, find_relation(USAGE)).map_err(to_datafusion)?)
+        .map(Some)
+}
+
+/// The `visible` rows of a relation's table, and those that are not stored there yet.
+pub(crate) fn plan_stored_and_open(
+    name: &str,
+    mut stored: LogicalPlanBuilder,
+    visible: Option<Expr>,
+    open: RecordBatch,
+) -> PlanResult<LogicalPlan> {
+    if let Some(visible) = visible {
         // No condition of the query gets below a limit, where its errors would reveal other rows.
-        closed =
-            closed.filter(col("role").eq(lit(ctx.identity.role_name.as_str())))?.limit(0, Some(u32::MAX as usize))?;
+        stored = stored.filter(visible)?.limit(0, Some(u32::MAX as usize))?;
     }
-    let open = build_usage(ctx, find_relation(USAGE)).map_err(to_datafusion)?;
+    let stored = stored.select(0..open.num_columns())?.build()?;
     let open = provider_as_source(Arc::new(MemTable::try_new(open.schema(), vec![vec![open]])?));
-    LogicalPlanBuilder::scan(USAGE, open, None)?.union(closed.build()?)?.build().map(Some)
+    LogicalPlanBuilder::scan(name, open, None)?.union(stored)?.build()
 }
 
 fn build_statements(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -23,9 +23,9 @@ use crate::render::Options;
 const ZONE_ARGUMENTS: [&str; 2] = ["tz", "timezone"];
 
 pub(crate) const FUNCTIONS: &[Function] =
-    &[Function::new("report_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
+    &[Function::new("report_url", &[Arg::Text; 4], returns::text, |ctx, args| {
         let address = Address::parse(args[0].text().unwrap_or_default(), Format::Html);
-        Ok(address.sign(ctx, args.get(1).and_then(Value::text))?.into())
+        Ok(address.sign(ctx, &token::Terms::from_arguments(ctx, &args[1..])?)?.into())
     })
     .required(1)];
 
@@ -89,14 +89,14 @@ impl Address {
         Options::parse(self.list_call_arguments())
     }
 
-    /// The path and query of the address, signed for the current role.
-    pub(crate) fn sign(&self, ctx: &QueryContext, lifetime: Option<&str>) -> Result<String> {
+    /// The path and query of the signed address.
+    pub(crate) fn sign(&self, ctx: &QueryContext, terms: &token::Terms) -> Result<String> {
         let (report, options) = (self.load_report(ctx)?, self.parse_options()?);
         if options.run.is_none() {
             report.check_arguments(&Vec::from_iter(options.arguments.iter().map(|(name, _)| name.as_str())))?;
         }
         let qualified = Address { name: full_name(ctx, &report.def).join("."), ..self.clone() };
-        let signature = token::issue(ctx, Some(&qualified.build_signed_request()), lifetime)?;
+        let signature = token::issue_pass(ctx, Some(&qualified.build_signed_request()), terms)?;
         let mut url = build_url(ctx, &format!("{}.{}", qualified.name, self.format.extension()));
         url.query_pairs_mut().extend_pairs(&self.arguments).append_pair(token::SIGNATURE, &signature);
         Ok(url[Position::BeforePath..].to_string())

@@ -10,6 +10,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
+use sightline_session::chart::token::Terms;
 use sightline_session::session::Session;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
@@ -122,7 +123,9 @@ fn describe_link(ctx: &QueryContext, address: &Address, file: &ReportFile, langu
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             .hint("Set public_url, and the mail will have a link instead."));
     };
-    let link = format!("{}{}", base.trim_end_matches('/'), address.sign(ctx, Some(&format!("{RETENTION_DAYS} days")))?);
+    let lifetime = format!("{RETENTION_DAYS} days");
+    let terms = Terms { lifetime: Some(&lifetime), ..Terms::default() };
+    let link = format!("{}{}", base.trim_end_matches('/'), address.sign(ctx, &terms)?);
     Ok(language.pick(
         format!("{name} ({megabytes:.1} MB) is too large to attach. Download it within {RETENTION_DAYS} days:\n{link}"),
         format!("{name}（{megabytes:.1} MB）过大，未作为附件发送。请在 {RETENTION_DAYS} 天内下载：\n{link}"),

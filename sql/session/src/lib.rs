@@ -4,6 +4,7 @@
 pub mod answer;
 pub mod chart;
 pub mod dead_letters;
+pub mod delegation;
 pub mod exec;
 pub mod hooks;
 pub mod session;

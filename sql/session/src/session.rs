@@ -215,7 +215,7 @@ impl Session {
         defaults: Vec<(String, String)>,
         parameters: Vec<(String, String)>,
     ) -> Result<Session> {
-        registered.meter.open_account(&database, identity.tenant, registered.info.role);
+        registered.meter.open_client_account(&database, identity.tenant, registered.info.role, &registered.login);
         let mut settings = Settings::default();
         settings.force("server_version", format!("15.18 (Sightline {})", database.options.version));
         settings.force("max_connections", database.options.max_connections.to_string());

@@ -92,7 +92,8 @@ pub fn redact_text(text: &str) -> String {
     flatten(&without_values(text), 2)
 }
 
-/// A text on one line, without comments, and with `?` for each string and number.
+/// A text on one line, without comments, and with `?` for each string and number, except for the name of an endpoint, chart,
+/// dashboard or report that it reads.
 pub fn strip_values(text: &str) -> String {
     flatten(text, 0)
 }
@@ -106,12 +107,24 @@ fn flatten(text: &str, digits_max: usize) -> String {
             Kind::Blank if flat.ends_with(' ') => {}
             Kind::Blank => flat.push(' '),
             Kind::Number if length <= digits_max => flat.push_str(&rest[..length]),
+            Kind::Text if digits_max == 0 && is_object_name(&flat, &rest[..length]) => flat.push_str(&rest[..length]),
             Kind::Number | Kind::Text => flat.push('?'),
             Kind::Word | Kind::Other | Kind::Sign => flat.push_str(&rest[..length]),
         }
         rest = &rest[length..];
     }
     flat.trim().to_owned()
+}
+
+/// Whether a string names an object, judging by the text before it.
+fn is_object_name(before: &str, string: &str) -> bool {
+    let tail = before[before.floor_char_boundary(before.len().saturating_sub(24))..].to_lowercase();
+    let tail = tail.replace("sys.", "").replace([' ', '"'], "");
+    let mut calls = ["endpoint(", "chart(", "report("].into_iter().filter_map(|call| tail.strip_suffix(call));
+    let is_expected =
+        calls.any(|rest| rest.ends_with("from") || rest.ends_with("join")) || tail.ends_with(",dashboard=>");
+    // A query in place of the name is a common mistake.
+    is_expected && !string.to_lowercase().contains("select ")
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

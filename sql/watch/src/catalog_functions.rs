@@ -8,6 +8,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::{LAST_SUCCESS_AT, Object, RUN_ID, SCHEDULED_AT, find_all};
 use sightline_context::query::QueryContext;
 use sightline_session::chart::token;
+use sightline_session::delegation::Delegate;
 use sightline_storage::catalog::ObjectDef;
 use sightline_system::functions::{Arg, Function, returns};
 use sightline_types::error::{Error, Result, SqlState};
@@ -31,27 +32,32 @@ pub(crate) const FUNCTIONS: &[Function] = &[
         Ok(named(ctx, args)?.iter().map(shown).collect::<Result<Vec<_>>>()?.join(";\n").into())
     }),
     Function::new("segment_version", &[Arg::Named, Arg::Int], returns::int8, segment_version).required(1),
-    Function::new("chart_url", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
-        address(ctx, ObjectKind::Chart, args)
+    Function::new("chart_url", &[Arg::Text; 4], returns::text, |ctx, args| {
+        let terms = token::Terms::from_arguments(ctx, &args[1..])?;
+        Ok(token::sign_address(ctx, ObjectKind::Chart, args[0].text().unwrap_or_default(), &terms)?.into())
     })
     .required(1),
-    Function::new("dashboard_url", &[Arg::Text, Arg::Text, Arg::Texts], returns::text, |ctx, args| {
-        address(ctx, ObjectKind::Dashboard, args)
-    })
+    Function::new(
+        "dashboard_url",
+        &[Arg::Text, Arg::Text, Arg::Texts, Arg::Text, Arg::Text],
+        returns::text,
+        sign_dashboard,
+    )
     .required(1),
-    Function::new("chart_token", &[Arg::Text], returns::text, |ctx, args| {
-        Ok(token::issue(ctx, None, args.first().and_then(Value::text))?.into())
+    Function::new("chart_token", &[Arg::Text; 3], returns::text, |ctx, args| {
+        Ok(token::issue_pass(ctx, None, &token::Terms::from_arguments(ctx, args)?)?.into())
     })
     .required(0),
 ];
 
-fn address(ctx: &QueryContext, kind: ObjectKind, args: &[Value]) -> Result<Value> {
+fn sign_dashboard(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let free = match args.get(2) {
         Some(Value::List(names)) => names.iter().map(|name| name.text().unwrap_or_default().to_string()).collect(),
         _ => Vec::new(),
     };
-    let (wanted, length) = (args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text));
-    Ok(token::sign_address(ctx, kind, wanted, length, &free)?.into())
+    let (wanted, lifetime) = (args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text));
+    let terms = token::Terms { lifetime, free, delegate: Delegate::from_arguments(ctx, args, 3)? };
+    Ok(token::sign_address(ctx, ObjectKind::Dashboard, wanted, &terms)?.into())
 }
 
 /// The objects of a kind and a name.

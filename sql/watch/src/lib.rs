@@ -30,8 +30,9 @@ pub mod work;
 use sightline_context::database::Database;
 use sightline_context::registry::{FunctionFamily, NodeState, Registry, SqlMacros, TemplateCheck};
 use sightline_session::hooks::{
-    AfterCatalogChange, BeforeDrop, ObjectStatements, RelationChangeCheck, StaticSegmentCommit,
+    AfterCatalogChange, BeforeDrop, FeatureStatements, ObjectStatements, RelationChangeCheck, StaticSegmentCommit,
 };
+use sightline_syntax::parser::feature::recovery::ResumeRestored;
 use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
@@ -41,6 +42,11 @@ pub fn register(registry: &mut Registry) {
         kinds: &ObjectKind::ALL,
         run: |session, statement| Box::pin(statement::run(session, statement)),
         columns: statement::columns,
+    });
+    registry.add(FeatureStatements {
+        handles: |statement| statement.downcast::<ResumeRestored>().is_some(),
+        run: |session, _| Box::pin(async { statement::resume_restored(session) }),
+        columns: |_| None,
     });
     registry.add(BeforeDrop(alert::incidents::close_dropped));
     registry.add(AfterCatalogChange(statement::warn_of_stale_names));

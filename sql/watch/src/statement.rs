@@ -34,6 +34,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
 pub(crate) use self::command::{condition_query, runs_alone};
+pub(crate) use self::control::resume_restored;
 pub(crate) use self::define::check_readers;
 pub(crate) use self::options::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP};
 pub(crate) use self::relation::{primary_key, version_static_segments};

@@ -1,5 +1,5 @@
-//! The Arrow IPC stream format. Types whose form in memory is private, such as enums and `numeric` without a precision, are
-//! sent as text.
+//! The Arrow IPC stream format. Types whose form in memory is private, such as enums, are sent as text. So is `numeric`
+//! without a precision, unless `arrow_numeric` says otherwise.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use arrow::datatypes::{DataType, Field, Schema};
 use arrow::ipc::writer::StreamWriter;
 use sightline_sql::answer::Column;
 use sightline_sql::codec::{Cells, Style};
-use sightline_storage::error::Result;
+use sightline_sql::settings::Settings;
+use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::types::SqlType;
 
 use super::{CHUNK_BYTES, Encoder};
@@ -23,17 +24,19 @@ const MESSAGE_BYTES: usize = 16 * CHUNK_BYTES;
 pub(super) struct ArrowEncoder {
     columns: Vec<Column>,
     style: Style,
+    numeric: DataType,
     /// Created for the first batch, which shows whether arrays have several dimensions.
     writer: Option<StreamWriter<Vec<u8>>>,
 }
 
 impl ArrowEncoder {
-    pub(super) fn new(columns: Vec<Column>, style: Style) -> ArrowEncoder {
-        ArrowEncoder { columns, style, writer: None }
+    pub(super) fn new(columns: Vec<Column>, settings: &Settings) -> ArrowEncoder {
+        ArrowEncoder { columns, style: settings.style().clone(), numeric: choose_numeric_type(settings), writer: None }
     }
 
     fn convert_batch(&self, arrays: &[ArrayRef], rows: usize) -> Result<RecordBatch> {
-        let convert = |(array, column): (&ArrayRef, &Column)| convert_array(array, &column.ty, &self.style);
+        let convert =
+            |(array, column): (&ArrayRef, &Column)| convert_array(array, &column.ty, &self.style, &self.numeric);
         let arrays = arrays.iter().zip(&self.columns).map(convert).collect::<Result<Vec<_>>>()?;
         let describe =
             |(array, column): (&ArrayRef, &Column)| Field::new(&column.name, array.data_type().clone(), true);
@@ -79,22 +82,42 @@ impl Encoder for ArrowEncoder {
 }
 
 /// The type in which values are sent. For an array, that of one dimension.
-pub(crate) fn find_arrow_type(ty: &SqlType) -> Result<DataType> {
-    Ok(convert_array(&new_empty_array(&ty.arrow()), ty, &Style::default())?.data_type().clone())
+pub(crate) fn find_arrow_type(ty: &SqlType, settings: &Settings) -> Result<DataType> {
+    Ok(convert_array(&new_empty_array(&ty.arrow()), ty, settings.style(), &choose_numeric_type(settings))?
+        .data_type()
+        .clone())
 }
 
-fn convert_array(array: &ArrayRef, ty: &SqlType, style: &Style) -> Result<ArrayRef> {
+fn choose_numeric_type(settings: &Settings) -> DataType {
+    match settings.get("arrow_numeric") {
+        Some("decimal") => DataType::Decimal128(38, 9),
+        Some("float8") => DataType::Float64,
+        _ => DataType::Utf8,
+    }
+}
+
+fn convert_numeric(texts: &ArrayRef, target: &DataType) -> Result<ArrayRef> {
+    cast_with_options(texts, target, &CastOptions { safe: false, ..CastOptions::default() }).map_err(|_| {
+        Error::new(SqlState::new("22003"), format!("a numeric value does not fit the Arrow type {target}"))
+            .hint("Set arrow_numeric to text, or cast the column.")
+    })
+}
+
+fn convert_array(array: &ArrayRef, ty: &SqlType, style: &Style, numeric: &DataType) -> Result<ArrayRef> {
     let ty = ty.base();
     if let (SqlType::Array(item), Some(list)) = (ty, array.as_list_opt::<i32>()) {
         let (first, last) = (list.offsets()[0] as usize, list.offsets()[list.len()] as usize);
         let values = list.values().slice(first, last - first);
         let is_nested = matches!(values.data_type(), DataType::List(_)) && !matches!(item.base(), SqlType::Array(_));
-        let values = convert_array(&values, if is_nested { ty } else { item }, style)?;
+        let values = convert_array(&values, if is_nested { ty } else { item }, style, numeric)?;
         let field = Arc::new(Field::new_list_field(values.data_type().clone(), true));
         let offsets = OffsetBuffer::from_lengths(list.offsets().lengths());
         return Ok(Arc::new(ListArray::try_new(field, offsets, values, list.nulls().cloned())?));
     }
     let target = match (ty, ty.arrow()) {
+        (SqlType::Numeric(_), DataType::LargeBinary) => {
+            return convert_numeric(&format_array(array, ty, style)?, numeric);
+        }
         (SqlType::Enum(_) | SqlType::Reg(_) | SqlType::Uuid | SqlType::Extension(..) | SqlType::Void, _)
         | (SqlType::Array(_) | SqlType::Composite(_), _)
         | (_, DataType::LargeBinary) => return format_array(array, ty, style),

@@ -12,7 +12,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use bytes::Bytes;
 use serde::Deserialize;
-use sightline_auth::{keys, sessions, tokens};
+use sightline_auth::{delegated, keys, sessions, tokens};
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::error::Result;
 use sightline_storage::ids::{META_GROUP, TenantId};
@@ -68,8 +68,9 @@ async fn name_tenant(shared: &Shared, parts: &Parts, hints: Hints) -> Result<Str
 
 /// The tenant that a request's API key or access token claims to belong to.
 pub(crate) async fn find_bearer_tenant(shared: &Shared, headers: &HeaderMap) -> Result<Option<String>> {
-    let token = read_authorization(headers, "bearer");
-    find_name(shared, token.and_then(|token| keys::read_tenant(token).or_else(|| tokens::read_tenant(token)))).await
+    let token = read_authorization(headers, "bearer").unwrap_or_default();
+    let of_key = keys::restored::find_tenant(&find_open(shared)?.0.engine.meta(), keys::strip_secret(token));
+    find_name(shared, of_key.or_else(|| delegated::read_tenant(token)).or_else(|| tokens::read_tenant(token))).await
 }
 
 async fn find_name(shared: &Shared, id: Option<TenantId>) -> Result<Option<String>> {

@@ -20,11 +20,12 @@ use sightline_session::statement::done;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::FeatureStatement;
-use sightline_syntax::parser::feature::credential::{CredentialStatement, Options};
+use sightline_syntax::parser::feature::credential::{CredentialStatement, Options, UnboundKey};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+pub(crate) use self::api_key::parse_scope;
 use crate::realm::Realm;
 use crate::registration::{Registration, is_administrative};
 use crate::sessions::{find_live, put_session};
@@ -33,11 +34,15 @@ const MEMBERS_DEFAULT: u32 = 1000;
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(FeatureStatements {
-        handles: |statement| statement.downcast::<CredentialStatement>().is_some(),
+        handles: |statement| downcast_statement(statement).is_some(),
         run: |session, statement| Box::pin(run(session, statement)),
-        columns: |statement| list_columns(statement.downcast()?),
+        columns: |statement| list_columns(downcast_statement(statement)?),
     });
     relations::RELATIONS.into_iter().for_each(|relation| registry.add(relation));
+}
+
+fn downcast_statement(statement: &dyn FeatureStatement) -> Option<&CredentialStatement> {
+    statement.downcast().or_else(|| statement.downcast::<UnboundKey>().map(|unbound| &unbound.statement))
 }
 
 fn list_columns(statement: &CredentialStatement) -> Option<Arc<[Column]>> {
@@ -66,6 +71,7 @@ async fn run(session: &mut Session, statement: &dyn FeatureStatement) -> Result<
     let mut request = Request { realm: Realm::of_statement(&ctx), ctx, session };
     let rows = match statement {
         CredentialStatement::CreateKey(create) => request.create_key(create)?,
+        CredentialStatement::AlterKey { key, if_exists } => request.alter_key(key, *if_exists).map(|()| Vec::new())?,
         CredentialStatement::EnrollTotp { role } => request.enroll_factor(role).await?,
         CredentialStatement::ConfirmTotp { role, code } => request.confirm_factor(role, code.reveal()).await?,
         CredentialStatement::ResetTotp { role } => request.reset_factor(role).await.map(|()| Vec::new())?,
@@ -109,7 +115,7 @@ fn authorize_session(ctx: &QueryContext, role: &RoleDef, user: Option<&External>
     }
 }
 
-fn report_invalid(message: impl Into<String>) -> Error {
+pub(crate) fn report_invalid(message: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message.into())
 }
 

@@ -76,7 +76,7 @@ fn build_keys(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordB
 
 /// Keys of one role may belong to different customers, who must not learn of each other.
 fn is_confined(ctx: &QueryContext) -> bool {
-    ctx.login().key.is_some() && ctx.login().is_narrowed()
+    (ctx.login().key.is_some() || ctx.login().delegation.is_some()) && ctx.login().is_narrowed()
 }
 
 fn build_sessions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

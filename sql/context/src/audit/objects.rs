@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog};
+use serde::Deserialize;
+use sightline_storage::catalog::{Definition, MetaCatalog, RoleDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_types::ids::{HIDDEN_SCHEMA, ObjectId, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
 
-use super::{AuditEvent, TEXT_BYTES_MAX, shorten};
+use super::{AuditEvent, TEXT_BYTES_MAX, describe_claims, shorten};
 use crate::catalog::objects::predefined_roles;
+use crate::login::{Claims, Scope};
+use crate::stored::decode_value;
 
 /// The most objects that an event names.
 const OBJECTS_MAX: usize = 64;
@@ -28,6 +31,25 @@ pub(super) fn qualify(catalog: &TenantCatalog, schema: SchemaId, name: &str) -> 
         .then(|| catalog.schema(schema).map_or_else(|| name.to_owned(), |schema| format!("{}.{name}", schema.name)))
 }
 
+/// What the log retains of an API key, whose definition is named by a digest.
+#[derive(Deserialize)]
+struct KeyFacts {
+    name: String,
+    id: String,
+    scope: Scope,
+    claims: Claims,
+}
+
+impl KeyFacts {
+    fn read(definition: &Definition) -> Option<KeyFacts> {
+        (definition.kind == "api key").then(|| decode_value(&definition.value).ok())?
+    }
+
+    fn describe(&self) -> String {
+        format!("key {}, scope {}, {}", self.id, self.scope.name(), describe_claims(&self.claims))
+    }
+}
+
 struct Names<'a> {
     meta: &'a MetaCatalog,
     catalog: &'a TenantCatalog,
@@ -46,10 +68,10 @@ impl Names<'_> {
             Op::CreateSequence(def) | Op::PutSequence(def) => qualify(catalog, def.schema, &def.name),
             Op::CreateType(def) | Op::PutType(def) => qualify(catalog, def.schema, &def.name),
             Op::CreateObject(def) | Op::PutObject(def) => qualify(catalog, def.schema, &def.name),
-            Op::PutDefinition(def) => self.name_definition(def.subject, &def.name),
+            Op::PutDefinition(def) => self.name_definition(def),
             Op::DropDefinition(id) => {
                 let definitions = if self.is_meta { &self.meta.definitions } else { &catalog.definitions };
-                definitions.get_by_id(*id).and_then(|def| self.name_definition(def.subject, &def.name))
+                definitions.get_by_id(*id).and_then(|def| self.name_definition(def))
             }
             Op::PutAccess(def) => self.name_oid(def.object),
             Op::DropTenant(id) => self.name_oid(id.0),
@@ -68,8 +90,10 @@ impl Names<'_> {
         }
     }
 
-    fn name_definition(&self, subject: u32, name: &str) -> Option<String> {
-        match (self.name_oid(subject), name) {
+    fn name_definition(&self, definition: &Definition) -> Option<String> {
+        let key = KeyFacts::read(definition);
+        let name = key.as_ref().map_or(&definition.name, |key| &key.name).as_str();
+        match (self.name_oid(definition.subject), name) {
             (subject, "") => subject,
             (Some(subject), _) => Some(format!("{name} on {subject}")),
             (None, _) => Some(name.to_owned()),
@@ -98,6 +122,10 @@ impl Names<'_> {
         let (name, mut facts, settings) = match op {
             Op::CreateRole(role) | Op::PutRole(role) => (&role.name, self.list_powers(role), &role.settings),
             Op::PutTenant(tenant) => (&tenant.name, Vec::new(), &tenant.settings),
+            Op::PutDefinition(definition) => return KeyFacts::read(definition).map(|key| key.describe()),
+            Op::DropDefinition(id) => {
+                return KeyFacts::read(self.catalog.definitions.get_by_id(*id)?).map(|key| key.describe());
+            }
             _ => return None,
         };
         let audited = settings.iter().filter(|(setting, _)| setting.starts_with("audit"));

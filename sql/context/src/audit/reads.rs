@@ -8,7 +8,7 @@ use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId};
 
 use super::objects::qualify;
-use super::{AuditEvent, Origin, TEXT_BYTES_MAX, shorten};
+use super::{AuditEvent, Origin, TEXT_BYTES_MAX, describe_claims, shorten};
 use crate::masking::{PROTECTED_KIND, list_confidential, list_masked};
 use crate::query::QueryContext;
 
@@ -69,7 +69,13 @@ fn add_tables(
         let hidden = list_masked(ctx, table, &ctx.identity).into_iter().filter(|column| columns.contains(column));
         masked.extend(hidden.filter_map(name_column));
     }
-    let (object, detail, masked_columns) = (join_names(tables), join_names(confidential), join_names(masked));
+    let (object, mut detail, masked_columns) = (join_names(tables), join_names(confidential), join_names(masked));
+    // A provider's claims are personal data, and its subject is in `device`.
+    if let Some(login) = Some(ctx.login()).filter(|login| !login.claims.is_empty() && login.provider.is_none()) {
+        let key = login.key_name.as_ref().map(|name| format!("key \"{name}\", ")).unwrap_or_default();
+        let separator = if detail.is_empty() { "" } else { "; " };
+        detail = shorten(&format!("{detail}{separator}{key}{}", describe_claims(&login.claims)), TEXT_BYTES_MAX);
+    }
     Ok(AuditEvent { object, detail, masked_columns, ..event })
 }
 

@@ -59,8 +59,17 @@ pub fn function_as_operator(name: &str) -> Option<&'static str> {
 
 /// Names and defaults of a function's parameters, if they have names; of several forms those of the longest.
 pub fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
-    if name == "dashboard_url" {
-        return Some(vec![("dashboard", None), ("valid_for", Some("'7 days'")), ("free", None)]);
+    let (lifetime, role, claims) = (("valid_for", Some("'7 days'")), ("role", None), ("claims", None));
+    match name {
+        "chart_token" => return Some(vec![lifetime, role, claims]),
+        "chart_url" => return Some(vec![("chart", None), lifetime, role, claims]),
+        "endpoint_url" => return Some(vec![("endpoint", None), lifetime, role, claims]),
+        "report_url" => return Some(vec![("report", None), lifetime, role, claims]),
+        "dashboard_url" => {
+            return Some(vec![("dashboard", None), lifetime, ("free", Some("'{}'::text[]")), role, claims]);
+        }
+        "create_token" => return Some(vec![role, claims, ("valid_for", Some("'15 minutes'")), ("scope", None)]),
+        _ => {}
     }
     if name == "cron_alter_job" {
         let optional = ["schedule", "command", "database", "username", "active"].map(|name| (name, Some("NULL")));

@@ -108,6 +108,13 @@ pub(super) static SETTINGS: &[Setting] = &[
         LOCALE,
         "Sets the time zone for displaying and interpreting time stamps.",
     )),
+    user(
+        "arrow_numeric",
+        Kind::Enum(&["text", "decimal", "float8"]),
+        "text",
+        CLIENT,
+        "Sets the Arrow type of results of type numeric without a precision, such as sums and averages.",
+    ),
     superuser(user(
         "audit",
         Kind::Enum(&["none", "read", "write", "read, write"]),

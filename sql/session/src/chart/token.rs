@@ -2,13 +2,16 @@
 //! one, since an `<img>` sends no header. A pass is sealed by the node's key and stored nowhere. It ends at its time, or when the
 //! role gets another password; and it never allows more than the role may by then.
 
+use std::sync::Arc;
+
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use serde::{Deserialize, Serialize};
 use sightline_chart::spec::Format;
+use sightline_context::catalog::rows::Value;
 use sightline_context::database::{Database, find_role, find_tenant};
 use sightline_context::digest::identity;
 use sightline_context::duration::parse_duration_us;
-use sightline_context::login::{Claims, External, Login, Method, Scope};
+use sightline_context::login::{Claims, Delegation, External, Login, Method, Scope};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::RoleDef;
@@ -18,6 +21,7 @@ use sightline_types::object_kind::ObjectKind;
 
 use super::panel::has_parameter;
 use super::{DRILL, PANEL, Request, full_name};
+use crate::delegation::Delegate;
 
 /// The argument of an address that holds its pass.
 pub const SIGNATURE: &str = "signature";
@@ -44,6 +48,8 @@ struct Issuer {
     /// It is stored here because older nodes ignore unknown fields, but not a longer [`Pass`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     dashboard: Option<DashboardGrant>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    delegation: Option<Delegation>,
 }
 
 /// What the signature of a dashboard adds to its pass.
@@ -76,15 +82,37 @@ fn purpose(tenant: TenantId) -> Vec<u8> {
     format!("pass of tenant {}", tenant.0).into()
 }
 
+/// What a signing function is given besides the address.
+#[derive(Default)]
+pub struct Terms<'a> {
+    pub lifetime: Option<&'a str>,
+    /// The parameters of a dashboard that the viewer may choose.
+    pub free: Vec<String>,
+    /// Whom it is for, if not the session's own role and claims.
+    pub delegate: Option<Delegate>,
+}
+
+impl<'a> Terms<'a> {
+    /// Reads the arguments `valid_for`, `role` and `claims`.
+    ///
+    /// # Errors
+    /// Those of [`Delegate::from_arguments`].
+    pub fn from_arguments(ctx: &QueryContext, args: &'a [Value]) -> Result<Terms<'a>> {
+        let delegate = Delegate::from_arguments(ctx, args, 1)?;
+        Ok(Terms { lifetime: args.first().and_then(Value::text), free: Vec::new(), delegate })
+    }
+}
+
 /// A pass of the current role, for one request or for all, that holds for so long.
 ///
 /// # Errors
 /// 28000 for a role that cannot log in, 42501 for one that is only set; 22007.
 pub fn issue(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>) -> Result<String> {
-    issue_pass(ctx, request, length, &[])
+    issue_pass(ctx, request, &Terms { lifetime: length, ..Terms::default() })
 }
 
-fn issue_pass(ctx: &QueryContext, request: Option<&Request>, length: Option<&str>, free: &[String]) -> Result<String> {
+/// The role and credential of a pass that the session issues for itself.
+fn describe_session(ctx: &QueryContext) -> Result<(Arc<RoleDef>, Option<Issuer>)> {
     let role = find_role(&ctx.meta, Some(&ctx.snapshot.catalog), &ctx.identity.role_name)?;
     let login = ctx.login();
     if login.scope == Scope::Ingest {
@@ -102,12 +130,29 @@ fn issue_pass(ctx: &QueryContext, request: Option<&Request>, length: Option<&str
         let text = format!("permission denied to sign for role \"{}\"", role.name);
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, text).hint("Use RESET ROLE, or log in as that role."));
     }
-    let until = ctx.database.engine.clock().now_us().saturating_add(parse_duration_us(length.unwrap_or("7 days"))?);
-    // Nothing revokes a provider's token, so the pass must not outlast it.
-    let until = login.expires_us.filter(|_| login.method == Method::Provider).map_or(until, |end| end.min(until));
-    let Login { key, session, provider, claims, .. } = Login::clone(login);
-    let mut issuer =
-        (key.is_some() || provider.is_some()).then_some(Issuer { key, session, provider, claims, dashboard: None });
+    let Login { key, session, provider, claims, delegation, .. } = Login::clone(login);
+    let issuer = Issuer { key, session, provider, claims, dashboard: None, delegation };
+    Ok((role, (!login.needs_login_attribute()).then_some(issuer)))
+}
+
+/// As [`issue`], on these terms.
+///
+/// # Errors
+/// As for `issue`.
+pub fn issue_pass(ctx: &QueryContext, request: Option<&Request>, terms: &Terms) -> Result<String> {
+    let (login, free) = (ctx.login(), terms.free.as_slice());
+    let (role, mut issuer) = match &terms.delegate {
+        Some(Delegate { role, claims, delegation }) => {
+            let (claims, delegation) = (claims.clone(), Some(delegation.clone()));
+            (role.clone(), Some(Issuer { claims, delegation, ..Issuer::default() }))
+        }
+        None => describe_session(ctx)?,
+    };
+    let until =
+        ctx.database.engine.clock().now_us().saturating_add(parse_duration_us(terms.lifetime.unwrap_or("7 days"))?);
+    // These tokens are stored nowhere, so the pass could not end with them.
+    let is_stateless = login.method == Method::Provider || login.delegation.is_some();
+    let until = login.expires_us.filter(|_| is_stateless).map_or(until, |end| end.min(until));
     if let Some(request) = request.filter(|request| request.kind == ObjectKind::Dashboard) {
         let grant = DashboardGrant { page: digest_page(&role, request), free: free.to_vec() };
         issuer.get_or_insert_default().dashboard = Some(grant);
@@ -122,23 +167,17 @@ fn issue_pass(ctx: &QueryContext, request: Option<&Request>, length: Option<&str
 /// # Errors
 /// 42704, 42501, 22023, and those of [`issue`].
 pub fn address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, length: Option<&str>) -> Result<String> {
-    sign_address(ctx, kind, wanted, length, &[])
+    sign_address(ctx, kind, wanted, &Terms { lifetime: length, ..Terms::default() })
 }
 
-/// As [`address`], and the viewer may choose the parameters in `free`.
+/// As [`address`], on these terms.
 ///
 /// # Errors
-/// As `address`; 22023 unless the dashboard declares each of `free`.
-pub fn sign_address(
-    ctx: &QueryContext,
-    kind: ObjectKind,
-    wanted: &str,
-    length: Option<&str>,
-    free: &[String],
-) -> Result<String> {
+/// As `address`; 22023 unless the dashboard declares each free parameter.
+pub fn sign_address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, terms: &Terms) -> Result<String> {
     let request = Request::parse(kind, wanted);
     let object = Object::load(&request.object(ctx)?)?;
-    if let Some(name) = free.iter().find(|name| !has_parameter(&object, name)) {
+    if let Some(name) = terms.free.iter().find(|name| !has_parameter(&object, name)) {
         let message = format!("{} \"{}\" has no parameter \"{name}\"", kind.noun(), object.def.name);
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
@@ -161,7 +200,7 @@ pub fn sign_address(
     ]);
     url.query_pairs_mut()
         .extend_pairs(&request.arguments)
-        .append_pair(SIGNATURE, &issue_pass(ctx, Some(&request), length, free)?);
+        .append_pair(SIGNATURE, &issue_pass(ctx, Some(&request), terms)?);
     Ok(url[url::Position::BeforePath..].to_string())
 }
 
@@ -187,10 +226,10 @@ pub fn open_pass(database: &Database, tenant: &str, pass: &str, request: Option<
             database.options.secret_key.opened(&purpose(snapshot.tenant), BASE64_URL_SAFE_NO_PAD.decode(pass).ok()?)?;
         let Pass(name, until, bound, issuer) = serde_json::from_slice(&opened).ok()?;
         let role = find_role(&meta, Some(&snapshot.catalog), &name).ok()?;
-        let Issuer { key, session, provider, claims, dashboard } = issuer.unwrap_or_default();
+        let Issuer { key, session, provider, claims, dashboard, delegation } = issuer.unwrap_or_default();
         let (page, free) = dashboard.map(|grant| (grant.page, grant.free)).unzip();
         let free = free.unwrap_or_default();
-        let scope = if key.is_some() { Scope::Endpoints } else { Scope::All };
+        let scope = if key.is_some() || delegation.is_some() { Scope::Endpoints } else { Scope::All };
         if now_us >= until.min(role.valid_until.unwrap_or(until)) {
             return None;
         }
@@ -200,7 +239,8 @@ pub fn open_pass(database: &Database, tenant: &str, pass: &str, request: Option<
                 .then(|| Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)));
         }
         let (method, free_parameters) = (Method::ChartPass, request.map(|_| free));
-        Some(Ok((name, Login { method, key, session, provider, scope, claims, free_parameters, ..Login::default() })))
+        let login = Login { method, key, session, provider, scope, claims, free_parameters, ..Login::default() };
+        Some(Ok((name, Login { expires_us: delegation.as_ref().map(|_| until), delegation, ..login })))
     };
     bearer().unwrap_or_else(|| Err(refuse_pass(request)))
 }

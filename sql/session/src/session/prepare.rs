@@ -399,7 +399,9 @@ impl Session {
             }
             Body::Object(about) => Ok((as_declared(), (ObjectStatements::find(about.kind)?.columns)(about))),
             Body::Feature(feature) => {
-                Ok((as_declared(), (FeatureStatements::find(feature.as_ref())?.columns)(feature.as_ref())))
+                let mut types = as_declared();
+                types.resize(types.len().max(feature.count_parameters()), SqlType::Text);
+                Ok((types, (FeatureStatements::find(feature.as_ref())?.columns)(feature.as_ref())))
             }
             Body::Show(name) => Ok((as_declared(), Some(statement::set::show_columns(&self.settings, name)?))),
             Body::Execute { name, .. } => Ok((as_declared(), self.find_prepared(name)?.columns)),

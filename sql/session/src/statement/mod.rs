@@ -9,6 +9,7 @@ pub mod copy;
 pub(crate) mod cursor;
 pub(crate) mod explain;
 mod extension;
+mod feature;
 pub(crate) mod function;
 mod grant;
 mod index;
@@ -52,11 +53,12 @@ use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
 use sightline_types::error::{Error, Result, SqlState};
 
+pub use self::feature::require_level;
 pub use self::owned::reassign_routine;
 pub use self::role::create_default_roles;
 pub use self::tenant::change_meta;
 use crate::answer::Answer;
-use crate::hooks::{FeatureStatements, ObjectStatements, report_catalog_change};
+use crate::hooks::{ObjectStatements, report_catalog_change};
 use crate::session::{Prepared, Session};
 
 /// Runs a statement that is not about the transaction itself. What is rare is boxed, here and on the way of a plain INSERT: a future is
@@ -141,12 +143,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Schema(schema) => schema::create(session, schema),
         Body::Comment(on) => Box::pin(comment::run(session, on)).await,
         Body::Object(statement) => (ObjectStatements::find(statement.kind)?.run)(session, statement).await,
-        Body::Feature(statement) => {
-            if statement.runs_alone() {
-                no_block(session, statement.command())?;
-            }
-            (FeatureStatements::find(statement.as_ref())?.run)(session, statement.as_ref()).await
-        }
+        Body::Feature(statement) => feature::run(session, statement.as_ref(), &prepared.parameters, &parameters).await,
         Body::Restore(statement) => Box::pin(restore::run(session, statement)).await,
         Body::Tenant(tenant) => Box::pin(tenant::run(session, tenant)).await,
         Body::Cluster(statement) => Box::pin(cluster::run(session, *statement)).await,

@@ -41,6 +41,8 @@ pub(crate) struct Observed {
     columns: Vec<Column>,
     /// For each WHEN, the columns in which a NaN means no data.
     compared: Vec<Vec<usize>>,
+    /// The columns in which a NULL means no data, unless a WHEN is true.
+    required: BTreeSet<usize>,
     /// Each row as it came, with its fingerprint.
     raw: Vec<(String, RecordBatch)>,
 }
@@ -49,7 +51,7 @@ pub(crate) struct Observed {
 pub(super) struct Row {
     pub(super) labels: Fields,
     pub(super) values: Fields,
-    /// Unknown if no WHEN is true and one is NULL, or compares a NaN.
+    /// Unknown if no WHEN is true and one is NULL, or reads a NULL or a NaN.
     pub(super) input: Input,
 }
 
@@ -68,14 +70,55 @@ pub(crate) fn query(ctx: &QueryContext, alert: &Object) -> Result<String> {
 
 /// The columns that a condition names, unless it tests for NaN itself.
 fn find_compared(condition: &str, columns: &[Column]) -> Result<Vec<usize>> {
-    let mut found = Vec::new();
-    let _: ControlFlow<()> = walk::expressions(&parser::parse_expr(condition)?, |expr| {
-        if let Expr::Identifier(name) = expr {
-            found.extend(columns.iter().position(|column| column.name == fold(name) && column.ty != SqlType::Text));
+    let mut found = Vec::from_iter(list_named(&parser::parse_expr(condition)?, columns));
+    found.retain(|at| columns[*at].ty != SqlType::Text);
+    Ok(if condition.to_ascii_lowercase().contains("'nan'") { Vec::new() } else { found })
+}
+
+/// The columns that a condition reads without saying what their NULL means.
+fn find_required(condition: &str, columns: &[Column]) -> Result<BTreeSet<usize>> {
+    let condition = parser::parse_expr(condition)?;
+    let mut required = list_named(&condition, columns);
+    let _: ControlFlow<()> = walk::expressions(&condition, |expr| {
+        if handles_null(expr) {
+            required = &required - &list_named(expr, columns);
         }
         ControlFlow::Continue(())
     });
-    Ok(if condition.to_ascii_lowercase().contains("'nan'") { Vec::new() } else { found })
+    Ok(required)
+}
+
+fn handles_null(expr: &Expr) -> bool {
+    const FUNCTIONS: [&str; 8] =
+        ["coalesce", "nvl", "ifnull", "greatest", "least", "concat", "num_nulls", "num_nonnulls"];
+    match expr {
+        Expr::Function(call) => FUNCTIONS.contains(&call.name.to_string().to_lowercase().as_str()),
+        Expr::IsNull(_)
+        | Expr::IsNotNull(_)
+        | Expr::IsDistinctFrom(..)
+        | Expr::IsNotDistinctFrom(..)
+        | Expr::IsTrue(_)
+        | Expr::IsNotTrue(_)
+        | Expr::IsFalse(_)
+        | Expr::IsNotFalse(_)
+        | Expr::IsUnknown(_)
+        | Expr::IsNotUnknown(_)
+        | Expr::Case { .. }
+        | Expr::Exists { .. }
+        | Expr::Subquery(_) => true,
+        _ => false,
+    }
+}
+
+fn list_named(expr: &Expr, columns: &[Column]) -> BTreeSet<usize> {
+    let mut found = BTreeSet::new();
+    let _: ControlFlow<()> = walk::expressions(expr, |expr| {
+        if let Expr::Identifier(name) = expr {
+            found.extend(columns.iter().position(|column| column.name == fold(name)));
+        }
+        ControlFlow::Continue(())
+    });
+    found
 }
 
 impl Observed {
@@ -98,8 +141,14 @@ impl Observed {
             .hint(format!("The query has {}.", names().cloned().collect::<Vec<_>>().join(", "))));
         }
         let conditions = alert.clauses.levels.iter().flatten();
+        let mut required = BTreeSet::new();
+        for (condition, _) in conditions.clone() {
+            required.extend(find_required(condition, &columns)?);
+        }
+        // NULL is a key like any other.
+        required.retain(|at| !key.contains(&columns[*at].name));
         let compared = conditions.map(|(condition, _)| find_compared(condition, &columns)).collect::<Result<_>>()?;
-        Ok((Observed { key, rows: BTreeMap::new(), columns, compared, raw: Vec::new() }, planned))
+        Ok((Observed { key, rows: BTreeMap::new(), columns, compared, required, raw: Vec::new() }, planned))
     }
 
     /// Runs the query.
@@ -154,6 +203,7 @@ impl Observed {
             (Some(_), Ok(n)) if has_nan(&self.compared[n]) => Input::Unknown,
             (Some(levels), Ok(n)) => Input::True(levels[n].1),
             (Some(_), Err(_)) if level == UNKNOWN_LEVEL || self.compared.iter().any(has_nan) => Input::Unknown,
+            (Some(_), Err(_)) if self.required.iter().any(|column| texts[*column] == "null") => Input::Unknown,
             (Some(_), Err(_)) => Input::False,
         };
         let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), input }, BTreeMap::new());

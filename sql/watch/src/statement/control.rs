@@ -6,9 +6,11 @@ use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::options::unknown;
-use sightline_context::object::{Object, find};
+use sightline_context::object::{Object, RESTORE_PAUSE_REASON, find};
 use sightline_context::query::QueryContext;
+use sightline_session::answer::Answer;
 use sightline_session::session::Session;
+use sightline_session::statement::done;
 use sightline_storage::catalog::{ObjectDef, Paused};
 use sightline_storage::command::Op;
 use sightline_storage::jobs::{Cause, Decision, Job, Run, RunStatus, run_id};
@@ -44,7 +46,7 @@ pub(super) fn named(ctx: &QueryContext, kind: ObjectKind, names: Option<&[Name]>
 pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, pause: bool) -> Result<()> {
     let allowed = authorize(&ctx.identity, Action::UseObject(old))?;
     if pause {
-        if old.paused.is_none() {
+        if old.paused.is_none() || is_paused_by_restore(old) {
             let paused = Some(Paused { at: ctx.now_us, reason: None });
             session.apply(allowed, vec![Op::PutObject(ObjectDef { paused, ..old.clone() })])?;
         }
@@ -68,6 +70,18 @@ pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, 
         ops.push(decision(ctx, old.id, &job, 0, runs));
     }
     session.apply(allowed, ops)
+}
+
+fn is_paused_by_restore(def: &ObjectDef) -> bool {
+    def.paused.as_ref().is_some_and(|paused| paused.reason.as_deref() == Some(RESTORE_PAUSE_REASON))
+}
+
+/// RESUME ALL RESTORED. It resumes all or nothing, so that no job stays paused unnoticed.
+pub(crate) fn resume_restored(session: &mut Session) -> Result<Answer> {
+    let ctx = session.write_context()?;
+    let paused = Vec::from_iter(ctx.snapshot.catalog.objects.values().filter(|def| is_paused_by_restore(def)));
+    paused.iter().try_for_each(|def| pause(session, &ctx, def, false))?;
+    Ok(done(format!("RESUME {}", paused.len())))
 }
 
 /// RESTART moves the position, and ends a pause that an error has caused.

@@ -223,7 +223,9 @@ pub(crate) fn check_readers(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
         let checked = checked.and_then(|_| view::check_columns(ctx, &object));
         // What its owner may read is another matter.
         if let Some(e) = checked.err().filter(|e| e.code() != SqlState::INSUFFICIENT_PRIVILEGE) {
-            let text = format!("cannot alter the relation because {} {} depends on it", def.kind.noun(), def.name);
+            let altered =
+                if ctx.limits.0.running.lock().audit.command == "ALTER SCHEMA" { "schema" } else { "relation" };
+            let text = format!("cannot alter the {altered} because {} {} depends on it", def.kind.noun(), def.name);
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, text)
                 .detail(format!("It would fail: {}.", e.message())));
         }

@@ -6,6 +6,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::{FeatureStatement, Parsed};
+use crate::parser::object::expression;
 use crate::parser::tokens::{expect, is_word, name, one_of, plain_value, string, words};
 
 /// A statement about the backups at one location.
@@ -14,7 +15,7 @@ pub struct BackupStatement {
     pub verb: BackupVerb,
     /// A folder or an `s3://` URL.
     pub location: String,
-    /// The text of the timestamp after AS OF.
+    /// The text of the expression after AS OF.
     pub as_of: Option<String>,
     /// The qualified name in `key = SECRET name`.
     pub key: Option<Vec<String>>,
@@ -54,7 +55,7 @@ impl FeatureStatement for BackupStatement {
     }
 }
 
-pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
+pub(super) fn parse_statement(p: &mut Parser, text: &str) -> Parsed {
     let (mut verb, preposition) = if words(p, &["BACKUP"]) {
         (BackupVerb::Backup(parse_scope(p)?), "TO")
     } else if words(p, &["STOP", "ARCHIVE"]) {
@@ -78,8 +79,7 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
         matches!(verb, BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster | BackupVerb::Verify);
     let mut as_of = None;
     if reads_state && words(p, &["AS", "OF"]) {
-        words(p, &["TIMESTAMPTZ"]);
-        as_of = Some(string(p)?);
+        as_of = Some(expression(p, text)?);
     }
     if let BackupVerb::RestoreTenant { into, .. } = &mut verb
         && words(p, &["INTO"])

@@ -1,10 +1,13 @@
 //! Statements about credentials: API keys, login sessions, second factors and registration.
 
+mod key;
+
 use std::sync::Arc;
 
 use sightline_types::secret::Secret;
 use sqlparser::parser::{Parser, ParserError};
 
+pub use self::key::UnboundKey;
 use super::{FeatureStatement, Parsed};
 use crate::parser::tokens::{self, is_word, one_of, words};
 use crate::words::ident;
@@ -12,9 +15,14 @@ use crate::words::ident;
 /// `WITH (name = value, …)`.
 pub type Options = Vec<(String, Option<String>)>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum CredentialStatement {
     CreateKey(CreateKey),
+    /// What `key` omits stays as it is.
+    AlterKey {
+        key: CreateKey,
+        if_exists: bool,
+    },
     DropKey {
         name: String,
         role: Option<String>,
@@ -45,7 +53,7 @@ pub enum CredentialStatement {
     DisableRegistration,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct CreateKey {
     pub name: String,
     /// None for the current role.
@@ -58,6 +66,7 @@ impl FeatureStatement for CredentialStatement {
     fn command(&self) -> &'static str {
         match self {
             Self::CreateKey(_) => "CREATE API KEY",
+            Self::AlterKey { .. } => "ALTER API KEY",
             Self::DropKey { .. } => "DROP API KEY",
             Self::DropSession { .. } | Self::DropSessions { .. } => "DROP SESSION",
             Self::EnrollTotp { .. } | Self::ConfirmTotp { .. } | Self::ResetTotp { .. } => "ALTER ROLE",
@@ -73,9 +82,11 @@ impl FeatureStatement for CredentialStatement {
 }
 
 pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
-    let statement = if words(p, &["CREATE", "API", "KEY"]) {
-        CredentialStatement::CreateKey(parse_create_key(p)?)
-    } else if words(p, &["DROP", "API", "KEY"]) {
+    let is_new = words(p, &["CREATE", "API", "KEY"]);
+    if is_new || words(p, &["ALTER", "API", "KEY"]) {
+        return key::parse_key(p, is_new).map(Some);
+    }
+    let statement = if words(p, &["DROP", "API", "KEY"]) {
         let if_exists = words(p, &["IF", "EXISTS"]);
         CredentialStatement::DropKey { name: tokens::own_name(p)?, role: parse_optional_role(p)?, if_exists }
     } else if words(p, &["DROP", "SESSION"]) {
@@ -93,12 +104,6 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
         return Ok(None);
     };
     Ok(Some(Arc::new(statement)))
-}
-
-fn parse_create_key(p: &mut Parser) -> Result<CreateKey, ParserError> {
-    let (name, role) = (tokens::own_name(p)?, parse_optional_role(p)?);
-    let valid_until = words(p, &["VALID", "UNTIL"]).then(|| tokens::string(p)).transpose()?;
-    Ok(CreateKey { name, role, valid_until, options: parse_options(p)? })
 }
 
 fn parse_role(p: &mut Parser) -> Result<String, ParserError> {

@@ -10,6 +10,7 @@ pub mod network;
 pub mod pack;
 pub mod policy;
 pub mod quota;
+pub mod recovery;
 pub mod routine;
 pub mod source;
 pub mod system;
@@ -18,6 +19,7 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::sync::Arc;
 
+use sightline_types::error::Error;
 use sqlparser::parser::{Parser, ParserError};
 
 /// A parsed statement of a feature. Its handler recovers the type with [`downcast`](dyn FeatureStatement::downcast).
@@ -38,6 +40,19 @@ pub trait FeatureStatement: Any + Debug + Send + Sync {
     /// Whether it must be a transaction of its own.
     fn runs_alone(&self) -> bool {
         false
+    }
+
+    /// The highest number of a parameter in it.
+    fn count_parameters(&self) -> usize {
+        0
+    }
+
+    /// The statement with these texts for its parameters; none if it has no parameters.
+    ///
+    /// # Errors
+    /// 42P02, 22004.
+    fn bind_parameters(&self, _values: &[Option<String>]) -> Result<Option<Arc<dyn FeatureStatement>>, Error> {
+        Ok(None)
     }
 }
 
@@ -60,6 +75,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     pack::parse_statement,
     policy::parse_statement,
     quota::parse_statement,
+    recovery::parse_statement,
     source::parse_statement,
     system::parse_statement,
 ];

@@ -80,7 +80,9 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
         let (name, relation) = parse_names(p)?;
         cascade(p);
         Some(PolicyStatement { relation, if_exists, action: PolicyAction::Drop { name } })
-    } else if is_word(p, 0, "ALTER") && (is_word(p, 1, "TABLE") || is_word(p, 1, "VIEW")) {
+    } else if is_word(p, 0, "ALTER")
+        && ["TABLE", "VIEW", "MATERIALIZED", "SEGMENT"].iter().any(|noun| is_word(p, 1, noun))
+    {
         p.maybe_parse(parse_alter_relation)?
     } else {
         None
@@ -130,10 +132,10 @@ fn parse_predicate(p: &mut Parser) -> Result<Expr, ParserError> {
     Ok(predicate)
 }
 
-/// Fails for every other form of ALTER TABLE and ALTER VIEW.
+/// Fails for every other way to alter a relation.
 fn parse_alter_relation(p: &mut Parser) -> Result<PolicyStatement, ParserError> {
     expect(p, "ALTER")?;
-    let is_view = one_of(p, &["TABLE", "VIEW"]) == Some("VIEW");
+    let is_view = !words(p, &["MATERIALIZED", "VIEW"]) && one_of(p, &["TABLE", "VIEW", "SEGMENT"]) == Some("VIEW");
     let if_exists = words(p, &["IF", "EXISTS"]);
     words(p, &["ONLY"]);
     let relation = object(p)?;

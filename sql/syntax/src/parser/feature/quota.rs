@@ -37,8 +37,10 @@ pub type Maxima = Vec<(String, Option<String>)>;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct QuotaClauses {
-    /// `TENANT`, `ROLE` or `USER`.
+    /// `TENANT`, `ROLE`, `USER`, `KEY` or `CLAIM`.
     pub keyed_by: Option<&'static str>,
+    /// The name after `KEYED BY CLAIM`.
+    pub claim: Option<String>,
     /// Each `FOR interval MAX (…)`.
     pub windows: Vec<(String, Maxima)>,
     pub limits: Option<Maxima>,
@@ -100,10 +102,11 @@ fn parse_clauses(p: &mut Parser, target_verbs: &[&'static str]) -> Result<QuotaC
     let mut clauses = QuotaClauses::default();
     loop {
         if clauses.keyed_by.is_none() && words(p, &["KEYED", "BY"]) {
-            clauses.keyed_by = one_of(p, &["TENANT", "ROLE", "USER"]);
+            clauses.keyed_by = one_of(p, &["TENANT", "ROLE", "USER", "KEY", "CLAIM"]);
             if clauses.keyed_by.is_none() {
-                return p.expected("TENANT, ROLE or USER", p.peek_token());
+                return p.expected("TENANT, ROLE, USER, KEY or CLAIM", p.peek_token());
             }
+            clauses.claim = (clauses.keyed_by == Some("CLAIM")).then(|| parse_claim(p)).transpose()?;
         } else if words(p, &["FOR"]) {
             let interval = parse_interval(p)?;
             expect(p, "MAX")?;
@@ -118,6 +121,16 @@ fn parse_clauses(p: &mut Parser, target_verbs: &[&'static str]) -> Result<QuotaC
             return Ok(clauses);
         }
     }
+}
+
+/// `'org'`, or `('org')` as in a call of `sys.claim`.
+fn parse_claim(p: &mut Parser) -> Result<String, ParserError> {
+    let is_call = p.consume_token(&Token::LParen);
+    let claim = string(p)?;
+    if is_call {
+        p.expect_token(&Token::RParen)?;
+    }
+    Ok(claim)
 }
 
 /// `'1 hour'`, `INTERVAL '1 hour'` or `1 HOUR`.

@@ -21,6 +21,7 @@ CREATE ALERT IF NOT EXISTS security_privilege_change EVERY '1 minute' KEYED BY (
   COMMENT 'Somebody has changed roles, privileges or credentials in the last ten minutes.'
 AS SELECT coalesce(user_name, '') AS user_name, count(*) AS changes, max(seq) AS last_seq FROM sys.audit_log
    WHERE event_type IN ('grant', 'role', 'credential') AND at > now() - interval '10 minutes'
+     AND command_tag IS DISTINCT FROM 'CREATE DATABASE'
    GROUP BY 1;
 
 CREATE ALERT IF NOT EXISTS security_refusals EVERY '1 minute' KEYED BY (user_name)
