@@ -215,6 +215,17 @@ class DumpTest(ServerTest):
         run_program(self.server, "pg_restore", "--single-transaction", "--clean", "--if-exists", "-d", name, archive)
         self.assertEqual(read_state(copy), expected)
 
+    def test_literals_keep_the_types_of_their_neighbours(self):
+        self.db.run("""
+            CREATE TYPE level AS ENUM ('low', 'high'); CREATE TABLE t AS SELECT 1 AS id, 'low'::level AS l;
+            CREATE FUNCTION is_high(l level) RETURNS bool RETURN l = 'high';
+            CREATE VIEW v AS SELECT id, l FROM t UNION ALL SELECT NULL, 'high';
+            CREATE VIEW w AS SELECT '4' AS id UNION SELECT id FROM t;
+            CREATE SEGMENT s KEY (l) AS SELECT l FROM t; ALTER SEGMENT s INCLUDE VALUES ('high')""")
+        copy, _ = self.restore(self.dump().stdout)
+        self.assertEqual(copy.run("SELECT id + 1, is_high(l) FROM v JOIN s USING (l) ORDER BY 1"), "2|f\n|t")
+        self.assertEqual(copy.run("SELECT sum(id) FROM w"), "5")
+
     def test_a_parallel_restore_loads_segments(self):
         run_program(self.server, "pg_restore", "--exit-on-error", "--jobs=2", "-d", self.tenant, self.archive)
         self.assertEqual(self.db.run("TABLE mailable ORDER BY id"), "2\n4")

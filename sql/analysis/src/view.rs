@@ -87,6 +87,22 @@ fn column(sources: &[Source], parts: &[Ident]) -> Option<(String, String, SqlTyp
     Some((format!("{}.{}", quote_ident(&source.name), quote_ident(&name)), name, ty.clone()))
 }
 
+fn has_untyped_literal(body: &SetExpr) -> bool {
+    let is_untyped = |item: &SelectItem| {
+        let (SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. }) = item else { return false };
+        let mut expr = expr;
+        while let Expr::Nested(inner) = expr {
+            expr = inner;
+        }
+        matches!(expr, Expr::Value(value) if !matches!(value.value, Value::Number(..) | Value::Boolean(_)))
+    };
+    match body {
+        SetExpr::Select(select) => select.projection.iter().any(is_untyped),
+        SetExpr::SetOperation { left, right, .. } => has_untyped_literal(left) || has_untyped_literal(right),
+        _ => false,
+    }
+}
+
 impl Writer<'_> {
     fn query(&self, query: &Query, names: &[String]) -> Option<String> {
         let plain = query.with.is_none() && query.fetch.is_none() && query.locks.is_empty();
@@ -96,6 +112,10 @@ impl Writer<'_> {
         let mut text = match query.body.as_ref() {
             SetExpr::Select(select) => self.select(select, names, query.order_by.as_ref())?,
             united => {
+                // Such a literal is printed as text, but takes the type of the other queries.
+                if has_untyped_literal(united) {
+                    self.has_types(united, &self.columns(united)?)?;
+                }
                 let mut text = self.arm(united, names)?;
                 if let Some(order) = &query.order_by {
                     text.push_str(&positions(order, names)?);

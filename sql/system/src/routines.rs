@@ -80,7 +80,8 @@ pub(crate) fn format_standard_body(ctx: &QueryContext, routine: &Routine) -> Opt
             let name_type = |input: &Parameter| Some((input.name.clone(), find_type(ctx, input.ty).ok()?));
             let inputs = routine.list_inputs().filter_map(name_type).collect::<Vec<(String, SqlType)>>();
             let parsed = parser::parse_expr(expr).ok().filter(|_| routine.reads.is_empty());
-            let text = parsed.and_then(|parsed| printed(&parsed, &inputs, false)).unwrap_or_else(|| {
+            let text = parsed.and_then(|parsed| printed(&parsed, &inputs, false));
+            let text = text.map(|text| qualified::types(ctx, &routine.search_path, &text)).unwrap_or_else(|| {
                 let query = qualify(routine.to_view(format!("SELECT {expr}")));
                 query.strip_prefix("SELECT ").unwrap_or(expr).to_owned()
             });

@@ -50,7 +50,7 @@ impl Writer<'_> {
     }
 
     /// Those of the first SELECT.
-    fn columns(&self, body: &SetExpr) -> Option<Columns> {
+    pub(super) fn columns(&self, body: &SetExpr) -> Option<Columns> {
         let select = match body {
             SetExpr::Select(select) => select,
             SetExpr::SetOperation { left, .. } => return self.columns(left),
@@ -71,7 +71,7 @@ impl Writer<'_> {
     }
 
     /// None if a further SELECT has other types than the first: their common ones are not known here.
-    fn has_types(&self, body: &SetExpr, first: &Columns) -> Option<()> {
+    pub(super) fn has_types(&self, body: &SetExpr, first: &Columns) -> Option<()> {
         let SetExpr::SetOperation { left, right, .. } = body else { return Some(()) };
         self.has_types(left, first)?;
         self.columns(right)?.iter().map(|c| &c.1).eq(first.iter().map(|c| &c.1)).then_some(())

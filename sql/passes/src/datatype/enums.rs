@@ -10,7 +10,7 @@ use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result, ScalarValue};
 use datafusion::functions_nested::make_array::make_array;
-use datafusion::logical_expr::expr::{InList, Like, ScalarFunction};
+use datafusion::logical_expr::expr::{BinaryExpr, InList, Like, ScalarFunction};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::function::{AccumulatorArgs, StateFieldsArgs};
 use datafusion::logical_expr::planner::RawBinaryExpr;
@@ -168,7 +168,11 @@ pub(super) fn binary(mut expr: RawBinaryExpr, schema: &DFSchema) -> Result<RawBi
             return Ok(expr);
         }
     }
-    let fits = |e: &Expr, of: &Option<SqlType>| open(e) || of.as_ref() == Some(&ty);
+    let fits = |e: &Expr, of: &Option<SqlType>| match of {
+        Some(own) => *own == ty,
+        // `compare_columns` checks it.
+        None => open(e) || matches!((e, e.get_type(schema)), (Expr::Column(_), Ok(DataType::Int32))),
+    };
     if compares && fits(&expr.left, &left) && fits(&expr.right, &right) {
         expr.left = as_type(expr.left, &ty);
         expr.right = as_type(expr.right, &ty);
@@ -237,6 +241,12 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             *distinct.right = as_type(*distinct.right, &ty);
             Ok(Transformed::yes(Expr::BinaryExpr(distinct)))
         }
+        Expr::BinaryExpr(
+            comparison @ BinaryExpr {
+                op: Operator::Eq | Operator::NotEq | Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq,
+                ..
+            },
+        ) => compare_columns(comparison, schema),
         Expr::InList(list) => {
             let Some(ty) = enum_of(&list.expr, schema).or_else(|| list.list.iter().find_map(|e| enum_of(e, schema)))
             else {
@@ -280,6 +290,29 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
         }
         other => Ok(Transformed::no(other)),
     }
+}
+
+/// While its operator is planned, a subquery's CASE or `coalesce` of enums still looks like an integer column, and a
+/// label beside it is cast to one.
+fn compare_columns(mut comparison: BinaryExpr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let (ty, other) = match (enum_of(&comparison.left, schema), enum_of(&comparison.right, schema)) {
+        (Some(ty @ SqlType::Enum(_)), _) => (ty, &mut comparison.right),
+        (_, Some(ty @ SqlType::Enum(_))) => (ty, &mut comparison.left),
+        _ => return Ok(Transformed::no(Expr::BinaryExpr(comparison))),
+    };
+    if matches!(**other, Expr::Column(_)) && enum_of(other, schema).as_ref() != Some(&ty) {
+        let op = comparison.op.to_string().replace("!=", "<>");
+        return Err(no_operator(&shown(&comparison.left, schema), &op, &shown(&comparison.right, schema)));
+    }
+    if let Expr::Cast(cast) = &mut **other
+        && is_literal(&cast.expr)
+        && SqlType::of_field(&cast.field) == SqlType::Integer
+    {
+        **other = std::mem::take(&mut *cast.expr);
+    }
+    let is_label = is_literal(other);
+    **other = as_type(std::mem::take(other), &ty);
+    Ok(Transformed::new_transformed(Expr::BinaryExpr(comparison), is_label))
 }
 
 /// Refuses what is compared with an enum and is none.
