@@ -5,6 +5,7 @@ import io
 import json
 
 import openpyxl
+import pyarrow.parquet
 from harness import ServerTest
 
 
@@ -82,6 +83,14 @@ class FileTest(ServerTest):
                 message,
                 self.db.error(f"SELECT * FROM {self.call(data, kind, options)}"),
             )
+
+
+class Parquet(FileTest):
+    def test_a_nan_has_no_sign(self):
+        file, nan = io.BytesIO(), float("nan")
+        pyarrow.parquet.write_table(pyarrow.table({"x": [-nan, nan, 1.0]}), file)
+        rows = self.call(file.getvalue(), "parquet")
+        self.assertEqual(self.db.run(f"SELECT x, count(*) FROM {rows} WHERE x > 0 GROUP BY 1 ORDER BY 1"), "1|1\nNaN|2")
 
 
 class Syntax(FileTest):

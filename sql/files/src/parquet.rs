@@ -23,6 +23,7 @@ use parquet::errors::{ParquetError, Result as ParquetResult};
 use parquet::file::metadata::{FileMetaData, ParquetMetaData, ParquetMetaDataReader};
 use parquet::schema::types::{ColumnDescriptor, SchemaDescriptor, Type, TypePtr};
 use sightline_context::answer::Notice;
+use sightline_functions::comparable::one_nan;
 use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::codec::{Cells, DateForm, Style};
 use sightline_types::error::{Error, Result, SqlState};
@@ -307,7 +308,7 @@ pub(crate) fn decode(from: &ArrayRef, ty: &SqlType, infinities: bool, style: &St
             TIMESTAMPS,
             infinities.then_some((-i64::MAX, i64::MIN)).as_slice(),
         ),
-        _ => Some(to),
+        _ => Some(one_nan(to)),
     };
     checked.ok_or_else(out_of_range)
 }
