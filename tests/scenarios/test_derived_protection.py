@@ -164,6 +164,10 @@ class DerivedProtection(ServerTest):
             "WITH w AS (SELECT x.* FROM t x) SELECT * FROM w",
             "SELECT * FROM t JOIN v USING (id)",
             "SELECT * EXCLUDE (g) FROM t, generate_series(1, 1) g",
+            "SELECT count(*) FROM t, json_each(to_json(t))",
+            "SELECT btrim(r::text, '()') FROM public.t r WHERE r.id = n",
+            "SELECT btrim(ROW(v.*)::text, '()') FROM v",
+            "SELECT (t).* FROM t",
         ]
         for number, query in enumerate(queries):
             self.db.run(f"CREATE ENDPOINT e{number} (n int DEFAULT 1) AS {query}")

@@ -18,6 +18,7 @@ mod renamed;
 mod retype;
 mod rewrite;
 pub mod routines;
+mod whole_row;
 
 use std::sync::Arc;
 

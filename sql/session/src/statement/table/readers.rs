@@ -30,6 +30,7 @@ use sqlparser::tokenizer::Span;
 
 use super::constraints::still_needed;
 use super::renamed::{find_unaliased, rewrite_levels};
+use super::whole_row::reads_whole_row;
 use crate::session::Session;
 
 /// The context in which a stored query is read, and the chart or endpoint whose parameters it may name.
@@ -252,12 +253,14 @@ fn pin_endpoint(
     let unchanged = ColumnRename { relation, old: "", new: "" };
     let is_pinned =
         |text: &String| new.find_uses(text, unchanged).is_ok_and(|uses| !added.iter().any(|n| uses.reads(*n)));
-    if is_pinned(query) {
+    let has_row = reads_whole_row(&old.ctx, &old.parse(query)?, relation);
+    if is_pinned(query) && !has_row {
         return Ok(None);
     }
     let mut candidates = Vec::new();
     for text in [query.clone(), parser::query(query)?.to_string()] {
-        candidates.extend([old.find_uses(&text, unchanged)?.expand_stars(&text), old.wrap_relation(&text, unchanged)?]);
+        let expanded = old.find_uses(&text, unchanged)?.expand_stars(&text).filter(|_| !has_row);
+        candidates.extend([expanded, old.wrap_relation(&text, unchanged)?]);
     }
     *query = candidates.into_iter().flatten().find(is_pinned).ok_or_else(|| {
         let message = format!("cannot add a column because endpoint {} would publish it", quote_ident(&def.name));
