@@ -470,7 +470,8 @@ class LostServer(BackupTest):
         admin = self.connect("sightline", server=new)
         admin.run(KEY)
         admin.run(f"RESTORE TENANT {self.tenant} FROM '{self.tenant}' WITH (key = SECRET bk, trusted = true)")
-        self.assertEqual(admin.notices, [])
+        (warning,) = admin.notices
+        self.assertIn("API keys that were not restored: 1", warning)
         copy = self.connect(self.tenant, server=new)
         self.assertEqual(copy.run("TABLE late"), "1")
         self.assertEqual(self.connect(self.tenant, "reader", new).run("TABLE orders"), masked)

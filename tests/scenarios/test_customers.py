@@ -74,6 +74,14 @@ class Credentials(CustomerTest):
         with self.assertRaises(psycopg.errors.NullValueNotAllowed):
             self.db.raw.execute(create, ["null", "infinity", None])
         self.assertRegex(self.db.error("CREATE API KEY unbound WITH (claims = $1)"), "^42P02")
+        self.db.raw.execute("DROP API KEY %s FOR ROLE %s", ["k", "customer"])
+        self.assertEqual(self.read_total(key), 401)
+
+    def test_claims_for_an_administrator_give_a_warning(self):
+        for role, count in (("customer", 0), ("sightline", 1)):
+            for sql in ("CREATE API KEY k FOR ROLE {} WITH (claims = '{}')", "SELECT create_token('{}', '{}')"):
+                self.db.run(sql.format(role, '{"org": "a"}'))
+                self.assertEqual(sum("bypasses row policies" in notice for notice in self.db.notices), count, sql)
 
     def test_new_claims_end_what_has_the_old_ones(self):
         key = self.create_key("k", org="a")
@@ -123,6 +131,7 @@ class Credentials(CustomerTest):
             (f"create_token({FOR_A}, valid_for => '2 days')", "22023"),
             ("create_token('nobody', '{}')", "42704"),
             ("endpoint_url('total', role => 'customer')", "22023"),
+            ("endpoint_url('total', claims => '{}')", "22023"),
         ]:
             self.assertRegex(self.db.error(f"SELECT {call}"), f"^{code}")
 
@@ -196,6 +205,15 @@ class Budgets(CustomerTest):
         self.assertEqual(self.read_totals(*(self.create_token({"n": n}) for n in range(3))), [None, None, 429])
         self.assertEqual(self.db.run("SELECT keyed_by FROM sys.quotas"), "claim 'org'")
 
+    def test_each_customer_has_its_own_tasks_and_usage(self):
+        a, b = (self.client(self.create_token({"org": org}, scope="read")) for org in "ab")
+        self.db.run("SELECT pg_advisory_lock(1)")
+        waiting = "SELECT pg_advisory_xact_lock(1)"
+        statuses = [client.query(waiting, headers={"Prefer": "respond-async"}).status for client in [a] * 9 + [b]]
+        self.assertEqual(statuses, [202] * 8 + [429, 202])
+        self.db.run("SELECT pg_advisory_unlock(1)")
+        self.assertEqual(b.query("TABLE sys.usage").data, [])
+
     def test_usage_and_budgets_outlast_a_restart(self):
         self.db.run("CREATE QUOTA q KEYED BY claim 'org' FOR '10 years' MAX (queries = 2) TO ROLE customer")
         a, b = self.create_key("a", org="a"), self.create_key("b", org="b")
@@ -213,4 +231,4 @@ class Budgets(CustomerTest):
         self.assertEqual(db.run(usage + " LIMIT 2"), "a|a|2\nb|b|1")
         for view in ("sys.key_usage", "sys.usage"):
             self.assertEqual(db.run(f"SELECT sum(queries) FROM {view} WHERE role = 'customer'"), "23")
-        self.assertEqual(self.client(b).query(usage).data, [{"key_name": "b", "org": "b", "n": 2}])
+        self.assertEqual([row["org"] for row in self.client(b).query(usage).data], ["b"])

@@ -2,6 +2,7 @@
 
 import unittest
 
+import flight
 import psycopg
 from api import Api
 from harness import Server, wait_for
@@ -17,9 +18,14 @@ def find_caller(server, key):
     return f"{reply.json['user']} in {reply.json['tenant']}" if reply.status == 200 else reply.status
 
 
+def read_by_flight(server, key):
+    with flight.connect(server, token=key) as client:
+        return flight.fetch(client, "TABLE t").to_pylist()
+
+
 class Recovery(unittest.TestCase):
     def setUp(self):
-        self.server, self.admin = self.start_server()
+        self.server, self.admin = self.start_server(flight_listen="127.0.0.1:0")
         self.admin.run("CREATE TENANT shop")
         self.shop = self.connect("shop")
         self.shop.run(SHOP)
@@ -41,6 +47,7 @@ class Recovery(unittest.TestCase):
         admin.run("""ALTER TENANT shop SET (prices = '{"queries": 2}')""")
         [(_, time, *_)] = admin.rows("BACKUP TENANT shop TO 'shop'")
         self.shop.run("UPDATE t SET n = 0")
+        [(_, later_key)] = self.shop.rows("CREATE API KEY later FOR ROLE customer")
         admin.run("RESTORE TENANT shop FROM 'shop' INTO keyless")
         self.assertIn("API keys that were not restored: 1", admin.notices[-1])
         self.assertEqual(Api(self.server, "keyless", token=self.key).query("TABLE t").status, 401)
@@ -60,6 +67,8 @@ class Recovery(unittest.TestCase):
             customer.raw.execute("TABLE t")
         self.assertEqual(self.connect("shop", self.key_id, self.key).run("TABLE t"), "1")
         self.assertEqual(find_caller(self.server, self.key), "customer in shop")
+        self.assertEqual(read_by_flight(self.server, self.key), [{"n": 1}])
+        self.assertEqual(flight.find_code(lambda: read_by_flight(self.server, later_key)), "28000")
         self.assertEqual(admin.run("SELECT tenants FROM sys.quotas"), "{shop,spare}")
         self.assertEqual(admin.run("SELECT tenant FROM sys.prices ORDER BY 1"), "shop\nspare")
 

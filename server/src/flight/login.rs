@@ -79,7 +79,11 @@ async fn name_tenant(shared: &Shared, headers: &mut HeaderMap) -> Result<String>
     let named = named.map(|value| percent_decode(value.as_bytes()).decode_utf8_lossy().into_owned());
     let tenant = match named {
         Some(named) => named,
-        None => find_bearer_tenant(shared, headers).await?.unwrap_or_else(|| DEFAULT_TENANT.to_string()),
+        None => {
+            let own = find_bearer_tenant(shared, headers).await?.unwrap_or_else(|| DEFAULT_TENANT.to_string());
+            // Its writes must not follow a tenant that was swapped out.
+            sightline_backup::find_former_name(&find_open(shared)?.0.engine.meta(), &own).unwrap_or(own)
+        }
     };
     check_text(&tenant).map(|()| tenant)
 }

@@ -49,13 +49,12 @@ fn create_token(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
             report_invalid("valid_for must be positive, and at most 24 hours").hint("An API key can last longer.")
         );
     }
-    let scope = scope.map_or(Ok(Scope::Endpoints), parse_scope)?;
-    // It could create a key, and so outlive itself.
-    if scope == Scope::All {
-        return Err(
-            report_invalid("a token cannot have the scope \"all\"").hint("Use endpoints, read, write or ingest.")
-        );
-    }
+    let scope = scope.unwrap_or(Scope::Endpoints.name());
+    // With the scope `all` it could create a key, and so outlive itself.
+    let scope = parse_scope(scope).ok().filter(|scope| *scope != Scope::All).ok_or_else(|| {
+        report_invalid(format!("a token cannot have the scope \"{scope}\""))
+            .hint("Use endpoints, read, write or ingest.")
+    })?;
     let (tenant, expires_us) = (ctx.identity.tenant, ctx.database.engine.clock().now_us() + lifetime_us);
     let contents = encode_value(&Contents { scope, claims, expires_us, delegation });
     let sealed = ctx.database.options.secret_key.sealed(&describe_purpose(tenant), contents.to_vec())?;

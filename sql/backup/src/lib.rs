@@ -39,6 +39,7 @@ use sightline_syntax::parser::feature::recovery::SwapTenants;
 pub use self::archiver::run_archives;
 pub use self::remote::{SERVICE, serve_call};
 pub use self::status::{Metrics, collect_metrics};
+pub use self::swap::find_former_name;
 
 /// Registers the statements, `sys.backups`, and the state of a node.
 pub fn register(registry: &mut Registry) {

@@ -1,12 +1,14 @@
 //! ALTER TENANT … SWAP WITH: a restored tenant takes the place of its original in one command.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
-use sightline_context::stored::{decode_value, encode_value};
+use sightline_context::stored::{Stored, decode_value, encode_value};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_session::statement::{change_meta, changes_node, done, require_level};
@@ -31,6 +33,28 @@ use crate::status::list_locations;
 const EXIT_WAIT: Duration = Duration::from_secs(3);
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// Marks a tenant that another has replaced.
+#[derive(Serialize, Deserialize)]
+struct Replaced {
+    former_name: String,
+}
+
+impl Stored for Replaced {
+    const KIND: &'static str = "replaced tenant";
+}
+
+/// The name that a tenant had before it was replaced. A client that knows only the tenant's id means that name.
+pub fn find_former_name(meta: &MetaCatalog, name: &str) -> Option<String> {
+    let replaced = Replaced::find(&meta.definitions, meta.tenants.get(name)?.id.0, "").ok()??;
+    Some(replaced.former_name).filter(|former| meta.tenants.contains_key(former))
+}
+
+/// What an operator has set for one tenant.
+pub(crate) fn list_attached(meta: &MetaCatalog, tenant: TenantId) -> impl Iterator<Item = &Arc<Definition>> {
+    list_restored_definitions(meta)
+        .filter(move |definition| definition.subject == tenant.0 && definition.kind != Replaced::KIND)
+}
+
 pub(crate) async fn swap_tenants(session: &mut Session, statement: &SwapTenants) -> Result<Answer> {
     changes_node(session, statement.command())?;
     let ctx = session.write_context()?;
@@ -50,6 +74,9 @@ pub(crate) async fn swap_tenants(session: &mut Session, statement: &SwapTenants)
     let mut ops =
         vec![rename(original, &interim), rename(replacement, &original.name), rename(original, &replacement.name)];
     ops.extend(copy_definitions(&ctx.meta, original.id, replacement.id)?);
+    let definitions = &ctx.meta.definitions;
+    ops.push(Replaced { former_name: original.name.clone() }.put(definitions, original.id.0, ""));
+    ops.extend(definitions.get(Replaced::KIND, replacement.id.0, "").map(|old| Op::DropDefinition(old.id)));
     change_meta(&ctx, allowed, ops).await?;
     let has_sessions = async || ctx.database.count_sessions_at_home(original.id).await.is_ok_and(|count| count > 0);
     let _remaining = timeout(EXIT_WAIT, async {
@@ -87,7 +114,7 @@ fn find_renamable<'a>(ctx: &'a QueryContext, name: &str) -> Result<&'a TenantDef
 /// Gives a tenant the prices, network policy and quotas that an operator has set for another.
 fn copy_definitions(meta: &MetaCatalog, from: TenantId, to: TenantId) -> Result<Vec<Op>> {
     let mut ops = Vec::new();
-    for old in list_restored_definitions(meta).filter(|definition| definition.subject == from.0) {
+    for old in list_attached(meta, from) {
         let (id, version) =
             meta.definitions.get(&old.kind, to.0, &old.name).map_or((0, 0), |own| (own.id, own.version));
         ops.push(Op::PutDefinition(Definition { id, version, subject: to.0, ..Definition::clone(old) }));

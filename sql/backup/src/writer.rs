@@ -24,6 +24,7 @@ use crate::manifest::{
 use crate::progress::Progress;
 use crate::repository::{Blob, CHUNK_BYTES, Repository};
 use crate::secrets::{Disclosure, SecretExport};
+use crate::swap::list_attached;
 
 /// Data files that are written or read at a time.
 pub(crate) const CHUNKS_IN_FLIGHT: usize = 2;
@@ -149,9 +150,7 @@ impl Writer {
         let tenant = find_tenant(&meta, self.tenant)?;
         let own = MetaCatalog { tenants: [(tenant.name.clone(), tenant.clone())].into(), ..MetaCatalog::default() };
         let operators = meta.roles.values().map(|role| (role.id.0, role.name.clone())).collect();
-        let attached =
-            crate::cluster::list_restored_definitions(&meta).filter(|definition| definition.subject == self.tenant.0);
-        let server_kinds = attached.map(|definition| definition.kind.clone()).collect();
+        let server_kinds = list_attached(&meta, self.tenant).map(|definition| definition.kind.clone()).collect();
         let (name, secrets) = (tenant.name.clone(), secrets.values);
         Ok(Manifest { end, name, meta: encode_catalog(&own), operators, server_kinds, secrets, data, parts })
     }

@@ -28,14 +28,17 @@ pub const RESULT_BYTES_MAX: u64 = 64 << 20;
 /// The most that a tenant stores of all responses.
 const TENANT_BYTES_MAX: u64 = 1 << 30;
 const CHUNK_BYTES: usize = 256 << 10;
-/// The most running tasks of a role, and of a tenant.
+/// The most running tasks of a [`Holder`], and of a tenant.
 const RUNNING_MAX: (usize, usize) = (8, 32);
-/// The most tasks, running or not, of a role and of a tenant. Their records are in memory.
+/// The most tasks, running or not, of a holder and of a tenant. Their records are in memory.
 const RETAINED_MAX: (usize, usize) = (1000, 5000);
 /// Characters of each text of a stored error.
 const ERROR_CHARS_MAX: usize = 500;
 /// The version of a record that has been written once.
 const RUNNING_VERSION: u64 = 1;
+
+/// Whose tasks are limited together: a role, or one of the users who share it.
+type Holder = (RoleId, Option<String>);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -66,6 +69,9 @@ pub struct Task {
     pub(crate) role: u32,
     /// See [`identify_client`].
     client: String,
+    /// Tells apart the users who share the role.
+    #[serde(default)]
+    user: Option<String>,
     /// The method and the path of the request.
     pub request: String,
     pub state: TaskState,
@@ -137,7 +143,7 @@ fn build_key(id: &str) -> RecordKey {
 
 /// The tasks that run on this node. An entry exists from before a task's record is first written until after its last change.
 #[derive(Debug, Default)]
-pub(crate) struct ActiveTasks(Mutex<HashMap<(TenantId, String), (RoleId, CancellationToken)>>);
+pub(crate) struct ActiveTasks(Mutex<HashMap<(TenantId, String), (Holder, CancellationToken)>>);
 
 /// How many tasks run on this node.
 pub fn count_running(database: &Database) -> usize {
@@ -268,12 +274,14 @@ impl ActiveTask {
         if !expired.is_empty() {
             proposer.propose(expired.iter().map(Task::remove).collect()).await?;
         }
-        check_count("tasks", retained.iter().map(|task| RoleId(task.role)), role, RETAINED_MAX)
+        let holder = (role, session.credential().identify_user().map(|user| user.to_string()));
+        check_count("tasks", retained.into_iter().map(|task| (RoleId(task.role), task.user)), &holder, RETAINED_MAX)
             .map_err(|e| e.hint("Delete tasks that have ended."))?;
         let task = Task {
             id: uuid::Uuid::new_v4().to_string(),
             role: role.0,
             client: identify_client(role, session.credential()),
+            user: holder.1.clone(),
             request,
             state: TaskState::Running,
             created_us,
@@ -285,10 +293,10 @@ impl ActiveTask {
         let cancel = session.end_token().clone();
         {
             let mut active = proposer.database.extension::<ActiveTasks>().0.lock();
-            let roles = active.iter().filter(|((of, _), _)| *of == tenant).map(|(_, (role, _))| *role);
-            check_count("running tasks", roles, role, RUNNING_MAX)
+            let holders = active.iter().filter(|((of, _), _)| *of == tenant).map(|(_, (holder, _))| holder.clone());
+            check_count("running tasks", holders, &holder, RUNNING_MAX)
                 .map_err(|e| e.hint("Wait for a task to end, or cancel one."))?;
-            active.insert((tenant, task.id.clone()), (role, cancel.clone()));
+            active.insert((tenant, task.id.clone()), (holder, cancel.clone()));
         }
         Ok(ActiveTask { proposer, task, cancel })
     }
@@ -344,10 +352,10 @@ impl Drop for ActiveTask {
 }
 
 /// `roles` has one entry for each task of the tenant.
-fn check_count(what: &str, roles: impl Iterator<Item = RoleId>, role: RoleId, max: (usize, usize)) -> Result<()> {
-    let (own, all) = roles.fold((0, 0), |(own, all), other| (own + usize::from(other == role), all + 1));
+fn check_count(what: &str, holders: impl Iterator<Item = Holder>, holder: &Holder, max: (usize, usize)) -> Result<()> {
+    let (own, all) = holders.fold((0, 0), |(own, all), other| (own + usize::from(other == *holder), all + 1));
     let (holder, limit) = match max {
-        (limit, _) if own >= limit => ("role", limit),
+        (limit, _) if own >= limit => (if holder.1.is_some() { "user" } else { "role" }, limit),
         (_, limit) if all >= limit => ("tenant", limit),
         _ => return Ok(()),
     };

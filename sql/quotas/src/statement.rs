@@ -162,6 +162,9 @@ fn apply_clauses(ctx: &QueryContext, scope: Scope, quota: &mut Quota, clauses: &
         Some(_) => Key::User,
         None => quota.keyed_by,
     };
+    if clauses.claim.as_deref() == Some("") {
+        return Err(invalid("the name of a claim cannot be empty"));
+    }
     if clauses.keyed_by.is_some() {
         quota.claim.clone_from(&clauses.claim);
     }

@@ -242,15 +242,20 @@ pub(crate) fn load_current_book(ctx: &QueryContext) -> Result<Book> {
     Ok(book)
 }
 
+/// Empty for a session with claims, because its role's usage includes that of other customers.
+fn find_own_role(ctx: &QueryContext) -> &str {
+    if ctx.login().claims.is_empty() { &ctx.identity.role_name } else { "" }
+}
+
 fn build_usage(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
-    let (sees_all, own) = (may_see_all(ctx), ctx.identity.role_name.as_str());
+    let (sees_all, own) = (may_see_all(ctx), find_own_role(ctx));
     let rows = load_current_book(ctx)?.list_open_rows().into_iter();
     relation.of(rows.filter(|row| sees_all || row[1].text() == Some(own)).map(Ok))
 }
 
 fn plan_usage(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
     let Some(closed) = USAGE_TABLE.scan(ctx)? else { return Ok(None) };
-    let visible = (!may_see_all(ctx)).then(|| col("role").eq(lit(ctx.identity.role_name.as_str())));
+    let visible = (!may_see_all(ctx)).then(|| col("role").eq(lit(find_own_role(ctx))));
     plan_stored_and_open(USAGE, closed, visible, build_usage(ctx, find_relation(USAGE)).map_err(to_datafusion)?)
         .map(Some)
 }

@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use serde_json::Value as Json;
+use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::{find_role, identity_of};
 use sightline_context::digest::identity;
 use sightline_context::login::{Claims, Delegation, Method, make_logout_key};
+use sightline_context::protect::policy::has_bypass;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{MetaCatalog, RoleDef};
 use sightline_storage::cluster::SOURCES_LEVEL;
@@ -32,13 +34,12 @@ impl Delegate {
     /// Reads a function's arguments `role` and `claims`; none if it has neither.
     ///
     /// # Errors
-    /// 22023 for a role without claims; those of [`Delegate::authorize`].
+    /// 22023 for one without the other; those of [`Delegate::authorize`].
     pub fn from_arguments(ctx: &QueryContext, args: &[Value], first: usize) -> Result<Option<Delegate>> {
         match [first, first + 1].map(|at| args.get(at).and_then(Value::text)) {
             [None, None] => Ok(None),
-            [Some(role), Some(claims)] => Delegate::authorize(ctx, role, claims).map(Some),
-            _ => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "role and claims must be given together")
-                .hint("Use claims => '{}' for none.")),
+            [Some(role), Some(claims)] if !role.is_empty() => Delegate::authorize(ctx, role, claims).map(Some),
+            _ => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "role and claims must be given together")),
         }
     }
 
@@ -69,8 +70,25 @@ impl Delegate {
         };
         let expired = || Error::new(SqlState::INVALID_AUTHORIZATION, format!("role \"{}\" has expired", role.name));
         delegation.state = digest_roles(meta, snapshot, &delegation, ctx.now_us).ok_or_else(expired)?;
-        Ok(Delegate { role, claims: parse_claims(claims, "a token or signature")?, delegation })
+        let claims = parse_claims(claims, "a token or signature")?;
+        warn_of_exempt_role(ctx, role.id, &claims)?;
+        Ok(Delegate { role, claims, delegation })
     }
+}
+
+/// Warns if claims go to a role that row policies do not bind, as when FOR ROLE was forgotten.
+///
+/// # Errors
+/// 42704 if the role is gone.
+pub fn warn_of_exempt_role(ctx: &QueryContext, role: RoleId, claims: &Claims) -> Result<()> {
+    let identity = identity_of(&ctx.meta, &ctx.snapshot, role)?;
+    if !claims.is_empty()
+        && (identity.superuser || identity.owner || has_bypass(&ctx.meta, &ctx.snapshot.catalog, role))
+    {
+        let message = format!("role \"{}\" bypasses row policies, so its claims may hide no rows", identity.role_name);
+        ctx.limits.push_notice_once(Notice::warning(SqlState::new("01000"), message));
+    }
+    Ok(())
 }
 
 fn check_issuer(meta: &MetaCatalog, snapshot: &TenantSnapshot, issuer: RoleId, role: &RoleDef) -> Result<()> {
@@ -78,7 +96,9 @@ fn check_issuer(meta: &MetaCatalog, snapshot: &TenantSnapshot, issuer: RoleId, r
     if !issuer.owner && !issuer.superuser {
         return Err(privilege(&format!("must be owner of database {} to sign with given claims", issuer.tenant_name)));
     }
-    authorize(&issuer, Action::ChangeRole(role, role)).map(drop)
+    authorize(&issuer, Action::ChangeRole(role, role))
+        .map(drop)
+        .map_err(|_| privilege(&format!("permission denied to sign for role \"{}\"", role.name)))
 }
 
 /// What [`Delegation::state`] would be now. None if a role is gone or has expired, or the issuer may no longer delegate.

@@ -7,7 +7,7 @@ use sightline_context::authorize::Allowed;
 use sightline_context::login::Scope;
 use sightline_context::stored::{Stored, decode_value};
 use sightline_functions::input::parse_text_styled;
-use sightline_session::delegation::parse_claims;
+use sightline_session::delegation::{parse_claims, warn_of_exempt_role};
 use sightline_session::statement::names::new_name;
 use sightline_session::statement::require_level;
 use sightline_storage::catalog::Definition;
@@ -37,6 +37,7 @@ impl Request<'_> {
             let message = format!("a role can have at most {KEYS_PER_ROLE_MAX} API keys");
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
+        warn_of_exempt_role(&self.ctx, role.id, &grant.claims)?;
         let (stored, key) = ApiKey::generate(&self.realm, &role, &name, grant, &self.ctx.identity.session_user)?;
         self.session.apply(allowed, vec![stored.put(definitions, role.id.0, &stored_name)])?;
         Ok(vec![vec![stored.id.into(), key.reveal().to_string().into()]])
@@ -52,6 +53,7 @@ impl Request<'_> {
         let former = Grant { scope: key.scope, claims: key.claims, valid_until: key.valid_until };
         Grant { scope: key.scope, claims: key.claims, valid_until: key.valid_until } =
             self.read_grant(change, former)?;
+        warn_of_exempt_role(&self.ctx, RoleId(old.subject), &key.claims)?;
         self.session.apply(allowed, vec![key.put(&self.realm.snapshot.catalog.definitions, old.subject, &old.name)])
     }
 

@@ -59,7 +59,7 @@ pub fn function_as_operator(name: &str) -> Option<&'static str> {
 
 /// Names and defaults of a function's parameters, if they have names; of several forms those of the longest.
 pub fn function_parameters(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
-    let (lifetime, role, claims) = (("valid_for", Some("'7 days'")), ("role", None), ("claims", None));
+    let (lifetime, role, claims) = (("valid_for", Some("'7 days'")), ("role", Some("''")), ("claims", None));
     match name {
         "chart_token" => return Some(vec![lifetime, role, claims]),
         "chart_url" => return Some(vec![("chart", None), lifetime, role, claims]),

@@ -82,14 +82,10 @@ impl FeatureStatement for CredentialStatement {
 }
 
 pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
-    let is_new = words(p, &["CREATE", "API", "KEY"]);
-    if is_new || words(p, &["ALTER", "API", "KEY"]) {
-        return key::parse_key(p, is_new).map(Some);
+    if let Some(verb) = ["CREATE", "ALTER", "DROP"].into_iter().find(|verb| words(p, &[verb, "API", "KEY"])) {
+        return key::parse_key(p, verb).map(Some);
     }
-    let statement = if words(p, &["DROP", "API", "KEY"]) {
-        let if_exists = words(p, &["IF", "EXISTS"]);
-        CredentialStatement::DropKey { name: tokens::own_name(p)?, role: parse_optional_role(p)?, if_exists }
-    } else if words(p, &["DROP", "SESSION"]) {
+    let statement = if words(p, &["DROP", "SESSION"]) {
         let if_exists = words(p, &["IF", "EXISTS"]);
         CredentialStatement::DropSession { id: tokens::string(p)?, if_exists }
     } else if words(p, &["DROP", "SESSIONS"]) {
@@ -110,10 +106,6 @@ fn parse_role(p: &mut Parser) -> Result<String, ParserError> {
     tokens::expect(p, "FOR")?;
     tokens::expect(p, "ROLE")?;
     tokens::name(p)
-}
-
-fn parse_optional_role(p: &mut Parser) -> Result<Option<String>, ParserError> {
-    is_word(p, 0, "FOR").then(|| parse_role(p)).transpose()
 }
 
 fn parse_options(p: &mut Parser) -> Result<Options, ParserError> {
