@@ -106,7 +106,6 @@ impl Installer<'_> {
         let reservation = engine.reserve_tenant().await?;
         let id = reservation.tenant();
         on_reserved(id);
-        let routes = self.adapt_keys(&mut recovered, id, &mut warnings).await?;
         let mut secrets = SecretImport {
             key: &ctx.database.options.secret_key,
             values: &recovered.secrets,
@@ -117,6 +116,7 @@ impl Installer<'_> {
         let ops = list_adaptations(&recovered.replay.snapshot(), &roles, &withheld, &mut secrets, ctx.now_us)?;
         warnings.extend(warn_of_lost_secrets(&secrets));
         recovered.apply(ops).await?;
+        let routes = self.adapt_keys(&mut recovered, id, &mut warnings).await?;
         if recovered.tenant.name != name {
             let ops = remove_tenant_qualifiers(&recovered.replay.snapshot().catalog, &recovered.tenant.name)?;
             recovered.apply(ops).await?;
