@@ -5,6 +5,7 @@ import itertools
 import json
 import socket
 import ssl
+import threading
 
 from websockets.client import ClientProtocol
 from websockets.exceptions import ConnectionClosed
@@ -13,8 +14,31 @@ from websockets.sync.client import connect
 from websockets.uri import parse_uri
 
 
+def create_tls_context(server):
+    """For one connection, which reads nothing until its request is sent.
+
+    `websockets` reads on a second thread, and OpenSSL cannot take in a session ticket while another thread writes.
+    """
+    has_sent = threading.Event()
+
+    class OrderedSocket(ssl.SSLSocket):
+        def sendall(self, *arguments):
+            try:
+                super().sendall(*arguments)
+            finally:
+                has_sent.set()
+
+        def recv(self, *arguments):
+            has_sent.wait()
+            return super().recv(*arguments)
+
+    context = ssl.create_default_context(cafile=server.data / "tls/server.crt")
+    context.sslsocket_class = OrderedSocket
+    return context
+
+
 def open_socket(server, path, tls=False, **options):
-    context = ssl.create_default_context(cafile=server.data / "tls/server.crt") if tls else None
+    context = create_tls_context(server) if tls else None
     address = f"{'wss' if tls else 'ws'}://{server.host}:{server.http_port}{path}"
     return connect(address, ssl=context, proxy=None, open_timeout=60, close_timeout=1, max_size=None, **options)
 
