@@ -422,9 +422,13 @@ class InBucket(BackupTest):
         before = wait_archived(self.db, self.location)
         self.assertEqual(self.db.run(f"SELECT gaps {status}"), "0")
 
-        remove = self.intercept(lambda method, _: method == "PUT" and (403, b"", {}))
+        refused = []
+        remove = self.intercept(lambda method, path: method == "PUT" and (refused.append(path) or (403, b"", {})))
         self.db.run("CREATE TABLE big AS SELECT md5(g::text) FROM generate_series(1, 5000) g")
         during = self.db.run("SELECT clock_timestamp()")
+        # A base that has begun by now would cover that time, so it must fail first.
+        refused.clear()
+        wait_for(lambda: any(self.tenant in path for path in refused))
         remove()
         wait_archived(self.db, self.location)
         wait_for(lambda: self.db.run(f"SELECT gaps, error {status}") == "1|")
