@@ -17,7 +17,7 @@ use arrow::datatypes::{
 };
 use arrow::row::{RowConverter, SortField};
 use datafusion_common::{Result, exec_err};
-use sightline_types::codec::float::{normalize_f32, normalize_f64};
+pub use sightline_types::codec::float::normalize_nans as one_nan;
 use sightline_types::extension::ExtensionType;
 
 use crate::PG_TYPE;
@@ -147,19 +147,4 @@ pub fn ordered_bytes(array: &ArrayRef, field: &Field) -> Result<BinaryArray> {
         if array.is_valid(n) { out.append_value(row.data()) } else { out.append_null() }
     }
     Ok(out.finish())
-}
-
-/// Floats without the NaN that has a sign, which processors make of `Infinity - Infinity`, and Arrow takes for less than all.
-pub fn one_nan(array: ArrayRef) -> ArrayRef {
-    if let Some(floats) = array.as_primitive_opt::<Float64Type>()
-        && floats.values().iter().fold(false, |found, value| found | value.is_nan())
-    {
-        return Arc::new(floats.unary::<_, Float64Type>(normalize_f64));
-    }
-    match array.as_primitive_opt::<Float32Type>() {
-        Some(floats) if floats.values().iter().fold(false, |found, value| found | value.is_nan()) => {
-            Arc::new(floats.unary::<_, Float32Type>(normalize_f32))
-        }
-        _ => array,
-    }
 }

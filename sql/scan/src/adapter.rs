@@ -19,7 +19,8 @@ use datafusion::physical_expr::expressions::{CastExpr, Column, Literal};
 use datafusion::physical_expr_adapter::{PhysicalExprAdapter, PhysicalExprAdapterFactory};
 use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_storage::numeric;
-use sightline_storage::table::stored::missing_value;
+use sightline_storage::table::stored::{converted, missing_value};
+use sightline_types::codec::float::normalize_nans;
 
 use crate::Place;
 
@@ -27,6 +28,8 @@ use crate::Place;
 #[derive(Clone, Debug)]
 pub(crate) struct StoredColumns {
     by_name: Arc<HashMap<String, StoredColumn>>,
+    /// Whether floats are normalised, which prevents pruning by them.
+    has_nan: bool,
 }
 
 #[derive(Debug)]
@@ -42,7 +45,11 @@ impl StoredColumns {
     /// XX001 if the definition is damaged.
     pub(crate) fn new(def: &TableDef) -> Result<StoredColumns> {
         let columns = def.columns.iter().map(|c| Ok((c.name.clone(), StoredColumn::new(c)?)));
-        Ok(StoredColumns { by_name: Arc::new(columns.collect::<Result<_>>()?) })
+        Ok(StoredColumns { by_name: Arc::new(columns.collect::<Result<_>>()?), has_nan: false })
+    }
+
+    pub(crate) fn with_nan(self, has_nan: bool) -> StoredColumns {
+        StoredColumns { has_nan, ..self }
     }
 
     /// What rows written before the column existed hold.
@@ -105,45 +112,48 @@ impl PartAdapter {
             return Ok(Arc::new(Literal::new_with_metadata(known.missing.clone(), Some(metadata))));
         };
         let read = Arc::new(Column::new(&known.stored_name, position));
+        if self.columns.has_nan && known.field.data_type().is_floating() {
+            return Ok(Arc::new(LegacyColumn { read, field: known.field.clone() }));
+        }
         if stored.data_type() == known.field.data_type() {
             return Ok(read);
         }
         if numeric::of_stored(&new_empty_array(stored.data_type()), known.field.data_type()).is_some() {
-            return Ok(Arc::new(OnceDecimal { read, field: known.field.clone() }));
+            return Ok(Arc::new(LegacyColumn { read, field: known.field.clone() }));
         }
         Ok(Arc::new(CastExpr::new_with_target_field(read, known.field.clone(), None)))
     }
 }
 
-/// A column stored when `numeric` was a decimal, read as the numerics it stands for.
+/// Converts what earlier releases stored: a decimal for a `numeric`, and a NaN with any bits.
 #[derive(Debug, Clone)]
-struct OnceDecimal {
+struct LegacyColumn {
     read: Arc<dyn PhysicalExpr>,
     field: FieldRef,
 }
 
-impl PartialEq for OnceDecimal {
+impl PartialEq for LegacyColumn {
     fn eq(&self, other: &Self) -> bool {
         self.read.eq(&other.read) && self.field == other.field
     }
 }
 
-impl Eq for OnceDecimal {}
+impl Eq for LegacyColumn {}
 
-impl Hash for OnceDecimal {
+impl Hash for LegacyColumn {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.read.hash(state);
         self.field.hash(state);
     }
 }
 
-impl std::fmt::Display for OnceDecimal {
+impl std::fmt::Display for LegacyColumn {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "numeric({})", self.read)
+        write!(f, "stored({})", self.read)
     }
 }
 
-impl PhysicalExpr for OnceDecimal {
+impl PhysicalExpr for LegacyColumn {
     fn data_type(&self, _: &Schema) -> Result<DataType> {
         Ok(self.field.data_type().clone())
     }
@@ -158,10 +168,8 @@ impl PhysicalExpr for OnceDecimal {
 
     fn evaluate(&self, batch: &RecordBatch) -> Result<ColumnarValue> {
         let stored = self.read.evaluate(batch)?.into_array(batch.num_rows())?;
-        match numeric::of_stored(&stored, self.field.data_type()) {
-            Some(numerics) => numerics.map(ColumnarValue::Array).map_err(|e| DataFusionError::External(Box::new(e))),
-            None => exec_err!("{} is no stored numeric", stored.data_type()),
-        }
+        let values = converted(&stored, self.field.data_type()).map_err(|e| DataFusionError::External(Box::new(e)))?;
+        Ok(ColumnarValue::Array(normalize_nans(values)))
     }
 
     fn children(&self) -> Vec<&Arc<dyn PhysicalExpr>> {
@@ -170,8 +178,8 @@ impl PhysicalExpr for OnceDecimal {
 
     fn with_new_children(self: Arc<Self>, children: Vec<Arc<dyn PhysicalExpr>>) -> Result<Arc<dyn PhysicalExpr>> {
         match <[Arc<dyn PhysicalExpr>; 1]>::try_from(children) {
-            Ok([read]) => Ok(Arc::new(OnceDecimal { read, field: self.field.clone() })),
-            Err(_) => exec_err!("a stored numeric is read from one column"),
+            Ok([read]) => Ok(Arc::new(LegacyColumn { read, field: self.field.clone() })),
+            Err(_) => exec_err!("a stored value is read from one column"),
         }
     }
 

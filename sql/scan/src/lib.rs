@@ -150,7 +150,8 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
         return Ok(Arc::new(EmptyExec::new(schema)));
     }
     let contents = Contents { parts: parts.len(), parts_all: request.snapshot.parts.len(), hot_chunks: hot.len() };
-    let source = source(&request, contents, has_nan(&request, &wanted, &parts), state);
+    let nan = has_nan(&request, &wanted, &parts);
+    let source = source(&request, contents, nan, state);
     let count = |name: &'static str, n: u64| {
         MetricBuilder::new(source.metrics()).global_counter(name).add(usize::try_from(n).unwrap_or(usize::MAX));
     };
@@ -163,7 +164,7 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     let config = FileScanConfigBuilder::new(objects_url(), source)
         .with_file_groups(groups)
         .with_statistics(statistics)
-        .with_expr_adapter(Some(Arc::new(columns)))
+        .with_expr_adapter(Some(Arc::new(columns.with_nan(nan))))
         .with_projection_indices(request.projection.map(<[usize]>::to_vec))?
         .with_limit(request.limit)
         .build();

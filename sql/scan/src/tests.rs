@@ -458,6 +458,23 @@ async fn old_parts_are_read_in_new_columns() {
 }
 
 #[tokio::test]
+async fn a_stored_negative_nan_equals_any_other() {
+    let mut fixture = Fixture::new(table(vec![column(1, "x", SqlType::Double)]));
+    let [stored, read] = [-f64::NAN, f64::NAN].map(|nan| {
+        fixture.batch(vec![Arc::new(Float64Array::from(vec![Some(nan), Some(-1.0), None, Some(f64::NAN)]))])
+    });
+    fixture.add_part(&stored).await;
+    fixture.add_hot(&stored);
+    let queries = [
+        "SELECT count(*) FROM t WHERE x > 0",
+        "SELECT count(*) FROM t WHERE x = 'NaN'::double",
+        "SELECT x, count(*) FROM t GROUP BY x",
+        "SELECT x FROM t ORDER BY x LIMIT 1",
+    ];
+    check(&fixture, &concat_batches(&read.schema(), [&read, &read]).unwrap(), &queries).await;
+}
+
+#[tokio::test]
 async fn parts_and_chunks_are_pruned() {
     let mut fixture = Fixture::new(flights());
     fixture.def.partition_by = vec![PartitionExpr::Hour(ColumnId(6))];

@@ -4,6 +4,7 @@ use arrow::array::{Array, ArrayRef, BooleanArray};
 use arrow::compute::filter;
 use arrow::datatypes::DataType;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReader};
+use sightline_types::codec::float::normalize_nans;
 
 use super::chunks::{CHUNK_ROWS, Zones, chunks};
 use super::intern::intern;
@@ -79,7 +80,7 @@ pub(super) async fn decode(
 fn decode_row_group(row_group: ParquetRecordBatchReader, ty: &DataType, ordered: bool) -> Result<Vec<Piece>> {
     let (mut pieces, mut texts) = (Vec::new(), Vec::new());
     for batch in row_group {
-        let array = converted(batch?.column(0), ty)?;
+        let array = normalize_nans(converted(batch?.column(0), ty)?);
         if *ty == DataType::Utf8View {
             texts.push(array);
             continue;

@@ -16,7 +16,7 @@ use arrow::datatypes::{SchemaRef, UInt64Type};
 use roaring::{RoaringBitmap, RoaringTreemap};
 
 use super::memory::{compacted, held_bytes, with_joined_views};
-use super::stored::Alignment;
+use super::stored::{Alignment, normalize_rows};
 use crate::catalog::TableDef;
 use crate::error::Result;
 use crate::ids::Index;
@@ -83,7 +83,7 @@ impl HotRows {
         // What cannot be copied together is kept as it came: only memory is at stake.
         let rows = compacted(rows.clone()).unwrap_or(rows);
         self.rows += rows.num_rows() as u64;
-        self.push(Chunk::new(rows, entries));
+        self.push(Chunk::new(normalize_rows(rows), entries));
     }
 
     /// Bytes of memory held, shared buffers counted once a chunk.

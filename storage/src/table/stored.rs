@@ -9,6 +9,7 @@ use arrow::compute::{CastOptions, cast_with_options, take};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
 use arrow::ipc::reader::StreamReader;
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
+use sightline_types::codec::float::{has_nan, normalize_nans};
 
 use crate::catalog::{ColumnDef, TableDef};
 use crate::error::{Error, Result, SqlState};
@@ -111,9 +112,19 @@ impl Alignment {
 /// 42804 if the stored values do not fit the column's present type, XX001 if its default is damaged.
 pub(crate) fn column_of(column: &ColumnDef, rows: &RecordBatch) -> Result<ArrayRef> {
     match rows.column_by_name(&column.stored_name) {
-        Some(stored) => converted(stored, &column.ty.arrow()),
+        Some(stored) => converted(stored, &column.ty.arrow()).map(normalize_nans),
         None => repeated(&missing_value(column)?, rows.num_rows()),
     }
+}
+
+/// Applies [`normalize_nans`] to each column.
+pub(super) fn normalize_rows(rows: RecordBatch) -> RecordBatch {
+    if !rows.columns().iter().any(|column| has_nan(column)) {
+        return rows;
+    }
+    let columns = rows.columns().iter().cloned().map(normalize_nans).collect();
+    // Types and lengths stay the same, so this cannot fail.
+    RecordBatch::try_new(rows.schema(), columns).unwrap_or(rows)
 }
 
 /// A batch that may have no columns at all, as PostgreSQL's tables may.
@@ -149,7 +160,7 @@ pub fn missing_value(column: &ColumnDef) -> Result<ArrayRef> {
     if batch.num_rows() != 1 || batch.num_columns() != 1 {
         return Err(damaged());
     }
-    converted(batch.column(0), &column.ty.arrow())
+    converted(batch.column(0), &column.ty.arrow()).map(normalize_nans)
 }
 
 /// The one value of an array so many times.

@@ -1,6 +1,10 @@
 //! `real` and `double precision`: the shortest digits that read back as the same number, laid out as PostgreSQL does.
 
 use std::io::Write;
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::datatypes::{Float32Type, Float64Type};
 
 use crate::error::{Error, Result, SqlState};
 
@@ -178,6 +182,28 @@ pub fn normalize_f64(value: f64) -> f64 {
 /// As [`normalize_f64`].
 pub fn normalize_f32(value: f32) -> f32 {
     if value.is_nan() { f32::NAN } else { value }
+}
+
+/// Whether the array is of floats and has a NaN, if only in the slot of a NULL.
+pub fn has_nan(array: &dyn Array) -> bool {
+    // Without an early exit the loops are vectorised.
+    if let Some(floats) = array.as_primitive_opt::<Float64Type>() {
+        return floats.values().iter().fold(false, |found, value| found | value.is_nan());
+    }
+    let floats = array.as_primitive_opt::<Float32Type>();
+    floats.is_some_and(|floats| floats.values().iter().fold(false, |found, value| found | value.is_nan()))
+}
+
+/// As [`normalize_f64`], for an array of any type. Arrow sorts the negative NaN of `Infinity - Infinity` before all numbers.
+/// Earlier releases stored such values, so stored rows need this too.
+pub fn normalize_nans(array: ArrayRef) -> ArrayRef {
+    if !has_nan(&array) {
+        return array;
+    }
+    match array.as_primitive_opt::<Float64Type>() {
+        Some(floats) => Arc::new(floats.unary::<_, Float64Type>(normalize_f64)),
+        None => Arc::new(array.as_primitive::<Float32Type>().unary::<_, Float32Type>(normalize_f32)),
+    }
 }
 
 #[cfg(test)]
