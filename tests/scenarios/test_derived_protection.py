@@ -175,3 +175,21 @@ class DerivedProtection(ServerTest):
         self.db.run("CREATE OR REPLACE VIEW v AS SELECT id, note AS remark FROM t")
         results = {query: self.db.run(f"SELECT * FROM endpoint('e{number}')") for number, query in enumerate(queries)}
         self.assertEqual((results, warnings), (dict.fromkeys(queries, "1"), ""))
+
+    def test_charts_and_reports_keep_their_columns(self):
+        self.db.run("CREATE TABLE t AS SELECT 'east' AS region, 1 AS id; CREATE VIEW v AS TABLE t")
+        queries = [
+            "TABLE t",
+            "SELECT * FROM t WHERE id = n VISUALISE DRAW table",
+            "SELECT * FROM chart((SELECT * FROM v), mark => 'table')",
+            "SELECT to_json(t)::text, id FROM t",
+        ]
+        for number, query in enumerate(queries):
+            self.db.run(f"CREATE CHART c{number} (n int DEFAULT 1) AS {query}")
+        self.db.run("CREATE REPORT r AS TEXT '{{ rows }}' USING (TABLE v), TABLE (SELECT 1), TABLE (SELECT * FROM t)")
+        calls = [f"chart_url('c{number}.csv')" for number in range(len(queries))] + ["report_url('r.json')"]
+        [addresses] = self.db.rows(f"SELECT {', '.join(calls)}")
+        self.db.run("ALTER TABLE t ADD note text DEFAULT 'internal'; CREATE OR REPLACE VIEW v AS TABLE t")
+        for address in addresses:
+            status, body = self.server.http(address)[:2]
+            self.assertEqual((status, b"east" in body, b"internal" in body), (200, True, False), address)

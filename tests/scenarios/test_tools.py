@@ -238,7 +238,7 @@ class Readers(ServerTest):
         self.db.run("ALTER TABLE weather ALTER weather TYPE int USING length(weather)")
         self.assertRegex(self.db.notices[0], "^01000 chart named reads column weather .* now integer")
         self.db.run("CREATE CHART star AS SELECT * FROM weather")
-        for change, warning in [("DROP extra", "which is dropped"), ("ADD more int", "including new ones")]:
+        for change, warning in [("DROP extra", "which is dropped"), ("ADD more int", "only the columns that it had")]:
             self.db.run(f"ALTER TABLE weather {change}")
             self.assertRegex(self.db.notices[0], f"^01000 chart star reads .*{warning}")
 

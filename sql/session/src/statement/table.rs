@@ -44,7 +44,7 @@ pub use self::create::exists;
 pub(super) use self::create::{column_type, create, create_as, default_text, is_system_column};
 pub(super) use self::dependents::{check_views, dependent_views};
 pub(super) use self::keys::{free_name, joined};
-pub(super) use self::readers::{follow_column, pin_endpoints};
+pub(super) use self::readers::{follow_column, pin_published};
 pub(super) use self::renamed::{describe_followers, describe_rewritten, followers};
 use super::{done, names, sequence};
 use crate::answer::Answer;

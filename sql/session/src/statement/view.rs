@@ -96,7 +96,7 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         view.comment = old.comment.clone();
         view.column_comments = old.column_comments.clone();
         session.apply(allowed, [Op::PutView(view)].into_iter().chain(security.store(catalog, old.id.0)).collect())?;
-        table::pin_endpoints(session, &ctx, allowed, old.id.0)?;
+        table::pin_published(session, &ctx, allowed, old.id.0)?;
         warn_of_bypass(session, &key)?;
         return Ok(done("CREATE VIEW"));
     }

@@ -217,11 +217,11 @@ pub(super) fn pin_views(session: &mut Session, before: &QueryContext, allowed: A
     if ops.is_empty() { Ok(()) } else { session.apply(allowed, ops) }
 }
 
-/// The same for endpoints, which must not publish a new column of a table or view by themselves.
+/// The same for endpoints, charts and reports, which must not publish a new column of a table or view by themselves.
 ///
 /// # Errors
 /// 2BP01 if one cannot keep its columns.
-pub(crate) fn pin_endpoints(session: &mut Session, before: &QueryContext, allowed: Allowed, oid: u32) -> Result<()> {
+pub(crate) fn pin_published(session: &mut Session, before: &QueryContext, allowed: Allowed, oid: u32) -> Result<()> {
     let (after, partitions) = (session.context()?, list_descendants(&before.snapshot, TableId(oid))?);
     let mut added = Vec::new();
     for relation in partitions.iter().map(|partition| partition.table.id.0).chain([oid]) {
@@ -231,31 +231,49 @@ pub(crate) fn pin_endpoints(session: &mut Session, before: &QueryContext, allowe
     }
     for (relation, positions) in added {
         let catalog = session.context()?.snapshot.catalog.clone();
-        for def in catalog.needing(relation).filter(|def| def.kind == ObjectKind::Endpoint) {
-            let op = pin_endpoint(before, &after, &Object::load(def)?, relation, &positions)?;
-            session.apply(allowed, Vec::from_iter(op))?;
+        for def in catalog.needing(relation).filter(|def| def.kind.has_parameters()) {
+            let object = Object::load(def)?;
+            let mut clauses = object.clauses.clone();
+            let queries = match &mut clauses.source {
+                Some(Source::Query(query)) => vec![query],
+                Some(Source::Blocks(blocks)) => blocks.iter_mut().filter_map(Block::query_mut).collect(),
+                _ => continue,
+            };
+            for query in queries {
+                pin_query(before, &after, &object, query, relation, &positions)?;
+            }
+            if clauses == object.clauses {
+                continue;
+            }
+            let pinned = ObjectDef { clauses: clauses.written(def.kind), ..ObjectDef::clone(def) };
+            session.apply(allowed, vec![Op::PutObject(pinned)])?;
+            // In earlier releases a chart gained the new columns.
+            if def.kind == ObjectKind::Chart {
+                let message = format!("chart {} reads only the columns that it had", quote_ident(&def.name));
+                let warning = Notice::warning(SqlState::new("01000"), message);
+                session.notice(warning.detail("Replace the chart to show the new ones."));
+            }
         }
     }
     Ok(())
 }
 
 /// `added` are the positions of the relation's new columns.
-fn pin_endpoint(
+fn pin_query(
     before: &QueryContext,
     after: &QueryContext,
     object: &Object,
+    query: &mut String,
     relation: u32,
     added: &[usize],
-) -> Result<Option<Op>> {
-    let (def, mut clauses) = (&object.def, object.clauses.clone());
-    let Some(Source::Query(query)) = &mut clauses.source else { return Ok(None) };
+) -> Result<()> {
     let (old, new) = (Reader::of_object(before, object)?, Reader::of_object(after, object)?);
     let unchanged = ColumnRename { relation, old: "", new: "" };
     let is_pinned =
         |text: &String| new.find_uses(text, unchanged).is_ok_and(|uses| !added.iter().any(|n| uses.reads(*n)));
     let has_row = reads_whole_row(&old.ctx, &old.parse(query)?, relation);
     if is_pinned(query) && !has_row {
-        return Ok(None);
+        return Ok(());
     }
     let mut candidates = Vec::new();
     for text in [query.clone(), parser::query(query)?.to_string()] {
@@ -263,10 +281,11 @@ fn pin_endpoint(
         candidates.extend([expanded, old.wrap_relation(&text, unchanged)?]);
     }
     *query = candidates.into_iter().flatten().find(is_pinned).ok_or_else(|| {
-        let message = format!("cannot add a column because endpoint {} would publish it", quote_ident(&def.name));
+        let (kind, name) = (object.def.kind.noun(), quote_ident(&object.def.name));
+        let message = format!("cannot add a column because {kind} {name} would publish it");
         Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).hint("Name the columns in place of *.")
     })?;
-    Ok(Some(Op::PutObject(ObjectDef { clauses: clauses.written(def.kind), ..ObjectDef::clone(def) })))
+    Ok(())
 }
 
 /// Whether the view's query has result columns of the same names in both catalogs.
@@ -370,12 +389,7 @@ pub(super) fn check_meanings(
                 Some(now) => warn(format!("column {name} of table {table}, whose type is now {}", now.ty)),
             }
         }
-        let is_pinned = after.snapshot.catalog.object(def.id).is_some_and(|now| now.clauses != def.clauses);
-        if grew
-            && !is_pinned
-            && (def.kind.has_parameters() || def.kind == ObjectKind::Model)
-            && reader.find_uses(&text, unchanged(""))?.has_star()
-        {
+        if grew && def.kind == ObjectKind::Model && reader.find_uses(&text, unchanged(""))?.has_star() {
             warn(format!("all columns of table {table}, including new ones"));
         }
     }
