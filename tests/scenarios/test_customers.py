@@ -1,6 +1,8 @@
 """Many customers behind one role: their keys, tokens, signed addresses, budgets and audit events."""
 
 import json
+import urllib.error
+import urllib.request
 
 import psycopg
 from api import Api
@@ -156,6 +158,18 @@ class Credentials(CustomerTest):
         sql = "SELECT endpoint_url('total', '1 hour', 'customer', jsonb_build_object('org', org)) FROM sales ORDER BY n"
         totals = [json.loads(self.server.http(address)[1])["data"][0]["n"] for (address,) in self.db.rows(sql)]
         self.assertEqual(totals, [1, 20, 300])
+
+    def test_a_revoked_address_opens_no_login_dialog(self):
+        self.db.run(f"{PICTURES}; CREATE ROLE signer LOGIN IN ROLE customer")
+        signer = self.server.connect(self.tenant, "signer")
+        self.addCleanup(signer.close)
+        [addresses] = signer.rows("SELECT chart_url('bars.svg'), dashboard_url('board'), report_url('sheet.csv')")
+        self.db.run("ALTER ROLE signer NOLOGIN")
+        for address in addresses:
+            with self.assertRaises(urllib.error.HTTPError) as refusal:
+                urllib.request.urlopen(f"http://{self.server.host}:{self.server.http_port}{address}")
+            with refusal.exception as reply:
+                self.assertEqual((reply.status, reply.headers["WWW-Authenticate"]), (401, 'Bearer realm="sightline"'))
 
     def test_a_listed_site_may_call_the_api(self):
         asking = {"Access-Control-Request-Method": "POST", "Access-Control-Request-Headers": "authorization,prefer"}

@@ -46,7 +46,7 @@ pub(crate) async fn guard(
     next: Next,
 ) -> Response {
     let secure = edge.is_secure(remote, request.headers());
-    let is_from_script = request.headers().contains_key(REQUESTED_WITH);
+    let is_embedded = request.headers().contains_key(REQUESTED_WITH) || is_signed_address(&request);
     let origin = cors::find_listed_origin(&edge.origins, request.headers());
     let mut response = match edge.admit(remote, secure, &mut request) {
         Ok(()) if origin.is_some() && cors::is_preflight(&request) => cors::answer_preflight(request.headers()),
@@ -56,8 +56,8 @@ pub(crate) async fn guard(
     if !edge.origins.is_empty() {
         cors::add_headers(response.headers_mut(), origin);
     }
-    // The challenge of basic authentication would make the browser open its own dialog over the page's login.
-    if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| is_from_script) {
+    // The challenge of basic authentication would make the browser open its own dialog over the page.
+    if let Some(challenge) = response.headers_mut().get_mut(header::WWW_AUTHENTICATE).filter(|_| is_embedded) {
         *challenge = HeaderValue::from_static("Bearer realm=\"sightline\"");
     }
     let mut add = |name: HeaderName, value: HeaderValue| {
