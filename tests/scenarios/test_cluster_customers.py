@@ -1,5 +1,6 @@
 """Customers' tokens and budgets on three nodes, and the archive and swap of their tenant."""
 
+import itertools
 import tempfile
 
 from api import Api
@@ -28,6 +29,44 @@ class Customers(ClusterTest):
             self.assertEqual(Api(nodes[1], "shop", token=token).query("SELECT 1").status, 429)
         usage = "SELECT claims->>'org', sum(queries), sum(read_bytes) FROM sys.key_usage GROUP BY 1 ORDER BY 1"
         wait_until(lambda: cluster.run(usage, "shop") == "a|3|72000\nb|3|72000", "the usage of all nodes")
+
+    def test_customers_stay_apart_across_nodes(self):
+        cluster = self.enterContext(Cluster())
+        cluster.create_tenant("shop")
+        cluster.balance()
+        cluster.run_once("CREATE ROLE customer", "shop")
+        home = cluster.home("shop")
+        a, b = (
+            Api(home, "shop").post("keys", {"name": org, "role": "customer", "claims": {"org": org}}) for org in "ab"
+        )
+        for node in cluster.nodes:
+            live = self.enterContext(Live(node, "shop", token=a.data["key"], settings={"replica_lag": "0"}))
+            live.user()
+            live.query("SELECT 1 AS zebra")
+        pids = cluster.run("SELECT pid FROM pg_stat_activity WHERE query LIKE '%zebra'", "shop").split()
+        self.assertEqual(len(pids), 3)
+        for node, pid in itertools.product(cluster.nodes, pids):
+            other = Api(node, "shop", token=b.data["key"])
+            self.assertNotIn("zebra", str(other.query("TABLE pg_stat_activity").data))
+            self.assertEqual(other.query(f"SELECT pg_terminate_backend({pid})").status, 403)
+
+    def test_policies_follow_renames_on_every_node(self):
+        cluster = self.enterContext(Cluster())
+        cluster.create_tenant("shop")
+        cluster.balance()
+        cluster.run_once(
+            """CREATE TYPE level AS ENUM ('open', 'secret'); CREATE ROLE ann LOGIN IN ROLE pg_read_all_data;
+            CREATE TABLE t (id int, l level); INSERT INTO t VALUES (1, 'open'), (2, 'secret');
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY hide ON t USING (l <> 'secret'::shop.public.level)""",
+            "shop",
+        )
+        cluster.run_once("ALTER TYPE level RENAME VALUE 'secret' TO 'closed'; ALTER TYPE level RENAME TO tier", "shop")
+        self.assertIsNot(cluster.home("shop"), cluster.home())
+        cluster.run_once("ALTER TENANT shop RENAME TO store")
+        for node in cluster.nodes:
+            with node.wire("store", user="ann", options="-c replica_lag=0") as wire:
+                self.assertEqual(wire.run("TABLE t"), "1|open")
 
     def test_a_tenant_from_after_a_failover_is_archived_and_replaced(self):
         files = self.enterContext(tempfile.TemporaryDirectory())

@@ -83,3 +83,21 @@ class Repairs(ClusterTest):
         wait_until(lambda: self.cluster.run(affected) == "0", "the end of the problem")
         self.cluster.wait_settled()
         self.cluster.balance()
+
+
+class Recovery(ClusterTest):
+    def test_merging_directories_takes_the_intact_copy(self):
+        cluster = self.enterContext(Cluster(**UNCACHED))
+        path = create_table(cluster.run, "t")
+        survivor = cluster.home()
+        others, intact = cluster.others(survivor), (survivor.data / path).read_bytes()
+        wait_until(lambda: all((node.data / path).exists() for node in others), "three copies")
+        for node in cluster.nodes:
+            node.kill()
+        for node in (survivor, others[0]):
+            overwrite(node.data / path, flip_bit(intact, 30_000))
+        code, output = survivor.command("cluster", "alone", *(f"--merge={node.data}" for node in others))
+        self.assertEqual(code, 0, output)
+        cluster.nodes = [survivor]
+        survivor.start()
+        self.assertEqual(cluster.run(select_total("t")), TOTAL)

@@ -118,6 +118,27 @@ class LocalDisk(ServerTest):
         self.db.run("ROLLBACK")
 
 
+class Merges(ServerTest):
+    @classmethod
+    def settings(cls):
+        return UNCACHED | {"flush_bytes": "4KiB"}
+
+    def test_a_damaged_part_does_not_hold_up_the_others(self):
+        path = create_table(self.db.run, "t")
+        file = self.server.data / path
+        intact = file.read_bytes()
+        self.db.run("CREATE TABLE twin AS TABLE t")
+        overwrite(file, flip_bit(intact, 30_000))
+        self.assertRegex(self.db.error(select_total("t")), "^XX001")
+        for _ in range(4):
+            self.db.run("INSERT INTO t TABLE twin")
+            wait_for(lambda: not self.db.run("SELECT 1 FROM sys.parts WHERE tier = 'hot' AND table_name = 't'"))
+        parts = f"SELECT rows, path = '{path}' FROM sys.parts WHERE table_name = 't' ORDER BY 1"
+        wait_for(lambda: self.db.run(parts) == f"{ROWS}|t\n{4 * ROWS}|f")
+        overwrite(file, intact)
+        self.assertEqual(int(self.db.run(select_total("t"))), 5 * int(TOTAL))
+
+
 class InBucket(unittest.TestCase):
     def start(self, **settings):
         self.bucket = Bucket()
