@@ -1,11 +1,10 @@
 """Customers' tokens and budgets on three nodes, and the archive and swap of their tenant."""
 
-import itertools
 import tempfile
 
 from api import Api
 from cluster import Cluster, ClusterTest, wait_until
-from live import Live
+from live import Live, summarize
 
 
 class Customers(ClusterTest):
@@ -36,19 +35,21 @@ class Customers(ClusterTest):
         cluster.balance()
         cluster.run_once("CREATE ROLE customer", "shop")
         home = cluster.home("shop")
-        a, b = (
-            Api(home, "shop").post("keys", {"name": org, "role": "customer", "claims": {"org": org}}) for org in "ab"
-        )
-        for node in cluster.nodes:
-            live = self.enterContext(Live(node, "shop", token=a.data["key"], settings={"replica_lag": "0"}))
-            live.user()
-            live.query("SELECT 1 AS zebra")
-        pids = cluster.run("SELECT pid FROM pg_stat_activity WHERE query LIKE '%zebra'", "shop").split()
-        self.assertEqual(len(pids), 3)
-        for node, pid in itertools.product(cluster.nodes, pids):
-            other = Api(node, "shop", token=b.data["key"])
-            self.assertNotIn("zebra", str(other.query("TABLE pg_stat_activity").data))
-            self.assertEqual(other.query(f"SELECT pg_terminate_backend({pid})").status, 403)
+
+        def connect_to_each_node(org):
+            key = Api(home, "shop").post("keys", {"name": org, "role": "customer", "claims": {"org": org}}).data["key"]
+            for node in cluster.nodes:
+                live = self.enterContext(Live(node, "shop", token=key, settings={"replica_lag": "0"}))
+                live.user()
+                yield live
+
+        owners, others = list(connect_to_each_node("a")), list(connect_to_each_node("b"))
+        marked = "SELECT pid AS zebra FROM pg_stat_activity WHERE query LIKE '%zebra%'"
+        for owner in owners:
+            [[pid], _, _] = summarize(owner.query(marked))
+            for other in others:
+                self.assertNotIn("zebra", str(other.query("TABLE pg_stat_activity")))
+                self.assertEqual(summarize(other.query(f"SELECT pg_terminate_backend({pid})")), ["42501", "idle"])
 
     def test_policies_follow_renames_on_every_node(self):
         cluster = self.enterContext(Cluster())
