@@ -25,6 +25,12 @@ use crate::walk::Walk;
 
 type Plan = Arc<dyn ExecutionPlan>;
 
+/// A state for `with_new_state`: the operator that a wrapper is to run from now on.
+///
+/// A downcast sees through wrappers, so an operator that is rebuilt from its result would lose them.
+#[derive(Debug)]
+pub struct Replacement(pub Plan);
+
 /// Makes the operators that multiply rows give way.
 ///
 /// # Errors
@@ -44,7 +50,8 @@ pub fn add_interrupt_points(plan: Plan, build_check: impl Fn() -> Check) -> Resu
             let checked = CheckedFilter { condition: filter.expression().clone(), check: build_check() };
             JoinFilter::new(Arc::new(checked), filter.column_indices().to_vec(), filter.schema().clone())
         });
-        Ok(add_yield_point(Arc::new(NestedLoopJoinExecBuilder::from(join).with_filter(filter).build()?)))
+        let checked: Plan = Arc::new(NestedLoopJoinExecBuilder::from(join).with_filter(filter).build()?);
+        Ok(add_yield_point(node.with_new_state(Arc::new(Replacement(checked.clone()))).unwrap_or(checked)))
     };
     Ok(plan.transform_up(rewrite)?.data)
 }

@@ -46,6 +46,7 @@ use futures::{Stream, TryStreamExt};
 use parking_lot::Mutex;
 use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes, shared_bytes};
 use sightline_functions::error::to_datafusion;
+use sightline_passes::optimize::cooperative::Replacement;
 use sightline_passes::walk::Walk;
 use sightline_storage::table::memory::Coalescer;
 
@@ -277,7 +278,8 @@ impl ExecutionPlan for Wrapper {
     }
 
     fn with_new_state(&self, state: Arc<dyn Any + Send + Sync>) -> Option<Plan> {
-        self.inner.with_new_state(state).map(|inner| self.with_inner(inner))
+        let replacement = state.downcast_ref::<Replacement>().map(|replacement| replacement.0.clone());
+        self.inner.with_new_state(state).or(replacement).map(|inner| self.with_inner(inner))
     }
 
     fn fetch(&self) -> Option<usize> {
