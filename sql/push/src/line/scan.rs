@@ -88,6 +88,10 @@ impl<'a> Scanner<'a> {
         matches!(self.peek(), None | Some(b'\n'))
     }
 
+    fn is_at_field_end(&self) -> bool {
+        matches!(self.peek(), None | Some(b',' | b' ' | b'\t' | b'\r' | b'\n'))
+    }
+
     pub(super) fn skip_to_newline(&mut self) {
         self.at = memchr(b'\n', &self.text.as_bytes()[self.at..]).map_or(self.text.len(), |length| self.at + length);
     }
@@ -100,8 +104,10 @@ impl<'a> Scanner<'a> {
             if self.consume(b'\\') {
                 self.at += usize::from(matches!(self.peek(), Some(b' ' | b'=')));
             } else if is_in_fields && self.consume_text("=\"") {
-                if self.read_string().is_err() {
-                    self.skip_to_newline();
+                let start = self.at;
+                // A quote that does not end a field is likely to open a string of a later line.
+                if self.read_string().is_err() || !self.is_at_field_end() {
+                    self.at = start;
                 }
             } else {
                 is_in_fields |= self.peek() == Some(b' ');

@@ -106,6 +106,13 @@ fn the_string_of_an_invalid_line_is_not_read_as_points() {
 }
 
 #[test]
+fn an_unclosed_string_costs_only_its_line() {
+    let (batches, rejects) = parse("m s=\"open\nm f=2\nm s=\"ok\"\nm s=\"a\"b,t=\"\nm f=9\n\"\nm s=\"open\nm f=3");
+    assert_eq!(list_rows(&batches), ["m|f=2.0", "m|s=ok", "m|f=3.0"]);
+    assert_eq!(rejects.iter().map(|reject| reject.number).collect::<Vec<_>>(), [1, 4, 7]);
+}
+
+#[test]
 fn a_series_depends_on_its_tags_but_not_on_their_order() {
     let (batches, _) = parse("m,a=1,b=2 f=1\nm,b=2,a=1 g=2\nm,a=2,b=1 f=1\nm,a=1 f=1\nm f=1");
     let (_, series) = batches[0].read_series();
