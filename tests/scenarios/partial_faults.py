@@ -10,6 +10,8 @@ from namespaces import Namespaces
 
 TENANTS = ["a", "b", "c"]
 PROBLEMS = "SELECT node_id, problem FROM sys.nodes WHERE problem IS NOT NULL ORDER BY 1"
+ONE_RUN = """CREATE TABLE done (n int);
+CREATE SCHEDULE once AT '2999-01-01' DO INSERT INTO done SELECT length(pg_advisory_xact_lock(1)::text) + 1"""
 
 
 class PartialFaults(ClusterTest):
@@ -54,7 +56,14 @@ class PartialFaults(ClusterTest):
 
     def test_full_disk(self):
         first, second, third = self.cluster.nodes
-        fill_disk(second, 6 << 20)
+        self.assertIs(self.cluster.home("a"), second)
+        self.cluster.run_once(ONE_RUN, "a")
+        with second.wire("a") as blocker:
+            blocker.run("SELECT pg_advisory_lock(1)")
+            self.cluster.run_once("EXECUTE SCHEDULE once", "a")
+            wait_until(lambda: blocker.run("SELECT 1 FROM pg_locks WHERE NOT granted"), "the run")
+            fill_disk(second, 6 << 20)
+        wait_until(lambda: self.cluster.run("TABLE done", "a") == "1", "the run on another node")
         self.cluster.wait_groups(lambda _, group: group.leader in (1, 3), "the handover")
         self.wait_for_problems("2|the disk is full")
         self.expect_service()

@@ -26,6 +26,8 @@ const PERMANENT: [&str; 6] = ["0A", "22", "23", "25", "28", "42"];
 const LOSSES_MAX: u32 = 10;
 /// The pause between barriers while there is no majority.
 const BARRIER_PAUSE: Duration = Duration::from_millis(500);
+/// How long a run that has found the disk full waits for another node to take over.
+const HANDOVER_WAIT: Duration = Duration::from_secs(10);
 
 /// What an attempt knows.
 pub(super) struct Attempt {
@@ -70,6 +72,8 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
         false => Box::pin(work_with_majority(&database, &outbound, tenure, &work)).await,
     };
     span.record_result(&worked);
+    let is_disk_full = worked.as_ref().is_err_and(|error| error.code() == SqlState::DISK_FULL);
+    let is_handed_over = is_disk_full && database.engine.is_clustered() && wait_for_handover(&database, tenure).await;
     let now_us = database.engine.clock().now_us();
     let end = match worked {
         Ok(Worked::Ended) => {
@@ -91,7 +95,7 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
             RunEnd { status: RunStatus::Lost, ..failed(&attempt, lease, &error, now_us) }
         }
         // Nothing is recorded. A run whose commit went through has ended with it; any other is resumed as after a crash.
-        Err(error) if database.is_interruption(tenure, &error) => {
+        Err(error) if is_handed_over || database.is_interruption(tenure, &error) => {
             debug!(kind = def.kind.noun(), name = def.name, %tenant, number = run.number, code = %error.code(), "run interrupted");
             return;
         }
@@ -107,6 +111,14 @@ async fn run_attempt(database: Arc<Database>, outbound: Outbound, attempt: Attem
         warn!(%error, kind = def.kind.noun(), name = def.name, tenant = tenant_name(&database, *tenant), "the end of a run could not be recorded");
     }
     database.jobs_changed.notify_one();
+}
+
+/// Whether a handover begins in time. It does not if no other node has space.
+async fn wait_for_handover(database: &Database, tenure: &Tenure) -> bool {
+    let homes = database.engine.homes();
+    let mut changes = homes.subscribe();
+    let begun = async { while homes.open_tenure(tenure.group).is_some() && changes.changed().await.is_ok() {} };
+    tokio::time::timeout(HANDOVER_WAIT, begun).await.is_ok()
 }
 
 /// Does the work once there is a majority. Waiting for one counts neither against the timeout nor as an attempt.
