@@ -16,10 +16,10 @@ use sightline_types::error::{Error, SqlState};
 use sqlparser::ast;
 
 use crate::coerce::common_type::shown;
-use crate::coerce::final_types::mark_value;
+use crate::coerce::final_types::{MARK, is_real_sum, mark_type, mark_value};
 use crate::coerce::numeric_promotion::{foresee_summand, foreseen};
 use crate::coerce::unknown_literals::BESIDE;
-use crate::compare::null_if::lower_null_if;
+use crate::compare::null_if::{lower_null_if, mixes_char_and_text};
 use crate::compare::operands::{coerce_extreme, coerce_pair};
 use crate::datatype::arrays::Arrays;
 use crate::datatype::numeric;
@@ -57,7 +57,10 @@ pub fn marked(mut query: ast::Query) -> ast::Query {
             }
             ast::Expr::Function(call) => {
                 mark_summand(call);
-                return ControlFlow::Continue(());
+                if !is_one_of(call, &["sum"]) {
+                    return ControlFlow::Continue(());
+                }
+                (WIDENED, vec![taken(expr)])
             }
             ast::Expr::IsDistinctFrom(left, right) => (DISTINCT, vec![taken(left), taken(right)]),
             ast::Expr::IsNotDistinctFrom(left, right) => (NOT_DISTINCT, vec![taken(left), taken(right)]),
@@ -159,6 +162,8 @@ fn plan_plus(operand: Expr, schema: &DFSchema) -> Result<Expr> {
 fn coerce_choice(mut choice: Expr, schema: &DFSchema) -> Result<Expr> {
     let Expr::ScalarFunction(call) = &mut choice else { return Ok(choice) };
     match call.name() {
+        // Left to `lower_comparisons`: until then an aggregate of `character` passes for text.
+        "nullif" if mixes_char_and_text(&call.args, schema) => Ok(choice),
         "nullif" => lower_null_if(choice, schema),
         "greatest" | "least" => coerce_extreme(&mut call.args, schema).map(|()| choice),
         _ => Ok(choice),
@@ -206,7 +211,13 @@ impl ExprPlanner for Detour {
             Some(PLUS) => return plan_plus(expr.values.remove(0), schema).map(PlannerResult::Planned),
             Some(DEFERRED) => {
                 let call = expr.values.remove(0);
-                return deferred_aggregates::defer_aggregate(call, &expr.values[0], schema).map(PlannerResult::Planned);
+                let is_real = is_real_sum(&call, schema);
+                let call = deferred_aggregates::defer_aggregate(call, &expr.values[0], schema)?;
+                return Ok(PlannerResult::Planned(if is_real {
+                    mark_type(MARK, call, DataType::Float32)
+                } else {
+                    call
+                }));
             }
             Some(DISTINCT) => Operator::IsDistinctFrom,
             Some(NOT_DISTINCT) => Operator::IsNotDistinctFrom,

@@ -11,15 +11,16 @@ use datafusion::logical_expr::{Distinct, Expr, ExprSchemable, LogicalPlan, Proje
 use sightline_functions::numeric::NUMERIC;
 
 use super::common_type::is_literal_column;
+use super::numeric_promotion::is_real;
 use super::unknown_literals::is_set_operation;
 use crate::datatype::{datetime_casts, numeric};
 use crate::inline_udf::Kernel;
 
 /// The marks, which `promote_numbers` removes. The second is for the argument of `sum` or `avg`.
-pub(super) const MARK: &str = "foreseen";
+pub(crate) const MARK: &str = "foreseen";
 pub(super) const SUMMED_MARK: &str = "foreseen summand";
 
-pub(super) fn mark_type(mark: &str, expr: Expr, ty: DataType) -> Expr {
+pub(crate) fn mark_type(mark: &str, expr: Expr, ty: DataType) -> Expr {
     Kernel::call(mark, Arc::new(Field::new("", ty, true)), vec![expr], Arc::new(|arrays| Ok(arrays[0].clone())))
 }
 
@@ -73,9 +74,20 @@ pub fn mark_columns(plan: LogicalPlan) -> Result<LogicalPlan> {
     Projection::try_new(columns.collect(), Arc::new(plan)).map(LogicalPlan::Projection)
 }
 
-/// Marks a scalar subquery, or a call of `lag` or `lead` with a default.
+/// Whether it is `sum(real)`: a `real`, where DataFusion's is a double.
+pub(crate) fn is_real_sum(expr: &Expr, schema: &DFSchema) -> bool {
+    let (name, arguments) = match expr {
+        Expr::AggregateFunction(call) => (call.func.name(), &call.params.args),
+        Expr::WindowFunction(call) => (call.fun.name(), &call.params.args),
+        _ => return false,
+    };
+    name == "sum" && is_real(arguments, schema)
+}
+
+/// Marks a scalar subquery, a sum, or a call of `lag` or `lead` with a default.
 pub(crate) fn mark_value(expr: Expr, schema: &DFSchema) -> Expr {
     let ty = match &expr {
+        _ if is_real_sum(&expr, schema) => Some(DataType::Float32),
         Expr::ScalarSubquery(query) => find_final_type(&query.subquery, 0),
         Expr::WindowFunction(call)
             if let [value, _, default] = &call.params.args[..]

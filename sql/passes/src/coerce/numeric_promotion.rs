@@ -163,7 +163,7 @@ fn null_if(expr: Expr, schema: &DFSchema) -> Expr {
 }
 
 /// `sum(real)` is a `real`, where DataFusion's is a double.
-fn is_real(args: &[Expr], schema: &DFSchema) -> bool {
+pub(super) fn is_real(args: &[Expr], schema: &DFSchema) -> bool {
     matches!(args, [arg] if matches!(arg.get_type(schema), Ok(DataType::Float32)))
 }
 

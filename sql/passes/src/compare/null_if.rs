@@ -53,6 +53,14 @@ pub(crate) fn lower_null_if(mut expr: Expr, schema: &DFSchema) -> Result<Expr> {
     Ok(if result == types[0] { expr } else { cast(expr, result) })
 }
 
+pub(crate) fn mixes_char_and_text(arguments: &[Expr], schema: &DFSchema) -> bool {
+    let [value, other] = arguments else { return false };
+    matches!(
+        find_type(value, schema).zip(find_type(other, schema)),
+        Some((SqlType::Char(_), SqlType::Text) | (SqlType::Text, SqlType::Char(_)))
+    )
+}
+
 fn call_kernel(arguments: Vec<Expr>, field: Field) -> Expr {
     let result = Arc::new(field.clone());
     let body: Body = Arc::new(move |arrays| {

@@ -11,6 +11,7 @@ use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use super::{datetime_arithmetic, datetime_casts, enums, numeric};
+use crate::coerce::final_types::{MARK, mark_type};
 use crate::compare::operands::coerce_pair;
 
 /// `date + integer` is a date, `date - date` an integer, `timestamp - timestamp` an interval of days and time.
@@ -121,6 +122,13 @@ impl ExprPlanner for Operators {
             {
                 coerce_pair(&mut expr.left, &mut expr.right, schema)?;
                 binary(expr.left, op, expr.right)
+            }
+            // The result is a double, and what is compared with it must be planned for that.
+            (op, DataType::Float32, n) | (op, n, DataType::Float32)
+                if n.is_integer()
+                    && let Some(op) = number_operator(op).filter(Operator::is_numerical_operators) =>
+            {
+                mark_type(MARK, binary(expr.left, op, expr.right), DataType::Float64)
             }
             // A shift is of its left side's type.
             (BinaryOperator::PGBitwiseShiftLeft | BinaryOperator::PGBitwiseShiftRight, l, r)
