@@ -290,8 +290,12 @@ fn list_cast(
         return if from == field.data_type() { plain(expr, field) } else { Ok(Transformed::yes(expr)) };
     }
     let (_, given) = expr.to_field(schema)?;
-    let name = format!("{} element by element to {}", of.data_type(), to.data_type());
-    let cast = |element, columns: &DFSchema| Ok(cast_expr(element, to.clone(), columns, format)?.data);
+    let (target, purpose) = match field.name() == datetime_casts::COMPARED {
+        true => (Arc::new(to.as_ref().clone().with_name(field.name())), " to compare"),
+        false => (to.clone(), ""),
+    };
+    let name = format!("{} element by element to {}{purpose}", of.data_type(), to.data_type());
+    let cast = |element, columns: &DFSchema| Ok(cast_expr(element, target, columns, format)?.data);
     elementwise(&name, expr, &given, &to, Some(&field), cast).map(Transformed::yes)
 }
 

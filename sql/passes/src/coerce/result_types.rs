@@ -14,6 +14,9 @@ pub fn result_type(plan: &LogicalPlan, n: usize, own: SqlType) -> SqlType {
     if matches!(own, SqlType::Reg(_)) && column_type(plan, n) == Some(SqlType::Oid) {
         return SqlType::Oid;
     }
+    if own.is_record() {
+        return column_type(plan, n).filter(|ty| is_held_alike(ty, &own)).unwrap_or(own);
+    }
     if !may_hide_specific_type(&own) {
         return own;
     }

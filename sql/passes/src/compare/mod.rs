@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::DataType;
 use datafusion::common::tree_node::Transformed;
-use datafusion::common::{DFSchema, Result};
+use datafusion::common::{DFSchema, Result, ScalarValue};
 use datafusion::logical_expr::expr::{InList, InSubquery, Placeholder};
 use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
 use datafusion::logical_expr::utils::merge_schema;
@@ -24,7 +24,9 @@ use self::operands::{Operand, coerce_pair, convert_all, find_common_type, find_c
 use crate::coerce::common_type::is_literal_column;
 use crate::coerce::final_types::find_final_type;
 use crate::coerce::unknown_literals::{cast_to, is_set_operation};
+use crate::datatype::datetime_casts;
 use crate::datatype::datetime_operators::compares;
+use crate::overload::coerce::CITEXT;
 use crate::overload::resolve::find_type;
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
@@ -139,6 +141,14 @@ impl Lowering<'_> {
                 *field = find_type(value, self.schema).filter(|ty| *ty != SqlType::Unknown).map(|ty| ty.field_ref(""));
             }
         }
+        // A string after CASE is a text, so its blanks and its case count.
+        let ignores_spelling =
+            |when: &Expr| find_type(when, self.schema).is_some_and(|ty| matches!(ty, SqlType::Char(_)) || ty == CITEXT);
+        let is_text = matches!(value, Expr::Literal(ScalarValue::Utf8(Some(_)), None))
+            && case.when_then_expr.iter().any(|(when, _)| ignores_spelling(when));
+        if is_text {
+            *value = cast_to(std::mem::take(value), &SqlType::Text);
+        }
         let is_volatile = value.is_volatile();
         let all = std::iter::once(value).chain(case.when_then_expr.iter_mut().map(|(when, _)| when.as_mut()));
         let Some(mut operands) = Operand::collect(all, self.schema) else { return Ok(false) };
@@ -147,7 +157,7 @@ impl Lowering<'_> {
         // A volatile value must be computed once.
         let is_uniform = is_volatile || types.iter().all(|ty| *ty == types[0] || operands::are_exact(ty, &types[0]));
         if let Some(common) = find_common_type(types.iter()).filter(|_| is_uniform) {
-            return convert_all(&mut operands, &common);
+            return Ok(convert_all(&mut operands, &common)? || is_text);
         }
         let value = case.expr.take().unwrap_or_default();
         check_copies(&value, case.when_then_expr.len())?;
@@ -188,7 +198,8 @@ impl Lowering<'_> {
                 Expr::ScalarFunction(mut mark) if mark.name() == LIST_ITEMS => mark.args.pop().unwrap_or_default(),
                 items => items,
             };
-            *array = cast_to(items, &SqlType::Array(Box::new(compared.clone())));
+            *array =
+                datetime_casts::compared(items, &DataType::List(item), &SqlType::Array(Box::new(compared.clone())));
         }
         convert_all(&mut [value], &compared).map(|_| true)
     }

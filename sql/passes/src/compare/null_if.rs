@@ -14,6 +14,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::operands::{coerce_pair, find_compared_type};
 use crate::coerce::unknown_literals::cast_to;
+use crate::datatype::bpchar::is_char;
 use crate::datatype::numeric;
 use crate::inline_udf::{Body, Kernel};
 use crate::overload::resolve::find_type;
@@ -26,6 +27,8 @@ pub(crate) fn lower_null_if(mut expr: Expr, schema: &DFSchema) -> Result<Expr> {
     let original = match find_compared_type(&own_type, &other_type) {
         // An integer may still turn out to be an enum.
         None | Some(SqlType::SmallInt | SqlType::Integer | SqlType::BigInt) => return Ok(expr),
+        // A choice among aggregates of `character` still passes for text.
+        Some(SqlType::Text) if is_char(value, schema) && is_char(other, schema) => return Ok(expr),
         // A local time that does not exist would not survive the cast back.
         Some(compared) if matches!(own_type, SqlType::Date | SqlType::Timestamp) && compared != own_type => {
             Some(value.clone())

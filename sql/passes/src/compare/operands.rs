@@ -101,6 +101,7 @@ fn has_implicit_cast(from: &SqlType, to: &SqlType) -> bool {
         (SqlType::Reg(_) | SqlType::Array(_), _) => from == to,
         (SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_), to) if is_text(to) => true,
         (&CITEXT, SqlType::Varchar(_)) => true,
+        (&CITEXT, SqlType::Char(_)) => false,
         _ => measure_cast(from, to).is_some(),
     }
 }
@@ -160,11 +161,13 @@ pub(crate) fn coerce_pair(left: &mut Expr, right: &mut Expr, schema: &DFSchema) 
 /// Casts the strings among the arguments of `greatest` or `least` to the type of the others.
 pub(crate) fn coerce_extreme(arguments: &mut [Expr], schema: &DFSchema) -> Result<()> {
     let Some(mut operands) = Operand::collect(arguments, schema) else { return Ok(()) };
-    // For other types the functions do it themselves.
-    if let Some(common @ (SqlType::Composite(_) | SqlType::Name | SqlType::Numeric(_))) =
-        find_common_type(operands.iter().map(|operand| &operand.ty))
-    {
-        operands.iter_mut().try_for_each(|operand| operand.convert(&common).map(drop))?;
+    let Some(common) = find_common_type(operands.iter().map(|operand| &operand.ty)) else { return Ok(()) };
+    match common {
+        SqlType::Composite(_) | SqlType::Name | SqlType::Numeric(_) => {}
+        // A date that is out of range must fail here, where a comparison would clamp it.
+        SqlType::Timestamp | SqlType::TimestampTz => operands.retain(|operand| operand.ty == SqlType::Unknown),
+        // For other types the functions do it themselves.
+        _ => return Ok(()),
     }
-    Ok(())
+    operands.iter_mut().try_for_each(|operand| operand.convert(&common).map(drop))
 }

@@ -23,7 +23,7 @@ use sightline_types::sql_type::{PG_TYPE, SqlType};
 use super::datetime_operators::compares;
 use crate::coerce::element_types::{elementwise, said};
 use crate::coerce::result_types::column_type;
-use crate::coerce::unknown_literals::cast_to;
+use crate::coerce::unknown_literals::{cast_to, is_set_operation};
 use crate::inline_udf::{Body, Kernel};
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
@@ -204,7 +204,7 @@ fn type_of(expr: &Expr, schema: &DFSchema) -> Option<SqlType> {
     }
 }
 
-fn is_char(expr: &Expr, schema: &DFSchema) -> bool {
+pub(crate) fn is_char(expr: &Expr, schema: &DFSchema) -> bool {
     matches!(type_of(expr, schema), Some(SqlType::Char(_)))
 }
 
@@ -236,10 +236,12 @@ fn literal(expr: &Expr) -> Option<&str> {
 /// Columns of USING, EXCEPT and INTERSECT.
 fn joined(mut join: Join) -> Result<Transformed<LogicalPlan>> {
     let mut changed = false;
+    // A set operation has the type of its left side, so the blanks of a `character varying` count there.
+    let trim_left = if is_set_operation(&join) { bare } else { unblank };
     for (l, r) in &mut join.on {
         let (left, right) = (marked(&join.left, &l.column_refs())?, marked(&join.right, &r.column_refs())?);
         if !is_compared_whole(type_of(l, &left), type_of(r, &right)) {
-            *l = unblank(std::mem::take(l), &left);
+            *l = trim_left(std::mem::take(l), &left);
             *r = unblank(std::mem::take(r), &right);
             changed = true;
         }
@@ -366,7 +368,8 @@ fn over_array(mut call: ScalarFunction, schema: &DFSchema) -> Result<Transformed
     if !is_char(value, schema) && !of_char {
         return Ok(Transformed::no(Expr::ScalarFunction(call)));
     }
-    if of_char || matches!(item, Some(SqlType::Varchar(_))) {
+    let lists_varchar = !call.func.name().ends_with("like") && is_varchar_list(array, schema);
+    if of_char || lists_varchar || matches!(item, Some(SqlType::Varchar(_))) {
         *array = trimmed_items(std::mem::take(array), schema)?;
     }
     // A pattern is matched against the padded value.
@@ -382,6 +385,12 @@ fn item_type(array: &Expr, schema: &DFSchema) -> Option<SqlType> {
         SqlType::Array(item) => Some(*item),
         _ => None,
     }
+}
+
+/// Whether it is an `ARRAY[…]` of `character varying`, which passes for one of text.
+fn is_varchar_list(array: &Expr, schema: &DFSchema) -> bool {
+    matches!(array, Expr::ScalarFunction(call)
+        if call.name() == "make_array" && call.args.first().is_some_and(|first| is_varchar(first, schema)))
 }
 
 fn trimmed_items(array: Expr, schema: &DFSchema) -> Result<Expr> {

@@ -202,7 +202,7 @@ pub fn united(exprs: &mut [Expr], schema: &DFSchema) {
 }
 
 /// The name of a cast that [`compared`] made.
-const COMPARED: &str = "compared";
+pub(crate) const COMPARED: &str = "compared";
 
 /// A date or timestamp as another type of them, to be compared with one: what is beyond its range is less or greater than
 /// all in it.

@@ -8,6 +8,7 @@ use datafusion::logical_expr::expr::{InSubquery, Sort as SortExpr};
 use datafusion::logical_expr::{
     Aggregate, Cast, Distinct, Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, Union, Values,
 };
+use sightline_functions::numeric::fits_one_decimal;
 
 use super::{aggregate, as_float, is_exact, is_numeric, key, unify};
 
@@ -27,7 +28,7 @@ pub(crate) fn rewrite(node: LogicalPlan) -> Result<LogicalPlan> {
             for (l, r) in &mut join.on {
                 let (Ok(lt), Ok(rt)) = (l.get_type(&left), r.get_type(&right)) else { continue };
                 let number = |t: &DataType| is_exact(t) || t.is_integer();
-                if (is_numeric(&lt) || is_numeric(&rt)) && number(&lt) && number(&rt) {
+                if number(&lt) && number(&rt) && (is_numeric(&lt) || is_numeric(&rt) || !fits_one_decimal([&lt, &rt])) {
                     (*l, *r) = (key(std::mem::take(l), &lt), key(std::mem::take(r), &rt));
                 } else if lt.is_floating() && is_exact(&rt) || is_exact(&lt) && rt.is_floating() {
                     (*l, *r) = (as_float(std::mem::take(l), &lt), as_float(std::mem::take(r), &rt));
