@@ -38,7 +38,8 @@ VALUES = [
     "100 / n",
     "code::integer",
     "(tags::integer[])[1]",
-    "price / n",
+    # Equal quotients differ in scale, and a parallel GROUP BY returns any of them.
+    "trim_scale(price / n)",
     "length(code)",
     "ln(n)::numeric(9,3)",
     "substr(code, 1, n - 1)::text",
@@ -65,7 +66,8 @@ SHAPES = [
     "SELECT count(*), min(n), max(region), min({a}) FROM t",
     "SELECT {a}, count(*) FROM t WHERE {where} GROUP BY 1 ORDER BY 1",
     "SELECT * FROM t WHERE {where} ORDER BY {a} DESC, id LIMIT 3",
-    "SELECT count(*) FROM (SELECT {a} k FROM t) x JOIN (SELECT {a} k FROM t WHERE {where}) y USING (k)",
+    # Row 333 must not fail in x: if y is empty, the join order decides whether x is read at all.
+    "SELECT count(*) FROM (SELECT {a} k FROM t WHERE id <> 333) x JOIN (SELECT {a} k FROM t WHERE {where}) y USING (k)",
     "SELECT count(*), count(y.id) FROM t x LEFT JOIN (SELECT * FROM t WHERE {where}) y ON y.id = x.id + 1",
     "SELECT id, r FROM (SELECT id, rank() OVER (PARTITION BY n ORDER BY {a}, id) r FROM t) w WHERE r = 1 ORDER BY 1",
     "WITH c AS (SELECT id, {a} v FROM t) SELECT count(x.v) FROM c x JOIN c y USING (id) WHERE x.id > {k}",
@@ -78,6 +80,17 @@ SHAPES = [
 def create_key(db, name, region):
     """Returns the key's id and the key."""
     return db.rows(f"""CREATE API KEY {name} FOR ROLE reader WITH (claims = '{{"region":"{region}"}}')""")[0]
+
+
+def read_outcome(db, sql):
+    """Returns the rows or the error. A write is rolled back."""
+    try:
+        if sql.startswith(("SELECT", "WITH")):
+            return db.rows(sql)
+        with db.raw.transaction(force_rollback=True):
+            return sorted(db.rows(sql), key=str)
+    except psycopg.Error as error:
+        return describe(error.diag)
 
 
 class Policies(ServerTest):
@@ -107,15 +120,6 @@ class Policies(ServerTest):
         protected.run("SET app.hidden = 'west'")
         copy.run("SET search_path = copy")
 
-        def run(db, sql):
-            try:
-                if sql.startswith(("SELECT", "WITH")):
-                    return db.rows(sql)
-                with db.raw.transaction(force_rollback=True):
-                    return sorted(db.rows(sql), key=str)
-            except psycopg.Error as error:
-                return describe(error.diag)
-
         outcomes = []
         for number, policy in enumerate(POLICIES):
             self.db.run(f"ALTER POLICY visible ON t USING ({policy})")
@@ -128,13 +132,25 @@ class Policies(ServerTest):
                 # From the third text on, a template and its cached plan may run.
                 for _ in range(3 if "{k}" in pattern else 1):
                     sql = pattern.format(k=chance.randrange(800))
-                    outcomes.append(run(copy, sql))
-                    self.assertEqual(run(protected, sql), outcomes[-1], f"{sql} under {policy}, {mode}")
+                    outcomes.append(read_outcome(copy, sql))
+                    self.assertEqual(read_outcome(protected, sql), outcomes[-1], f"{sql} under {policy}, {mode}")
         sql = "SELECT max(code::integer) FROM t"
-        self.assertEqual(run(protected, sql), '22P02 invalid input syntax for type integer: "visible"')
+        self.assertEqual(read_outcome(protected, sql), '22P02 invalid input syntax for type integer: "visible"')
         errors = [outcome for outcome in outcomes if isinstance(outcome, str)]
         self.assertLess(len(errors), len(outcomes) / 2, errors)
         self.assertEqual([error for error in errors if not error.startswith("22P02")], [])
+
+    def test_a_join_with_an_empty_side_fails_only_on_visible_rows(self):
+        self.db.run("CREATE POLICY visible ON sales USING (region <> 'west')")
+        reader = self.connect()
+        sql = """SELECT count(*) FROM (SELECT code::integer k FROM sales) x
+            {} JOIN (SELECT code::integer k FROM sales WHERE region = 'west') y USING (k)"""
+        error = '22P02 invalid input syntax for type integer: "visible"'
+        for mode in ("off", "on", "regress"):
+            reader.run(f"SET force_parallel_mode = {mode}")
+            # An inner join may skip x, and a left join may not.
+            self.assertIn(read_outcome(reader, sql.format("INNER")), ([("0",)], error), mode)
+            self.assertEqual(read_outcome(reader, sql.format("LEFT")), error, mode)
 
     def test_a_failing_constant_does_not_reveal_hidden_rows(self):
         self.db.run("CREATE POLICY visible ON sales USING (region <> 'west')")
