@@ -19,6 +19,7 @@ ROWS = """INSERT INTO {table} SELECT i, timestamp '2026-06-01' + i * interval '1
     CASE WHEN i % 4 = 0 THEN 'secret' WHEN i = 333 THEN 'visible' ELSE (i % 10)::text END,
     CASE WHEN i % 4 = 0 THEN '{{secret}}' ELSE ARRAY[(i % 3)::text] END, i % 100 / 4.0
     FROM generate_series({first}, {last}::bigint) i"""
+ROWS_OF_ONE_DAY = ROWS.replace("10 min", "1 s")
 SALES = f"""
 CREATE ROLE reader LOGIN;
 CREATE TABLE sales {COLUMNS} WITH (partition_by = 'day(at)');
@@ -93,6 +94,10 @@ def read_outcome(db, sql):
         return describe(error.diag)
 
 
+def explain_operators(db, sql):
+    return db.run(f"EXPLAIN {sql}").partition("Logical plan:")[0].strip()
+
+
 class Policies(ServerTest):
     def setUp(self):
         super().setUp()
@@ -151,6 +156,64 @@ class Policies(ServerTest):
             # An inner join may skip x, and a left join may not.
             self.assertIn(read_outcome(reader, sql.format("INNER")), ([("0",)], error), mode)
             self.assertEqual(read_outcome(reader, sql.format("LEFT")), error, mode)
+
+    def check_joins_ignore_hidden_values(self, relation):
+        """Changes the values of the hidden rows, but not their number or how many of them are distinct."""
+        self.db.run("""
+            CREATE TABLE divisors AS SELECT i FROM generate_series(1, 20) i;
+            CREATE TABLE names AS SELECT i::text AS code FROM generate_series(1, 2000) i;
+            GRANT SELECT ON divisors, names TO reader""")
+        shapes = [
+            "SELECT count(*) FROM (SELECT code::integer k FROM {0}) x JOIN (SELECT n k FROM {0} WHERE {1}) y USING (k)",
+            "SELECT count(*) FROM divisors JOIN (SELECT n FROM {0} WHERE {1}) y ON n = 1 / (i - 3)",
+            "SELECT count(*) FROM divisors JOIN (SELECT * FROM {0} WHERE {1}) y ON n = i JOIN names USING (code)",
+            "WITH y AS (SELECT n FROM {0} WHERE {1}) SELECT count(*) FROM y JOIN y z USING (n) JOIN divisors ON n = i",
+        ]
+        conditions = ["code = 'secret'", "n = 99"]
+        queries = [shape.format(relation, condition) for shape in shapes for condition in conditions]
+        reader = self.connect()
+
+        def observe(rows, code, n):
+            insert = ROWS_OF_ONE_DAY.format(table="sales", first=1, last=rows)
+            self.db.run("TRUNCATE sales")
+            self.db.run(insert.replace("secret", code).replace("THEN 0", f"THEN {n}"))
+            self.db.run("OPTIMIZE TABLE sales")
+            return {sql: (explain_operators(reader, sql), read_outcome(reader, sql)) for sql in queries}
+
+        # Only joins of 10,000 rows or more are ordered from samples.
+        for rows in (800, 12000):
+            before, after = observe(rows, "secret", 0), observe(rows, "zzzzzz", 99)
+            with self.subTest(rows=rows):
+                self.assertEqual([sql for sql in queries if before[sql] != after[sql]], [])
+
+    def test_joins_ignore_the_values_that_a_policy_hides(self):
+        self.db.run("CREATE POLICY visible ON sales USING (region <> 'west')")
+        self.check_joins_ignore_hidden_values("sales")
+
+    def test_joins_ignore_the_values_that_a_policy_with_a_subquery_hides(self):
+        self.db.run(f"""
+            CREATE TABLE regions (name, who) AS VALUES ('east', 'reader'), ('华东', 'reader');
+            GRANT SELECT ON regions TO reader; CREATE POLICY visible ON sales USING ({POLICIES[2]})""")
+        self.check_joins_ignore_hidden_values("sales")
+
+    def test_joins_ignore_the_values_that_a_barrier_view_hides(self):
+        self.db.run("""
+            CREATE VIEW shown WITH (security_barrier, security_invoker = false) AS
+                SELECT n, code FROM sales WHERE region <> 'west';
+            GRANT SELECT ON shown TO reader""")
+        self.check_joins_ignore_hidden_values("shown")
+
+    def test_a_join_under_a_policy_builds_its_smaller_side(self):
+        self.db.run(ROWS_OF_ONE_DAY.format(table="sales", first=720, last=11999))
+        self.db.run("""
+            CREATE POLICY visible ON sales USING (region <> 'west');
+            CREATE TABLE names AS SELECT i FROM generate_series(1, 500) i; GRANT SELECT ON names TO reader""")
+        reader = self.connect()
+        for condition, builds_sales in [("true", False), ("n = 1", False), ("id = 1", True), ("id IN (1, 2)", True)]:
+            for tables in ("sales JOIN names", "names JOIN sales"):
+                plan = explain_operators(reader, f"SELECT count(*) FROM {tables} ON n + id = i WHERE {condition}")
+                # The build side is printed first.
+                self.assertEqual("BarrierExec" in plan.splitlines()[-1], not builds_sales, plan)
 
     def test_a_failing_constant_does_not_reveal_hidden_rows(self):
         self.db.run("CREATE POLICY visible ON sales USING (region <> 'west')")

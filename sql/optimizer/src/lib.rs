@@ -28,6 +28,7 @@ use sightline_plan::interrupt::run_planning;
 use sightline_plan::refine::{NodePlanner, PlanRefinement};
 use sightline_scan::table::Table;
 
+use self::estimate::Evidence;
 use self::estimate::samples::SampleCache;
 use self::join::size_hint::RemoveSizeHints;
 use self::optimizer::Optimizer;
@@ -67,7 +68,7 @@ fn refine_plan(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> R
         return Ok(plan);
     }
     let refine = || {
-        let mut optimizer = Optimizer { ctx, state, is_forced, shared: HashMap::new() };
+        let mut optimizer = Optimizer { ctx, state, is_forced, evidence: Evidence::Values, shared: HashMap::new() };
         let plan = shared::refine_queries(&mut optimizer, plan, &queries)?;
         top_rows::add_prefilters(optimizer.optimize(plan, false)?.0)
     };

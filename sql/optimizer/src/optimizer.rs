@@ -15,7 +15,8 @@ use sightline_plan::protect::barrier::Barrier;
 use sightline_scan::table::Table;
 
 use crate::conditions::is_movable;
-use crate::estimate::{Estimate, estimate_width};
+use crate::count_table_rows;
+use crate::estimate::{Estimate, Evidence, estimate_width};
 use crate::join::OrderedJoins;
 use crate::join::cost::Size;
 use crate::join::graph::Graph;
@@ -29,6 +30,7 @@ pub(crate) struct Optimizer<'a> {
     pub(crate) state: &'a SessionState,
     /// Whether to apply rewrites that only pay for many rows, so that tests reach them.
     pub(crate) is_forced: bool,
+    pub(crate) evidence: Evidence,
     /// By [`SharedQuery::id`], the estimate of a WITH query and its name for each column that it computes.
     pub(crate) shared: HashMap<usize, (Estimate<'a>, HashMap<usize, Column>)>,
 }
@@ -48,6 +50,12 @@ impl<'a> Optimizer<'a> {
 
     fn optimize_node(&self, plan: LogicalPlan, is_needed: bool) -> Result<Estimated<'a>> {
         self.ctx.limits.check().map_err(to_datafusion)?;
+        // Samples may still order the joins of a view or endpoint whose plan the query neither changes nor depends on.
+        let hides_values = |barrier: &Barrier| barrier.is_opaque() && (is_needed || barrier.has_query_conditions());
+        if self.evidence == Evidence::Values && Barrier::of(&plan).is_some_and(hides_values) {
+            let restricted = Optimizer { evidence: Evidence::Counts, shared: self.shared.clone(), ..*self };
+            return restricted.optimize_node(plan, is_needed);
+        }
         let aggregate = match &plan {
             LogicalPlan::Aggregate(aggregate) if plan.expressions().iter().all(is_movable) => Some(aggregate),
             _ => None,
@@ -115,8 +123,14 @@ impl<'a> Optimizer<'a> {
     }
 
     fn estimate_scan(&self, scan: &TableScan) -> Option<Estimate<'a>> {
-        let Some(query) = SharedQuery::of(scan) else { return Estimate::of_scan(self.ctx, self.state, scan) };
+        let Some(query) = SharedQuery::of(scan) else {
+            return Estimate::of_scan(self.ctx, self.state, scan, self.evidence);
+        };
         let (estimate, names) = self.shared.get(&query.id())?;
+        // The query was estimated from samples, under the conditions of its readers.
+        if self.evidence == Evidence::Counts {
+            return Some(Estimate::with_rows(count_table_rows(query.plan()) as f64));
+        }
         let positions = crate::shared::list_positions(scan);
         let columns = positions.iter().map(|position| names.get(position).cloned()).collect::<Option<_>>()?;
         Some(estimate.rename(columns, &scan.projected_schema))

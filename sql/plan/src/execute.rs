@@ -261,11 +261,20 @@ pub(crate) fn printer(ty: &SqlType) -> Option<String> {
 /// Whether the plan reads so few rows that one partition is faster.
 fn is_small(ctx: &QueryContext, plan: &LogicalPlan, state: &SessionState) -> bool {
     let given = ctx.given.iter().map(|g| g.rows()).sum::<u64>();
-    read_rows(plan, state, &mut HashSet::new()).is_ok_and(|rows| rows + given < runtime::SMALL_ROWS as u64)
+    read_rows(plan, Some(state), &mut HashSet::new()).is_ok_and(|rows| rows + given < runtime::SMALL_ROWS as u64)
 }
 
-/// How many rows its tables have; a query that is read several times counts once.
-fn read_rows(plan: &LogicalPlan, state: &SessionState, seen: &mut HashSet<usize>) -> datafusion::common::Result<u64> {
+/// The rows of the tables that a plan scans, whatever its filters.
+pub(crate) fn count_table_rows(plan: &LogicalPlan) -> datafusion::common::Result<u64> {
+    read_rows(plan, None, &mut HashSet::new())
+}
+
+/// How many rows its tables have; a query that is read several times counts once. With a `state`, skipped parts do not count.
+fn read_rows(
+    plan: &LogicalPlan,
+    state: Option<&SessionState>,
+    seen: &mut HashSet<usize>,
+) -> datafusion::common::Result<u64> {
     let mut rows = 0_u64;
     plan.apply_nested(|node| {
         if let LogicalPlan::TableScan(scan) = node
@@ -275,9 +284,9 @@ fn read_rows(plan: &LogicalPlan, state: &SessionState, seen: &mut HashSet<usize>
                 let all = table.snapshot().rows();
                 // To look at zone maps takes a while, too.
                 let many = all >= runtime::SMALL_ROWS as u64 && !scan.filters.is_empty();
-                rows += match many {
-                    true => table.rows_left(state, &unnormalize_cols(scan.filters.iter().cloned()))?,
-                    false => all,
+                rows += match state.filter(|_| many) {
+                    Some(state) => table.rows_left(state, &unnormalize_cols(scan.filters.iter().cloned()))?,
+                    None => all,
                 };
             } else if let Some(table) = provider.downcast_ref::<PastTable>() {
                 rows += table.rows();

@@ -34,6 +34,16 @@ const ARRAY_ITEMS: f64 = 10.0;
 /// Keeps products of estimates finite.
 pub(crate) const ROWS_MAX: f64 = 1e30;
 
+/// What an estimate may use of a table.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Evidence {
+    /// Samples and zone maps.
+    Values,
+    /// Only the numbers of rows and of distinct values. A plan shows in EXPLAIN, in the order of rows and in errors, so it must
+    /// not depend on whether rows that the role cannot see have a given value.
+    Counts,
+}
+
 /// What is expected of the output of a plan.
 #[derive(Clone)]
 pub(crate) struct Estimate<'a> {
@@ -72,16 +82,29 @@ impl<'a> Estimate<'a> {
     }
 
     /// The estimate of a scan of a stored table.
-    pub(crate) fn of_scan(ctx: &'a QueryContext, state: &SessionState, scan: &TableScan) -> Option<Self> {
+    pub(crate) fn of_scan(
+        ctx: &'a QueryContext,
+        state: &SessionState,
+        scan: &TableScan,
+        evidence: Evidence,
+    ) -> Option<Self> {
         let provider = source_as_provider(&scan.source).ok()?;
         let stored = provider.downcast_ref::<Table>()?;
-        let table = Rc::new(FilteredTable::new(ctx, state, stored, &scan.filters));
+        let table = Rc::new(match evidence {
+            Evidence::Values => FilteredTable::new(ctx, state, stored, &scan.filters),
+            Evidence::Counts => FilteredTable::unfiltered(ctx, stored, evidence),
+        });
         let origins = scan.projected_schema.columns().into_iter().enumerate().map(|(n, column)| {
             let position = scan.projection.as_ref().map_or(n, |projection| projection[n]);
             (column, Origin::Stored { table: table.clone(), position, computed: false })
         });
         let origins = origins.collect();
-        Some(Estimate { rows: table.rows, unfiltered_rows: table.rows.max(stored.snapshot().rows() as f64), origins })
+        let estimate =
+            Estimate { rows: table.rows, unfiltered_rows: table.rows.max(stored.snapshot().rows() as f64), origins };
+        Some(match evidence {
+            Evidence::Values => estimate,
+            Evidence::Counts => estimate.apply_guesses(scan.filters.iter()),
+        })
     }
 
     /// The estimate of a node other than a scan, given those of all its inputs.
@@ -140,7 +163,10 @@ impl<'a> Estimate<'a> {
         // A scan has a copy of the conditions that could be pushed down, and its estimate includes them.
         let is_counted = matches!(input, LogicalPlan::TableScan(scan) if !scan.filters.is_empty());
         let conditions = split_conjunction(&filter.predicate).into_iter();
-        let conditions = conditions.filter(|c| !is_counted || c.is_volatile() || has_subquery(c).unwrap_or(true));
+        self.apply_guesses(conditions.filter(|c| !is_counted || c.is_volatile() || has_subquery(c).unwrap_or(true)))
+    }
+
+    fn apply_guesses<'e>(&self, conditions: impl Iterator<Item = &'e Expr>) -> Self {
         let selectivity = conditions.map(|condition| guess_selectivity(condition, self)).product::<f64>();
         Estimate { rows: (self.rows * selectivity).max(1.0), ..self.clone() }
     }

@@ -23,7 +23,7 @@ use sightline_scan::table::Table;
 use super::distribution::{Distribution, Quantiles};
 use super::read::extrapolate_distinct;
 use super::samples::{Sample, find_aligned_samples, find_sample};
-use super::{Estimate, guess_selectivity};
+use super::{Estimate, Evidence, guess_selectivity};
 
 /// If zone maps leave less than this share of a table, they are more precise than a sample.
 const PRUNED_SHARE: f64 = 0.05;
@@ -34,6 +34,7 @@ const PRUNED_ROWS_MIN: f64 = 200_000.0;
 pub(super) struct FilteredTable<'a> {
     ctx: &'a QueryContext,
     table: Table,
+    evidence: Evidence,
     pub(super) rows: f64,
     /// The rows of the samples that pass, and the layout of those samples.
     matches: Option<(BooleanArray, u64)>,
@@ -69,7 +70,12 @@ impl<'a> FilteredTable<'a> {
         }
         let matches = passed.filter(|passed| passed.count_set_bits() > 0).zip(sampled);
         let matches = matches.map(|(passed, (_, _, layout))| (BooleanArray::new(passed, None), layout));
-        FilteredTable { ctx, table: table.clone(), rows: rows.max(1.0), matches, distributions: RefCell::default() }
+        FilteredTable { rows: rows.max(1.0), matches, ..FilteredTable::unfiltered(ctx, table, Evidence::Values) }
+    }
+
+    pub(super) fn unfiltered(ctx: &'a QueryContext, table: &Table, evidence: Evidence) -> Self {
+        let rows = table.snapshot().rows().max(1) as f64;
+        FilteredTable { ctx, table: table.clone(), evidence, rows, matches: None, distributions: RefCell::default() }
     }
 
     /// The distribution of the column at `position` in the rows that pass.
@@ -79,6 +85,9 @@ impl<'a> FilteredTable<'a> {
     }
 
     fn describe_sample(&self, sample: &Sample) -> Distribution {
+        if self.evidence == Evidence::Counts {
+            return Distribution::unique(sample.distinct);
+        }
         let matches = self.matches.as_ref().filter(|(_, layout)| *layout == sample.layout);
         let passed = matches.and_then(|(matches, _)| filter(&sample.values, matches).ok());
         let values = passed.as_ref().unwrap_or(&sample.values);

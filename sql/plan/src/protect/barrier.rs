@@ -22,6 +22,7 @@ use sightline_context::registry::{LogicalRule, OptimizerRules, Registry};
 pub use super::barrier_exec::{BarrierExec, hides_figures};
 use super::leakproof::find_computed_constants;
 use crate::direct::build_unit_batch;
+use crate::execute::count_table_rows;
 use crate::refine::{NodePlanner, rename_columns};
 
 /// Returns the rows of its input.
@@ -32,8 +33,10 @@ pub struct Barrier {
     relation: String,
     /// The SELECT policies that its input applies, as `table.policy`, for the audit log.
     policies: Arc<[String]>,
-    /// EXPLAIN shows no figures of its input.
+    /// Neither EXPLAIN nor the choice of a plan may reveal the values in its input.
     is_opaque: bool,
+    /// Conditions of the query have passed it.
+    has_query_conditions: bool,
     /// Expressions of parameters in the conditions that have passed. They are computed before any row is read, so that
     /// whether they fail does not depend on hidden rows.
     constants: Vec<Expr>,
@@ -42,7 +45,7 @@ pub struct Barrier {
 impl Barrier {
     pub(super) fn wrap(input: LogicalPlan, relation: &str, policies: Vec<String>, is_opaque: bool) -> LogicalPlan {
         let (input, relation, policies) = (Arc::new(input), relation.to_owned(), policies.into());
-        Barrier { input, relation, policies, is_opaque, constants: Vec::new() }.into_plan()
+        Barrier { input, relation, policies, is_opaque, has_query_conditions: false, constants: Vec::new() }.into_plan()
     }
 
     /// The barrier that a node is.
@@ -57,6 +60,10 @@ impl Barrier {
 
     pub fn is_opaque(&self) -> bool {
         self.is_opaque
+    }
+
+    pub fn has_query_conditions(&self) -> bool {
+        self.has_query_conditions
     }
 
     pub(crate) fn policies(&self) -> &[String] {
@@ -81,6 +88,7 @@ impl Barrier {
         }
         let Some(below) = conjunction(below) else { return Ok(None) };
         barrier.input = Arc::new(LogicalPlan::Filter(Filter::try_new(below, barrier.input)?));
+        barrier.has_query_conditions = true;
         Ok(Some(match conjunction(above) {
             Some(above) => LogicalPlan::Filter(Filter::try_new(above, Arc::new(barrier.into_plan()))?),
             None => barrier.into_plan(),
@@ -176,7 +184,8 @@ impl ExtensionPlanner for BarrierPlanner {
                 .evaluate(&build_unit_batch()?)?;
         }
         let input = rename_columns(inputs[0].clone(), node.schema())?;
-        Ok(Some(Arc::new(BarrierExec::new(input, barrier.relation.clone(), barrier.is_opaque))))
+        let table_rows = barrier.is_opaque.then(|| count_table_rows(&barrier.input)).transpose()?;
+        Ok(Some(Arc::new(BarrierExec::new(input, barrier.relation.clone(), table_rows))))
     }
 }
 

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch, UInt64Array};
 use arrow::compute::take;
 use datafusion::common::config::ConfigOptions;
+use datafusion::common::stats::Precision;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{Result, Statistics};
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
@@ -23,6 +24,11 @@ use futures::StreamExt;
 
 type Plan = Arc<dyn ExecutionPlan>;
 
+/// An opaque barrier is assumed to return one row in so many. DataFusion assumes the same of a filter that it cannot analyse.
+const ASSUMED_REDUCTION: usize = 5;
+/// The assumed size of a value of variable length.
+const VALUE_BYTES: usize = 32;
+
 /// Returns the rows of its input.
 ///
 /// It does not declare that it maintains their order. A sort would otherwise move below it, and send its keys into the scan.
@@ -30,22 +36,36 @@ type Plan = Arc<dyn ExecutionPlan>;
 pub struct BarrierExec {
     input: Plan,
     relation: String,
-    is_opaque: bool,
+    /// If the barrier is opaque, the rows of the tables below it. They replace the statistics of its input.
+    table_rows: Option<u64>,
 }
 
 impl BarrierExec {
-    pub(super) fn new(input: Plan, relation: String, is_opaque: bool) -> BarrierExec {
-        BarrierExec { input, relation, is_opaque }
+    pub(super) fn new(input: Plan, relation: String, table_rows: Option<u64>) -> BarrierExec {
+        BarrierExec { input, relation, table_rows }
     }
 
     fn with_input(&self, input: Plan) -> Plan {
-        Arc::new(BarrierExec::new(input, self.relation.clone(), self.is_opaque))
+        Arc::new(BarrierExec::new(input, self.relation.clone(), self.table_rows))
+    }
+
+    /// The statistics of a scan would reveal the range of each column, and which parts a condition skips.
+    fn guess_statistics(&self, table_rows: u64, partition: Option<usize>) -> Statistics {
+        let (schema, partitions) = (self.schema(), self.properties().partitioning.partition_count());
+        let unknown = Statistics::new_unknown(&schema);
+        if table_rows == 0 {
+            return unknown;
+        }
+        let rows = (table_rows as usize).div_ceil(ASSUMED_REDUCTION * partition.map_or(1, |_| partitions.max(1)));
+        let widths = schema.fields().iter().map(|field| field.data_type().primitive_width().unwrap_or(VALUE_BYTES));
+        let bytes = rows.saturating_mul(widths.sum());
+        unknown.with_num_rows(Precision::Inexact(rows)).with_total_byte_size(Precision::Inexact(bytes))
     }
 }
 
 /// Whether EXPLAIN must not show what is below a node: counts of rows and parts there describe hidden rows.
 pub fn hides_figures(node: &dyn ExecutionPlan) -> bool {
-    node.downcast_ref::<BarrierExec>().is_some_and(|barrier| barrier.is_opaque)
+    node.downcast_ref::<BarrierExec>().is_some_and(|barrier| barrier.table_rows.is_some())
 }
 
 impl DisplayAs for BarrierExec {
@@ -95,8 +115,11 @@ impl ExecutionPlan for BarrierExec {
     }
 
     /// Inexact statistics never become the result of an aggregate.
-    fn statistics_from_inputs(&self, inputs: &[Arc<Statistics>], _: &StatisticsArgs) -> Result<Arc<Statistics>> {
-        Ok(Arc::new(Statistics::clone(&inputs[0]).to_inexact()))
+    fn statistics_from_inputs(&self, inputs: &[Arc<Statistics>], args: &StatisticsArgs) -> Result<Arc<Statistics>> {
+        Ok(Arc::new(match self.table_rows {
+            Some(rows) => self.guess_statistics(rows, args.partition()),
+            None => Statistics::clone(&inputs[0]).to_inexact(),
+        }))
     }
 
     fn supports_limit_pushdown(&self) -> bool {
