@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, PrimitiveArray, new_null_array};
+use arrow::array::{Array, ArrayRef, AsArray, ListArray, PrimitiveArray, StructArray, new_null_array};
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{
     ArrowPrimitiveType, DataType, Decimal128Type, Decimal256Type, Float32Type, Float64Type, Int16Type, Int32Type,
@@ -115,7 +115,7 @@ pub fn from_numeric(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
     })
 }
 
-/// As Arrow's cast, but strict, and of numerics, too.
+/// As Arrow's cast, but strict, and of numerics, too, also within arrays and rows.
 ///
 /// # Errors
 /// 22003, and Arrow's for what is no value of the type.
@@ -130,8 +130,30 @@ pub fn cast_array(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
     if *from == NUMERIC && to.is_numeric() {
         return from_numeric(array, to);
     }
-    let strict = CastOptions { safe: false, ..CastOptions::default() };
-    Ok(cast_with_options(array, to, &strict)?)
+    match (from, to) {
+        (DataType::List(_), DataType::List(item)) if from != to && has_numeric(to) => {
+            let lists = array.as_list::<i32>();
+            let values = cast_array(lists.values(), item.data_type())?;
+            Ok(Arc::new(ListArray::try_new(item.clone(), lists.offsets().clone(), values, lists.nulls().cloned())?))
+        }
+        (DataType::Struct(own), DataType::Struct(fields))
+            if from != to && has_numeric(to) && own.len() == fields.len() =>
+        {
+            let rows = array.as_struct();
+            let columns =
+                rows.columns().iter().zip(fields).map(|(column, field)| cast_array(column, field.data_type()));
+            Ok(Arc::new(StructArray::try_new(fields.clone(), columns.collect::<Result<_>>()?, rows.nulls().cloned())?))
+        }
+        _ => Ok(cast_with_options(array, to, &CastOptions { safe: false, ..CastOptions::default() })?),
+    }
+}
+
+fn has_numeric(ty: &DataType) -> bool {
+    match ty {
+        DataType::List(item) => has_numeric(item.data_type()),
+        DataType::Struct(fields) => fields.iter().any(|field| has_numeric(field.data_type())),
+        other => *other == NUMERIC,
+    }
 }
 
 fn collect<T: ArrowPrimitiveType>(

@@ -13,6 +13,7 @@ use datafusion::logical_expr::{
     ColumnarValue, Expr, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
 use sightline_functions::input::only_scalar;
+use sightline_functions::numeric::cast_array;
 
 /// Those of numerics that answer NULL for any NULL: a condition with one tells that an outer join is an inner one.
 const STRICT: [&str; 12] = [
@@ -135,7 +136,11 @@ impl ScalarUDFImpl for Kernel {
         let (rows, wanted) = (args.args.iter().find_map(length).unwrap_or(1), self.field.data_type());
         let out = sightline_functions::broadcast::call_with_arrays(&args.args, rows, &|arrays, _| {
             let out = (self.body)(&arrays)?;
-            Ok(if out.data_type() == wanted { out } else { cast(&out, wanted)? })
+            match out.data_type() {
+                own if own == wanted => Ok(out),
+                own if own.is_nested() => cast_array(&out, wanted),
+                _ => Ok(cast(&out, wanted)?),
+            }
         })?;
         if constant && out.len() == 1 {
             return Ok(ColumnarValue::Scalar(only_scalar(&out)?));

@@ -1,5 +1,6 @@
-//! Expressions that DataFusion's planner would keep from us: it plans the items of `ARRAY[…]` without the queries around, and asks
-//! nobody about IS DISTINCT FROM or the type of a CASE or `coalesce`. They pass it as dictionaries, which it hands on, and which PostgreSQL's syntax has not.
+//! Expressions that DataFusion's planner would keep from us: it plans the items of `ARRAY[…]` without the queries around or the
+//! types of parameters, and asks nobody about IS DISTINCT FROM or the type of a CASE or `coalesce`. They pass it as dictionaries, which it
+//! hands on, and which PostgreSQL's syntax has not.
 
 use std::ops::ControlFlow;
 
@@ -43,7 +44,7 @@ pub fn marked(mut query: ast::Query) -> ast::Query {
     let mut has_marked_query = false;
     let _: ControlFlow<()> = walk::expressions_mut(&mut query, |expr| {
         let (key, values) = match expr {
-            ast::Expr::Array(array) if array.elem.iter().any(|item| has_names(item) || placeholder(item).is_some()) => {
+            ast::Expr::Array(array) if array.elem.iter().any(|item| has_names(item) || has_parameters(item)) => {
                 (ARRAY, array.elem.iter_mut().map(taken).collect())
             }
             ast::Expr::Case { .. } => (CHOICE, vec![taken(expr)]),
@@ -177,6 +178,10 @@ pub fn has_names(expr: &ast::Expr) -> bool {
         _ => ControlFlow::Continue(()),
     });
     found.is_break()
+}
+
+fn has_parameters(expr: &ast::Expr) -> bool {
+    walk::expressions(expr, |part| placeholder(part).map_or(ControlFlow::Continue(()), ControlFlow::Break)).is_break()
 }
 
 /// Plans them.

@@ -17,6 +17,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::subscript_target;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::input::only_scalar;
+use sightline_functions::numeric::cast_array;
 use sightline_passes::coerce::{cast_semantics, unknown_literals};
 use sightline_passes::inline_udf::{Body, Kernel};
 use sightline_passes::walk::Walk;
@@ -35,7 +36,12 @@ pub fn evaluate(ctx: &Arc<QueryContext>, expr: &ast::Expr, ty: &SqlType) -> Resu
     let schema = DFSchema::empty();
     let expr = plan_assignment(ctx, expr, &schema, ("value", ty))?;
     let value = constant(ctx, expr, &schema)?;
-    if value.data_type() == ty.arrow() { Ok(value) } else { value.cast_to(&ty.arrow()).map_err(from_datafusion) }
+    let converted = match ty.arrow() {
+        wanted if wanted == value.data_type() => Ok(value),
+        wanted @ DataType::List(_) => value.to_array().and_then(|array| only_scalar(&cast_array(&array, &wanted)?)),
+        wanted => value.cast_to(&wanted),
+    };
+    converted.map_err(from_datafusion)
 }
 
 /// Plans an expression over the columns of `schema`, cast as an assignment to a column of this name and type casts.
