@@ -77,7 +77,8 @@ pub(crate) fn plan_extension_cast(
         let is_done = cast.result().is_some_and(|result| *result == to && result.arrow() == *field.data_type());
         return Ok(Ok(if is_done { converted } else { plan_cast(converted, field.clone())? }));
     }
-    if is_text(&from) || is_text(&to) {
+    // A bare string that is assigned to a column arrives as `unknown`.
+    if is_text(&from) || from == SqlType::Unknown || is_text(&to) {
         return Ok(Err(expr));
     }
     let message = format!("cannot cast type {} to {}", strip_modifier(&from), strip_modifier(&to));
