@@ -35,6 +35,14 @@ class SearchTest(ServerTest):
         query = "SELECT w, body FROM t, unnest(%s::text[]) w WHERE v @@ websearch_to_tsquery('chinese', w)"
         self.assertEqual(set(self.db.raw.execute(query, [words])), {(w, t) for w in words for t in texts if w in t})
 
+    def test_chinese_keeps_letters_that_are_english_stop_words(self):
+        texts = ["港股大跌", "A股大涨", "纯棉T恤", "体恤员工", "IT行业", "金融行业"]
+        words = ["A股", "T恤", "IT行业", "IT"]
+        query = """SELECT w, body FROM unnest(%s::text[]) body, unnest(%s::text[]) w
+            WHERE to_tsvector('chinese', body) @@ websearch_to_tsquery('chinese', w)"""
+        expected = {(word, text) for word in words for text in texts if word in text}
+        self.assertEqual(set(self.db.raw.execute(query, [texts, words])), expected)
+
     def test_the_index_skips_row_groups_and_loses_no_row(self):
         self.db.run("CREATE TABLE t AS SELECT n, ('all w' || n / 10)::tsvector AS v FROM generate_series(0, 39999) n")
         for statement in ["OPTIMIZE TABLE t", "CREATE INDEX ON t USING gin (v)", "OPTIMIZE TABLE t"]:

@@ -96,13 +96,22 @@ impl Config {
                     Some(next) => Meaning::Pair(text[token.bytes.start..token.bytes.end + next.len_utf8()].to_string()),
                     None => Meaning::LastCharacter(word.to_string()),
                 },
-                Kind::Word | Kind::Compound if self != Config::Simple => stem_word(&stemmer, lower_case(word)),
+                Kind::Word | Kind::Compound if self != Config::Simple => self.stem_word(&stemmer, lower_case(word)),
                 _ => Meaning::Lexeme(lower_case(word)),
             };
             // A few letters grow in lower case.
             let is_too_long = meaning.lexeme().is_some_and(|lexeme| lexeme.len() > LEXEME_BYTES_MAX);
             (token, if is_too_long { Meaning::StopWord } else { meaning })
         })
+    }
+
+    fn stem_word(self, stemmer: &Stemmer, word: String) -> Meaning {
+        static IGNORED: LazyLock<HashSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect());
+        // In Chinese they are parts of words, such as A股 and IT行业.
+        if self == Config::English && IGNORED.contains(word.as_str()) {
+            return Meaning::StopWord;
+        }
+        Meaning::Lexeme(if word.len() > STEM_BYTES_MAX { word } else { stemmer.stem(&word).into_owned() })
     }
 }
 
@@ -123,12 +132,4 @@ fn lower_case(word: &str) -> String {
         true => word.to_ascii_lowercase(),
         false => word.chars().filter_map(|letter| letter.to_lowercase().next()).collect(),
     }
-}
-
-fn stem_word(stemmer: &Stemmer, word: String) -> Meaning {
-    static IGNORED: LazyLock<HashSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect());
-    if IGNORED.contains(word.as_str()) {
-        return Meaning::StopWord;
-    }
-    Meaning::Lexeme(if word.len() > STEM_BYTES_MAX { word } else { stemmer.stem(&word).into_owned() })
 }
