@@ -47,6 +47,20 @@ class Forecasts(SeriesTest):
         self.assertGreaterEqual(((lower < actual) & (actual < upper)).sum(), 12)
         self.assertLess((upper - lower).max(), 40)
 
+    def test_three_noisy_years_show_their_season(self):
+        days = np.arange(3 * 365 + 180)
+        truth = 15 - 10 * np.cos(2 * np.pi * days / 365)
+        dates = pd.date_range("2020-01-01", periods=len(days)).date
+        self.load(pd.DataFrame({"day": dates, "y": truth + self.random.normal(0, 4, len(days))}))
+        [forecast] = self.fetch_columns("SELECT forecast FROM forecast((TABLE t), day, y, backtest => 180) ORDER BY ts")
+        self.assertLess(np.abs(forecast - truth[-180:]).mean(), 4)
+
+    def test_a_trend_or_a_step_is_no_season(self):
+        for value in ("3 * n + 1", "CASE WHEN n < 60 THEN 1 ELSE 9 END"):
+            days = f"SELECT date '2026-01-01' + n AS day, {value} AS y FROM generate_series(0, 99) n"
+            notes = self.db.run(f"SELECT DISTINCT seasonal, note FROM decompose(({days}), day, y)")
+            self.assertEqual(notes, "0|no season found", value)
+
     def test_daily_and_weekly_seasons_of_hours(self):
         hours = np.arange(24 * 7 * 5)
         truth = 10 * np.sin(hours * 2 * np.pi / 24) - 8 * (hours // 24 % 7 >= 5)

@@ -9,7 +9,7 @@ use super::{Check, ROUNDING, choose_scale, compute_mean};
 /// The one-sided 95 % point of the normal distribution, which bounds a 90 % interval.
 const SIGNIFICANCE: f64 = 1.645;
 /// The share of the detrended variance that proves a season by itself.
-const STRENGTH_MIN: f64 = 0.8;
+const STRENGTH_MIN: f64 = 0.65;
 /// For a longer period, the autocorrelations below it are sampled.
 const LAGS_MAX: usize = 200;
 
@@ -35,7 +35,11 @@ impl Periods {
                 let season = fit_stl(&rest, &[shorter])?.0.swap_remove(0);
                 rest.iter_mut().zip(season).for_each(|(value, season)| *value -= season);
             }
-            if is_autocorrelated(&rest, period, check)? || measure_strength(&rest, period) >= STRENGTH_MIN {
+            let strength = measure_strength(&rest, period);
+            // A trend or a step makes a series autocorrelated at every lag, so the phases must differ too.
+            if strength >= STRENGTH_MIN
+                || (is_significant(strength, rest.len(), period) && is_autocorrelated(&rest, period, check)?)
+            {
                 chosen.push(period);
             }
         }
@@ -78,6 +82,11 @@ fn measure_strength(values: &[f64], period: usize) -> f64 {
     let within = phases.iter().map(LineFit::total_squares).sum::<f64>() / (count - period) as f64;
     let total = all.total_squares() / (count - 1) as f64;
     if total.sqrt() <= ROUNDING * compute_mean(values).abs() { 0.0 } else { 1.0 - within / total }
+}
+
+/// Whether the phases of a season of that strength differ: an F test, with the normal approximation.
+fn is_significant(strength: f64, length: usize, period: usize) -> bool {
+    strength * (length - period - 1) as f64 > (1.0 - strength) * SIGNIFICANCE * (2.0 * (period - 1) as f64).sqrt()
 }
 
 /// One season for each period, and the trend. The seasonal windows are 11, 15 and so on, with degree 0.
