@@ -176,6 +176,34 @@ class Freezing(ServerTest):
         self.db.run("ALTER MATERIALIZED VIEW daily RESET (freeze_after); REFRESH MATERIALIZED VIEW daily")
         self.assertCountEqual(self.db.rows("TABLE daily"), self.db.rows(query))
 
+    def test_refresh_fails_if_retention_ends_before_buckets_freeze(self):
+        self.db.run("CREATE TABLE events (at timestamptz) PARTITION BY (day(at)) WITH (retention = '10 days')")
+        self.db.run("INSERT INTO events SELECT now() - d * interval '1 day' FROM generate_series(0, 8) d")
+        notices = []
+        self.db.raw.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        query = "SELECT at::date AS day, count(*) AS n FROM events GROUP BY 1"
+        self.db.run(f"CREATE MATERIALIZED VIEW daily WITH (freeze_after = '30 days') AS {query}")
+        self.assertEqual(notices, ['the retention of table "events" is not longer than freeze_after'])
+        refresh = "REFRESH MATERIALIZED VIEW daily"
+        self.assertRegex(self.db.error(refresh), '^55000 the retention of table "events" ends before')
+
+        self.db.run("ALTER MATERIALIZED VIEW daily SET (freeze_after = '5 days')")
+        self.db.run(refresh)
+        self.db.run("ALTER TABLE events SET (retention = '2 days')")
+        self.db.run("OPTIMIZE TABLE events")
+        self.assertRegex(self.db.error(refresh), "^55000")
+        self.assertEqual((self.db.run("SELECT sum(n) FROM daily"), len(notices)), ("9", 1))
+
+    def test_replacing_the_view_keeps_frozen_rows(self):
+        self.db.run("CREATE TABLE events AS SELECT now() - d * interval '1 day' AS at FROM generate_series(10, 19) d")
+        create = "CREATE OR REPLACE MATERIALIZED VIEW daily {} AS SELECT at::date, count({}) n FROM events GROUP BY 1"
+        self.db.run(create.format("WITH (freeze_after = '5 days')", "*"))
+        self.db.run("TRUNCATE events")
+        self.assertRegex(self.db.error(create.format("", "at")), '^55000 materialized view "daily" would lose')
+        self.db.run(create.format("WITH (freeze_after = '5 days')", "at"))
+        self.db.run("REFRESH MATERIALIZED VIEW daily")
+        self.assertEqual(self.db.run("SELECT sum(n) FROM daily"), "10")
+
     def test_bucket_freezes_after_its_end(self):
         self.db.run("CREATE TABLE events (id int, at timestamptz)")
         queries = {

@@ -3,11 +3,13 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use sightline_context::answer::Notice;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_plan::list_group_positions;
 use sightline_session::statement::names::last;
 use sightline_storage::catalog::TableDef;
+use sightline_syntax::parser::object::Clauses;
 use sightline_syntax::words::{fold, ident};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
@@ -99,7 +101,9 @@ pub(super) async fn advance(
     let place = find_bucket(&table, &query)?;
     let (column, cutoff) =
         (&table.columns[place], write_time(after.at.saturating_sub(view.duration_us(OPTION)).max(0)));
-    let (source, bucket) = match find_bucket_of(&steps.ctx, view, &query, place, &cutoff)? {
+    let found = find_bucket_of(&steps.ctx, view, &query, place, &cutoff)?;
+    let is_source_known = found.is_some() || view.def.reads.len() == 1;
+    let (source, bucket) = match found {
         Some((source, bucket)) => (Some(source), bucket.to_string()),
         None => (view.def.reads.first().copied().map(TableId), format!("{cutoff}::{}", column.ty)),
     };
@@ -111,12 +115,49 @@ pub(super) async fn advance(
     // The table may have lost rows behind an earlier horizon, so a longer `freeze_after` thaws nothing.
     let horizon = horizon.max(before.frozen_before.unwrap_or(i64::MIN));
     after.frozen_before = Some(horizon);
+    if let Some(table) = source.filter(|_| is_source_known).and_then(|id| steps.ctx.snapshot.catalog.table(id)) {
+        check_retention(view, table, after.at.saturating_sub(horizon))?;
+    }
     let frozen =
         Frozen { place, name: column.name.clone(), horizon: format!("{}::{}", write_time(horizon), column.ty) };
     if let Some(source) = source {
         after.late_rows += count_late_rows(steps, &frozen, query, source, before).await?;
     }
     Ok(Some(frozen))
+}
+
+/// Refuses to compute buckets from which retention may have dropped rows. The oldest open bucket starts `open_us` ago.
+fn check_retention(view: &Object, table: &TableDef, open_us: i64) -> Result<()> {
+    if table.retention_us.is_none_or(|retention_us| retention_us >= open_us) {
+        return Ok(());
+    }
+    let (view, table) = (&view.def.name, &table.name);
+    let message =
+        format!("the retention of table \"{table}\" ends before materialized view \"{view}\" freezes its rows");
+    Err(Error::new(SqlState::new("55000"), message)
+        .detail("A refresh would replace complete buckets with what remains of them.")
+        .hint(format!("Lower {OPTION}, or make the retention longer than {OPTION} plus one bucket.")))
+}
+
+/// Warns at once of a retention under which later refreshes fail, whatever the length of a bucket.
+pub(crate) fn warn_of_retention(ctx: &QueryContext, view: &Object) -> Option<Notice> {
+    let mut tables = view.def.reads.iter().filter_map(|oid| ctx.snapshot.catalog.table(TableId(*oid)));
+    let table = tables.find(|table| table.retention_us.is_some_and(|us| us <= view.duration_us(OPTION)))?;
+    let message = format!("the retention of table \"{}\" is not longer than {OPTION}", table.name);
+    Some(Notice::warning(SqlState::new("01000"), message))
+}
+
+/// Keeps CREATE OR REPLACE from discarding frozen rows because the option was left out.
+///
+/// # Errors
+/// 55000.
+pub(crate) fn check_replacement(old: &Object, new: &Clauses) -> Result<()> {
+    if old.option(OPTION).is_none() || new.options.iter().any(|(key, _)| key == OPTION) {
+        return Ok(());
+    }
+    let message = format!("materialized view \"{}\" would lose its frozen rows without {OPTION}", old.def.name);
+    Err(Error::new(SqlState::new("55000"), message)
+        .hint(format!("Repeat the option, or first give up the rows with ALTER MATERIALIZED VIEW … RESET ({OPTION}).")))
 }
 
 /// The bucket that contains `time`, and the table with the rows' times. None unless the bucket is a function of one time column.

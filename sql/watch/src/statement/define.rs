@@ -33,7 +33,7 @@ use crate::alert::observe;
 use crate::campaign::{self, CampaignRunner};
 use crate::model::{self, ModelTrainer};
 use crate::refresh::incremental::reads_clock;
-use crate::refresh::{Asked, view};
+use crate::refresh::{Asked, freeze, view};
 use crate::runner::ObjectRunner;
 use crate::{rule, template, trigger};
 
@@ -62,6 +62,9 @@ pub(super) async fn create(session: &mut Session, create: &CreateObject) -> Resu
     let mut owner = ctx.identity.role;
     if let Some(other) = same.first() {
         (allowed, owner) = (authorize(&ctx.identity, Action::ChangeObject(other))?, other.owner);
+    }
+    if let Some(old) = old.filter(|_| kind == ObjectKind::MaterializedView) {
+        freeze::check_replacement(&Object::load(old)?, &create.clauses)?;
     }
     let mut clauses = create.clauses.clone();
     if kind.runs() && clauses.trigger.is_none() && !is_trigger_optional(kind, &clauses) {

@@ -99,6 +99,9 @@ fn check_mode(session: &mut Session, ctx: &QueryContext, object: &Object, table:
     let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
     if object.option(refresh::freeze::OPTION).is_some() {
         refresh::freeze::find_bucket(table, &sightline_syntax::parser::query(&query)?)?;
+        if let Some(warning) = refresh::freeze::warn_of_retention(ctx, object) {
+            session.notice(warning);
+        }
     }
     match (object.clauses.mode, Shape::of(&as_owner(ctx, &object.def)?, object, &query)?) {
         (Some(Mode::Incremental), Shape::Whole(why)) => {
