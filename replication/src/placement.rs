@@ -96,6 +96,17 @@ pub fn choose_successor(
     able.get(turn.checked_rem(able.len())?).map(|node| node.node)
 }
 
+/// Returns the voter that should lead for balance, whether or not it is ready to.
+pub(crate) fn find_preferred_leader(
+    group: GroupId,
+    me: NodeId,
+    view: &GroupView,
+    nodes: &[Candidate],
+    target: &Target,
+) -> Option<Candidate> {
+    Planner { group, me, view, nodes, target }.find_preferred_leader().copied()
+}
+
 struct Planner<'a> {
     group: GroupId,
     me: NodeId,

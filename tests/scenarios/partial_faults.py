@@ -83,6 +83,34 @@ class PartialFaults(ClusterTest):
         self.cluster.balance()
         self.expect_service()
 
+    def test_rebalance_waits(self):
+        preferred = self.cluster.home("a")
+        fill_disk(preferred, 6 << 20)
+        self.cluster.wait_groups(lambda _, group: group.leader not in (None, preferred.id), "the handover")
+        self.wait_for_problems(f"{preferred.id}|the disk is full")
+        self.expect_service()
+        # With a session, the group does not move back by itself.
+        with self.cluster.home("a").wire("a"):
+            self.cluster.run("ALTER CLUSTER REBALANCE")
+            # The leader must see the request while its successor is not ready.
+            time.sleep(2)
+            free_disk(preferred)
+            wait_until(lambda: self.cluster.home("a") is preferred, "the move back")
+
+    def test_replica_without_space(self):
+        replica = self.cluster.others(self.cluster.home("a"))[0]
+        fill_disk(replica, 6 << 20)
+        self.wait_for_problems(f"{replica.id}|the disk is full")
+        self.cluster.wait_groups(lambda _, group: group.leader not in (None, replica.id), "the handover")
+        self.cluster.run("INSERT INTO t SELECT generate_series(1, 1000) ON CONFLICT DO NOTHING", "a")
+        self.cluster.run("OPTIMIZE TABLE t", "a")
+        with replica.wire("a", replica_lag=0) as session:
+            with self.assertRaisesRegex(ServerError, "^53100 could not fetch a part"):
+                session.run("SELECT sum(n) FROM t")
+            free_disk(replica)
+            self.wait_for_problems("")
+            self.assertEqual(session.run("SELECT sum(n) FROM t"), "500500")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -31,6 +31,12 @@ class Faults(ClusterTest):
     def test_a_full_node_hands_over(self):
         self.run_isolated("test_full_disk")
 
+    def test_a_rebalance_waits_for_a_node_that_is_not_ready(self):
+        self.run_isolated("test_rebalance_waits")
+
+    def test_a_replica_that_cannot_fetch_a_part_reports_its_full_disk(self):
+        self.run_isolated("test_replica_without_space")
+
     def test_runs_wait_for_the_server_wide_group(self):
         cluster = self.enterContext(Cluster(5))
         cluster.create_tenant("a")

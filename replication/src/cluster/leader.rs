@@ -12,7 +12,7 @@ use tracing::{info, warn};
 
 use super::{Node, TenureHooks, reports};
 use crate::core::GroupView;
-use crate::placement::{Candidate, Layout, Step, Target, choose_successor, plan_step};
+use crate::placement::{Candidate, Layout, Step, Target, choose_successor, find_preferred_leader, plan_step};
 
 /// Ticks between looks at the group.
 const LOOK_TICKS: u32 = 2;
@@ -20,6 +20,8 @@ const LOOK_TICKS: u32 = 2;
 const STEADY_TICKS: u32 = 10;
 /// How long a transfer may take before the leader steps down instead.
 const TRANSFER_TICKS: u32 = 20;
+/// How long a REBALANCE waits for a preferred leader that is catching up. Much later, it would end sessions unexpectedly.
+const REBALANCE_TICKS: u32 = 600;
 /// Ticks between comparisons of the replicas' states, if the group has changed.
 const CHECK_TICKS: u32 = 6000;
 /// How long a handover waits for sessions, and then for commands on their way.
@@ -80,6 +82,12 @@ impl Situation {
         let is_up = |id: NodeId| self.candidates.iter().any(|node| node.node == id && node.reachable && node.can_lead);
         holders.iter().any(|id| is_up(*id) && !self.view.members.voters.contains(id))
             || (self.target.leader != self.view.leader && self.target.leader.is_some_and(is_up))
+    }
+
+    /// Whether the preferred leader is another node, which responds.
+    fn prefers_peer(&self, group: GroupId, me: NodeId) -> bool {
+        let preferred = find_preferred_leader(group, me, &self.view, &self.candidates, &self.target);
+        preferred.is_some_and(|preferred| preferred.node != me && preferred.reachable)
     }
 }
 
@@ -159,10 +167,14 @@ impl Leader<'_> {
     async fn manage(&self) -> Option<NodeId> {
         let (node, group, term) = (self.node, self.tenure.group, self.tenure.term);
         let mut rebalances = node.engine.meta().cluster.rebalances;
-        let mut checked = (Instant::now(), Index(0));
+        let (mut checked, mut requested_at) = ((Instant::now(), Index(0)), Instant::now());
+        let mut requested = rebalances;
         loop {
             node.sleep_ticks(LOOK_TICKS).await;
-            let requested = node.engine.meta().cluster.rebalances;
+            let latest = node.engine.meta().cluster.rebalances;
+            if latest != requested {
+                (requested, requested_at) = (latest, Instant::now());
+            }
             let Some(situation) = assess_group(node, group) else { continue };
             let Situation { view, candidates, target } = &situation;
             // Before the first node has registered, an empty list would mean that nobody belongs to the group.
@@ -184,6 +196,8 @@ impl Leader<'_> {
                 None if node.link.state.lock().diverged.contains(&group) => return None,
                 // A request outlasts the copying that must precede the handover.
                 None if situation.is_moving() => {}
+                None if requested_at.elapsed() < node.link.tick * REBALANCE_TICKS
+                    && situation.prefers_peer(group, node.id) => {}
                 None => rebalances = requested,
             }
             if checked.0.elapsed() > node.link.tick * CHECK_TICKS && view.applied > checked.1 {

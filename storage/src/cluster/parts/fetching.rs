@@ -15,6 +15,7 @@ use object_store::{
 };
 
 use super::ledger::Ledger;
+use crate::directory::disk_full;
 use crate::error::SqlState;
 use crate::integrity::{hide_folders, parse_damage_error};
 
@@ -30,6 +31,11 @@ pub fn parse_fetch_error(text: &str) -> Option<crate::error::Error> {
         let conflict = "canceling statement due to conflict with recovery";
         let hint = "Run the transaction again. part_grace_period sets how long replaced parts remain.";
         return Some(crate::error::Error::new(SqlState::SERIALIZATION_FAILURE, conflict).hint(hint));
+    }
+    if message.starts_with(disk_full().message()) {
+        let message = "could not fetch a part from another node: no space left on device";
+        let hint = "Connect to another node, or free some space on this one.";
+        return Some(crate::error::Error::new(SqlState::DISK_FULL, message).hint(hint));
     }
     let hint = "Start a node that has the part, or try again later.";
     Some(crate::error::Error::new(SqlState::IO_ERROR, message).hint(hint))
