@@ -62,9 +62,9 @@ class Server:
             while connection.execute("SELECT count(*) FROM sys.parts WHERE tier = 'hot'").fetchone()[0]:
                 time.sleep(0.5)
 
-    def connect(self, tenant="sightline"):
+    def connect(self, tenant="sightline", user="sightline"):
         """A session that commits each statement."""
-        return psycopg.connect(host=self.host, port=self.port, user="sightline", dbname=tenant, autocommit=True)
+        return psycopg.connect(host=self.host, port=self.port, user=user, dbname=tenant, autocommit=True)
 
     def cpu_seconds(self):
         fields = Path(f"/proc/{self.process.pid}/stat").read_text().rsplit(")", 1)[1].split()

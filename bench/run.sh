@@ -12,7 +12,7 @@ packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
-tpch | groups | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums) ;;
+tpch | groups | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
 ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
@@ -31,6 +31,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order, beside the time of loading them'
     echo 'checksums the share of the CPU time of first runs that goes into checking parts'
+    echo 'policies TPC-H under row policies, beside the owner of the tables and a role that is exempt'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
     echo 'neighbours the P95 of one tenant beside another with 200 heavy queries, and alone'
