@@ -103,6 +103,19 @@ class FileSources(ServerTest):
         self.assertEqual(self.load(), [1])
         self.assertIn("nested too deeply", self.db.run("SELECT reason FROM bad"))
 
+    def test_references_cannot_make_validation_exponential(self):
+        steps = {f"d{n}": {"allOf": [{"$ref": f"#/$defs/d{n + 1}"}, {"$ref": f"#a{n + 1}"}]} for n in range(60)}
+        steps = {f"d{n}": {"$anchor": f"a{n}", **steps.get(f"d{n}", {})} for n in range(61)}
+        twice = {"$id": "parts/twice.json", "items": {"$ref": "twice.json"}, "contains": {"$ref": "twice.json"}}
+        fields = {"wide": {"$ref": "#/$defs/d0"}, "deep": twice, "tree": {"items": {"$ref": "#/properties/tree"}}}
+        schema = {"$id": "https://example.com/root.json", "$defs": steps, "properties": fields}
+        self.create_pipeline(f"json (json_schema = '{json.dumps(schema)}')")
+        nested = "[" * 60 + "1" + "]" * 60
+        rows = ['"wide": 1', f'"deep": {nested}', '"deep": [[1]]', f'"tree": {nested}']
+        self.write("data", "".join(f'{{"id": {n}, {row}}}\n' for n, row in enumerate(rows)))
+        self.assertEqual(self.load(), [2, 3])
+        self.assertEqual(self.db.run("SELECT count(*) FROM bad WHERE reason ~ 'too many steps'"), "2")
+
     def test_replace_waits_for_a_file_that_is_being_written(self):
         self.write("data", json_lines(1, 2))
         os.utime(self.folder / "data", (0, 1e9))

@@ -11,6 +11,7 @@ mod path;
 mod pattern;
 mod row;
 mod validation;
+mod workload;
 
 use sightline_connectors::Context;
 use sightline_connectors::chunk::ChunkBuilder;
