@@ -264,6 +264,18 @@ class MongodbSource(RemoteSourceTest):
         collection.update_many({}, {"$inc": {"v": 1}})
         self.wait_for_pause("post-images")
 
+    def test_keys_with_the_same_text_have_separate_rows(self):
+        collection = self.create_captured("t")
+        collection.insert_many([{"_id": 1}, {"_id": "1"}, {"_id": KEY}, {"_id": {"a": KEY}}])
+        self.subscribe("t")
+        collection.insert_many([{"_id": ObjectId(KEY)}, {"_id": {"a": ObjectId(KEY)}}])
+        collection.replace_one({"_id": 1}, {"_id": 1.0})
+        collection.delete_one({"_id": 1})
+        nested = f'{{"a":"{KEY}"}}'
+        expected = [("1", "string"), (KEY, "objectId"), (KEY, "string")]
+        expected += [(nested, "object(objectId)"), (nested, "object(string)")]
+        self.wait_for_rows("SELECT _id, _id_type FROM t ORDER BY 1, 2", sorted(expected))
+
     def test_collections_that_cannot_be_captured_are_refused(self):
         self.remote.create_collection("plain")
         self.remote.command("create", "v", viewOn="plain", pipeline=[])

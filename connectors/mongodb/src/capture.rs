@@ -9,13 +9,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bson::{Document, RawDocument, Timestamp, doc};
 use serde::{Deserialize, Serialize};
-use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteName, RemoteTable};
+use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteColumn, RemoteName, RemoteTable};
 use sightline_connectors::failure::{POSITION_LOST, SCHEMA_CHANGED, report_bad_response, report_lost_connection};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
 
 use crate::connection::{Connection, report_bad_bson};
 use crate::cursor::{Batch, Cursor, find_collection};
-use crate::values::{read_column, read_row};
+use crate::values::{ID_TYPE, read_column, read_row};
 use crate::{choose_database, describe_collection};
 
 /// MongoDB 6.0, which has post-images.
@@ -73,7 +74,10 @@ pub(crate) async fn list_tables(connection: &mut Connection, spec: &CaptureSpec)
     }
     let mut tables = Vec::new();
     for table in &spec.tables {
-        tables.push(describe_collection(&check_collection(connection, table).await?, &table.name));
+        let mut table = describe_collection(&check_collection(connection, table).await?, &table.name);
+        table.key.push(table.columns.len());
+        table.columns.push(RemoteColumn { name: ID_TYPE.to_string(), ty: SqlType::Text, is_nullable: false });
+        tables.push(table);
     }
     Ok(tables)
 }
@@ -259,13 +263,17 @@ impl StreamCapture {
         let to_cells = |values: Vec<Option<String>>| {
             values.into_iter().map(|value| value.map_or(Cell::Null, Cell::Text)).collect()
         };
+        let document_key = change.get_document("documentKey").map_err(report_bad_bson)?;
+        let read_key = || key.iter().map(|index| read_column(document_key, &columns[*index])).collect::<Result<_>>();
         let event = if operation == "delete" {
-            let document = change.get_document("documentKey").map_err(report_bad_bson)?;
-            let values: Result<Vec<_>> = key.iter().map(|index| read_column(document, &columns[*index])).collect();
-            values.map(|values| Event::Delete { table, key: to_cells(values) })
+            read_key().map(|values| Event::Delete { table, key: to_cells(values) })
         } else {
             let document = change.get_document("fullDocument").map_err(|_| report_missing_image(database, name))?;
-            read_row(document, columns).map(|values| Event::Upsert { table, old_key: None, row: to_cells(values) })
+            // A replacement may give the key an equal number of another type.
+            let old_key = (operation == "replace").then(read_key).transpose();
+            old_key.and_then(|old_key| {
+                Ok(Event::Upsert { table, old_key: old_key.map(to_cells), row: to_cells(read_row(document, columns)?) })
+            })
         };
         Ok(event.unwrap_or_else(|error| Event::Reject { table, raw: change.as_bytes().to_vec(), error }))
     }

@@ -8,7 +8,7 @@ use bson::{Bson, DateTime, Document, doc};
 use sightline_connectors::database::{Comparison, Condition, RemoteColumn, Scan};
 use sightline_types::sql_type::SqlType;
 
-use crate::values::{ID, WHOLE_DOCUMENT};
+use crate::values::{ID, ID_TYPE, WHOLE_DOCUMENT};
 
 // The type numbers of `$type`.
 const DOUBLE: i32 = 1;
@@ -150,7 +150,7 @@ fn build_test(column: &RemoteColumn, test: Document, types: &[i32]) -> Option<Do
 /// None if MongoDB would interpret the path differently.
 fn get_path(column: &RemoteColumn) -> Option<&str> {
     let is_plain = column.name.split('.').all(|step| is_field_name(step) && step.parse::<usize>().is_err());
-    (is_plain && column.name != WHOLE_DOCUMENT).then_some(column.name.as_str())
+    (is_plain && ![WHOLE_DOCUMENT, ID_TYPE].contains(&column.name.as_str())).then_some(column.name.as_str())
 }
 
 fn is_text(ty: &SqlType) -> bool {

@@ -12,6 +12,8 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 pub(crate) const ID: &str = "_id";
+/// The name of the column that distinguishes keys with the same text, such as `1` and `"1"`.
+pub(crate) const ID_TYPE: &str = "_id_type";
 /// The name of the column that has the whole document.
 pub(crate) const WHOLE_DOCUMENT: &str = "doc";
 /// MongoDB's own limit.
@@ -24,6 +26,9 @@ pub(crate) fn read_row(document: &RawDocument, columns: &[RemoteColumn]) -> Resu
 }
 
 pub(crate) fn read_column(document: &RawDocument, column: &RemoteColumn) -> Result<Option<String>> {
+    if column.name == ID_TYPE {
+        return find_path(document, ID)?.map(|id| name_type(id, 0)).transpose();
+    }
     let text = match find_path(document, &column.name)? {
         // It is a valid key, which a NULL is not.
         Some(RawBsonRef::Null) if column.name == ID && !column.is_nullable => "null".to_string(),
@@ -31,6 +36,32 @@ pub(crate) fn read_column(document: &RawDocument, column: &RemoteColumn) -> Resu
         Some(value) => write_value(value, &column.ty)?,
     };
     Ok(Some(text))
+}
+
+/// Uses the names of MongoDB's `$type`. Those of a document's fields follow in parentheses.
+fn name_type(value: RawBsonRef<'_>, depth: usize) -> Result<String> {
+    if depth > DEPTH_MAX {
+        return Err(report_bad_document("it is nested too deeply"));
+    }
+    let name = match value {
+        RawBsonRef::Document(fields) => {
+            let types = fields.iter().map(|field| name_type(field.map_err(report_bad_document)?.1, depth + 1));
+            return Ok(format!("object({})", types.collect::<Result<Vec<_>>>()?.join(",")));
+        }
+        RawBsonRef::Binary(binary) => return Ok(format!("binData({})", u8::from(binary.subtype))),
+        RawBsonRef::ObjectId(_) => "objectId",
+        RawBsonRef::String(_) => "string",
+        RawBsonRef::Int32(_) => "int",
+        RawBsonRef::Int64(_) => "long",
+        RawBsonRef::Double(_) => "double",
+        RawBsonRef::Decimal128(_) => "decimal",
+        RawBsonRef::Boolean(_) => "bool",
+        RawBsonRef::DateTime(_) => "date",
+        RawBsonRef::Timestamp(_) => "timestamp",
+        RawBsonRef::Null => "null",
+        other => return Ok((other.element_type() as u8).to_string()),
+    };
+    Ok(name.to_string())
 }
 
 pub(crate) fn describe_origin(document: &RawDocument) -> String {
