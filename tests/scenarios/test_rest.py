@@ -94,7 +94,6 @@ class Apis(StreamTest):
             ({"data": ROWS}, "data", ALL),
             ({"edges": [{"node": row} for row in ROWS]}, "$.edges[*].node", ALL),
             ({"data": []}, "$.data[*]", ""),
-            ({"data": None}, "$.data", ""),
             ((204, ""), "$.data", ""),
         ]:
             with self.subTest(response):
@@ -103,8 +102,8 @@ class Apis(StreamTest):
                 self.assertEqual(self.db.run(SELECT), expected)
 
     def test_a_page_without_its_list_is_an_error(self):
-        self.serve(lambda _: {"error": "try later"})
-        for rows in ["$.data", "$.data[*].node"]:
+        self.serve(lambda _: {"error": "try later", "items": None})
+        for rows in ["$.data", "$.data[*].node", "$.items", "$.items[*]"]:
             self.create_source(rows=rows)
             self.assert_fails(SELECT, "^55000 the response has nothing at the path.*try later")
             self.create_source(rows=rows, rows_optional="true")

@@ -51,12 +51,13 @@ pub(crate) fn decode_page(
         return Err(authenticator.attach_excerpt(Error::new(REMOTE_ERROR, "the GraphQL query failed"), &errors));
     }
     let mut rows = settings.rows.select(json).map_err(refuse_json)?;
-    if rows.is_empty()
+    let is_missing = |found: &[&str]| matches!(found, [] | ["null"]);
+    if is_missing(&rows)
         && let Some(path) = &settings.required_path
-        && path.select(json)?.is_empty()
+        && is_missing(&path.select(json)?)
     {
         let error = refuse_page("the response has nothing at the path of the option rows")
-            .hint("If the API omits an empty list, set rows_optional = true.");
+            .hint("If the API omits an empty list or sends null for it, set rows_optional = true.");
         return Err(authenticator.attach_excerpt(error, json));
     }
     if !settings.rows.has_wildcard() {
