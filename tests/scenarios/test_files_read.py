@@ -157,6 +157,8 @@ class Syntax(FileTest):
     def test_encodings(self):
         for encoding, name, cities in (
             ("cp1252", "windows-1252", ["Köln", "Genève", "Málaga"]),
+            ("gb18030", "GB18030", ["绿茶和红茶"] * 200),
+            ("euc_jp", "EUC-JP", ["さいたま市", "つくば市", "いわき市"]),
             ("big5", "Big5", ["臺北市", "高雄市", "臺中市"]),
             ("shift_jis", "Shift_JIS", ["東京都", "大阪府"]),
             ("euc_kr", "EUC-KR", ["서울특별시", "부산광역시"]),

@@ -1,7 +1,7 @@
 //! Guesses the encoding of a text file without a byte order mark.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use encoding_rs::{DecoderResult, EUC_KR, Encoding, GB18030, GBK, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{DecoderResult, EUC_JP, EUC_KR, Encoding, GB18030, GBK, UTF_8, UTF_16BE, UTF_16LE};
 use memchr::memchr;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -55,6 +55,10 @@ pub(crate) fn guess(start: &[u8], whole: bool, name: &str) -> Result<(&'static E
     let non_ascii = text.iter().filter(|b| !b.is_ascii()).count();
     let mut guess = detector.guess(None, Utf8Detection::Deny);
     let chinese = decodes(GB18030, &text, whole && text.len() < DETECTOR_BYTES) && is_common_chinese(&text, guess);
+    // The detector takes repetitive Chinese for kanji, but Japanese without any kana is rare.
+    if chinese && guess == EUC_JP && !has_kana(&text) {
+        return Ok((GB18030, false));
+    }
     if guess == GBK || chinese && non_ascii < RELIABLE_BYTES {
         return Ok((GB18030, guess == GBK && chinese || non_ascii >= RELIABLE_BYTES));
     }
@@ -71,6 +75,14 @@ fn looks_like_utf8(line: &[u8]) -> bool {
         matches!(bytes[1], 0xc3..=0xc5) && (bytes[0].is_ascii_alphabetic() || bytes[3].is_ascii_alphabetic())
     };
     std::str::from_utf8(line).is_ok_and(|text| text.chars().any(|c| c >= '\u{800}') || line.windows(4).any(accent))
+}
+
+fn has_kana(text: &[u8]) -> bool {
+    EUC_JP
+        .decode_without_bom_handling(text)
+        .0
+        .chars()
+        .any(|c| matches!(c, '\u{3041}'..='\u{30ff}' | '\u{ff66}'..='\u{ff9f}'))
 }
 
 fn decodes(encoding: &'static Encoding, text: &[u8], whole: bool) -> bool {
