@@ -142,6 +142,8 @@ pub struct CaptureSpec {
     pub slot: String,
     /// For PostgreSQL.
     pub publications: Vec<String>,
+    /// For PostgreSQL: whether to continue, with its rows, when a partition is dropped, detached or truncated.
+    pub keeps_removed_partitions: bool,
     /// For MySQL and MongoDB.
     pub tables: Vec<RemoteName>,
 }
@@ -197,6 +199,7 @@ pub enum Event {
     },
     /// Ends a transaction, or without changes only moves the position. `time` is in microseconds since 1970.
     Commit {
+        /// Users see its first line.
         position: String,
         time: Option<i64>,
     },

@@ -1,8 +1,11 @@
-"""A pipeline on three nodes: through kills and changes of leader, a table without a key gets each message once."""
+"""Pipelines on three nodes: through kills and changes of leader, a table without a key gets each message once."""
 
 import os
+import tempfile
+from pathlib import Path
 
 from cluster import Cluster, ClusterTest, wait_until
+from databases import Postgres
 from kafka_cluster import KafkaCluster
 
 TENANT = "loaded"
@@ -19,6 +22,32 @@ def encode_message(number):
 
 
 class Pipelines(ClusterTest):
+    def test_files_cursors_and_expectations_continue_on_the_next_home(self):
+        pg, folder = Postgres(), Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.addCleanup(pg.close)
+        pg.run("CREATE TABLE remote (id int)")
+        cluster = self.enterContext(Cluster(outbound_allow="127.0.0.1", file_root=folder, file_root_shared="true"))
+        cluster.run_once(f"""CREATE SECRET pw AS '{pg.password}';
+            CREATE SERVER pg FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({pg.format_options("postgres", "pw")});
+            CREATE FOREIGN TABLE remote (id int) SERVER pg;
+            CREATE SOURCE files (id int) TYPE file FORMAT json WITH (path = '*.json', settle_time = '0 s');
+            CREATE TABLE t (id int);
+            CREATE EXPECTATION positive ON t CHECK (id > 0) ON VIOLATION DEAD LETTER INTO bad;
+            CREATE PIPELINE a ON CHANGE INTO t AS TABLE files;
+            CREATE PIPELINE b EVERY '1 second' INTO t WITH (cursor = 'id') AS TABLE remote""")
+        totals = """SELECT count(*), count(DISTINCT id), (SELECT count(*) FROM bad), (SELECT count(*) FROM remote),
+                           (SELECT sum(rows_loaded) FROM sys.load_history WHERE name = 'b') FROM t"""
+        for turn in range(1, 5):
+            (folder / "partial").write_text(f'{{"id": {turn}}}\n{{"id": {-turn}}}\n')
+            (folder / "partial").rename(folder / f"{turn}.json")
+            pg.run(f"INSERT INTO remote VALUES ({100 + turn})")
+            home = cluster.home()
+            home.kill()
+            expected = f"{2 * turn}|{2 * turn}|{turn}|{turn}|{turn}"
+            wait_until(lambda expected=expected: cluster.run(totals) == expected, expected)
+            home.start()
+            cluster.wait_settled()
+
     def test_each_message_is_loaded_once(self):
         kafka = KafkaCluster()
         self.addCleanup(kafka.close)

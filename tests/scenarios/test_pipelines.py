@@ -4,7 +4,7 @@ import json
 import subprocess
 
 from databases import Postgres
-from harness import ServerTest, wait_for
+from harness import SOAK, ServerTest, wait_for
 from kafka_cluster import KafkaCluster
 from pushing import create_standard_source, post, sign_standard
 
@@ -97,6 +97,27 @@ class Pipelines(ServerTest):
         listed = "SELECT source, target, dead_letter_table, trigger, position->'offsets' FROM sys.pipelines"
         self.assertEqual(self.db.run(listed), 'public.s|public.t|public.bad|ON CHANGE|{"0": 11}')
         self.assertEqual(self.db.run("SELECT pipelines FROM sys.sources"), "1")
+
+    def test_the_history_has_each_minute_and_error(self):
+        self.create_source()
+        self.produce({"id": 1}, {"id": 2}, "broken")
+        self.db.run("""CREATE TABLE t (id int, v text); CREATE ROLE ann;
+                       CREATE PIPELINE p ON CHANGE INTO t ON ERROR DEAD LETTER INTO bad AS TABLE s""")
+        totals = "SELECT sum(rows_loaded), sum(dead_letters), count(error) FROM sys.load_history WHERE name = 'p'"
+        self.expect(totals, "2|1|0")
+        if SOAK:
+            wait_for(lambda: self.db.run("SELECT now() > max(at) + '1 minute' FROM sys.load_history") == "t", 90)
+        self.produce({"id": 3})
+        self.expect(totals, "3|1|0")
+        self.assertGreater(int(self.db.run("SELECT count(DISTINCT at) FROM sys.load_history")), int(SOAK))
+        self.db.run("ALTER PIPELINE p SET ON ERROR PAUSE")
+        self.produce("broken")
+        self.expect(totals, "3|1|1")
+        self.assertEqual(
+            self.db.run("SELECT max(error) FROM sys.load_history"), self.db.run("SELECT reason FROM sys.pipelines")
+        )
+        self.assertEqual(self.db.run("SET ROLE ann; SELECT count(*) FROM sys.load_history"), "0")
+        self.db.run("RESET ROLE")
 
     def test_many_rows_that_violate_constraints(self):
         self.create_source()
@@ -207,6 +228,18 @@ class Pipelines(ServerTest):
         self.assertEqual(self.run_pipeline(), "succeeded|2")
         self.assertEqual(self.db.run(PAIRS), "1=a,2=b,3=a,4=a,5=late")
         self.db.run("ALTER PIPELINE p RESTART AT '2024-01-01 09:00Z'")
+        self.assertEqual(self.run_pipeline(), "succeeded|1")
+
+    def test_a_future_time_without_a_zone_does_not_move_the_cursor(self):
+        remote = self.create_foreign_table("id int, v text, at timestamp")
+        present = "now() AT TIME ZONE 'Asia/Shanghai'"
+        remote.run(f"INSERT INTO r VALUES (1, 'a', {present} - interval '1 hour'), (2, 'a', {present} + '3 hours')")
+        self.db.run("""SET TimeZone = 'Asia/Shanghai'; CREATE TABLE t (id int PRIMARY KEY, v text);
+                       CREATE PIPELINE p MANUAL INTO t ON CONFLICT DO UPDATE WITH (cursor = 'at')
+                       AS SELECT id, v FROM r""")
+        self.assertEqual(self.run_pipeline(), "succeeded|2")
+        self.assertEqual(self.db.run("SELECT cursor FROM sys.pipelines"), remote.run("SELECT min(at) FROM r"))
+        remote.run(f"INSERT INTO r VALUES (3, 'a', {present})")
         self.assertEqual(self.run_pipeline(), "succeeded|1")
 
     def test_a_pass_without_a_key_is_one_commit(self):

@@ -315,6 +315,114 @@ class PostgresSource(ServerTest):
         self.remote.run("ALTER TABLE t ALTER v TYPE int USING v * 100; INSERT INTO t VALUES (3, 3)")
         self.wait_for_pause('rewrote the column "v"')
 
+    def change_during_pause(self, *statements):
+        self.db.run("PAUSE SUBSCRIPTION s")
+        for statement in statements:
+            self.remote.run(statement)
+        self.db.run("RESUME SUBSCRIPTION s")
+
+    def check_pauses(self, changes):
+        """Each change, made during a pause, is reported; a restart then repairs the copy."""
+        for change, reason in changes:
+            self.change_during_pause(change)
+            self.wait_for_pause(reason)
+            self.db.run("ALTER SUBSCRIPTION s RESTART")
+            self.wait_until_equal("SELECT * FROM t ORDER BY id")
+
+    def wait_until_inspected(self):
+        """An inspection precedes the first change after a pause; a second follows it if the first had doubts."""
+        for _ in range(2):
+            self.remote.run("INSERT INTO t (id) SELECT coalesce(max(id), 0) + 1 FROM t WHERE id < 100")
+            self.wait_until_equal("SELECT * FROM t WHERE id < 100 ORDER BY id")
+
+    def subscribe_to_partitions(self):
+        self.remote.run("""
+            CREATE TABLE t (id int PRIMARY KEY, v int) PARTITION BY RANGE (id);
+            CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (100);
+            CREATE TABLE middle PARTITION OF t FOR VALUES FROM (100) TO (300) PARTITION BY RANGE (id);
+            CREATE TABLE m1 PARTITION OF middle FOR VALUES FROM (100) TO (200);
+            CREATE TABLE m2 PARTITION OF middle FOR VALUES FROM (200) TO (300);
+            CREATE TABLE unused PARTITION OF t FOR VALUES FROM (300) TO (400);
+            INSERT INTO t VALUES (1, 1), (100, 1), (200, 1);
+            CREATE PUBLICATION p FOR TABLE t WITH (publish_via_partition_root)""")
+        self.subscribe()
+        self.wait_until_equal("SELECT * FROM t ORDER BY id")
+
+    def test_columns_that_change_during_a_pause_are_noticed(self):
+        self.remote.run("""CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1);
+                           ALTER TABLE t ADD y int DEFAULT 5; CREATE PUBLICATION p FOR TABLE t""")
+        self.subscribe()
+        self.wait_until_equal("SELECT * FROM t")
+        self.check_pauses([("ALTER TABLE t ALTER y TYPE int USING y * 2", 'rewrote the column "y"')])
+        self.change_during_pause("ALTER TABLE t ALTER v SET DEFAULT 3", "VACUUM FULL t")
+        self.wait_until_inspected()
+        self.check_pauses([("ALTER TABLE t DROP y, ADD y int", 'replaced the column "y"')])
+
+    def test_changes_that_leave_the_definition_as_it_was_pause(self):
+        self.remote.run("""CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE t (id int PRIMARY KEY, m mood DEFAULT 'sad');
+                           INSERT INTO t SELECT generate_series(1, 9);
+                           CREATE PUBLICATION p FOR TABLES IN SCHEMA public""")
+        self.subscribe()
+        self.wait_until_equal("SELECT * FROM t ORDER BY id")
+        publish_all = "SET (publish = 'insert, update, delete, truncate')"
+        alter, delete = "ALTER PUBLICATION p", "DELETE FROM t WHERE id = (SELECT max(id) FROM t)"
+        self.check_pauses(
+            [
+                (f"ALTER TABLE t SET UNLOGGED; {delete}; ALTER TABLE t SET LOGGED", "was rewritten"),
+                (f"{alter} DROP TABLES IN SCHEMA public; {delete}; {alter} ADD TABLE t", "publication was altered"),
+                (f"{alter} SET TABLE t WHERE (id < 0); {delete}; {alter} SET TABLE t", "publication was altered"),
+                (f"{alter} SET (publish = ''); {delete}; {alter} {publish_all}", "publication was altered"),
+                ("ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'", "enum label"),
+                ("ALTER TABLE t ADD c int; ALTER TABLE t DROP c; ALTER TABLE t ADD c int", 'the new column "c"'),
+            ]
+        )
+        self.change_during_pause("ALTER TYPE mood ADD VALUE 'calm'", "TRUNCATE t; INSERT INTO t VALUES (1)")
+        self.wait_until_inspected()
+
+    def test_a_column_list_can_grow(self):
+        self.remote.run("CREATE TABLE t (id int PRIMARY KEY, v int); CREATE PUBLICATION p FOR TABLE t (id)")
+        self.subscribe()
+        self.wait_until_equal("SELECT id FROM t")
+        self.change_during_pause("ALTER PUBLICATION p SET TABLE t (id, v)")
+        self.wait_until_inspected()
+
+    def test_partitions_that_bring_or_take_rows_pause(self):
+        self.subscribe_to_partitions()
+        attach = "CREATE TABLE m3 (LIKE t); INSERT INTO m3 VALUES (400); ALTER TABLE t ATTACH PARTITION m3 DEFAULT"
+        brief = "CREATE TABLE b PARTITION OF t FOR VALUES FROM (500) TO (600); INSERT INTO t VALUES (500); DROP TABLE b"
+        self.check_pauses(
+            [
+                ("ALTER TABLE t ALTER v TYPE int USING v + 1", 'rewrote the column "v"'),
+                ("TRUNCATE m1", "dropped, detached or truncated"),
+                ("ALTER TABLE t DETACH PARTITION middle", "dropped, detached or truncated"),
+                ("ALTER TABLE t ATTACH PARTITION middle FOR VALUES FROM (100) TO (300)", 'new partition "m2"'),
+                (attach, 'new partition "m3"'),
+                (brief, "dropped, detached or truncated"),
+            ]
+        )
+
+    def test_partition_maintenance_does_not_pause(self):
+        self.subscribe_to_partitions()
+        create = "CREATE TABLE a PARTITION OF t FOR VALUES FROM (400) TO (500); INSERT INTO t VALUES (400)"
+        attach = "CREATE TABLE b (LIKE t); ALTER TABLE t ATTACH PARTITION b DEFAULT; INSERT INTO t VALUES (500)"
+        for changes in [
+            ("VACUUM FULL t", "DROP TABLE unused", create, attach),
+            ("TRUNCATE t", "INSERT INTO t VALUES (200)"),
+        ]:
+            self.change_during_pause(*changes)
+            self.wait_until_inspected()
+            self.wait_until_equal("SELECT * FROM t ORDER BY id")
+        self.assertRegex(self.db.run("SELECT position FROM sys.subscriptions"), r"^\w+/\w+ \d+$")
+
+    def test_the_rows_of_a_removed_partition_can_be_kept(self):
+        self.subscribe_to_partitions()
+        self.change_during_pause("DROP TABLE m1")
+        self.wait_for_pause("dropped, detached or truncated")
+        self.assertRegex(self.db.error("ALTER SUBSCRIPTION s SET (removed_partitions = 'x')"), "^22023")
+        self.db.run("ALTER SUBSCRIPTION s SET (removed_partitions = 'keep'); RESUME SUBSCRIPTION s")
+        self.wait_until_inspected()
+        self.assertEqual(self.db.run("SELECT id FROM t WHERE id >= 100 ORDER BY id"), "100\n200")
+
     def test_a_publication_that_changes_during_a_pause_is_noticed(self):
         self.remote.run("""CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (20);
                            CREATE TABLE u (id int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t WHERE (id < 10)""")

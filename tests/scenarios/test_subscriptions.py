@@ -258,6 +258,19 @@ class Subscriptions(ServerTest):
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.wait_until_equal()
 
+    def test_a_second_copy_does_not_double_the_rows_of_a_pipeline(self):
+        self.subscribe()
+        self.db.run("""CREATE TABLE appended (id int, v text); CREATE TABLE merged (id int PRIMARY KEY, v text);
+            CREATE PIPELINE appender ON CHANGE INTO appended AS TABLE t;
+            CREATE PIPELINE merger ON CHANGE INTO merged ON CONFLICT DO UPDATE AS TABLE t""")
+        self.wait_for_result("TABLE appended UNION ALL TABLE merged", "1|a\n1|a")
+        self.db.run("PAUSE SUBSCRIPTION s")
+        self.remote.run("INSERT INTO t VALUES (2, 'b')")
+        self.db.run("ALTER SUBSCRIPTION s RESTART; RESUME SUBSCRIPTION s")
+        self.wait_for_result("SELECT count(*) FROM merged", "2")
+        self.wait_for_result("SELECT name FROM sys.pipelines WHERE reason ~ 'position in the table'", "appender")
+        self.assertEqual(self.db.run("TABLE appended"), "1|a")
+
     def test_the_owner_needs_the_server(self):
         self.remote.run("CREATE TABLE t (id int PRIMARY KEY, v text); CREATE PUBLICATION p FOR TABLE t")
         self.db.run("CREATE ROLE ann; CREATE ROLE bob; GRANT CREATE ON SCHEMA public TO ann")

@@ -11,8 +11,6 @@ pub(crate) struct Table {
     pub(crate) oid: u32,
     pub(crate) name: RemoteName,
     pub(crate) is_partitioned: bool,
-    /// `relfilenode`, which changes when the table is rewritten or truncated.
-    pub(crate) file: u32,
     pub(crate) attributes: Vec<Attribute>,
 }
 
@@ -26,11 +24,6 @@ pub(crate) struct Attribute {
     pub(crate) is_key: bool,
     /// Whether its collation treats only identical strings as equal.
     pub(crate) is_deterministic: bool,
-    pub(crate) number: i16,
-    /// The transaction that last changed its definition.
-    pub(crate) version: u32,
-    /// Whether the catalog stores its value for the rows that are older than it.
-    pub(crate) has_missing_value: bool,
 }
 
 impl Table {
@@ -68,8 +61,7 @@ pub(crate) async fn load_tables(connection: &mut Connection, condition: &str) ->
     // A deferrable key may be violated within a transaction, so it cannot identify rows.
     let sql = format!(
         "SELECT c.oid, n.nspname, c.relname, c.relkind = 'p', a.attname, a.atttypid, a.atttypmod, NOT a.attnotnull,
-                a.attgenerated <> '', a.attnum = ANY (k.columns), l.collisdeterministic IS NOT FALSE,
-                a.attnum, a.xmin, a.atthasmissing, c.relfilenode
+                a.attgenerated <> '', a.attnum = ANY (k.columns), l.collisdeterministic IS NOT FALSE
          FROM pg_class c
          JOIN pg_namespace n ON n.oid = c.relnamespace
          JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -91,16 +83,12 @@ pub(crate) async fn load_tables(connection: &mut Connection, condition: &str) ->
             is_generated: row.is_true(8),
             is_key: row.is_true(9),
             is_deterministic: row.is_true(10),
-            number: row.parse(11)?,
-            version: row.parse(12)?,
-            has_missing_value: row.is_true(13),
         };
         match tables.last_mut().filter(|table| table.oid == oid) {
             Some(table) => table.attributes.push(attribute),
             None => {
                 let name = RemoteName { schema: Some(row.parse(1)?), name: row.parse(2)? };
-                let (is_partitioned, file) = (row.is_true(3), row.parse(14)?);
-                tables.push(Table { oid, name, is_partitioned, file, attributes: vec![attribute] });
+                tables.push(Table { oid, name, is_partitioned: row.is_true(3), attributes: vec![attribute] });
             }
         }
     }

@@ -33,6 +33,7 @@ pub(crate) struct Batch {
     object: Object,
     /// Completes the position of a dead letter, after the table's name.
     origin: String,
+    is_copy: bool,
     /// Copied rows and changes.
     pub(crate) rows: u64,
     dead_letters: u64,
@@ -54,8 +55,9 @@ impl Batch {
         let transaction = session.transaction();
         (transaction.applies_subscription, transaction.holds_rows) = (true, true);
         authorize_server(&*session.context()?, &task.object)?;
+        let (is_copy, position) = (position.is_none(), position.and_then(|position| position.lines().next()));
         let origin = position.map_or_else(|| "in the first copy".to_string(), |position| format!("after {position}"));
-        Ok(Batch { session, object: task.object.clone(), origin, rows: 0, dead_letters: 0 })
+        Ok(Batch { session, object: task.object.clone(), origin, is_copy, rows: 0, dead_letters: 0 })
     }
 
     /// `time` is when the source committed the last transaction.
@@ -75,6 +77,7 @@ impl Batch {
             dead_letters: task.progress.dead_letters + self.dead_letters,
             lag: held_bytes,
             source_time: time.or(task.progress.source_time),
+            copied_at: if self.is_copy { Some(now_us) } else { task.progress.copied_at },
             ..Progress::default()
         };
         Box::pin(task.commit(&mut self.session, progress)).await

@@ -23,7 +23,7 @@ use sightline_watch::runner::ObjectRunner;
 /// Registers the runner of subscriptions and their views.
 pub fn register(registry: &mut Registry) {
     registry.add(ObjectRunner {
-        options: &[subscription::SCHEMA_OPTION],
+        options: &[subscription::SCHEMA_OPTION, subscription::REMOVED_PARTITIONS_OPTION],
         before_define: |session, _, clauses| Box::pin(define::prepare_dead_letters(session, clauses)),
         after_define: |session, allowed, object, old| {
             Box::pin(define::finish_definition(session, allowed, object, old))

@@ -13,6 +13,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_watch::runner::Progress;
 
 pub(crate) const SCHEMA_OPTION: &str = "schema";
+pub(crate) const REMOVED_PARTITIONS_OPTION: &str = "removed_partitions";
 
 /// The value of [`Progress::extra`].
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -75,9 +76,18 @@ pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<C
             format!("improper qualified name (too many dotted names): {}", name.join(".")),
         )),
     });
+    let keeps_removed_partitions = match object.option(REMOVED_PARTITIONS_OPTION) {
+        None | Some("pause") => false,
+        Some("keep") => true,
+        Some(_) => {
+            let message = format!("option \"{REMOVED_PARTITIONS_OPTION}\" must be one of pause, keep");
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+        }
+    };
     Ok(CaptureSpec {
         slot: name_slot(snapshot, &object.def)?,
         publications: data.publications.clone().unwrap_or_default(),
+        keeps_removed_partitions,
         tables: tables.collect::<Result<_>>()?,
     })
 }
@@ -88,7 +98,7 @@ pub(crate) async fn list_remote_tables(remote: &Remote, spec: &CaptureSpec) -> R
     let refuse = |message: String| Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
     match tables.iter().find(|table| table.key.is_empty()) {
         Some(table) => Err(refuse(format!("remote table \"{}\" has no key", show_remote_name(&table.name)))
-            .hint("Give it a primary key, or load it with a pipeline.")),
+            .hint("Give it a primary key that is not deferrable, or load it with a pipeline.")),
         None if tables.is_empty() => Err(refuse("the subscription covers no table".to_string())),
         None => Ok(tables),
     }

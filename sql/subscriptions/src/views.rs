@@ -51,7 +51,7 @@ fn build_subscriptions(ctx: &QueryContext, relation: &'static Relation) -> Resul
 fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
     let (catalog, object) = (&ctx.snapshot.catalog, Object::load(def)?);
     let (progress, slot) = (Progress::load(&ctx.snapshot, def.id)?, name_slot(&ctx.snapshot, def)?);
-    let position = find_position(&progress, &slot).map(str::to_string);
+    let position = find_position(&progress, &slot).and_then(|position| position.lines().next()).map(str::to_string);
     let (state, reason) = describe_state(&ctx.snapshot, def, &progress);
     let state = if state == "running" && position.is_none() { "copying" } else { state };
     let mut row = identify(ctx, def);

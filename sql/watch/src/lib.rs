@@ -55,6 +55,7 @@ pub fn register(registry: &mut Registry) {
         .add(StaticSegmentCommit(|ctx, transaction| Box::pin(statement::version_static_segments(ctx, transaction))));
     dump::register(registry);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
+    registry.add(runner::history::RELATION);
     sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);
     registry.add(FunctionFamily {
         in_sys: true,

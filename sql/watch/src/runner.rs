@@ -1,5 +1,6 @@
 //! The extension point of pipelines, subscriptions and expectations. This crate stores and controls them, and a leaf crate runs them.
 
+pub(crate) mod history;
 mod progress;
 mod task;
 
@@ -19,6 +20,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::object_kind::ObjectKind;
 
+pub use self::history::Minute;
 pub(crate) use self::progress::Lags;
 pub use self::progress::{Progress, describe_state, find_lag, read_lag};
 pub(crate) use self::task::run_once;

@@ -6,7 +6,7 @@ use sightline_types::error::Result;
 
 use super::publication::Published;
 use super::report_schema_change;
-use crate::catalog::{Attribute, quote_array};
+use crate::catalog::quote_array;
 use crate::connection::Connection;
 
 /// Verifies that `actual` starts with the columns that the receiver has.
@@ -32,21 +32,6 @@ pub(super) fn check_key(table: &RemoteTable, actual: &[usize]) -> Result<()> {
         return Ok(());
     }
     Err(report_schema_change(&table.name, "changed its primary key or replica identity"))
-}
-
-/// Detects columns whose values changed without a trace in the stream, because they have the same name and type as before.
-pub(super) fn check_values(before: &Published, now: &Published) -> Result<()> {
-    for old in &before.attributes {
-        let is_same = |new: &&Attribute| new.name == old.name && new.ty.map_to_local() == old.ty.map_to_local();
-        let Some(new) = now.attributes.iter().find(is_same) else { continue };
-        // VACUUM FULL also changes the file, and the definition of each column that has a missing value.
-        let is_rewritten = now.file != before.file && new.version != old.version && !old.has_missing_value;
-        if new.number != old.number || is_rewritten {
-            let verb = if new.number == old.number { "rewrote" } else { "replaced" };
-            return Err(report_schema_change(&now.table.name, &format!("{verb} the column \"{}\"", old.name)));
-        }
-    }
-    Ok(())
 }
 
 /// Returns the value that a new column has in the rows that existed when it was added. The log does not contain it.

@@ -1,10 +1,12 @@
 //! Change capture by logical replication.
 //!
 //! One replication session creates the slot, copies the tables in the slot's snapshot, and then streams the changes
-//! after that snapshot. Short extra sessions read what the stream omits: the defaults of new columns, and tables
-//! that were dropped or left the publication.
+//! after that snapshot. Short extra sessions read what the stream omits: the defaults of new columns, tables
+//! that were dropped or left the publication, and changes of rows that are not logged (`baseline`).
 
+mod baseline;
 mod columns;
+mod inspection;
 mod pgoutput;
 mod publication;
 mod slot;
@@ -18,11 +20,11 @@ use sightline_connectors::Context;
 use sightline_connectors::chunk::{CHUNK_BYTES, CHUNK_ROWS};
 use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteColumn, RemoteName, RemoteTable};
 use sightline_connectors::failure::{SCHEMA_CHANGED, report_bad_response};
-use sightline_connectors::network::CONNECT_TIMEOUT;
 use sightline_connectors::options::Options;
-use sightline_types::error::{Error, Result, SqlState};
-use tokio::time::{Instant, timeout};
+use sightline_types::error::{Error, Result};
+use tokio::time::Instant;
 
+use self::baseline::Baseline;
 use self::pgoutput::{Record, Relation};
 pub(crate) use self::publication::list_published;
 use self::publication::{Published, compute_checksum, is_same_table, match_tables};
@@ -50,6 +52,13 @@ pub(crate) struct SlotCapture {
     tables: Vec<RemoteTable>,
     /// The entry of each table at the last inspection.
     published: Vec<Published>,
+    baseline: Baseline,
+    /// What follows the LSN in a position: the checksum of `published`, and on a second line the baseline.
+    position_suffix: Option<String>,
+    /// Tables and partitions that seem to have lost rows, and the end of the log at that time. The log up to there may explain it.
+    suspects: Option<(Vec<(usize, u32)>, Lsn)>,
+    /// The table whose definition came last, if it is partitioned. That of a changed partition follows it.
+    announced_root: Option<usize>,
     domains: Domains,
     copy: Option<FirstCopy>,
     /// Definitions that are checked when a change needs them. Those of partitions may never be needed.
@@ -91,11 +100,16 @@ impl SlotCapture {
             None => slot::create_slot(&mut connection, &spec.slot).await?,
         };
         let published = match_tables(list_published(&mut connection, spec).await?, tables)?;
-        let checksum = stored.and_then(|stored| stored.split_once(' ')).map(|(_, checksum)| checksum);
+        let mut lines = stored.unwrap_or_default().lines();
+        let checksum = lines.next().and_then(|line| line.split_once(' ')).map(|(_, checksum)| checksum);
         if checksum.is_some_and(|checksum| checksum != compute_checksum(&published).to_string()) {
             let message = "a published table was replaced, or has a different row filter";
             return Err(Error::new(SCHEMA_CHANGED, message).hint(RESTART_HINT));
         }
+        let (baseline, first_inspection) = match lines.next().and_then(|text| Baseline::decode(text, tables.len())) {
+            Some(baseline) => (baseline, Duration::ZERO),
+            None => (Baseline::load(&mut connection, spec, &published).await?, INSPECTION_INTERVAL),
+        };
         let domains = Domains::load(&mut connection).await?;
         let log_end = slot::find_log_end(&mut connection).await?;
         let mut capture = SlotCapture {
@@ -105,6 +119,10 @@ impl SlotCapture {
             stream: Stream::new(connection, context, position, log_end),
             tables: tables.to_vec(),
             published,
+            baseline,
+            position_suffix: None,
+            suspects: None,
+            announced_root: None,
             domains,
             copy: None,
             announced: HashMap::new(),
@@ -113,7 +131,7 @@ impl SlotCapture {
             idle_position: position,
             is_in_transaction: false,
             next_idle_commit: Instant::now(),
-            next_inspection: Instant::now() + INSPECTION_INTERVAL,
+            next_inspection: Instant::now() + first_inspection,
             events: Vec::new(),
             failure: None,
         };
@@ -172,7 +190,11 @@ impl SlotCapture {
         if !self.stream.is_started {
             self.stream.start(&self.spec, self.position).await?;
         }
-        if !self.is_in_transaction && Instant::now() >= self.next_inspection {
+        let is_due = match &self.suspects {
+            Some((_, log_end)) => self.position.max(self.idle_position) >= *log_end,
+            None => Instant::now() >= self.next_inspection,
+        };
+        if is_due && !self.is_in_transaction {
             self.inspect_source().await?;
         }
         let (start, mut bytes) = (Instant::now(), 0);
@@ -182,6 +204,9 @@ impl SlotCapture {
                 Some(Frame::Record(record)) => {
                     bytes += record.len();
                     self.apply_record(pgoutput::decode_record(&record)?).await?;
+                    if let Some(Event::Commit { position, .. }) = self.events.last() {
+                        bytes += position.len();
+                    }
                 }
                 Some(Frame::Keepalive { end, is_urgent }) if !self.is_in_transaction => {
                     self.idle_position = end;
@@ -206,7 +231,14 @@ impl SlotCapture {
     fn push_commit(&mut self, position: Lsn, time: Option<i64>) {
         self.position = position;
         self.next_idle_commit = Instant::now() + IDLE_COMMIT_INTERVAL;
-        self.events.push(Event::Commit { position: format!("{position} {}", compute_checksum(&self.published)), time });
+        let write_suffix = || format!("{}\n{}", compute_checksum(&self.published), self.baseline.encode());
+        let suffix = self.position_suffix.get_or_insert_with(write_suffix);
+        self.events.push(Event::Commit { position: format!("{position} {suffix}"), time });
+    }
+
+    fn edit_baseline(&mut self) -> &mut Baseline {
+        self.position_suffix = None;
+        &mut self.baseline
     }
 
     async fn apply_record(&mut self, record: Record<'_>) -> Result<()> {
@@ -219,6 +251,11 @@ impl SlotCapture {
             }
             Record::Relation(relation) => {
                 self.next_inspection = self.next_inspection.min(Instant::now() + INSPECTION_DELAY);
+                let table = self.published.iter().position(|entry| entry.oid == relation.oid);
+                if let (None, Some(root)) = (table, self.announced_root) {
+                    self.edit_baseline().mark_used(root, relation.oid);
+                }
+                self.announced_root = table.filter(|table| self.published[*table].is_partitioned);
                 self.bound.remove(&relation.oid);
                 self.announced.insert(relation.oid, relation);
             }
@@ -229,6 +266,7 @@ impl SlotCapture {
             Record::Truncate(relations) => {
                 for relation in relations {
                     let table = self.bind_relation(relation).await?;
+                    self.edit_baseline().mark_truncated(table);
                     self.events.push(Event::Truncate { table });
                 }
             }
@@ -273,37 +311,6 @@ impl SlotCapture {
         let (domains, defaults) = self.stream.keep_alive_during(lookup).await??;
         self.add_columns(table, describe_columns(relation, &domains).split_off(known), defaults);
         self.domains = domains;
-        Ok(())
-    }
-
-    /// Detects the changes that only silence the stream, and measures the log.
-    async fn inspect_source(&mut self) -> Result<()> {
-        let (context, server, spec) = (&self.context, &self.server, &self.spec);
-        let lookup = timeout(CONNECT_TIMEOUT, async move {
-            let mut connection = Connection::open_reader(context, server).await?;
-            Ok::<_, Error>((list_published(&mut connection, spec).await?, slot::find_log_end(&mut connection).await?))
-        });
-        let outcome = self.stream.keep_alive_during(lookup).await?;
-        self.next_inspection = Instant::now() + INSPECTION_INTERVAL;
-        let (published, log_end) = match outcome {
-            Ok(Ok(found)) => found,
-            Ok(Err(error)) if error.code() == SqlState::UNDEFINED_OBJECT => return Err(error),
-            // A server without a free connection can still stream. The next inspection tries again.
-            Ok(Err(_)) | Err(_) => return Ok(()),
-        };
-        self.stream.log_end = self.stream.log_end.max(log_end);
-        let published = match_tables(published, &self.tables)?;
-        for (now, before) in published.iter().zip(&self.published) {
-            if now.oid != before.oid {
-                return Err(report_schema_change(&now.table.name, "was replaced by another table"));
-            }
-            if now.row_filter != before.row_filter {
-                return Err(report_schema_change(&now.table.name, "has a different row filter"));
-            }
-            columns::check_key(&before.table, &now.table.key)?;
-            columns::check_values(before, now)?;
-        }
-        self.published = published;
         Ok(())
     }
 }

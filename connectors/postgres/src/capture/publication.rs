@@ -13,9 +13,7 @@ use crate::connection::Connection;
 pub(crate) struct Published {
     pub(crate) table: RemoteTable,
     pub(super) oid: u32,
-    is_partitioned: bool,
-    pub(super) file: u32,
-    pub(super) attributes: Vec<Attribute>,
+    pub(super) is_partitioned: bool,
     /// A condition in SQL.
     pub(super) row_filter: Option<String>,
 }
@@ -98,8 +96,7 @@ fn apply_entries(mut table: Table, entries: &[Entry]) -> Result<Published> {
     // A row is sent if any publication accepts it.
     let filters = entries.iter().map(|entry| entry.row_filter.as_ref().map(|filter| format!("({filter})")));
     let row_filter = filters.collect::<Option<Vec<_>>>().map(|filters| filters.join(" OR "));
-    let Table { oid, name: _, is_partitioned, file, attributes } = table;
-    Ok(Published { table: described, oid, is_partitioned, file, attributes, row_filter })
+    Ok(Published { table: described, oid: table.oid, is_partitioned: table.is_partitioned, row_filter })
 }
 
 pub(super) fn is_same_table(left: &RemoteName, right: &RemoteName) -> bool {

@@ -42,11 +42,13 @@ pub const SEGMENTS: History =
 pub const PROBES: History = History { name: "probe_results", object: Some("probe_id"), kept: Some(("at", 30)) };
 pub const EXPECTATIONS: History =
     History { name: "expectation_results", object: Some("expectation_id"), kept: Some(("at", 90)) };
+pub const LOADS: History = History { name: "load_history", object: Some("object_id"), kept: Some(("at", 30)) };
 pub const METRICS: History = History { name: "metrics", object: None, kept: Some(("at", 7)) };
 pub const DEFINITIONS: History = History { name: "object_definitions", object: Some("object_id"), kept: None };
 /// Each segment has a table of its own for it, which goes with it.
 pub const OVERRIDES: History = History { name: "segment_overrides", object: Some("segment_id"), kept: None };
-const ALL: [History; 8] = [ALERTS, NOTIFICATIONS, SEGMENTS, PROBES, EXPECTATIONS, METRICS, DEFINITIONS, OVERRIDES];
+const ALL: [History; 9] =
+    [ALERTS, NOTIFICATIONS, SEGMENTS, PROBES, EXPECTATIONS, LOADS, METRICS, DEFINITIONS, OVERRIDES];
 
 /// Those that objects of a kind write to.
 pub fn of_kind(kind: ObjectKind) -> impl Iterator<Item = History> {
@@ -56,6 +58,8 @@ pub fn of_kind(kind: ObjectKind) -> impl Iterator<Item = History> {
         (ObjectKind::Segment, SEGMENTS),
         (ObjectKind::Probe, PROBES),
         (ObjectKind::Expectation, EXPECTATIONS),
+        (ObjectKind::Pipeline, LOADS),
+        (ObjectKind::Subscription, LOADS),
     ];
     own.into_iter().filter(move |(of, _)| *of == kind).map(|(_, history)| history).chain([DEFINITIONS])
 }

@@ -1,12 +1,21 @@
 //! The tables of subscriptions, which take no other writes.
 
-use sightline_storage::catalog::TenantCatalog;
+use std::sync::Arc;
+
+use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::ObjectId;
+use sightline_types::ids::{ObjectId, TableId};
 
 /// The kind of definition that marks such a table. Its subject is the subscription, and its name the table's OID.
 pub const SUBSCRIBED_KIND: &str = "subscribed table";
+
+/// Returns the subscription that writes a table's rows.
+pub fn find_subscription(catalog: &TenantCatalog, table: TableId) -> Option<&Arc<ObjectDef>> {
+    let name = table.0.to_string();
+    let mark = catalog.definitions.list_kind(SUBSCRIBED_KIND).find(|mark| mark.name == name)?;
+    catalog.object(ObjectId(mark.subject))
+}
 
 /// # Errors
 /// 42809 if an operation changes the rows of a subscription's table.
@@ -20,9 +29,7 @@ pub(super) fn check_writes(catalog: &TenantCatalog, ops: &[Op]) -> Result<()> {
         else {
             continue;
         };
-        let name = table.0.to_string();
-        let mark = catalog.definitions.list_kind(SUBSCRIBED_KIND).find(|mark| mark.name == name);
-        if let Some(subscription) = mark.and_then(|mark| catalog.object(ObjectId(mark.subject)))
+        if let Some(subscription) = find_subscription(catalog, *table)
             && let Some(table) = catalog.table(*table)
         {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("cannot change table \"{}\"", table.name))

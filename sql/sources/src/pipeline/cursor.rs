@@ -13,6 +13,7 @@ use sightline_types::codec::Style;
 use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
+use sightline_types::zone::Zone;
 
 use super::batch::format_value;
 use super::definition::find_column;
@@ -26,6 +27,8 @@ pub(super) struct Cursor {
     ty: SqlType,
     /// In the unit of the type.
     lookback: i64,
+    /// The pipeline's, in which a time without a zone is read.
+    zone: Zone,
 }
 
 /// A value of the cursor. Times are numbers, as in Arrow.
@@ -60,7 +63,8 @@ impl Cursor {
         let refuse = || refuse_option("lookback", "a duration for a cursor of times, or a number for one of integers");
         let lookback = lookback.filter(|amount| *amount >= 0).ok_or_else(refuse)?;
         let position = input.columns.iter().take_while(|other| other.id != column.id).count();
-        Ok(Some(Cursor { name: name.to_string(), position, ty, lookback }))
+        let zone = Zone::of_setting(&object.def.time_zone).unwrap_or(Zone::UTC);
+        Ok(Some(Cursor { name: name.to_string(), position, ty, lookback, zone }))
     }
 
     /// Returns the value from which a pass reads.
@@ -87,11 +91,10 @@ impl Cursor {
         largest: Option<&str>,
         now_us: Option<i64>,
     ) -> Result<Option<String>> {
-        // A time without a zone may be up to a day ahead.
         let limit = now_us.and_then(|now_us| match self.ty {
             SqlType::TimestampTz => Some(Mark::Number(now_us)),
-            SqlType::Timestamp => Some(Mark::Number(now_us + DAY_US)),
-            SqlType::Date => Some(Mark::Number(now_us / DAY_US + 1)),
+            SqlType::Timestamp => self.zone.to_local(now_us).map(Mark::Number),
+            SqlType::Date => self.zone.to_local(now_us).map(|local_us| Mark::Number(local_us / DAY_US)),
             _ => None,
         });
         let marks = self.read_marks(rows.column(self.position))?.into_iter().flatten();

@@ -14,6 +14,7 @@ use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{plan_query, run};
 use sightline_push::is_webhook_source;
 use sightline_session::session::Session;
+use sightline_session::session::subscribed::find_subscription;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_syntax::parser;
@@ -35,14 +36,20 @@ struct Position {
     /// The version of the table's definition, and whether it had rows. Together they reveal a rewrite.
     version: Option<u32>,
     had_rows: bool,
+    /// When the table's subscription last copied it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    copied_at: Option<i64>,
     /// Set in a dump that was taken while rows were waiting.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_lost: bool,
 }
 
 impl Position {
-    fn at_end(table: &TableSnapshot) -> Position {
-        Position { row: table.next_row(), version: Some(table.def.version), had_rows: table.rows() > 0, is_lost: false }
+    fn at_end(snapshot: &TenantSnapshot, table: &TableSnapshot) -> Result<Position> {
+        let subscription = find_subscription(&snapshot.catalog, table.def.id);
+        let progress = subscription.map(|def| Progress::load(snapshot, def.id)).transpose()?;
+        let (version, copied_at) = (Some(table.def.version), progress.and_then(|progress| progress.copied_at));
+        Ok(Position { row: table.next_row(), version, had_rows: table.rows() > 0, copied_at, is_lost: false })
     }
 
     fn parse(text: &str) -> Result<Position> {
@@ -67,6 +74,8 @@ pub(super) struct LocalReader {
     start_at: Option<i64>,
     /// How long a follower lets rows gather.
     delay: Option<Duration>,
+    /// Whether reading a row twice is harmless.
+    can_repeat: bool,
     rows: Option<RowStream>,
 }
 
@@ -76,12 +85,13 @@ impl LocalReader {
         position: Option<&str>,
         start_at: Option<i64>,
         delay: Option<Duration>,
+        can_repeat: bool,
     ) -> Result<LocalReader> {
         let position = position.map(Position::parse).transpose()?.unwrap_or_default();
         if position.is_lost {
             return Err(report_lost_position("The dump was taken before the pipeline had read all rows."));
         }
-        Ok(LocalReader { table: table.clone(), position, seen: Index(0), start_at, delay, rows: None })
+        Ok(LocalReader { table: table.clone(), position, seen: Index(0), start_at, delay, can_repeat, rows: None })
     }
 
     pub(super) async fn read(&mut self, session: &mut Session, wait: Duration) -> Result<Piece> {
@@ -122,7 +132,11 @@ impl LocalReader {
     async fn start_pass(&mut self, ctx: &QueryContext) -> Result<Option<RowStream>> {
         let table = ctx.snapshot.tables.get(&self.table.id).filter(|table| table.def.columns == self.table.columns);
         let (table, from) = (table.ok_or_else(report_changed_input)?, self.position);
-        self.position = Position::at_end(table);
+        self.position = Position::at_end(&ctx.snapshot, table)?;
+        let is_copied_again = from.copied_at.zip(self.position.copied_at).is_some_and(|(old, new)| old != new);
+        if is_copied_again && from.row > 0 && !self.can_repeat {
+            return Err(report_lost_position("Its subscription has copied all rows again."));
+        }
         if from.row == table.next_row() {
             return Ok(None);
         }
@@ -156,7 +170,7 @@ pub(super) fn replace_rows(ctx: &QueryContext, table: TableSnapshot) -> QueryCon
 
 pub(super) fn format_end_position(ctx: &QueryContext, table: TableId) -> Result<String> {
     let table = ctx.snapshot.tables.get(&table).ok_or_else(report_changed_input)?;
-    Ok(Position::at_end(table).format())
+    Ok(Position::at_end(&ctx.snapshot, table)?.format())
 }
 
 /// Returns how many rows were added after a position.
@@ -174,7 +188,8 @@ pub(super) fn export_position(ctx: &QueryContext, object: &Object, progress: &mu
         && let Some(position) = progress.position.as_deref()
     {
         let is_lost = count_waiting_rows(ctx, table.def.id, Some(position)) != Some(0);
-        progress.position = Some(Position { row: table.rows(), is_lost, ..Position::default() }.format());
+        let copied_at = Position::parse(position).ok().and_then(|position| position.copied_at);
+        progress.position = Some(Position { row: table.rows(), copied_at, is_lost, ..Position::default() }.format());
     }
     Ok(())
 }

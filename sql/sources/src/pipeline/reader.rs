@@ -81,7 +81,7 @@ impl Reader {
             }
             _ => {
                 let delay = task.is_follower().then_some(pipeline.batch_wait);
-                Input::Local(LocalReader::new(table, position, start_at, delay)?)
+                Input::Local(LocalReader::new(table, position, start_at, delay, pipeline.conflict.is_some())?)
             }
         };
         let (pool, batch_size, batch_wait) = (ctx.memory.loads(), pipeline.batch_size, pipeline.batch_wait);

@@ -15,6 +15,7 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
 
+use super::Minute;
 use crate::record::{decoded, put};
 
 /// What is committed with each batch. Dumps and backups include it. Times are microseconds since 1970.
@@ -31,8 +32,14 @@ pub struct Progress {
     pub lag: Option<u64>,
     /// When the source received the last row.
     pub source_time: Option<i64>,
+    /// When a subscription last replaced all rows of its tables.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub copied_at: Option<i64>,
     pub batches: u64,
     pub committed_at: Option<i64>,
+    /// The last minute with a batch, which `sys.load_history` has not stored yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub minute: Option<Minute>,
     /// Cleared by the next batch.
     pub last_error: Option<String>,
     pub last_error_at: Option<i64>,

@@ -20,7 +20,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
 use tracing::warn;
 
-use super::{Lags, ObjectRunner, Progress};
+use super::{Lags, ObjectRunner, Progress, history};
 use crate::outbox::try_ops;
 use crate::work::{Work, Worked, tenant_name};
 
@@ -129,8 +129,11 @@ impl Task {
 
     async fn commit_batch(&mut self, session: &mut Session, progress: Progress, end: Option<RunEnd>) -> Result<()> {
         let (batches, committed_at) = (self.progress.batches + 1, Some(self.read_clock()));
-        let progress = Progress { batches, committed_at, last_error: None, last_error_at: None, ..progress };
-        let ops = [Some(self.build_put(&progress)), end.map(Op::EndRun)].into_iter().flatten().collect();
+        let mut progress = Progress { batches, committed_at, last_error: None, last_error_at: None, ..progress };
+        let snapshot = self.database.engine.snapshot(self.tenant)?;
+        let minute = history::record_batch(&snapshot, &self.object.def, &self.progress, &mut progress)?;
+        drop(snapshot);
+        let ops = [Some(self.build_put(&progress)), minute, end.map(Op::EndRun)].into_iter().flatten().collect();
         failpoint::pass("runner::batch");
         let is_committed = session.commit_with(ops).await?;
         failpoint::pass("runner::committed");
@@ -184,7 +187,11 @@ impl Task {
 
     async fn store_progress(&mut self, progress: Progress) -> Result<()> {
         let snapshot = self.database.engine.snapshot(self.tenant)?;
-        if !try_ops(&self.database, Some(&self.tenure), &snapshot, vec![self.build_put(&progress)]).await? {
+        let mut ops = vec![self.build_put(&progress)];
+        if let (Some(error), Some(at)) = (&progress.last_error, progress.last_error_at) {
+            ops.extend(history::record_error(&snapshot, &self.object.def, at, error)?);
+        }
+        if !try_ops(&self.database, Some(&self.tenure), &snapshot, ops).await? {
             return Err(self.report_refusal());
         }
         (self.progress, self.version) = (progress, self.version + 1);
@@ -241,10 +248,14 @@ impl Task {
     async fn pause(&self, reason: String) -> Result<()> {
         let (engine, at) = (&self.database.engine, self.read_clock());
         let progress = Progress { last_error: None, last_error_at: None, ..self.progress.clone() };
-        let def = ObjectDef { paused: Some(Paused { at, reason: Some(reason) }), ..ObjectDef::clone(&self.object.def) };
+        let def = ObjectDef {
+            paused: Some(Paused { at, reason: Some(reason.clone()) }),
+            ..ObjectDef::clone(&self.object.def)
+        };
         for _ in 0..PAUSE_TRIES {
             let snapshot = engine.snapshot(self.tenant)?;
-            let ops = vec![self.build_put(&progress), Op::PutObject(def.clone())];
+            let mut ops = vec![self.build_put(&progress), Op::PutObject(def.clone())];
+            ops.extend(history::record_error(&snapshot, &def, at, &reason)?);
             let mut command = Command::new(Some(self.tenant), at, snapshot.index, ops).within(Some(&self.tenure));
             command.catalog_version = Some(snapshot.catalog.version);
             if matches!(engine.propose(command).await?, Outcome::Applied(_)) {

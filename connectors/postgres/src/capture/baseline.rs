@@ -1,0 +1,322 @@
+//! Detects the changes of rows that the log omits, by comparing the catalog with its state at the last inspection.
+//!
+//! These are columns that were rewritten or replaced under the same name and type, renamed enum labels, tables that were
+//! unpublished for a while, and partitions that came or went with their rows. The baseline is stored with the position,
+//! so changes during a pause are found too.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use sightline_connectors::database::{CaptureSpec, RemoteTable};
+use sightline_connectors::failure::report_bad_response;
+use sightline_types::error::Result;
+
+use super::publication::Published;
+use super::report_schema_change;
+use crate::catalog::quote_array;
+use crate::connection::Connection;
+
+/// How many rows are searched for one that predates a rewrite. Finding none errs on the side of a pause.
+const SAMPLE_ROWS: usize = 10_000;
+/// No file or transaction has this number.
+const UNKNOWN: u32 = 0;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Baseline {
+    /// All transactions before this one had ended.
+    horizon: u32,
+    /// In the order of the receiver's tables.
+    tables: Vec<TableState>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct TableState {
+    /// How many columns were published, and the highest number that any column has had.
+    width: usize,
+    last_number: i16,
+    /// The transactions that had last changed a column's definition.
+    versions: Vec<u32>,
+    /// The hash of each label of its enum types, by OID.
+    labels: BTreeMap<u32, i32>,
+    /// The OIDs and versions of the catalog rows through which it is published.
+    memberships: Vec<u32>,
+    /// The partitions that store rows, or else the table itself.
+    leaves: Vec<Leaf>,
+    /// Each column's name, number and version.
+    #[serde(skip)]
+    columns: Vec<(String, i16, u32)>,
+    #[serde(skip)]
+    has_column_list: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Leaf {
+    oid: u32,
+    /// `relfilenode`, which changes when the partition is rewritten or truncated.
+    file: u32,
+    /// The transaction that made it a part of the table.
+    link: u32,
+    /// Whether the receiver may have rows from it.
+    is_used: bool,
+    #[serde(skip)]
+    link_command: u32,
+}
+
+impl TableState {
+    fn find_leaf(&self, oid: u32) -> Option<&Leaf> {
+        self.leaves.binary_search_by_key(&oid, |leaf| leaf.oid).ok().map(|position| &self.leaves[position])
+    }
+}
+
+impl Baseline {
+    pub(super) async fn load(
+        connection: &mut Connection,
+        spec: &CaptureSpec,
+        published: &[Published],
+    ) -> Result<Baseline> {
+        let tables =
+            published.iter().map(|entry| TableState { width: entry.table.columns.len(), ..Default::default() });
+        let mut baseline = Baseline { horizon: UNKNOWN, tables: tables.collect() };
+        for row in connection.query(&write_query(spec, published)).await? {
+            baseline.horizon = row.parse(0)?;
+            let table = baseline.tables.get_mut(row.parse::<usize>(1)?);
+            let table = table.ok_or_else(|| report_bad_response("a partition has no table"))?;
+            if row.is_true(2) {
+                let (oid, file, link, link_command) = (row.parse(3)?, row.parse(4)?, row.parse(5)?, row.parse(6)?);
+                table.leaves.push(Leaf { oid, file, link, is_used: row.is_true(7), link_command });
+            }
+            if let Some(json) = row.get(9) {
+                (table.columns, table.labels, table.memberships, table.has_column_list) =
+                    serde_json::from_str(json).map_err(report_bad_response)?;
+                table.last_number = row.parse(8)?;
+                table.versions = table.columns.iter().map(|(_, _, version)| *version).collect();
+                table.versions.sort_unstable();
+                table.versions.dedup();
+            }
+        }
+        Ok(baseline)
+    }
+
+    pub(super) fn decode(text: &str, table_count: usize) -> Option<Baseline> {
+        serde_json::from_str(text).ok().filter(|baseline: &Baseline| baseline.tables.len() == table_count)
+    }
+
+    pub(super) fn encode(&self) -> String {
+        serde_json::to_string(self).expect("numbers and lists are valid JSON")
+    }
+
+    /// Records that the stream carries changes of a partition, which may be newer than the baseline.
+    pub(super) fn mark_used(&mut self, table: usize, oid: u32) {
+        let leaves = &mut self.tables[table].leaves;
+        match leaves.binary_search_by_key(&oid, |leaf| leaf.oid) {
+            Ok(position) => leaves[position].is_used = true,
+            Err(position) => {
+                leaves.insert(position, Leaf { oid, file: UNKNOWN, link: UNKNOWN, is_used: true, link_command: 0 });
+            }
+        }
+    }
+
+    /// Records a TRUNCATE in the stream, which explains the next change of the table's files.
+    pub(super) fn mark_truncated(&mut self, table: usize) {
+        for leaf in &mut self.tables[table].leaves {
+            (leaf.file, leaf.is_used) = (UNKNOWN, false);
+        }
+    }
+
+    /// Returns the leaves that were removed or lost their old rows, each as its table's position and its OID.
+    ///
+    /// # Errors
+    /// If the receiver's rows differ for another reason.
+    pub(super) async fn compare(
+        &self,
+        connection: &mut Connection,
+        now: &Baseline,
+        published: &[Published],
+        tables: &[RemoteTable],
+    ) -> Result<Vec<(usize, u32)>> {
+        let mut losses = Vec::new();
+        for (table, (before, now)) in self.tables.iter().zip(&now.tables).enumerate() {
+            let mut comparison =
+                Comparison { connection, published: &published[table], horizon: self.horizon, before, now };
+            comparison.check_definitions()?;
+            comparison.check_columns(&tables[table]).await?;
+            if published[table].is_partitioned {
+                comparison.check_new_partitions().await?;
+            }
+            losses.extend(comparison.list_lost_leaves().await?.into_iter().map(|oid| (table, oid)));
+        }
+        Ok(losses)
+    }
+
+    pub(super) fn is_used(&self, table: usize, oid: u32) -> bool {
+        self.tables[table].find_leaf(oid).is_some_and(|leaf| leaf.is_used)
+    }
+}
+
+/// One statement, so that all numbers are those of one moment. It has a row for each table and each of its partitions.
+fn write_query(spec: &CaptureSpec, published: &[Published]) -> String {
+    let oids = published.iter().map(|entry| entry.oid.to_string()).collect::<Vec<_>>().join(",");
+    let publications = quote_array(&spec.publications);
+    let columns = "SELECT json_agg(json_build_array(attname, attnum, a.xmin::text::int8)) FROM pg_attribute a
+                   WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped";
+    let labels = "SELECT json_object_agg(e.oid, hashtext(enumlabel)) FROM pg_enum e WHERE enumtypid IN (
+                      SELECT unnest(ARRAY[y.oid, typelem, typbasetype]) FROM pg_attribute
+                      JOIN pg_type y ON y.oid = atttypid WHERE attrelid = c.oid)";
+    // The entries of the publications, by table or schema. Versions before 15 lack pg_publication_namespace.
+    let entries = "SELECT jsonb_object_agg(key, oids) AS map FROM (
+                       SELECT m.refclassid::regclass || ' ' || m.refobjid AS key, jsonb_agg(m.objid) AS oids
+                       FROM pg_depend m JOIN pg_depend d USING (classid, objid)
+                       JOIN publications p ON d.refclassid = 'pg_publication'::regclass AND d.refobjid = p.oid
+                       GROUP BY 1) e";
+    let memberships = "
+        WITH line AS (SELECT oid, relnamespace FROM pg_class
+                      WHERE oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid))))
+        SELECT json_agg(number::int8) FROM (
+            SELECT version FROM publications
+            UNION SELECT xmin::text FROM pg_inherits WHERE inhrelid IN (SELECT oid FROM line) AND c.relispartition
+            UNION SELECT jsonb_array_elements_text((SELECT map FROM entries) -> key) FROM line,
+                  unnest(ARRAY['pg_class ' || oid, 'pg_namespace ' || relnamespace]) key) n (number)";
+    // The estimate of a recursive query is high enough for compilation, which only slows it down.
+    format!(
+        "SET LOCAL jit = off;
+         WITH RECURSIVE tree (position, oid, link, command) AS (
+             SELECT position - 1, oid, NULL::xid, NULL::cid
+             FROM unnest('{{{oids}}}'::oid[]) WITH ORDINALITY r (oid, position)
+             UNION ALL
+             SELECT position, i.inhrelid, CASE WHEN age(link) < age(i.xmin) THEN link ELSE i.xmin END,
+                    CASE WHEN age(link) < age(i.xmin) THEN command ELSE i.cmin END
+             FROM tree t JOIN pg_class p ON p.oid = t.oid AND p.relkind = 'p' JOIN pg_inherits i ON i.inhparent = t.oid),
+         publications AS (SELECT oid, xmin::text AS version FROM pg_publication WHERE pubname = ANY ({publications})),
+         entries AS ({entries})
+         SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296, position, c.relkind = 'r', c.oid,
+                c.relfilenode, coalesce(link, '0'), coalesce(command, '0'),
+                CASE WHEN link IS NULL THEN true ELSE pg_relation_size(c.oid) > 0 END, c.relnatts,
+                CASE WHEN link IS NULL THEN json_build_array(
+                    coalesce(({columns}), '[]'), coalesce(({labels}), '{{}}'), coalesce(({memberships}), '[]'),
+                    EXISTS (SELECT FROM pg_publication_rel r JOIN publications p ON p.oid = prpubid
+                            WHERE prrelid = c.oid AND to_jsonb(r) ->> 'prattrs' IS NOT NULL)) END
+         FROM tree t JOIN pg_class c ON c.oid = t.oid ORDER BY c.oid"
+    )
+}
+
+struct Comparison<'a> {
+    connection: &'a mut Connection,
+    published: &'a Published,
+    horizon: u32,
+    before: &'a TableState,
+    now: &'a TableState,
+}
+
+impl Comparison<'_> {
+    fn check_definitions(&self) -> Result<()> {
+        let (before, now, name) = (self.before, self.now, &self.published.table.name);
+        // A longer column list replaces the table's entry in the publication.
+        let is_extended = now.has_column_list && now.width > before.width;
+        if !is_extended && before.memberships.iter().any(|number| !now.memberships.contains(number)) {
+            return Err(report_schema_change(name, "may have missed changes, because its publication was altered"));
+        }
+        if now.labels.iter().any(|(oid, hash)| before.labels.get(oid).is_some_and(|old| old != hash)) {
+            return Err(report_schema_change(name, "has an enum label that was renamed"));
+        }
+        Ok(())
+    }
+
+    async fn check_columns(&mut self, table: &RemoteTable) -> Result<()> {
+        let (before, now) = (self.before, self.now);
+        let copied = &table.columns[..before.width.min(table.columns.len())];
+        let mut columns = now.columns.iter().filter(|(name, ..)| copied.iter().any(|column| column.name == *name));
+        if let Some((name, ..)) = columns.clone().find(|(_, number, _)| *number > before.last_number) {
+            return Err(report_schema_change(&table.name, &format!("replaced the column \"{name}\"")));
+        }
+        // A gap in the new numbers is a column that came and went. A later one may have taken its name.
+        let mut added: Vec<_> = now.columns.iter().filter(|(_, number, _)| *number > before.last_number).collect();
+        added.sort_by_key(|(_, number, _)| *number);
+        if let Some(((name, ..), _)) =
+            added.iter().zip(before.last_number + 1..).find(|(column, next)| column.1 != *next)
+        {
+            return Err(report_schema_change(&table.name, &format!("may have replaced the new column \"{name}\"")));
+        }
+        let has_new_file = |leaf: &Leaf| before.find_leaf(leaf.oid).is_some_and(|old| old.file != leaf.file);
+        if let Some((name, ..)) = columns.find(|(_, _, version)| !before.versions.contains(version))
+            && now.leaves.iter().any(has_new_file)
+            && self.count_sample("true").await?.is_all_new()
+        {
+            return Err(report_schema_change(&table.name, &format!("rewrote the column \"{name}\"")));
+        }
+        Ok(())
+    }
+
+    /// Searches new partitions for rows that were written before they were attached.
+    async fn check_new_partitions(&mut self) -> Result<()> {
+        let (before, now) = (self.before, self.now);
+        for leaf in now.leaves.iter().filter(|leaf| leaf.is_used) {
+            if before.find_leaf(leaf.oid).is_some_and(|old| old.link == leaf.link) {
+                continue;
+            }
+            let (Leaf { oid, link, link_command, .. }, from) = (leaf, self.published.write_from());
+            let within = self.write_partition_filter(*oid).await?;
+            // A system column's version is the transaction that created the table, before which it had no rows.
+            let sql = format!(
+                "SELECT (SELECT relname FROM pg_class WHERE oid = {oid}) {from} WHERE {within} AND
+                 CASE WHEN xmin = '{link}' THEN cmin::text::int8 < {link_command}
+                      ELSE age(xmin) NOT BETWEEN 0 AND age('{link}'::xid)
+                           AND (SELECT a.xmin <> '{link}' FROM pg_attribute a WHERE attrelid = {oid} AND attnum = -1)
+                 END LIMIT 1"
+            );
+            if let Some(row) = self.connection.query(&sql).await?.pop() {
+                let problem =
+                    format!("has the new partition \"{}\", whose rows are not in the log", row.parse::<String>(0)?);
+                return Err(report_schema_change(&self.published.table.name, &problem));
+            }
+        }
+        Ok(())
+    }
+
+    async fn list_lost_leaves(&mut self) -> Result<Vec<u32>> {
+        let (mut lost, before, now) = (Vec::new(), self.before, self.now);
+        for old in &before.leaves {
+            let is_lost = match now.find_leaf(old.oid) {
+                None => true,
+                Some(leaf) if ![leaf.link, UNKNOWN].contains(&old.link) => true,
+                Some(leaf) if [leaf.file, UNKNOWN].contains(&old.file) => false,
+                // VACUUM FULL of an empty table is harmless.
+                Some(_) if !self.published.is_partitioned => self.count_sample("true").await?.is_all_new(),
+                Some(_) => {
+                    let within = self.write_partition_filter(old.oid).await?;
+                    self.count_sample(&within).await?.old_rows == 0
+                }
+            };
+            lost.extend(is_lost.then_some(old.oid));
+        }
+        Ok(lost)
+    }
+
+    /// Rows are read through the root, since its privileges do not extend to the partitions. The bounds prune the others.
+    async fn write_partition_filter(&mut self, oid: u32) -> Result<String> {
+        let bounds = self.connection.query_row(&format!("SELECT pg_get_partition_constraintdef({oid})")).await?;
+        Ok(format!("tableoid = {oid} AND {}", bounds.get(0).unwrap_or("true")))
+    }
+
+    /// VACUUM FULL and CLUSTER preserve the age of rows, whereas ALTER TABLE writes them anew.
+    async fn count_sample(&mut self, condition: &str) -> Result<Sample> {
+        let (from, horizon) = (self.published.write_from(), self.horizon);
+        let sql = format!(
+            "SELECT count(*), count(*) FILTER (WHERE age(version) > age('{horizon}'::xid))
+             FROM (SELECT xmin AS version {from} WHERE {condition} LIMIT {SAMPLE_ROWS}) s"
+        );
+        let row = self.connection.query_row(&sql).await?;
+        Ok(Sample { rows: row.parse(0)?, old_rows: row.parse(1)? })
+    }
+}
+
+struct Sample {
+    rows: usize,
+    /// Those that were written before the last inspection.
+    old_rows: usize,
+}
+
+impl Sample {
+    fn is_all_new(&self) -> bool {
+        self.rows > 0 && self.old_rows == 0
+    }
+}
