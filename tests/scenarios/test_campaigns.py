@@ -196,8 +196,54 @@ class Steps(CampaignTest):
         self.assertAlmostEqual(float(rows[1][4]), math.erfc(z / math.sqrt(2)))
         self.assertEqual(self.db.run("SELECT count(*) FROM sys.campaign_actions"), str(len(treated)))
 
+    def test_reentries_do_not_count_in_the_results(self):
+        self.create_shop(100, consent=False)
+        self.start("STEP w WAIT '7 days'", "REENTRY ALWAYS GOAL spent < 0 WITH (holdout = 0.5, check_interval = '1 s')")
+        held = sum(split_percent(key, "c") < 50 for key in range(1, 101))
+        self.expect("SELECT enrolled FROM sys.campaigns", "100")
+        self.db.run("EXECUTE CAMPAIGN c")
+        self.expect("SELECT enrolled FROM sys.campaigns", str(100 + held))
+        self.db.run("UPDATE customers SET spent = -1")
+        self.expect("SELECT converted FROM sys.campaigns", str(100 + held))
+        results = "SELECT enrolled, converted, lift FROM sys.campaign_results"
+        self.assertEqual(self.db.run(results), f"{held}|{held}|\n{100 - held}|{100 - held}|0")
+
+    def test_consent_keeps_its_key(self):
+        self.db.run("CREATE TABLE p (id int PRIMARY KEY, other int NOT NULL UNIQUE); CREATE ENTITY e ON p KEY (other)")
+        self.db.run("CREATE OR REPLACE ENTITY e ON p KEY (id)")
+        self.db.run("SELECT sys.set_consent('e', 1, 'marketing', false)")
+        self.assertRegex(self.db.error("CREATE OR REPLACE ENTITY e ON p KEY (other)"), "^2BP01 .*consent log")
+        self.db.run("CREATE OR REPLACE ENTITY e ON p COMMENT 'The same key'")
+
+    def test_a_corrected_run_releases_the_earlier_enrolments(self):
+        self.create_shop(2, consent=False)
+        self.db.run("CREATE TABLE calls (id bigint)")
+        run = "RUN $$ INSERT INTO {} VALUES (entity_id()) $$".format
+        wait = "STEP w WAIT UNTIL spent < 0 WITH (check_interval = '100 ms')"
+        self.start(f"{wait}, STEP kept {run('calls')}, STEP removed {run('calls')}")
+        self.expect("SELECT active FROM sys.campaigns", "2")
+        self.db.run("ALTER TABLE calls RENAME TO phoned; UPDATE customers SET spent = -1")
+        self.expect("SELECT state FROM sys.campaigns", "failing")
+        self.db.run(f"CREATE OR REPLACE CAMPAIGN c FOR SEGMENT everybody MANUAL DO (STEP kept {run('phoned')})")
+        self.finish(2)
+        self.assertEqual(self.db.run("SELECT id FROM phoned ORDER BY 1"), "1\n2")
+        self.assertEqual(self.list_actions("state = 'dead'"), ["1|removed|dead", "2|removed|dead"])
+
 
 class Sending(CampaignTest):
+    def test_waiting_messages_follow_a_changed_window(self):
+        self.create_shop(3)
+        now = datetime.datetime.now(datetime.UTC).replace(second=0, microsecond=0)
+        late, early, closes = (now + datetime.timedelta(hours=hours) for hours in (4, 2, 6))
+        due = "SELECT count(*) FROM sys.campaign_enrolments WHERE next_due_at = '{}'".format
+        self.start(SEND, f"SEND WINDOW '{late:%H:%M}' TO '{closes:%H:%M}' TIME ZONE 'UTC'")
+        self.expect(due(late), "3")
+        self.db.run(f"ALTER CAMPAIGN c SET SEND WINDOW '{early:%H:%M}' TO '{closes:%H:%M}' TIME ZONE 'UTC'")
+        self.expect(due(early), "3")
+        self.assertEqual(self.receiver.messages, [])
+        self.db.run("ALTER CAMPAIGN c RESET SEND WINDOW")
+        self.expect("SELECT sent, active FROM sys.campaigns", "3|0")
+
     def test_window_cap_and_rate(self):
         self.create_shop(9)
         self.db.run("UPDATE customers SET zone = 'Etc/GMT-12' WHERE id = 9")

@@ -79,13 +79,18 @@ fn find_goal_end(campaign: &Campaign, now_us: i64) -> Result<Option<i64>> {
 
 /// The new enrolments that count alike, each group with its size.
 async fn count_groups(ctx: &Arc<QueryContext>, sql: &str, flow: &Flow) -> Result<Vec<(Enrolment, i64)>> {
-    let rows = read_rows(ctx, &format!("SELECT arm, splits, count(*) FROM ({sql}) AS new GROUP BY 1, 2")).await?;
+    let rows = read_rows(
+        ctx,
+        &format!("SELECT arm, splits, least(enrolment_no, 2), count(*) FROM ({sql}) AS new GROUP BY 1, 2, 3"),
+    )
+    .await?;
     let decode = |row: &Row| {
         let arm = row[0].text().unwrap_or_default().to_string();
         let cursors = Vec::from_iter((arm == TREATMENT).then(|| Cursor::new(&flow.nodes[0].step.name, 0)));
         let state = if cursors.is_empty() { COMPLETED } else { ACTIVE }.to_string();
         let splits = decode_value(row[1].text().unwrap_or_default().as_bytes())?;
-        Ok((Enrolment { arm, splits, state, cursors, ..Enrolment::default() }, row[2].int().unwrap_or_default()))
+        let [number, count] = [&row[2], &row[3]].map(|value| value.int().unwrap_or_default());
+        Ok((Enrolment { number, arm, splits, state, cursors, ..Enrolment::default() }, count))
     };
     rows.iter().map(decode).collect()
 }

@@ -43,6 +43,9 @@ pub(crate) struct Cursor {
     pub(crate) attempts: u32,
     /// It repeats a dead letter, and does not go on to the next step.
     pub(crate) is_retry: bool,
+    /// The version of the definition for whose SEND WINDOW it waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) window_version: Option<u64>,
 }
 
 impl Cursor {

@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sightline_context::digest::identity;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
 use sightline_storage::records::{Record, RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -101,6 +102,8 @@ pub(crate) struct State {
     pub(crate) next_step_at: Option<i64>,
     /// By the OID of the channel.
     pub(crate) next_send_at: BTreeMap<u32, i64>,
+    /// The version of the definition for which all messages that wait for SEND WINDOW have been checked.
+    pub(crate) window_version: u64,
     /// The end of the last goal window.
     pub(crate) goal_open_until: i64,
     /// Goal windows that ended before this time have had their last check.
@@ -117,6 +120,11 @@ impl State {
     /// The same for every attempt and every version of the campaign.
     pub(crate) fn compute_action_id(&self, enrolment: &Enrolment, step: &str) -> String {
         identity(&(&self.uid, &enrolment.key, enrolment.number, step))
+    }
+
+    /// Whether messages may be waiting for a SEND WINDOW that has been altered since.
+    pub(crate) fn is_window_outdated(&self, def: &ObjectDef) -> bool {
+        self.window_version != u64::from(def.version) && !self.next_send_at.is_empty() && def.paused.is_none()
     }
 
     pub(crate) fn is_goal_due(&self, now_us: i64) -> bool {
@@ -153,6 +161,8 @@ impl Counters {
 pub(crate) struct Counts {
     /// Enrolments by arm and state, and their sent messages.
     pub(crate) arms: Counters,
+    /// The enrolments among those that are not their entity's first.
+    pub(crate) reentries: Counters,
     /// Actions by step and state, and cursors.
     pub(crate) steps: Counters,
 }
@@ -163,6 +173,9 @@ impl Counts {
         for arm in enrolment.splits.iter().chain([&enrolment.arm]) {
             self.arms.add(arm, &enrolment.state, times);
             self.arms.add(arm, SENT, times * enrolment.sent);
+            if enrolment.number > 1 {
+                self.reentries.add(arm, &enrolment.state, times);
+            }
         }
         enrolment.cursors.iter().for_each(|cursor| self.steps.add(&cursor.step, WAITING, times));
     }

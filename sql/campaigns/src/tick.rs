@@ -97,7 +97,7 @@ fn is_batch_due(snapshot: &TenantSnapshot, def: &ObjectDef, state: &State, now_u
     let records = Records(snapshot, def.id);
     let has_news =
         records.list(OUTCOME).chain(records.list(RETRY)).next().is_some() || records.has(&records.name_restore());
-    if has_news || state.is_goal_due(now_us) {
+    if has_news || state.is_goal_due(now_us) || state.is_window_outdated(def) {
         return Ok(true);
     }
     if def.paused.is_some() {
@@ -175,6 +175,14 @@ impl Selection {
         Ok(())
     }
 
+    /// Adds those that wait for the window of an earlier definition. Returns whether that is all of them.
+    async fn add_held(&mut self, ctx: &Arc<QueryContext>, def: &ObjectDef) -> Result<bool> {
+        let (field, before) = ("\"window_version\":", self.rows.len());
+        let is_held = format!("cursors ~ '{field}' AND cursors !~ '{field}{}[,}}]'", def.version);
+        self.add(ctx, &format!("next_send_at IS NOT NULL AND {is_held} LIMIT {BATCH_ROWS}")).await?;
+        Ok(self.rows.len() - before < BATCH_ROWS)
+    }
+
     async fn add_due(&mut self, ctx: &Arc<QueryContext>, state: &State, room: &Room) -> Result<()> {
         let now = write_time(ctx.now_us);
         if state.next_step_at.is_some_and(|at| at <= ctx.now_us) {
@@ -199,6 +207,9 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         (Table::find(&ctx, &ENROLMENTS, campaign.def())?, Table::find(&ctx, &ACTIONS, campaign.def())?);
     let mut selection = Selection { table, places: HashSet::new(), rows: Vec::new() };
 
+    if state.is_window_outdated(campaign.def()) && selection.add_held(&ctx, campaign.def()).await? {
+        state.window_version = campaign.def().version.into();
+    }
     let restored_at = records.get::<i64>(&records.name_restore())?;
     if restored_at.is_some() {
         (state.restored_at, state.counts) = (restored_at, Box::pin(recount(&ctx, &selection.table, &actions)).await?);
@@ -226,6 +237,7 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
     let flows = load_flows(&ctx, campaign, &enrolments)?;
     let room = Room::measure(&ctx.snapshot, campaign, &list_channels(&flows))?;
     let mut batch = Batch::new(campaign, &state, ctx.clone(), flows, enrolments, room);
+    batch.release_from_old_windows();
     batch.apply_outcomes(outcomes)?;
     restored_at.map_or(Ok(()), |at| batch.recover_messages(at))?;
     batch.convert_enrolments(&converted)?;

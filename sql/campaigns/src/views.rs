@@ -287,8 +287,9 @@ fn build_results(ctx: &QueryContext, relation: &'static Relation) -> Result<Reco
             arms.extend(branches.map(|branch| name_arm(&node.step.name, branch)));
         }
         let of_older_versions = counters.0.keys().filter(|arm| !arms.contains(arm)).cloned().collect::<Vec<_>>();
-        let sample =
-            |arm: &str| Sample { size: counters.sum(arm, &ENROLMENT_STATES), hits: counters.sum(arm, &[CONVERTED]) };
+        // Re-entries are no random sample: the holdout ends at once, and so enters again sooner.
+        let count = |arm: &str, states: &[&str]| counters.sum(arm, states) - state.counts.reentries.sum(arm, states);
+        let sample = |arm: &str| Sample { size: count(arm, &ENROLMENT_STATES), hits: count(arm, &[CONVERTED]) };
         let rows = arms.iter().chain(&of_older_versions).map(|arm| {
             let (own, holdout) = (sample(arm), Some(sample(HOLDOUT)).filter(|_| arm != HOLDOUT));
             let lift = holdout.and_then(|holdout| Some(own.compute_rate()? - holdout.compute_rate()?));

@@ -187,14 +187,14 @@ pub(crate) fn check_routes(catalog: &TenantCatalog, object: &Object) -> Result<(
     Ok(())
 }
 
-/// Refuses a new definition, which `ctx` already has, of an object that a campaign could then no longer use.
+/// Refuses a new definition, which `ctx` already has, of an object that a campaign or a consent log could then no longer use.
 pub(crate) fn check_dependents(ctx: &QueryContext, old: &Object, new: &Object) -> Result<()> {
     let (catalog, id) = (&ctx.snapshot.catalog, new.def.id.0);
     let is_used = |oid: &u32| *oid == id || catalog.object(ObjectId(*oid)).is_some_and(|def| def.named.contains(&id));
     let campaigns = catalog.objects.values().filter(|def| def.kind == ObjectKind::Campaign);
+    // Enrolments and consent are stored by key, and would come to mean other people.
+    let identify = |object: &Object| (object.clauses.on.as_ref().map(|on| on.oid), object.clauses.key.clone());
     for def in campaigns.filter(|def| def.named.iter().any(is_used)) {
-        // Enrolments and consent are stored by key, and would come to mean other people.
-        let identify = |object: &Object| (object.clauses.on.as_ref().map(|on| on.oid), object.clauses.key.clone());
         let problem = match identify(old) == identify(new) {
             true => (CampaignRunner::find()?.check)(ctx, &mut Object::load(def)?).err(),
             false => Some(Error::unsupported("its keys would change")),
@@ -205,6 +205,12 @@ pub(crate) fn check_dependents(ctx: &QueryContext, old: &Object, new: &Object) -
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message)
                 .detail(format!("It would fail: {}.", e.message())));
         }
+    }
+    let has_consents = new.def.kind == ObjectKind::Entity && CONSENT_LOG.count_rows(&ctx.snapshot, &old.def) > 0;
+    if has_consents && identify(old) != identify(new) {
+        let message = format!("cannot change the table or key of entity {} because it has a consent log", new.def.name);
+        return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message)
+            .hint("Create another entity, and copy the consents from sys.consents with sys.set_consent."));
     }
     Ok(())
 }

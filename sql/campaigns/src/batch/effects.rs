@@ -5,12 +5,14 @@ use futures::TryStreamExt;
 use sightline_session::answer::Answer;
 use sightline_session::session::{Prepared, Session};
 use sightline_storage::catalog::TableKind;
+use sightline_syntax::parser::object::campaign::StepAction;
 use sightline_syntax::parser::object::{Reference, literal};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
 use super::Batch;
 use crate::campaign::Segment;
+use crate::flow::Flow;
 use crate::rows::{Action, DONE, Enrolment};
 use crate::scope::{is_data_error, replace_calls};
 
@@ -26,21 +28,28 @@ impl Batch<'_> {
         let Some(session) = session else { return self.finish_all(step, here, &Action::new(DONE)) };
         here.truncate(self.runs_left);
         self.runs_left -= here.len();
-        let text = replace_calls(text, &format!("$1::text::{}", self.campaign.entity.key_type), "$2::timestamptz")?;
-        let mut statements = Vec::new();
-        for statement in session.parse(&text)? {
-            statements
-                .push(Box::pin(session.prepare(statement, &[Some(SqlType::Text), Some(SqlType::TimestampTz)])).await?);
-        }
+        let current = Flow::new(self.campaign.clauses.steps.as_deref().unwrap_or_default());
+        let current = current.nodes.iter().find_map(|node| match &node.step.action {
+            StepAction::Run(text) if node.step.name == step => Some(text.as_str()),
+            _ => None,
+        });
+        let (mut text, mut statements) = (text, Vec::new());
         for n in here {
             run_sql(session, "SAVEPOINT step").await?;
-            let action = match Box::pin(run_prepared(session, &statements, &self.enrolments[n])).await {
-                Ok(()) => Action::new(DONE),
-                Err(error) if is_data_error(&error) => {
-                    run_sql(session, "ROLLBACK TO step").await?;
-                    Action::failed(&error)
+            let action = loop {
+                let Err(error) = Box::pin(self.run_text(session, text, &mut statements, n)).await else {
+                    break Action::new(DONE);
+                };
+                // Nobody can correct the statement of an earlier version, so it must not hold the campaign.
+                let is_obsolete = current != Some(text) && error.code().as_str().starts_with("42");
+                if !is_obsolete && !is_data_error(&error) {
+                    return Err(error);
                 }
-                Err(error) => return Err(error),
+                run_sql(session, "ROLLBACK TO step").await?;
+                match current.filter(|_| is_obsolete) {
+                    Some(current) => (text, statements) = (current, Vec::new()),
+                    None => break Action::failed(&error),
+                }
             };
             run_sql(session, "RELEASE step").await?;
             self.find_cursor(n, step)?.attempts += 1;
@@ -48,6 +57,25 @@ impl Batch<'_> {
         }
         self.ctx = session.context()?;
         Ok(())
+    }
+
+    /// Prepares `statements` from the text if there are none yet, and runs them for one enrolment.
+    async fn run_text(
+        &self,
+        session: &mut Session,
+        text: &str,
+        statements: &mut Vec<Prepared>,
+        n: usize,
+    ) -> Result<()> {
+        if statements.is_empty() {
+            let text = replace_calls(text, &format!("$1::text::{}", self.campaign.entity.key_type), "$2::timestamptz")?;
+            let (mut prepared, types) = (Vec::new(), [Some(SqlType::Text), Some(SqlType::TimestampTz)]);
+            for statement in session.parse(&text)? {
+                prepared.push(Box::pin(session.prepare(statement, &types)).await?);
+            }
+            *statements = prepared;
+        }
+        run_prepared(session, statements, &self.enrolments[n]).await
     }
 
     pub(super) async fn change_segment(

@@ -80,6 +80,16 @@ impl Batch<'_> {
         Ok(())
     }
 
+    /// Makes the messages due that wait for the SEND WINDOW of an earlier definition.
+    pub(crate) fn release_from_old_windows(&mut self) {
+        let version = u64::from(self.campaign.def().version);
+        for cursor in self.enrolments.iter_mut().flat_map(|enrolment| &mut enrolment.cursors) {
+            if cursor.window_version.take_if(|old| *old != version).is_some() {
+                cursor.due = cursor.due.map(|due| due.min(self.ctx.now_us));
+            }
+        }
+    }
+
     /// A restore has no queued messages. Their steps become due as of before it, and so count as possibly sent.
     pub(crate) fn recover_messages(&mut self, restored_at: i64) -> Result<()> {
         for n in 0..self.enrolments.len() {

@@ -47,6 +47,10 @@ impl Batch<'_> {
         let found = Object::by_oid(&catalog, channel.oid).and_then(|c| Ok((c, list_sources(&catalog, template.oid)?)));
         let (channel, sources) = match found {
             Ok(found) => found,
+            Err(error) if error.code() == SqlState::UNDEFINED_OBJECT => {
+                let error = Error::new(error.code(), "the step's template or channel has been dropped");
+                return self.finish_all(&step.name, here, &Action::failed(&error));
+            }
             Err(error) => return self.finish_all(&step.name, here, &Action::failed(&error)),
         };
         if here.is_empty() || self.room.count_free(channel.def.id.0) == 0 {
@@ -90,6 +94,7 @@ impl Batch<'_> {
         let mut recipients = Vec::new();
         for (n, row) in all {
             let [to, locale, zone, entity, traits] = std::array::from_fn(|column| row[column].text());
+            self.find_cursor(n, step)?.window_version = None;
             let cursor = self.find_cursor(n, step)?.clone();
             let to = to.map(str::trim).filter(|to| is_address(channel.of_type(), to));
             let refusal = if !permitted.contains(&self.enrolments[n].key) {
@@ -108,7 +113,8 @@ impl Batch<'_> {
             }
             let closes_at = match window.as_ref().map(|window| window.find_opening(now_us, zone)) {
                 Some(Opening::ClosedUntil(at)) => {
-                    self.find_cursor(n, step)?.due = Some(at);
+                    let cursor = self.find_cursor(n, step)?;
+                    (cursor.due, cursor.window_version) = (Some(at), Some(campaign.def().version.into()));
                     continue;
                 }
                 Some(Opening::OpenUntil(at)) => at,
