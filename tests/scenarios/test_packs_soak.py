@@ -91,7 +91,6 @@ class PlantedTruthTest(test_packs.PackTest):
 
 class VariantTest(test_packs.PackTest):
     def test_both_languages(self):
-        self.check_empty("server", "en")
         for pack in RATES:
             with self.subTest(pack):
                 self.check_empty(pack, "en")

@@ -33,7 +33,7 @@ AS SELECT name, sum(grown) AS errors
 
 CREATE ALERT IF NOT EXISTS server_damaged_parts EVERY '1 minute' KEYED BY (node_id)
   COMMENT 'A part is damaged, or was repaired within the last day.'
-  WHEN damaged > 0 THEN CRITICAL WHEN repaired > 0 THEN WARNING
+  WHEN damaged > 0 THEN CRITICAL WHEN repaired > 0 THEN WARNING ON NO DATA OK
 AS SELECT node_id, count(*) - count(repaired_at) AS damaged, count(repaired_at) AS repaired FROM sys.damaged_parts
    WHERE repaired_at IS NULL OR repaired_at > now() - interval '1 day' GROUP BY node_id;
 
