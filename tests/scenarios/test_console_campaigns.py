@@ -62,6 +62,8 @@ class Campaigns(CampaignsTest):
         user.choose_from_menu("Wait", user.find("group", "If yes"), menu="Add a step")
         user.fill({"Count a conversion on": "activity", "A new row in": "orders"})
 
+        page.reload()
+        expect(user.find("textbox", "Name").first).to_have_value("欢迎")
         self.check_page(page, f"campaigns-form.{language}.{theme}.{width}")
         user.click("Preview")
         expect(user.dialog.get_by_role("article").filter(has_text=f"It's for {MARKUP}")).to_have_count(1)

@@ -134,6 +134,20 @@ class Dashboards(ConsoleTest):
         page.clock.fast_forward(10_000)
         expect_total(page, 1257)
 
+    def test_the_editor_warns_of_a_change_made_elsewhere(self):
+        self.db.run("CREATE DASHBOARD board AS ROW (totals)")
+        page = self.open("dashboards/public.board")
+        page.get_by_role("link", name="Edit", exact=True).click()
+        title, warning = page.get_by_label("Title", exact=True), page.get_by_text("changed elsewhere")
+        title.fill("Mine")
+        self.db.run("CREATE OR REPLACE DASHBOARD board WITH (title = 'Theirs') AS ROW (totals)")
+        expect(warning).to_be_visible()
+        page.reload()
+        expect(warning).to_be_visible()
+        expect(title).to_have_value("Mine")
+        page.get_by_role("button", name="Discard them").click()
+        expect(title).to_have_value("Theirs")
+
     def test_edit_and_share(self):
         self.db.run(
             "CREATE SCHEMA shop; ALTER TABLE orders SET SCHEMA shop; CREATE TABLE shop.regions AS SELECT '华北'"

@@ -121,6 +121,20 @@ class DataTest(ConsoleTest):
         page.get_by_role("button", name="remembered").click()
         expect(editor).to_have_text("SELECT 'remembered'")
 
+    def test_two_browser_tabs_keep_both_texts(self):
+        first = self.open("sql")
+        read_stored = "JSON.stringify(localStorage)"
+        write(first, "SELECT 'shared'")
+        wait_for(lambda: "shared" in first.evaluate(read_stored))
+        second = first.context.new_page()
+        second.goto(first.url)
+        for page, text in (second, "theirs"), (first, "mine"):
+            write(page, f"SELECT '{text}'")
+            wait_for(lambda page=page, text=text: text in page.evaluate(read_stored))
+        second.reload()
+        second.get_by_role("link", name="Query 2").click()
+        expect(second.get_by_role("textbox", name="SQL text")).to_have_text("SELECT 'theirs'")
+
     @soak_only
     def test_completion_and_saving(self):
         self.db.run(SALES)

@@ -1,10 +1,13 @@
-"""The Sources page of the console, with librdkafka's mock cluster and a private PostgreSQL."""
+"""The Sources page of the console, with librdkafka's mock cluster and private databases."""
 
 from console import ConsoleTest, soak_only
 from console_user import User
 from databases import Postgres
 from harness import wait_for
 from kafka_cluster import KafkaCluster
+from mocks import HttpMock
+from mongodb_server import Mongodb
+from mysql_server import Mariadb
 from playwright.sync_api import expect
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -54,6 +57,7 @@ class Sources(ConsoleTest):
         expect(user.find("group", "Dead letters").locator("strong")).to_have_text("1")
         expect(user.find("group", "Lag").locator("strong")).to_have_text("0")
         self.assertEqual(self.db.run("TABLE events"), "1|CN|0")
+        expect(user.find("table", "Activity by minute").get_by_role("cell").nth(1)).to_have_text("1")
         user.click("Dead letters", role="tab")
         expect(user.find_row(MARKUP)).to_contain_text("22P02")
         user.click("Pause")
@@ -102,6 +106,38 @@ class Sources(ConsoleTest):
         user.click("Run now")
         user.submit(statement="EXECUTE PIPELINE sync")
         wait_for(lambda: self.db.run("SELECT sum(order_id), sum(version) FROM versions") == "203|3")
+
+    @soak_only
+    def test_mariadb_and_mongodb(self):
+        mariadb, mongodb = Mariadb(), Mongodb()
+        self.addCleanup(mariadb.close)
+        self.addCleanup(mongodb.close)
+        mariadb.run("CREATE DATABASE shop; CREATE TABLE shop.sales (id int PRIMARY KEY); INSERT shop.sales VALUES (1)")
+        mongodb.client.shop.create_collection("carts", changeStreamPreAndPostImages={"enabled": True}).insert_one({})
+        for wrapper, source, table in ("mysql_fdw", mariadb, "sales"), ("mongo_fdw", mongodb, "carts"):
+            user = self.start("sources?tab=servers")
+            user.click("New database")
+            fields = {"Name": wrapper, "Type": wrapper, "Host": source.host, "Port": str(source.port)}
+            login = {"Database": "shop", "User": source.user, "Password": source.password, "TLS mode": "disable"}
+            user.fill(fields | login, user.dialog)
+            user.click("Test connection", user.dialog)
+            expect(user.dialog).to_contain_text("Connected.")
+            user.submit()
+            user.choose_from_menu("Subscribe", user.find_row(wrapper))
+            user.submit({"Name": f"live_{table}", "Tables": table})
+            expect(user.find("group", "Rows loaded").locator("strong")).to_have_text("1")
+            self.assertEqual(self.db.run(f"SELECT count(*) FROM {table}"), "1")
+
+    @soak_only
+    def test_an_api_with_a_token(self):
+        api = HttpMock(lambda request: (200, '{"data": [{"id": 7}]}'))
+        self.addCleanup(api.close)
+        user = self.start("sources?tab=streams")
+        user.click("New source")
+        fields = {"Name": "tickets", "Type": "http", "URL": api.url("items"), "Path of the rows": "$.data"}
+        user.submit(fields | {"Bearer token": "marker", "Sample message": '{"id": 1}'})
+        self.assertEqual(self.db.run("TABLE tickets"), "7")
+        self.assertEqual(api.requests["items"][-1].headers["Authorization"], "Bearer marker")
 
     @soak_only
     def test_files_grants_and_drops(self):

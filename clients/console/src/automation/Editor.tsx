@@ -67,6 +67,8 @@ export interface EditorProps<R> {
   /** Null while the form is incomplete, and empty if nothing has changed. */
   statement: string | null;
   dryRun?: DryRun<R>;
+  /** Is called after saving, and on cancelling. */
+  onLeave?: () => void;
   children: ComponentChildren;
 }
 
@@ -75,7 +77,7 @@ function ignoreEnter(event: KeyboardEvent): void {
   if (event.key === "Enter" && (event.target as Element).matches("input, select")) event.preventDefault();
 }
 
-export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, children }: EditorProps<R>): JSX.Element {
+export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, onLeave, children }: EditorProps<R>): JSX.Element {
   const saving = useAction();
   const [isTrying, setTrying] = useState(false);
   const frame = useRef<HTMLDivElement>(null);
@@ -85,6 +87,7 @@ export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, child
     if (!statement || saving.isBusy) return;
     void saving.run(async () => {
       await execute(statement);
+      onLeave?.();
       showToast(newTitle ? words.created(displayName(name)) : words.saved);
       navigate(buildObjectHref(kind, name));
     });
@@ -100,7 +103,7 @@ export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, child
               {statement === null ? <p class="sql-code muted">{common.incomplete}</p> : <SqlCode sql={statement || words.unchanged} />}
               <ErrorBox error={saving.error} />
               <div class="form-actions">
-                <Button href={newTitle ? buildPageHref(page) : buildObjectHref(kind, name)}>{common.cancel}</Button>
+                <Button href={newTitle ? buildPageHref(page) : buildObjectHref(kind, name)} onClick={onLeave}>{common.cancel}</Button>
                 {dryRun && <Button icon="play" onClick={tryOut}>{dryRunLabel}</Button>}
                 <Button type="submit" variant="primary" disabled={statement === ""} isBusy={saving.isBusy}>{newTitle ? common.create : common.save}</Button>
               </div>

@@ -18,8 +18,14 @@ export function describeDuration(text: string): string {
   return parts ? formatNumber(parts[0], { style: "unit", unit: parts[1], unitDisplay: "long" }) : text;
 }
 
+interface DurationProps extends FieldProps<string> {
+  defaultUnit?: Unit;
+  /** Only a trigger counts in calendar months; other durations need a fixed length. */
+  hasMonths?: boolean;
+}
+
 /** A number and a unit. The value is empty without a number. A duration such as `1 day 2 hours` is edited as text. */
-export function DurationField({ value, onChange, defaultUnit = "minute", ...field }: FieldProps<string> & { defaultUnit?: Unit }): JSX.Element {
+export function DurationField({ value, onChange, defaultUnit = "minute", hasMonths, ...field }: DurationProps): JSX.Element {
   const [isText] = useState(value !== "" && !splitDuration(value));
   const [chosenUnit, setChosenUnit] = useState(defaultUnit);
   if (isText) return <TextField {...field} value={value} onChange={onChange} />;
@@ -34,7 +40,7 @@ export function DurationField({ value, onChange, defaultUnit = "minute", ...fiel
         <div class="auto-pair">
           <input {...control} type="number" min={0} step="any" value={amount} onInput={(event) => change(event.currentTarget.value, unit)} />
           <select aria-label={words.unitOf(field.label)} value={unit} onChange={(event) => change(amount, event.currentTarget.value as Unit)}>
-            {Object.entries(words.units).map(([key, label]) => <option key={key} value={key}>{label}</option>)}
+            {Object.entries(words.units).filter(([key]) => key !== "month" || hasMonths || key === unit).map(([key, label]) => <option key={key} value={key}>{label}</option>)}
           </select>
         </div>
       )}

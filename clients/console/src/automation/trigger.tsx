@@ -99,7 +99,7 @@ export function TriggerField({ value, onChange, parentKinds = ["schedule"], hasQ
     <div class="field-row">
       <SelectField label={words.trigger} value={kind as string} onChange={chooseKind}
         options={Object.entries(words.triggerKinds).filter(([key]) => hasQuery || key !== "change")} />
-      {kind === "every" && <DurationField label={words.interval} required {...bind("interval")} />}
+      {kind === "every" && <DurationField label={words.interval} required hasMonths {...bind("interval")} />}
       {kind === "weekly" && <SelectField label={words.weekday} options={[..."1234560"].map((day) => [day, nameWeekday(day)] as const)} {...bind("weekday")} />}
       {kind === "monthly" && <SelectField label={words.dayOfMonth} options={Array.from({ length: 31 }, (_, n) => String(n + 1))} {...bind("day")} />}
       {hasTime && <TextField label={words.timeOfDay} type="time" required {...bind("time")} />}

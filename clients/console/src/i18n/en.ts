@@ -11,6 +11,8 @@ export const en = {
     page: "Page", pipeline: "Pipeline", subscription: "Subscription", expectation: "Expectation",
   },
 
+  restored: "Your unsaved changes were restored.", discard: "Discard them",
+  changedMeanwhile: "This was changed elsewhere after you began. Saving your changes would undo that.",
   cancel: "Cancel", close: "Close", save: "Save", create: "Create", edit: "Edit", remove: "Remove", retry: "Try again",
   run: "Run", copy: "Copy", copied: "Copied", download: "Download", refresh: "Refresh", search: "Search", filter: "Filter",
   more: "More actions", actions: "Actions", loading: "Loading…", yes: "Yes", no: "No", all: "All", done: "Done",

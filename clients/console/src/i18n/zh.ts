@@ -13,6 +13,8 @@ export const zh: typeof en = {
     page: "页面", pipeline: "管道", subscription: "订阅", expectation: "质量规则",
   },
 
+  restored: "已恢复你未保存的修改。", discard: "放弃修改",
+  changedMeanwhile: "你开始编辑后，它已在别处被修改。保存你的修改会覆盖那些改动。",
   cancel: "取消", close: "关闭", save: "保存", create: "创建", edit: "编辑", remove: "移除", retry: "重试",
   run: "运行", copy: "复制", copied: "已复制", download: "下载", refresh: "刷新", search: "搜索", filter: "筛选",
   more: "更多操作", actions: "操作", loading: "加载中…", yes: "是", no: "否", all: "全部", done: "完成",

@@ -1,4 +1,5 @@
 import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import { useQueryParam } from "../router.ts";
 
 export interface Tab {
@@ -15,6 +16,12 @@ export interface TabListProps {
 }
 
 export function TabList({ tabs, selected, onSelect }: TabListProps): JSX.Element {
+  const list = useRef<HTMLDivElement>(null);
+  // On a phone the list scrolls. scrollIntoView would also move the page.
+  useEffect(() => {
+    const [frame, tab] = [list.current!.getBoundingClientRect(), list.current!.querySelector("[aria-selected=true]")?.getBoundingClientRect()];
+    if (tab && (tab.left < frame.left || tab.right > frame.right)) list.current!.scrollLeft += tab.left - frame.left - (frame.width - tab.width) / 2;
+  }, [selected]);
   const move = (event: KeyboardEvent, from: number): void => {
     const step = event.key === "ArrowRight" ? 1 : event.key === "ArrowLeft" ? -1 : 0;
     if (!step) return;
@@ -23,7 +30,7 @@ export function TabList({ tabs, selected, onSelect }: TabListProps): JSX.Element
     ((event.currentTarget as HTMLElement).parentElement!.children[to] as HTMLElement).focus();
   };
   return (
-    <div class="tab-list" role="tablist">
+    <div class="tab-list" role="tablist" ref={list}>
       {tabs.map(({ id, label }, index) => (
         <button key={id} type="button" role="tab" aria-selected={id === selected} tabIndex={id === selected ? 0 : -1}
           onClick={() => onSelect(id)} onKeyDown={(event) => move(event, index)}>

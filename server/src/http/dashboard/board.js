@@ -9,6 +9,10 @@ import { Panel } from "./panel.js";
 /** @import { Description, Step } from "./address.js" */
 /** @import { PanelState } from "./panel.js" */
 
+// On a phone, a row of several low panels, which are usually single numbers, has two of them side by side.
+const TILE_HEIGHT_MAX = 160;
+const TILES_MIN = 3;
+
 /**
  * @typedef {object} Host The page around a dashboard.
  * @property {string} path The dashboard's URL without a query string.
@@ -97,7 +101,8 @@ export class Board {
         panel.card.style.flexGrow = String(share * 12);
         return panel.card;
       });
-      return createElement("div", { className: "board-row" }, ...cards);
+      const isTiled = height <= TILE_HEIGHT_MAX && panels.length >= TILES_MIN;
+      return createElement("div", { className: isTiled ? "board-row board-tiles" : "board-row" }, ...cards);
     });
     this.rows.replaceChildren(...rows);
   }

@@ -1,17 +1,18 @@
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
-import { type QualifiedName, displayName } from "../../api/quote.ts";
+import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
 import { PrintedDefinition, joinStatements, writeAlter, writeCreate, writeName } from "../../automation/definition.ts";
 import { useDialogs } from "../../automation/dialogs.tsx";
 import { DurationField } from "../../automation/duration.tsx";
-import { type Draft, Editor, useDraft } from "../../automation/Editor.tsx";
+import { type Draft, Editor, bindDraft } from "../../automation/Editor.tsx";
 import { MoreOptions } from "../../automation/parts.tsx";
 import { type Choice, ChoiceField, ListField, useNameChoices, useObjectChoices } from "../../automation/pickers.tsx";
 import { TriggerField } from "../../automation/trigger.tsx";
 import { common } from "../../i18n/index.ts";
 import { buildPageHref } from "../../registry.ts";
 import { Card, CheckboxField, NameField, Notice, SelectField, TextField, proposeName } from "../../ui/index.ts";
+import { useUnsaved } from "../../ui/unsaved.tsx";
 import { CAMPAIGN_TEMPLATES, type EntityColumn, SEGMENTS, useEntityColumns } from "./columns.ts";
 import { ConditionField } from "./ConditionField.tsx";
 import { type CampaignDraft, define, isDraftComplete, readDraft } from "./draft.ts";
@@ -84,13 +85,18 @@ function LimitsCard({ draft, bind }: Draft<CampaignDraft>): JSX.Element {
   );
 }
 
+interface FormDraft extends CampaignDraft {
+  objectName: QualifiedName;
+  startsPaused: boolean;
+}
+
 export function CampaignForm({ existing, segment = "" }: { existing?: [QualifiedName, PrintedDefinition]; segment?: string }): JSX.Element {
-  const [initial] = useState((): CampaignDraft => (
-    existing ? readDraft(existing[1]) : { ...readDraft(new PrintedDefinition("")), segment, steps: [createStep("send", "send_1")] }
+  const saved = useMemo(() => (existing ? { ...readDraft(existing[1]), objectName: existing[0], startsPaused: false } : null), []);
+  const unsaved = useUnsaved<FormDraft>(`campaign ${existing ? formatName(existing[0]) : `for ${segment}`}`, saved, () => (
+    { ...readDraft(new PrintedDefinition("")), segment, steps: [createStep("send", "send_1")], objectName: proposeName(), startsPaused: false }
   ));
-  const [name, setName] = useState(existing?.[0] ?? proposeName());
-  const [startsPaused, setStartsPaused] = useState(false);
-  const form = useDraft(initial);
+  const { objectName: name, startsPaused } = unsaved.draft;
+  const form = bindDraft<CampaignDraft>(unsaved.draft, unsaved.update);
   const { draft, bind } = form;
   const dialogs = useDialogs();
   const segmentRows = useQuery<QualifiedName>(SEGMENTS).data?.rows;
@@ -103,18 +109,19 @@ export function CampaignForm({ existing, segment = "" }: { existing?: [Qualified
     takenNames: flattenSteps(draft.steps).map((step) => step.name),
     dialogs,
   };
-  const statement = existing
-    ? writeAlter("campaign", name, define(initial), define(draft))
+  const statement = saved
+    ? writeAlter("campaign", name, define(saved), define(draft))
     : joinStatements([writeCreate("campaign", name, define(draft)), startsPaused ? `PAUSE CAMPAIGN ${writeName(name)}` : ""]);
   return (
     <>
-      <Editor<PreviewRow> page="campaigns" kind="campaign" name={name} newTitle={existing ? undefined : t.newCampaign}
+      <Editor<PreviewRow> page="campaigns" kind="campaign" name={name} newTitle={existing ? undefined : t.newCampaign} onLeave={unsaved.forget}
         statement={name.name && isDraftComplete(draft) ? statement : null} dryRun={{ label: t.preview, sql: writePreview(name), render: (rows) => <Preview rows={rows} /> }}>
+        {unsaved.notice}
         {segmentRows?.length === 0 && !existing && <Notice><p>{t.needsSegment} <a href={buildPageHref("segments")}>{t.openSegments}</a></p></Notice>}
         <Card>
-          {!existing && <NameField value={name} onChange={setName} />}
+          {!existing && <NameField value={name} onChange={(objectName) => unsaved.update({ objectName })} />}
           <TextField label={common.comment} {...bind("comment")} />
-          {!existing && <CheckboxField label={t.startPaused} value={startsPaused} onChange={setStartsPaused} />}
+          {!existing && <CheckboxField label={t.startPaused} value={startsPaused} onChange={(startsPaused) => unsaved.update({ startsPaused })} />}
         </Card>
         <Card title={t.audience}><AudienceFields {...form} columns={context.columns} segments={context.segments} isNew={!existing} /></Card>
         <Card title={t.steps}><StepEditor context={context} {...bind("steps")} /></Card>

@@ -1,26 +1,20 @@
 // Creates or edits a dashboard: its settings, filters and rows beside a preview.
 
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { buildCallerKey } from "../../api/login.ts";
+import { useEffect } from "preact/hooks";
+import { useLiveQuery } from "../../api/hooks.ts";
 import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
 import { buildObjectHref, buildPageHref } from "../../registry.ts";
 import { navigate } from "../../router.ts";
-import { loadStored, saveStored } from "../../store.ts";
-import { Button, Card, EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
+import { Card, EmptyState, Loaded, NameField, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
+import { useUnsaved } from "../../ui/unsaved.tsx";
 import { useCharts, useDashboards } from "./catalog.ts";
 import { type Draft, createDraft, writeStatement } from "./draft.ts";
 import { FilterList } from "./FilterList.tsx";
 import { Layout } from "./Layout.tsx";
 import { t } from "./messages.ts";
 import { Preview } from "./Preview.tsx";
-
-/** An unsaved draft, with the definition that it started from. It is dropped if that has changed meanwhile. */
-interface StoredDraft {
-  base: string;
-  draft: Draft;
-}
 
 function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; onChange: (changes: Partial<Draft>) => void }): JSX.Element {
   const refresh = draft.refresh ?? "10 seconds";
@@ -35,24 +29,10 @@ function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; on
 }
 
 function Editor({ saved }: { saved: Draft | null }): JSX.Element {
-  const [key, base] = [buildCallerKey(`dashboard ${saved ? formatName(saved) : ""}`), JSON.stringify(saved)];
-  const [restored, setRestored] = useState(() => {
-    const stored = loadStored<StoredDraft | null>(key, null);
-    return stored?.base === base ? stored.draft : null;
-  });
-  const [draft, setDraft] = useState(() => restored ?? saved ?? createDraft());
+  const { draft, update: change, forget, notice } = useUnsaved(`dashboard ${saved ? formatName(saved) : ""}`, saved, createDraft);
   const charts = useCharts().data;
-  const change = (changes: Partial<Draft>): void => {
-    setDraft({ ...draft, ...changes });
-    saveStored(key, { base, draft: { ...draft, ...changes } });
-  };
-  const discard = (): void => {
-    saveStored(key, null);
-    setRestored(null);
-    setDraft(saved ?? createDraft());
-  };
   const leave = (target: QualifiedName | null): void => {
-    saveStored(key, null);
+    forget();
     navigate(target ? buildObjectHref("dashboard", target) : buildPageHref("dashboards"));
   };
   const finish = (): void => {
@@ -61,7 +41,7 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
   };
   return (
     <>
-      {restored && <Notice><div class="row spread">{t.restored}<Button isSmall onClick={discard}>{t.discard}</Button></div></Notice>}
+      {notice}
       <div class="dashboards-editor">
         <div class="stack">
           <Settings draft={draft} isNew={!saved} onChange={change} />
@@ -79,9 +59,16 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
   );
 }
 
+const DEFINITION = "SELECT definition FROM sys.objects WHERE kind = 'dashboard' AND schema_name = $1 AND name = $2";
+
 function SavedEditor({ name }: { name: QualifiedName }): JSX.Element {
+  const state = useDashboards(name);
+  const definition = useLiveQuery<{ definition: string }>(DEFINITION, [name.schema, name.name]).data?.rows[0]?.definition;
+  useEffect(() => {
+    if (definition !== undefined) state.reload();
+  }, [definition]);
   const missing = <EmptyState icon="search" title={common.objectNotFound(displayName(name))} text={common.objectNotFoundText} />;
-  return <Loaded state={useDashboards(name)}>{([saved]) => (saved ? <Editor saved={saved} /> : missing)}</Loaded>;
+  return <Loaded state={state}>{([saved]) => (saved ? <Editor saved={saved} /> : missing)}</Loaded>;
 }
 
 /** Without a name it creates a dashboard. */

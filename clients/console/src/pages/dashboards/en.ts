@@ -17,7 +17,7 @@ export const en = {
     "on change": "Live, after each change", "10 seconds": "Every 10 seconds", "1 minute": "Every minute",
     "5 minutes": "Every 5 minutes", "1 hour": "Every hour",
   },
-  saved: "Dashboard saved", restored: "Your unsaved changes were restored.", discard: "Discard them", preview: "Preview",
+  saved: "Dashboard saved", preview: "Preview",
   emptyPreview: "Add a chart to see it here", layout: "Layout", row: (number: number) => `Row ${number}`, height: "Height",
   addRow: "Add row", addChart: "Add chart", pickChart: "Choose a chart", moveRowUp: "Move row up", moveRowDown: "Move row down",
   width: "Width", automatic: "Auto", moveEarlier: "Move left, or to the previous row", moveLater: "Move right, or to the next row",

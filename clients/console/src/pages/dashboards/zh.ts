@@ -18,7 +18,7 @@ export const zh: typeof en = {
   refreshes: {
     "on change": "数据变化时实时更新", "10 seconds": "每 10 秒", "1 minute": "每分钟", "5 minutes": "每 5 分钟", "1 hour": "每小时",
   },
-  saved: "仪表板已保存", restored: "已恢复你未保存的修改。", discard: "放弃修改", preview: "预览",
+  saved: "仪表板已保存", preview: "预览",
   emptyPreview: "添加图表后在此预览", layout: "布局", row: (number) => `第 ${number} 行`, height: "高度",
   addRow: "添加一行", addChart: "添加图表", pickChart: "选择图表", moveRowUp: "上移此行", moveRowDown: "下移此行",
   width: "宽度", automatic: "自动", moveEarlier: "左移或移到上一行", moveLater: "右移或移到下一行",

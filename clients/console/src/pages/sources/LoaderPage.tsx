@@ -10,11 +10,11 @@ import { words } from "../../automation/messages.ts";
 import { FilteredTable, LastError, ObjectName, POLL, ServerMessage, Status } from "../../automation/parts.tsx";
 import { Runs } from "../../automation/Runs.tsx";
 import { describeTrigger } from "../../automation/trigger.tsx";
-import { formatBytes, formatDuration, formatNumber } from "../../i18n/format.ts";
+import { formatBytes, formatDuration, formatNumber, formatTime } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { buildEditorHref } from "../../registry.ts";
-import { Button, Card, EmptyState, Facts, Loaded, Notice, RelativeTime, Stat } from "../../ui/index.ts";
+import { Button, Card, DataTable, EmptyState, Facts, Loaded, Notice, RelativeTime, Stat } from "../../ui/index.ts";
 import { LOADERS, type Loader, type LoaderKind } from "./catalog.ts";
 import { t } from "./messages.ts";
 
@@ -26,6 +26,13 @@ interface DeadLetter {
   line: string | null;
 }
 
+interface LoadedMinute extends Pick<Loader, "lag" | "dead_letters"> {
+  at: string;
+  rows_loaded: Loader["rows_written"];
+  error: string | null;
+}
+
+const ACTIVITY = "SELECT at, rows_loaded, dead_letters, lag, error FROM sys.load_history WHERE object_id = $1 ORDER BY at DESC LIMIT 60";
 const LETTERS_MAX = 200;
 const LINE_CHARACTERS_MAX = 300;
 
@@ -60,6 +67,23 @@ function DeadLetters({ loader, table }: { loader: Loader; table: string }): JSX.
   );
 }
 
+function Activity({ id, loader }: { id: number; loader: Loader }): JSX.Element {
+  return (
+    <Card title={t.activity} isFlush>
+      <Loaded state={useQuery<LoadedMinute>(ACTIVITY, [id], POLL)}>
+        {({ rows }) => (
+          <DataTable label={t.activity} rows={rows} columns={[
+            { title: common.time, render: (row) => <>{formatTime(row.at)}<ServerMessage text={row.error} /></> },
+            { title: t.rowsLoaded, isNumeric: true, render: (row) => formatNumber(row.rows_loaded) },
+            { title: t.deadLetters, isNumeric: true, isOptional: true, render: (row) => formatNumber(row.dead_letters) },
+            { title: t.lag, isNumeric: true, isOptional: true, render: (row) => formatLag({ ...loader, lag: row.lag }) },
+          ]} />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
 function Overview({ id, loader }: { id: number; loader: Loader }): JSX.Element {
   const { kind, state, reason, target, trigger, position, dead_letter_table: deadLetterTable } = loader;
   const linkTable = (table: string | null): JSX.Element | null => (table ? <ObjectName kind="table" object={readName(table)} /> : null);
@@ -80,7 +104,7 @@ function Overview({ id, loader }: { id: number; loader: Loader }): JSX.Element {
           [t.deadLetterTable, linkTable(deadLetterTable)], [t.position, position && <code class="auto-message">{position}</code>],
         ]} />
       </Card>
-      {!isFollower(loader) && <Runs id={id} />}
+      {isFollower(loader) ? <Activity id={id} loader={loader} /> : <Runs id={id} />}
     </>
   );
 }

@@ -3,7 +3,7 @@ export const en = {
   loaders: "Pipelines and subscriptions", servers: "Databases", streams: "Streams, APIs and files",
   noLoaders: "Nothing is being loaded yet", noLoadersText: "Connect to your data first. Then load it with a pipeline or a subscription.",
   connectDatabase: "Connect a database", connectStream: "Connect Kafka, an API or files",
-  lag: "Lag", behind: (duration: string) => `${duration} behind`, rowsLoaded: "Rows loaded", lastBatch: "Last batch", position: "Position",
+  lag: "Lag", behind: (duration: string) => `${duration} behind`, rowsLoaded: "Rows loaded", lastBatch: "Last batch", activity: "Activity by minute", position: "Position",
   source: "Source", server: "Server", target: "Target table", pausedBecause: "Paused automatically", restart: "Restart",
   restartTexts: {
     pipeline: "The pipeline forgets its position and starts again. A table without a key may get the same rows twice.",

@@ -5,7 +5,7 @@ export const zh: typeof en = {
   loaders: "管道与订阅", servers: "数据库", streams: "消息流、API 与文件",
   noLoaders: "还没有加载任何数据", noLoadersText: "请先连接数据，再用管道或订阅加载。",
   connectDatabase: "连接数据库", connectStream: "连接 Kafka、API 或文件",
-  lag: "积压", behind: (duration) => `落后 ${duration}`, rowsLoaded: "已加载行数", lastBatch: "最近一批", position: "位置",
+  lag: "积压", behind: (duration) => `落后 ${duration}`, rowsLoaded: "已加载行数", lastBatch: "最近一批", activity: "每分钟加载情况", position: "位置",
   source: "数据源", server: "服务器", target: "目标表", pausedBecause: "已自动暂停", restart: "重新开始",
   restartTexts: {
     pipeline: "管道将清除已记录的位置并重新开始。没有主键的表可能出现重复行。",

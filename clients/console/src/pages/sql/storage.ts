@@ -8,6 +8,8 @@ export interface Draft {
   id: string;
   number: number;
   sql: string;
+  /** The browser tab that stored it. */
+  writer?: string;
 }
 
 export interface HistoryEntry {
@@ -27,17 +29,31 @@ export const drafts = new Store(loadStored<Draft[]>(DRAFTS_KEY, []));
 export const history = new Store(loadStored<HistoryEntry[]>(HISTORY_KEY, []));
 export const isStorageFull = new Store(false);
 
+const WRITER = createId();
 const changedIds = new Set<string>();
+/** The stored text of each draft when this browser tab last read or wrote it. */
+const knownTexts = new Map(drafts.value.map(({ id, sql }) => [id, sql]));
 let saveTimer: number | undefined;
+
+function createId(): string {
+  return Math.random().toString(36).slice(2, 8);
+}
 
 /** Writes only the drafts that changed here, because other browser tabs write to the same list. */
 function saveDrafts(): void {
   clearTimeout(saveTimer);
   if (changedIds.size === 0) return;
-  const others = loadStored<Draft[]>(DRAFTS_KEY, []).filter(({ id }) => !changedIds.has(id));
-  const changed = drafts.value.filter(({ id }) => changedIds.has(id)).map((draft) => ({ ...draft, sql: removeSecrets(draft.sql) }));
-  isStorageFull.set(!saveStored(DRAFTS_KEY, [...others, ...changed].sort((a, b) => a.number - b.number)));
-  if (!isStorageFull.value) changedIds.clear();
+  const stored = loadStored<Draft[]>(DRAFTS_KEY, []);
+  // What another browser tab has typed into the same draft becomes a draft of its own.
+  const last = Math.max(0, ...[...stored, ...drafts.value].map(({ number }) => number));
+  const displaced = stored.filter(({ id, sql }) => changedIds.has(id) && sql !== knownTexts.get(id))
+    .map((draft, index) => ({ ...draft, id: `${draft.id}${draft.writer ?? ""}`, number: last + 1 + index }));
+  const others = stored.filter(({ id }) => !changedIds.has(id) && !displaced.some((draft) => draft.id === id));
+  const changed = drafts.value.filter(({ id }) => changedIds.has(id)).map((draft) => ({ ...draft, sql: removeSecrets(draft.sql), writer: WRITER }));
+  isStorageFull.set(!saveStored(DRAFTS_KEY, [...others, ...displaced, ...changed].sort((a, b) => a.number - b.number)));
+  if (isStorageFull.value) return;
+  for (const { id, sql } of changed) knownTexts.set(id, sql);
+  changedIds.clear();
 }
 
 function changeDrafts(id: string, next: Draft[]): void {
@@ -52,7 +68,7 @@ document.addEventListener("visibilitychange", saveDrafts);
 
 export function addDraft(sql: string): Draft {
   const number = Math.max(0, ...drafts.value.map((draft) => draft.number)) + 1;
-  const draft = { id: Math.random().toString(36).slice(2, 8), number, sql };
+  const draft = { id: createId(), number, sql };
   changeDrafts(draft.id, [...drafts.value, draft]);
   return draft;
 }
