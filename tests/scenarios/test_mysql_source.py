@@ -287,8 +287,9 @@ class MysqlSource(RemoteSourceTest):
         self.run_remote("""CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent VALUES (1);
             CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)""")
         self.subscribe("t")
+        # MySQL cannot alter a column in the statement that adds it.
         for clauses, reason in [
-            ("ADD e int NOT NULL, ALTER e SET DEFAULT 7", "ALTER e"),
+            *([("ADD e int NOT NULL, ALTER e SET DEFAULT 7", "ALTER e")] if self.product is Mariadb else []),
             ("ADD f float(5, 1) DEFAULT 1.26", "new column `f`"),
             ("ADD v varchar(5) DEFAULT 007", "new column `v`"),
         ]:
