@@ -13,7 +13,7 @@ script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
 tpch | groups | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
-ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster) ;;
+ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster | campaign) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -48,6 +48,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
     echo 'watch   10,000 alerts a minute, commit to webhook, and a segment of a million beside DuckDB'
     echo 'rules   the preview of segment rules over a million customers and ten million events'
+    echo 'campaign a message to each of 100,000 customers, and alerts on the same channel meanwhile'
     echo 'cluster three nodes: commits beside PostgreSQL 15 with a synchronous standby, failover, a join; or name the parts'
     echo 'http    an endpoint at 1,000 requests a second, and line protocol beside VictoriaMetrics; or name the parts'
     echo 'sources a first copy from PostgreSQL beside a piped COPY, JSON from Kafka, and a change to its alert; or name the parts'
