@@ -297,7 +297,7 @@ impl Comparison<'_> {
         Ok(format!("tableoid = {oid} AND {}", bounds.get(0).unwrap_or("true")))
     }
 
-    /// VACUUM FULL and CLUSTER preserve the age of rows, whereas ALTER TABLE writes them anew.
+    /// VACUUM FULL and CLUSTER preserve the age of rows, whereas ALTER TABLE rewrites them.
     async fn count_sample(&mut self, condition: &str) -> Result<Sample> {
         let (from, horizon) = (self.published.write_from(), self.horizon);
         let sql = format!(
