@@ -1,9 +1,9 @@
 //! Sums, products and quotients, with the scales that PostgreSQL gives them
 //! (<https://www.postgresql.org/docs/15/functions-math.html>).
 
-use crate::integer::Int;
+use crate::integer::{Int, small_power};
 use crate::value::{Decimal, Numeric};
-use crate::{DISPLAY_SCALE_MAX, NumericError, Result, SIGNIFICANT_MIN};
+use crate::{DISPLAY_SCALE_MAX, NumericError, Result, SCALE_MAX, SIGNIFICANT_MIN};
 use Numeric::{Finite, Infinity, NaN, NegativeInfinity};
 
 impl Decimal {
@@ -38,9 +38,46 @@ impl Decimal {
     }
 }
 
+/// [`Decimal::first_group`] of a positive number in 64 bits.
+#[inline]
+fn find_first_group(int: u64, scale: i32) -> Option<(i32, u64)> {
+    let count = int.checked_ilog10()? as i32 + 1;
+    let exponent = count - 1 - scale;
+    let excess = count - (exponent.rem_euclid(4) + 1);
+    let power = small_power(excess.unsigned_abs())? as u64;
+    Some((exponent.div_euclid(4), if excess > 0 { int / power } else { int * power }))
+}
+
+/// The quotient of two numbers in 64 bits, with one division. `None` for zeros, and if it needs more than 128 bits.
+#[inline]
+fn divide_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
+    let (x, y) = (i64::try_from(a.small()?).ok()?, i64::try_from(b.small()?).ok()?);
+    let (dividend, divisor) = (x.unsigned_abs(), y.unsigned_abs());
+    let scale = choose_scale(a, b, find_first_group(dividend, a.scale())?, find_first_group(divisor, b.scale())?);
+    let power = small_power(u32::try_from(scale + b.scale() - a.scale()).ok()?)?;
+    let dividend = u128::from(dividend).checked_mul(power.unsigned_abs())?.checked_add(u128::from(divisor / 2))?;
+    let quotient = i128::try_from(dividend / u128::from(divisor)).ok()?;
+    Some(Decimal::of(Int::Small(if (x < 0) == (y < 0) { quotient } else { -quotient }), scale))
+}
+
+/// The sum, if it fits 128 bits.
+#[inline]
+fn add_short(a: &Decimal, b: &Decimal) -> Option<Decimal> {
+    let (coarse, fine) = if a.scale <= b.scale { (a, b) } else { (b, a) };
+    let aligned = match fine.scale - coarse.scale {
+        0 => coarse.small()?,
+        digits => coarse.small()?.checked_mul(small_power(digits.into())?)?,
+    };
+    Some(Decimal::new(aligned.checked_add(fine.small()?)?, fine.scale)).filter(|sum| sum.scale() <= SCALE_MAX)
+}
+
 /// The scale of a quotient: at least 16 significant digits, and no fewer than either operand shows.
 pub(crate) fn quotient_scale(a: &Decimal, b: &Decimal) -> i32 {
-    let ((weight_a, first_a), (weight_b, first_b)) = (a.first_group(), b.first_group());
+    choose_scale(a, b, a.first_group(), b.first_group())
+}
+
+#[inline]
+fn choose_scale<T: Ord>(a: &Decimal, b: &Decimal, (weight_a, first_a): (i32, T), (weight_b, first_b): (i32, T)) -> i32 {
     let weight = weight_a - weight_b - i32::from(first_a <= first_b);
     (SIGNIFICANT_MIN - weight * 4).max(a.scale()).max(b.scale()).clamp(0, DISPLAY_SCALE_MAX)
 }
@@ -65,8 +102,10 @@ impl Numeric {
     ///
     /// # Errors
     /// 22003.
+    #[inline]
     pub fn add(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
+            (Finite(a), Finite(b)) if let Some(sum) = add_short(a, b) => Ok(Finite(sum)),
             (Finite(a), Finite(b)) => {
                 let (a, b, scale) = a.aligned(b);
                 Numeric::finite(a.plus(&b), scale)
@@ -109,8 +148,10 @@ impl Numeric {
     ///
     /// # Errors
     /// 22012, 22003.
+    #[inline]
     pub fn divide(&self, other: &Numeric) -> Result<Numeric> {
         match (self, other) {
+            (Finite(a), Finite(b)) if let Some(quotient) = divide_short(a, b) => Ok(Finite(quotient)),
             (NaN, _) | (_, NaN) => Ok(NaN),
             (_, Finite(b)) if b.is_zero() => Err(NumericError::division_by_zero()),
             (Finite(a), Finite(b)) => a.divided(b, quotient_scale(a, b)).checked().map(Finite),

@@ -32,6 +32,7 @@ pub fn key(bytes: &[u8]) -> &[u8] {
 }
 
 /// Appends the bytes of a value.
+#[inline]
 pub fn encode(value: &Numeric, out: &mut Vec<u8>) {
     match value {
         Numeric::NegativeInfinity => out.extend_from_slice(&[NEGATIVE_INFINITY, 0, 0]),
@@ -63,9 +64,16 @@ pub fn encode_small(int: i128, scale: u16, out: &mut Vec<u8>) {
         pairs[at] = low;
     }
     while rest > u128::from(u64::MAX) {
-        at -= 1;
-        pairs[at] = (rest % 100) as u8;
-        rest /= 100;
+        // One wide division yields nine pairs.
+        const NINE_PAIRS: u128 = 10_u128.pow(18);
+        let high = rest / NINE_PAIRS;
+        let mut nine = (rest - high * NINE_PAIRS) as u64;
+        for _ in 0..9 {
+            at -= 1;
+            pairs[at] = (nine % 100) as u8;
+            nine /= 100;
+        }
+        rest = high;
     }
     let mut rest = rest as u64;
     while rest > 0 {
@@ -115,6 +123,7 @@ fn encode_pairs(negative: bool, exponent: i32, pairs: &[u8], scale: u16, out: &m
 }
 
 /// Reads the bytes of a value; bytes that [`encode`] did not make are NaN.
+#[inline]
 pub fn decode(bytes: &[u8]) -> Numeric {
     let Some((body, scale)) = bytes.split_last_chunk::<SCALE_BYTES>() else { return Numeric::NaN };
     let scale = u16::from_be_bytes(*scale);
@@ -140,15 +149,19 @@ pub fn decode(bytes: &[u8]) -> Numeric {
 }
 
 /// The whole number that the scale divides.
+#[inline]
 fn decode_int(negative: bool, exponent: i32, pairs: &[u8], scale: u16) -> Int {
     let flip = if negative { 0xff } else { 0 };
     let pair = |b: u8| (b ^ flip).saturating_sub(1);
     // So many digits follow the last pair, or, if negative, are too many.
     let missing = i32::from(scale) - 2 * (pairs.len() as i32 - exponent);
     if pairs.len() <= 18 {
-        let v = pairs.iter().fold(0_i128, |v, b| v * 100 + i128::from(pair(*b)));
+        let (high, low) = pairs.split_at(pairs.len().min(9));
+        let v = i128::from(high.iter().fold(0_i64, |v, b| v * 100 + i64::from(pair(*b))));
+        let v = low.iter().fold(v, |v, b| v * 100 + i128::from(pair(*b)));
         let v = if negative { -v } else { v };
         let small = match u32::try_from(missing) {
+            Ok(0) => Some(v),
             Ok(up) => small_power(up).and_then(|p| v.checked_mul(p)),
             Err(_) => small_power(missing.unsigned_abs()).map(|p| v / p),
         };

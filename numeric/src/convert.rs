@@ -1,5 +1,6 @@
 //! To and from the other number types.
 
+use crate::integer::small_power;
 use crate::value::{Decimal, Numeric};
 use crate::{NumericError, Result};
 
@@ -32,6 +33,9 @@ impl Numeric {
             && d.scale() <= EXACT_POWER
         {
             return Some(v as f64 / 10_f64.powi(d.scale()));
+        }
+        if let Some(v) = d.small().and_then(|int| round_to_double(int, d.scale)) {
+            return Some(v);
         }
         let v = self.to_string().parse::<f64>().ok()?;
         (v.is_finite() && (v != 0.0 || d.is_zero())).then_some(v)
@@ -70,6 +74,21 @@ impl Numeric {
     }
 }
 
+/// The nearest double to `int / 10^scale`, for a scale of at most 30.
+fn round_to_double(int: i128, scale: u16) -> Option<f64> {
+    if int == 0 || scale > 30 {
+        return None;
+    }
+    // 10^scale is 5^scale times a power of two. The quotient has at least 58 bits, of which the last records a remainder.
+    let divisor = small_power(scale.into())?.unsigned_abs() >> scale;
+    let shift = int.unsigned_abs().leading_zeros();
+    let dividend = int.unsigned_abs() << shift;
+    let quotient = dividend / divisor;
+    let magnitude = (quotient | u128::from(quotient * divisor != dividend)) as f64;
+    let power_of_two = f64::from_bits(u64::from(1023 - shift - u32::from(scale)) << 52);
+    Some((magnitude * power_of_two).copysign(int.signum() as f64))
+}
+
 /// As C's `%.{digits}g` writes the number, read again.
 fn of_float(v: f64, digits: usize) -> Numeric {
     if v.is_nan() {
@@ -78,6 +97,37 @@ fn of_float(v: f64, digits: usize) -> Numeric {
     if v.is_infinite() {
         return Numeric::infinity(if v < 0.0 { -1 } else { 1 });
     }
+    round_float(v, digits as u32).unwrap_or_else(|| round_as_text(v, digits))
+}
+
+/// Rounds the exact value to so many significant digits, half to even. `None` if that needs more than 128 bits.
+fn round_float(v: f64, digits: u32) -> Option<Numeric> {
+    if v == 0.0 {
+        return Some(Numeric::ZERO);
+    }
+    const FRACTION_BITS: i32 = 52;
+    let bits = v.abs().to_bits();
+    let exponent = (bits >> FRACTION_BITS) as i32 - 1023;
+    let mantissa = i128::from(bits & ((1 << FRACTION_BITS) - 1) | 1 << FRACTION_BITS);
+    // 1233 / 4096 is just below log10(2). The value has this many digits before the point, or one more.
+    let whole_digits = ((exponent * 1233) >> 12) + 1;
+    let mut scale = u32::try_from(digits as i32 - whole_digits).ok().filter(|scale| *scale <= EXACT_POWER as u32)?;
+    let shift = FRACTION_BITS - exponent;
+    let mut product = mantissa * small_power(scale)?;
+    if product >> shift >= small_power(digits)? {
+        scale = scale.checked_sub(1)?;
+        product = mantissa * small_power(scale)?;
+    }
+    let mut rounded = ((product + (1 << (shift - 1)) - 1 + (product >> shift & 1)) >> shift) as i64;
+    for zeros in [8, 4, 2, 1] {
+        if scale >= zeros && rounded % 10_i64.pow(zeros) == 0 {
+            (rounded, scale) = (rounded / 10_i64.pow(zeros), scale - zeros);
+        }
+    }
+    Some(Numeric::new(i128::from(if v < 0.0 { -rounded } else { rounded }), scale as u16))
+}
+
+pub(crate) fn round_as_text(v: f64, digits: usize) -> Numeric {
     let text = format!("{v:.*e}", digits - 1);
     let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
     let mantissa = mantissa.trim_end_matches('0').trim_end_matches('.');

@@ -26,6 +26,7 @@ static POWERS: [i128; SMALL_DIGITS_MAX as usize + 1] = {
 };
 
 /// 10^n, if an `i128` holds it.
+#[inline]
 pub(crate) fn small_power(n: u32) -> Option<i128> {
     POWERS.get(n as usize).copied()
 }

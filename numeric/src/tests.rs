@@ -122,3 +122,51 @@ fn computed() {
     assert_eq!(Numeric::of_f64(0.1).to_string(), "0.1");
     assert_eq!(Numeric::of_f64(1e20).to_string(), "100000000000000000000");
 }
+
+#[test]
+fn floats_round_as_their_text_does() {
+    let mut state = 1_u64;
+    let mut values = vec![0.0, -0.0, 0.5, 1.005, 2.5e-7, 1.0 - f64::EPSILON, 123_456.5, 100_000_000_000_000.5, 5e-324];
+    for _ in 0..20_000 {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        let power = 10_f64.powi((state >> 59) as i32 - 12);
+        let unit = (state >> 6 & ((1 << 53) - 1)) as f64 / 2_f64.powi(53);
+        values.extend([
+            unit * power,
+            -(unit * 1e5).round() / 1e3,
+            power,
+            power.next_down(),
+            (unit * 64.0).round() / 128.0,
+        ]);
+    }
+    for v in values {
+        assert_eq!(Numeric::of_f64(v).to_string(), crate::convert::round_as_text(v, 15).to_string(), "{v:e}");
+        let real = v as f32;
+        assert_eq!(
+            Numeric::of_f32(real).to_string(),
+            crate::convert::round_as_text(real.into(), 6).to_string(),
+            "{v:e}"
+        );
+    }
+}
+
+#[test]
+fn short_numbers_give_the_results_of_long_arithmetic() {
+    let mut state = 1_u128;
+    let mut draw = |bits_max: u32| {
+        state = state.wrapping_mul(0x2360_ed05_1fc6_5da4_4385_df64_9fcc_f645).wrapping_add(1);
+        let (bits, scale) = ((state >> 120) as u32 % bits_max, (state >> 110) as u16 % 32);
+        crate::Decimal::new((state.rotate_left(40) as i128) >> (127 - bits), scale)
+    };
+    for _ in 0..20_000 {
+        let (a, b, long) = (draw(66), draw(66), Numeric::Finite(draw(128)));
+        assert_eq!(long.to_f64(), long.to_string().parse().ok(), "{long}");
+        assert_eq!(bytes::decode(&encoded(&long)).to_string(), long.to_string());
+        let (x, y) = (Numeric::Finite(a.clone()), Numeric::Finite(b.clone()));
+        assert_eq!(long.add(&y).unwrap().to_string(), long.subtract(&y.negate()).unwrap().to_string());
+        if !b.is_zero() {
+            let expected = Numeric::Finite(a.divided(&b, crate::arithmetic::quotient_scale(&a, &b)));
+            assert_eq!(x.divide(&y).unwrap().to_string(), expected.to_string(), "{x} / {y}");
+        }
+    }
+}

@@ -11,6 +11,7 @@ use arrow::datatypes::{
 use datafusion_common::{Result, internal_err};
 use sightline_numeric::Numeric;
 
+use super::short_cast::{cast_to_integers, cast_to_short_decimals};
 use super::{NUMERIC, Numbers, map};
 use crate::error::{refuse, refused};
 
@@ -49,6 +50,9 @@ pub fn to_decimal(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
     let (DataType::Decimal128(precision, scale) | DataType::Decimal256(precision, scale)) = to else {
         return internal_err!("{to} is no decimal");
     };
+    if let Some(decimals) = cast_to_short_decimals(array, to) {
+        return Ok(decimals);
+    }
     let fit = Some((i32::from(*precision), i32::from(*scale)));
     let numerics = to_numeric(array, fit)?;
     let values = Numbers::new(&numerics)?;
@@ -82,6 +86,9 @@ fn nan<T>(precision: u8, scale: i8) -> Result<T> {
 pub fn from_numeric(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
     if *array.data_type() == DataType::Null {
         return Ok(new_null_array(to, array.len()));
+    }
+    if let Some(integers) = cast_to_integers(array, to) {
+        return Ok(integers);
     }
     let values = Numbers::new(array)?;
     let whole =

@@ -8,6 +8,7 @@ mod convert;
 mod operator;
 mod scaled;
 mod series;
+mod short_cast;
 mod sum;
 mod sum_bigint;
 mod sum_decimal;
@@ -16,8 +17,9 @@ use std::sync::Arc;
 
 use arrow::array::{
     Array, ArrayRef, AsArray, BinaryArray, BinaryBuilder, Decimal128Array, Decimal256Array, Int16Array, Int32Array,
-    Int64Array, LargeBinaryArray, LargeBinaryBuilder, ListArray, UInt32Array,
+    Int64Array, LargeBinaryArray, ListArray, NullBufferBuilder, UInt32Array,
 };
+use arrow::buffer::{NullBuffer, OffsetBuffer};
 use arrow::datatypes::{
     DataType, Decimal128Type, Decimal256Type, Field, Int16Type, Int32Type, Int64Type, UInt32Type, i256,
 };
@@ -31,6 +33,7 @@ pub use self::operator::{Operator, operate, spread};
 pub(crate) use self::scaled::encode_scaled;
 pub use self::scaled::{Rounding, drop_digits};
 pub use self::series::series;
+pub use self::short_cast::round_doubles;
 pub use self::sum::numeric_sum;
 pub use self::sum_bigint::bigint_sum;
 pub use self::sum_decimal::decimal_sum;
@@ -77,6 +80,7 @@ impl Numbers {
     }
 
     /// The value of a row that is not NULL.
+    #[inline]
     pub fn value(&self, row: usize) -> Numeric {
         match self {
             Numbers::Bytes(a) => bytes::decode(a.value(row)),
@@ -104,36 +108,42 @@ fn of_i256(value: i256, scale: u16) -> Numeric {
 
 /// A growing array of numerics.
 pub struct NumericBuilder {
-    builder: LargeBinaryBuilder,
-    room: Vec<u8>,
+    bytes: Vec<u8>,
+    offsets: Vec<i64>,
+    nulls: NullBufferBuilder,
 }
 
 impl NumericBuilder {
     /// For so many values.
     pub fn new(rows: usize) -> NumericBuilder {
-        NumericBuilder { builder: LargeBinaryBuilder::with_capacity(rows, rows * 12), room: Vec::with_capacity(32) }
+        let mut offsets = Vec::with_capacity(rows + 1);
+        offsets.push(0);
+        NumericBuilder { bytes: Vec::with_capacity(rows * 12), offsets, nulls: NullBufferBuilder::new(rows) }
     }
 
+    #[inline]
     pub fn append(&mut self, value: &Numeric) {
-        self.room.clear();
-        bytes::encode(value, &mut self.room);
-        self.builder.append_value(&self.room);
+        bytes::encode(value, &mut self.bytes);
+        self.offsets.push(self.bytes.len() as i64);
+        self.nulls.append_non_null();
     }
 
     pub fn append_null(&mut self) {
-        self.builder.append_null();
+        self.offsets.push(self.bytes.len() as i64);
+        self.nulls.append_null();
     }
 
     pub fn finish(mut self) -> ArrayRef {
-        Arc::new(self.builder.finish())
+        Arc::new(LargeBinaryArray::new(OffsetBuffer::new(self.offsets.into()), self.bytes.into(), self.nulls.finish()))
     }
 }
 
 /// One numeric a row; NULL where an argument is or the function says so.
 pub(crate) fn map(args: &[ArrayRef], rows: usize, f: impl Fn(usize) -> Result<Option<Numeric>>) -> Result<ArrayRef> {
     let mut builder = NumericBuilder::new(rows);
+    let nulls = args.iter().fold(None, |nulls, arg| NullBuffer::union(nulls.as_ref(), arg.logical_nulls().as_ref()));
     for row in 0..rows {
-        let null = args.iter().any(|a| a.is_null(row) || *a.data_type() == DataType::Null);
+        let null = nulls.as_ref().is_some_and(|nulls| nulls.is_null(row));
         match if null { None } else { f(row)? } {
             Some(value) => builder.append(&value),
             None => builder.append_null(),

@@ -47,10 +47,13 @@ pub fn operate(operator: Operator, args: &[ArrayRef]) -> Result<ArrayRef> {
     }
     let y = Numbers::new(&args[1])?;
     let f = match operator {
+        // A direct call is inlined.
+        Operator::Divide => {
+            return map(args, rows, |row| x.value(row).divide(&y.value(row)).map(Some).map_err(refused));
+        }
         Operator::Add => Numeric::add,
         Operator::Subtract => Numeric::subtract,
         Operator::Multiply => Numeric::multiply,
-        Operator::Divide => Numeric::divide,
         Operator::Modulo => Numeric::modulo,
         Operator::Power | Operator::Negate => Numeric::power,
     };

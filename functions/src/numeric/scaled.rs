@@ -60,6 +60,7 @@ pub fn drop_digits(decimals: &ArrayRef, digits: u32, rounding: Rounding) -> Opti
     }
     // A division by a constant is a multiplication.
     let quotients = match digits {
+        0 => divide(values, 1, rounding),
         1 => divide(values, 10, rounding),
         2 => divide(values, 100, rounding),
         _ => divide(values, 10_i64.checked_pow(digits)?, rounding),

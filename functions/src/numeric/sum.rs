@@ -175,8 +175,9 @@ impl Sum {
     fn each(&mut self, values: &[ArrayRef], f: fn(&mut Sum, &Numeric) -> Result<()>) -> Result<()> {
         let array = &values[0];
         let numbers = Numbers::new(array)?;
+        let nulls = array.logical_nulls();
         for row in 0..array.len() {
-            if array.is_null(row) || *array.data_type() == DataType::Null {
+            if nulls.as_ref().is_some_and(|nulls| nulls.is_null(row)) {
                 continue;
             }
             let value = numbers.value(row);

@@ -481,7 +481,8 @@ fn arithmetic(binary: BinaryExpr, schema: &DFSchema) -> Result<Transformed<Expr>
         let nullable = binary.left.nullable(schema)? || binary.right.nullable(schema)?;
         let field = Arc::new(arrow::datatypes::Field::new("", to.clone(), nullable));
         let body: Body = Arc::new(move |arrays| Ok(batch_overflow_check::product(&arrays[0], &arrays[1], &to)?));
-        return Ok(Transformed::yes(Kernel::call("numeric *", field, vec![*binary.left, *binary.right], body)));
+        let factors = [*binary.left, *binary.right].map(|factor| batch_overflow_check::speed_up_cast(factor, schema));
+        return Ok(Transformed::yes(Kernel::call("numeric *", field, factors.to_vec(), body)));
     }
     if let (DataType::Decimal128(..), op @ (Operator::Plus | Operator::Minus), DataType::Decimal128(..)) =
         (&left, binary.op, &right)

@@ -7,12 +7,16 @@ use arrow::array::{Array, ArrayRef, ArrowPrimitiveType, AsArray, Decimal128Array
 use arrow::buffer::NullBuffer;
 use arrow::compute::kernels::numeric::{add, mul, sub};
 use arrow::datatypes::{
-    DECIMAL128_MAX_PRECISION, DECIMAL128_MAX_SCALE, DataType, Decimal128Type, Float32Type, Float64Type, Int16Type,
-    Int32Type, Int64Type,
+    DECIMAL128_MAX_PRECISION, DECIMAL128_MAX_SCALE, DataType, Decimal128Type, Field, Float32Type, Float64Type,
+    Int16Type, Int32Type, Int64Type,
 };
 use arrow::error::ArrowError;
-use datafusion::logical_expr::Operator;
+use datafusion::common::DFSchema;
+use datafusion::logical_expr::{Expr, ExprSchemable, Operator};
+use sightline_functions::numeric::to_decimal;
 use sightline_functions::simd::vectorized;
+
+use crate::inline_udf::Kernel;
 
 /// Applies an operation that also says whether its result is suspect. Returns `None` if any is.
 #[inline]
@@ -137,6 +141,23 @@ pub fn product(left: &ArrayRef, right: &ArrayRef, to: &DataType) -> Result<Array
     }
     let nulls = NullBuffer::union(a.nulls(), b.nulls());
     Ok(Arc::new(Decimal128Array::new(values.into(), nulls).with_data_type(to.clone())))
+}
+
+/// Replaces the cast of an integer column to a decimal by a kernel that checks all rows at once.
+pub(crate) fn speed_up_cast(expr: Expr, schema: &DFSchema) -> Expr {
+    let Expr::Cast(cast) = &expr else { return expr };
+    let (to, is_integer) =
+        (cast.field.data_type().clone(), cast.expr.get_type(schema).is_ok_and(|ty| ty.is_signed_integer()));
+    if !is_integer || !matches!(to, DataType::Decimal128(..)) || !cast.expr.any_column_refs() {
+        return expr;
+    }
+    let field = Arc::new(Field::new("", to.clone(), false));
+    Kernel::call(
+        "numeric",
+        field,
+        vec![cast.expr.as_ref().clone()],
+        Arc::new(move |arrays| to_decimal(&arrays[0], &to)),
+    )
 }
 
 /// The type of a product of decimals, if `product` can make it.

@@ -22,8 +22,8 @@ use sightline_syntax::column_names::hide;
 use crate::walk::Walk;
 
 /// Functions that fail for no value that a table has.
-const HARMLESS: [&str; 9] =
-    ["avg", "char_length", "length", "lower", "numeric", "numeric_of_field", "round", "trunc", "upper"];
+const HARMLESS: [&str; 10] =
+    ["avg", "char_length", "length", "lower", "numeric", "numeric_of_field", "round", "round_float8", "trunc", "upper"];
 
 /// DataFusion's rules, with ours behind the last one that moves projections down, and before the filters of sorts go down.
 pub fn physical_rules() -> Vec<Arc<dyn PhysicalOptimizerRule + Send + Sync>> {

@@ -109,6 +109,9 @@ pub(super) fn converted(mut call: ScalarFunction, schema: &DFSchema) -> Result<E
         if call.func.name() == "pg_uminus" && matches!(types.as_slice(), [DataType::Interval(_)]) {
             return Ok(Expr::Negative(Box::new(call.args.swap_remove(0))));
         }
+        if let Some(fused) = fuse_rounding(&call, schema) {
+            return Ok(fused);
+        }
         if let Some(targets) = targets(&call.func, &types) {
             for (arg, (from, to)) in call.args.iter_mut().zip(types.iter().zip(&targets)) {
                 *arg = moved(std::mem::take(arg), from, to);
@@ -151,6 +154,22 @@ pub(super) fn converted(mut call: ScalarFunction, schema: &DFSchema) -> Result<E
         }
         _ => Ok(Expr::ScalarFunction(call)),
     }
+}
+
+/// `round(x::numeric, 2)` of a double in one kernel, which needs no numeric in between.
+fn fuse_rounding(call: &ScalarFunction, schema: &DFSchema) -> Option<Expr> {
+    let ("round", [Expr::ScalarFunction(cast), places]) = (call.name(), &call.args[..]) else { return None };
+    let ("numeric", [double]) = (cast.name(), &cast.args[..]) else { return None };
+    let places = match operator::unaliased(places).as_literal()? {
+        ScalarValue::Int64(Some(places)) => u16::try_from(*places).ok()?,
+        ScalarValue::Int32(Some(places)) => u16::try_from(*places).ok()?,
+        _ => return None,
+    };
+    (cast.func.inner().is::<Kernel>() && double.get_type(schema).ok()? == DataType::Float64).then(|| {
+        let places_literal = Expr::Literal(ScalarValue::UInt16(Some(places)), None);
+        let body = Arc::new(move |arrays: &[ArrayRef]| numeric::round_doubles(&arrays[0], places));
+        Kernel::call("round_float8", super::field(numeric::NUMERIC), vec![double.clone(), places_literal], body)
+    })
 }
 
 /// The greatest or least of numerics, of equal ones the first: `10.00` and `10` look different.
