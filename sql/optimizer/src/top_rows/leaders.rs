@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt32Array};
 use arrow::compute::{SortOptions, cast, concat_batches, partition, take_arrays, take_record_batch};
-use arrow::datatypes::{DataType, Field, Int64Type, Schema, SchemaRef};
+use arrow::datatypes::{DataType, Field, Float64Type, Int64Type, Schema, SchemaRef};
 use datafusion::common::Result;
 use datafusion::execution::memory_pool::MemoryReservation;
 use datafusion::physical_plan::ExecutionPlan;
@@ -19,6 +19,8 @@ use super::exec::TopRowsExec;
 const PRUNE_BATCHES: usize = 32;
 /// With more candidates than this, the prefilter gives up.
 const CANDIDATES_MAX: usize = 1 << 19;
+/// So it does with more scores than this.
+const SCORES_MAX: usize = 1 << 23;
 /// Keys are looked up once for each run of equal ones if runs are at least this long on average.
 const RUN_ROWS_MIN: usize = 8;
 /// Small pieces are merged into batches of at most this size.
@@ -99,6 +101,9 @@ impl Leaders {
             self.pieces.push(piece);
         }
         self.batches += 1;
+        if self.best.len() > SCORES_MAX {
+            return Ok(false);
+        }
         if !self.batches.is_multiple_of(PRUNE_BATCHES) && self.reserve_memory() {
             return Ok(true);
         }
@@ -217,10 +222,17 @@ fn insert_score(best: &mut [i64], score: i64) {
     }
 }
 
-/// Maps values to numbers that are higher for earlier rows. NULL ties with an extreme value, which only passes more rows.
+/// Maps values to numbers that are higher for earlier rows. NULL ties with an extreme value, and close decimals tie, which only
+/// passes more rows.
 fn compute_scores(values: &ArrayRef, options: SortOptions) -> Result<Vec<i64>> {
-    let numbers = cast(values, &DataType::Int64)?;
-    let numbers = numbers.as_primitive::<Int64Type>();
+    let numbers = if values.data_type().is_floating() || values.data_type().is_decimal() {
+        cast(values, &DataType::Float64)?.as_primitive::<Float64Type>().unary(|value| {
+            let bits = if value.is_nan() { i64::MAX } else { (value + 0.0).to_bits().cast_signed() };
+            if bits < 0 { bits ^ i64::MAX } else { bits }
+        })
+    } else {
+        cast(values, &DataType::Int64)?.as_primitive::<Int64Type>().clone()
+    };
     let flip = if options.descending { 0 } else { -1 };
     let mut scores = numbers.values().iter().map(|value| value ^ flip).collect::<Vec<_>>();
     if let Some(nulls) = numbers.nulls() {

@@ -25,7 +25,7 @@ use crate::conditions::{has_plain_equality, is_movable, strip_aliases};
 use crate::estimate::distribution::is_discrete;
 
 /// Each row may cost a step for each of the rows that are wanted of its key.
-const COUNT_MAX: usize = 16;
+const COUNT_MAX: usize = 100;
 
 /// Passes at least the rows that are among the first `count` of their key, ties included.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Hash)]
@@ -144,8 +144,8 @@ fn create_prefilter(
             && is_movable(key)
             && key.get_type(schema).is_ok_and(|ty| has_plain_equality(&ty))
     };
-    let is_order =
-        order.any_column_refs() && is_movable(order) && order.get_type(schema).is_ok_and(|ty| is_discrete(&ty));
+    let has_scores = order.get_type(schema).is_ok_and(|ty| is_discrete(&ty) || ty.is_floating() || ty.is_decimal());
+    let is_order = order.any_column_refs() && is_movable(order) && has_scores;
     (is_order && keys.iter().all(is_key)).then(|| {
         let keys = keys.iter().map(|key| strip_aliases(key).clone()).collect();
         let node = TopRows { keys, order: order.clone(), options, count, input: input.clone() };
