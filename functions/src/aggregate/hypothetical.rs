@@ -24,7 +24,7 @@ pub(super) fn all() -> impl Iterator<Item = Arc<AggregateUDF>> {
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct Hypothetical {
+pub(super) struct Hypothetical {
     name: String,
     signature: Signature,
 }

@@ -1,5 +1,6 @@
 //! Aggregates that PostgreSQL has and DataFusion has not, or computes otherwise.
 
+pub mod adjacent;
 mod array_agg;
 pub mod collected;
 mod every;

@@ -1,6 +1,7 @@
 //! `mode`, `percentile_disc`, `percentile_cont` and `median`: aggregates of the sorted rows of a group
 //! (<https://www.postgresql.org/docs/15/functions-aggregate.html#FUNCTIONS-ORDEREDSET-TABLE>).
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Float64Array, Int64Array, UInt32Array};
@@ -45,7 +46,7 @@ enum Kind {
 }
 
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct OrderedSet {
+pub(super) struct OrderedSet {
     kind: Kind,
     signature: Signature,
 }
@@ -60,6 +61,43 @@ impl OrderedSet {
             Kind::Mode => 1,
             Kind::Discrete | Kind::Continuous => 2,
         }
+    }
+
+    /// One percentile of each group. `None` if the call needs an accumulator, which also reports a wrong fraction.
+    pub(super) fn select_percentiles(
+        &self,
+        values: &ArrayRef,
+        groups: &[Range<usize>],
+        fraction: f64,
+        descending: bool,
+    ) -> Result<Option<ArrayRef>> {
+        let (ty, is_discrete) = (values.data_type(), self.kind == Kind::Discrete);
+        let is_supported = if is_discrete { has_integer_key(ty) } else { *ty == DataType::Float64 };
+        if !is_supported || self.kind == Kind::Mode || !(0.0..=1.0).contains(&fraction) {
+            return Ok(None);
+        }
+        let mut keys = to_keys(std::slice::from_ref(values))?;
+        // Inverting the bits reverses the order.
+        let flip = if descending { -1 } else { 0 };
+        keys.iter_mut().for_each(|key| *key ^= flip);
+        let mut rest = keys.as_mut_slice();
+        let select = |group: &Range<usize>| {
+            let nulls = values.nulls().map_or(0, |nulls| nulls.slice(group.start, group.len()).null_count());
+            let keys = rest.split_off_mut(..group.len() - nulls).filter(|keys| !keys.is_empty())?;
+            let rank = match is_discrete {
+                true => find_discrete_rank(fraction, keys.len() as f64),
+                false => fraction * (keys.len() - 1) as f64,
+            };
+            let (_, low, greater) = keys.select_nth_unstable(rank as usize);
+            let high = if rank.fract() > 0.0 { greater.iter().min() } else { None };
+            Some((*low ^ flip, high.unwrap_or(low) ^ flip, rank.fract()))
+        };
+        let selected = groups.iter().map(select);
+        if is_discrete {
+            return from_keys(&selected.map(|found| Some(found?.0)).collect(), ty).map(Some);
+        }
+        let mix = |(low, high, part)| interpolate(decode_float(low), decode_float(high), part);
+        Ok(Some(Arc::new(selected.map(|found| found.map(mix)).collect::<Float64Array>())))
     }
 }
 
@@ -281,6 +319,18 @@ fn flip_negative(bits: i64) -> i64 {
     if bits < 0 { bits ^ i64::MAX } else { bits }
 }
 
+fn decode_float(key: i64) -> f64 {
+    f64::from_bits(flip_negative(key).cast_unsigned())
+}
+
+fn find_discrete_rank(fraction: f64, count: f64) -> f64 {
+    ((fraction * count).ceil() - 1.0).max(0.0)
+}
+
+fn interpolate(low: f64, high: f64, part: f64) -> f64 {
+    if part == 0.0 { low } else { normalize_f64(low + part * (high - low)) }
+}
+
 fn to_keys(chunks: &[ArrayRef]) -> Result<Vec<i64>> {
     /// Narrow integers are widened so many at a time, because a chunk may have all rows.
     const CAST_ROWS: usize = 64 * 1024;
@@ -289,7 +339,10 @@ fn to_keys(chunks: &[ArrayRef]) -> Result<Vec<i64>> {
         if let Some(floats) = chunk.as_primitive_opt::<Float64Type>() {
             // NaN is the greatest value, whatever its sign.
             let key = |v: f64| flip_negative((if v.is_nan() { f64::NAN } else { v }).to_bits().cast_signed());
-            keys.extend(floats.iter().flatten().map(key));
+            match floats.null_count() {
+                0 => keys.extend(floats.values().iter().copied().map(key)),
+                _ => keys.extend(floats.iter().flatten().map(key)),
+            }
             continue;
         }
         for start in (0..chunk.len()).step_by(CAST_ROWS) {
@@ -302,9 +355,7 @@ fn to_keys(chunks: &[ArrayRef]) -> Result<Vec<i64>> {
 
 fn from_keys(keys: &Int64Array, ty: &DataType) -> Result<ArrayRef> {
     Ok(match ty {
-        DataType::Float64 => {
-            Arc::new(keys.unary::<_, Float64Type>(|key| f64::from_bits(flip_negative(key).cast_unsigned())))
-        }
+        DataType::Float64 => Arc::new(keys.unary::<_, Float64Type>(decode_float)),
         _ => cast(keys, ty)?,
     })
 }
@@ -329,7 +380,7 @@ impl Rows {
             Kind::Continuous => continuous(fractions, values),
             _ => {
                 let count = values.count() as f64;
-                values.pick(fractions, |fraction| ((fraction * count).ceil() - 1.0).max(0.0))
+                values.pick(fractions, |fraction| find_discrete_rank(fraction, count))
             }
         }
     }
@@ -365,10 +416,7 @@ fn continuous(fractions: &Float64Array, values: &mut Ranked) -> Result<ArrayRef>
     }
     let (lows, highs) = (cast(&lows, &DataType::Float64)?, cast(&highs, &DataType::Float64)?);
     let (lows, highs) = (lows.as_primitive::<Float64Type>(), highs.as_primitive::<Float64Type>());
-    let one = |n: usize, part: f64| {
-        let (low, high) = (lows.value(n), highs.value(n));
-        if part == 0.0 { low } else { normalize_f64(low + part * (high - low)) }
-    };
+    let one = |n: usize, part: f64| interpolate(lows.value(n), highs.value(n), part);
     Ok(Arc::new(parts.map(|(n, part)| part.map(|part| one(n, part))).collect::<Float64Array>()))
 }
 

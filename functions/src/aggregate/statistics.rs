@@ -3,11 +3,13 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, ListArray};
+use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Float64Array, Int64Array, ListArray};
+use arrow::buffer::NullBuffer;
 use arrow::datatypes::{DataType, Field, FieldRef, Float64Type};
 use datafusion_common::{Result, ScalarValue};
 use datafusion_expr::function::{AccumulatorArgs, StateFieldsArgs};
-use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, Signature, Volatility};
+use datafusion_expr::{Accumulator, AggregateUDF, AggregateUDFImpl, EmitTo, GroupsAccumulator, Signature, Volatility};
+use datafusion_functions_aggregate_common::aggregate::groups_accumulator::nulls::filter_to_nulls;
 use sightline_types::codec::float::normalize_f64;
 
 use crate::error::refuse;
@@ -113,7 +115,15 @@ impl AggregateUDFImpl for Statistic {
     }
 
     fn accumulator(&self, _: AccumulatorArgs) -> Result<Box<dyn Accumulator>> {
-        Ok(Box::new(Sums { last: Some(self.last), counts: self.name == "regr_count", ..Sums::default() }))
+        Ok(Box::new(self.create_groups(1)))
+    }
+
+    fn groups_accumulator_supported(&self, args: AccumulatorArgs) -> bool {
+        !args.is_distinct
+    }
+
+    fn create_groups_accumulator(&self, _: AccumulatorArgs) -> Result<Box<dyn GroupsAccumulator>> {
+        Ok(Box::new(self.create_groups(0)))
     }
 
     fn state_fields(&self, args: StateFieldsArgs) -> Result<Vec<FieldRef>> {
@@ -122,8 +132,14 @@ impl AggregateUDFImpl for Statistic {
     }
 }
 
+impl Statistic {
+    fn create_groups(&self, count: usize) -> Groups {
+        Groups { sums: vec![Sums::default(); count], last: self.last, counts: self.name == "regr_count" }
+    }
+}
+
 /// The sums so far: of x and y, and of the squares of their distances from the mean.
-#[derive(Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Sums {
     n: f64,
     sx: f64,
@@ -131,9 +147,6 @@ struct Sums {
     sy: f64,
     syy: f64,
     sxy: f64,
-    last: Option<Finish>,
-    /// The answer is a `bigint`.
-    counts: bool,
 }
 
 fn overflow<T>() -> Result<T> {
@@ -146,9 +159,13 @@ impl Sums {
         (self.n >= least).then_some(value)
     }
 
+    fn to_array(self) -> [f64; 6] {
+        [self.n, self.sx, self.sxx, self.sy, self.syy, self.sxy]
+    }
+
+    #[inline(always)]
     fn add(&mut self, y: f64, x: f64) -> Result<()> {
-        let before = self.n;
-        let finite = self.sx.is_finite() && self.sy.is_finite() && x.is_finite() && y.is_finite();
+        let (before, operands) = (self.n, [self.sx, self.sy, x, y]);
         self.n += 1.0;
         self.sx += x;
         self.sy += y;
@@ -167,8 +184,9 @@ impl Sums {
         self.syy += dy * dy * scale;
         self.sxy += dx * dy * scale;
         let sums = [self.sx, self.sxx, self.sy, self.syy, self.sxy];
-        if sums.iter().any(|s| s.is_infinite()) {
-            if finite {
+        // Their total is checked first, with one branch.
+        if !sums.iter().sum::<f64>().is_finite() && sums.iter().any(|s| s.is_infinite()) {
+            if operands.iter().all(|operand| operand.is_finite()) {
                 return overflow();
             }
             for sum in [&mut self.sxx, &mut self.syy, &mut self.sxy] {
@@ -181,6 +199,7 @@ impl Sums {
     }
 
     /// One number only: as PostgreSQL computes it, which rounds otherwise than for two.
+    #[inline(always)]
     fn add_one(&mut self, x: f64) -> Result<()> {
         let before = (self.n, self.sx);
         self.n += 1.0;
@@ -222,45 +241,116 @@ impl Sums {
     }
 }
 
-impl Accumulator for Sums {
-    fn update_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
-        match values {
-            [x] => x.as_primitive::<Float64Type>().iter().flatten().try_for_each(|x| self.add_one(x)),
-            [y, x] => {
-                let pairs = y.as_primitive::<Float64Type>().iter().zip(x.as_primitive::<Float64Type>());
-                pairs.filter_map(|(y, x)| Some((y?, x?))).try_for_each(|(y, x)| self.add(y, x))
-            }
-            _ => datafusion_common::internal_err!("a statistic of {} columns", values.len()),
+/// Adds the rows that pass the filter and have no NULL to the sums of their groups.
+fn add_rows(
+    sums: &mut [Sums],
+    values: &[ArrayRef],
+    filter: Option<&BooleanArray>,
+    find_group: impl Fn(usize) -> usize,
+) -> Result<()> {
+    let valid = |valid: Option<NullBuffer>, column: &ArrayRef| NullBuffer::union(valid.as_ref(), column.nulls());
+    let valid = values.iter().fold(filter.map(filter_to_nulls), valid);
+    let columns: Vec<&[f64]> = values.iter().map(|column| &column.as_primitive::<Float64Type>().values()[..]).collect();
+    match (columns.as_slice(), &valid) {
+        ([x], None) => (0..x.len()).try_for_each(|row| sums[find_group(row)].add_one(x[row])),
+        ([x], Some(valid)) => valid.valid_indices().try_for_each(|row| sums[find_group(row)].add_one(x[row])),
+        ([y, x], None) => (0..x.len()).try_for_each(|row| sums[find_group(row)].add(y[row], x[row])),
+        ([y, x], Some(valid)) => valid.valid_indices().try_for_each(|row| sums[find_group(row)].add(y[row], x[row])),
+        _ => datafusion_common::internal_err!("a statistic of {} columns", values.len()),
+    }
+}
+
+fn build_states(sums: &[Sums]) -> Vec<ArrayRef> {
+    (0..6).map(|n| Arc::new(Float64Array::from_iter_values(sums.iter().map(|sums| sums.to_array()[n]))) as _).collect()
+}
+
+/// The sums of each group. As an [`Accumulator`] it has one.
+#[derive(Debug)]
+struct Groups {
+    sums: Vec<Sums>,
+    last: Finish,
+    /// The answer is a `bigint`.
+    counts: bool,
+}
+
+impl Groups {
+    fn merge_states(&mut self, states: &[ArrayRef], find_group: impl Fn(usize) -> usize) {
+        let columns: [_; 6] = std::array::from_fn(|n| states[n].as_primitive::<Float64Type>());
+        for row in 0..columns[0].len() {
+            self.sums[find_group(row)].merge(columns.map(|column| column.value(row)));
         }
+    }
+
+    fn compute_results(&self, sums: &[Sums]) -> ArrayRef {
+        match self.counts {
+            true => Arc::new(Int64Array::from_iter_values(sums.iter().map(|sums| sums.n as i64))),
+            false => Arc::new(sums.iter().map(|sums| self.last.0(sums).map(normalize_f64)).collect::<Float64Array>()),
+        }
+    }
+}
+
+impl Accumulator for Groups {
+    fn update_batch(&mut self, values: &[ArrayRef]) -> Result<()> {
+        // A local copy stays in registers.
+        let mut sums = [self.sums[0]];
+        add_rows(&mut sums, values, None, |_| 0)?;
+        self.sums[0] = sums[0];
+        Ok(())
     }
 
     fn evaluate(&mut self) -> Result<ScalarValue> {
-        let value = self.last.and_then(|last| last.0(self));
-        if self.counts {
-            return Ok(ScalarValue::Int64(Some(self.n as i64)));
-        }
-        Ok(ScalarValue::Float64(value.map(normalize_f64)))
+        ScalarValue::try_from_array(&self.compute_results(&self.sums), 0)
     }
 
     fn size(&self) -> usize {
-        size_of_val(self)
+        size_of_val(self) + size_of::<Sums>()
     }
 
     fn state(&mut self) -> Result<Vec<ScalarValue>> {
-        let sums = [self.n, self.sx, self.sxx, self.sy, self.syy, self.sxy];
-        Ok(sums.into_iter().map(|s| ScalarValue::Float64(Some(s))).collect())
+        Ok(self.sums[0].to_array().map(|sum| ScalarValue::Float64(Some(sum))).to_vec())
     }
 
     fn merge_batch(&mut self, states: &[ArrayRef]) -> Result<()> {
-        let columns = states.iter().map(|s| s.as_primitive::<Float64Type>()).collect::<Vec<_>>();
-        for row in 0..columns.first().map_or(0, |c| c.len()) {
-            let mut sums = [0.0; 6];
-            for (sum, column) in sums.iter_mut().zip(&columns) {
-                *sum = column.value(row);
-            }
-            self.merge(sums);
-        }
+        self.merge_states(states, |_| 0);
         Ok(())
+    }
+}
+
+impl GroupsAccumulator for Groups {
+    fn update_batch(
+        &mut self,
+        values: &[ArrayRef],
+        groups: &[usize],
+        filter: Option<&BooleanArray>,
+        group_count: usize,
+    ) -> Result<()> {
+        self.sums.resize(group_count, Sums::default());
+        add_rows(&mut self.sums, values, filter, |row| groups[row])
+    }
+
+    fn merge_batch(&mut self, states: &[ArrayRef], groups: &[usize], group_count: usize) -> Result<()> {
+        self.sums.resize(group_count, Sums::default());
+        self.merge_states(states, |row| groups[row]);
+        Ok(())
+    }
+
+    fn evaluate(&mut self, emit_to: EmitTo) -> Result<ArrayRef> {
+        let sums = emit_to.take_needed(&mut self.sums);
+        Ok(self.compute_results(&sums))
+    }
+
+    fn state(&mut self, emit_to: EmitTo) -> Result<Vec<ArrayRef>> {
+        Ok(build_states(&emit_to.take_needed(&mut self.sums)))
+    }
+
+    fn convert_to_state(&self, values: &[ArrayRef], filter: Option<&BooleanArray>) -> Result<Vec<ArrayRef>> {
+        let mut sums = vec![Sums::default(); values[0].len()];
+        add_rows(&mut sums, values, filter, |row| row)?;
+        Ok(build_states(&sums))
+    }
+
+    fn size(&self) -> usize {
+        self.sums.capacity() * size_of::<Sums>()
     }
 }
 
@@ -301,9 +391,10 @@ fn step(call: &Call, name: &str, width: usize) -> Result<ArrayRef> {
             sums.merge(std::array::from_fn(|n| given.values().get(n).copied().unwrap_or_default()));
         }
         if !numbers.is_empty() {
-            sums.update_batch(&numbers.iter().map(|numbers| numbers.slice(row, 1)).collect::<Vec<_>>())?;
+            let numbers = numbers.iter().map(|numbers| numbers.slice(row, 1)).collect::<Vec<_>>();
+            add_rows(std::slice::from_mut(&mut sums), &numbers, None, |_| 0)?;
         }
-        Ok([sums.n, sums.sx, sums.sxx, sums.sy, sums.syy, sums.sxy].into_iter().take(width).map(Some))
+        Ok(sums.to_array().into_iter().take(width).map(Some))
     };
     let rows = (0..call.rows).map(|row| (!call.has_null(row)).then(|| one(row)).transpose());
     Ok(Arc::new(ListArray::from_iter_primitive::<Float64Type, _, _>(rows.collect::<Result<Vec<_>>>()?)))

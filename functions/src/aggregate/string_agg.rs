@@ -5,9 +5,10 @@
 //!
 //! [`collected`]: super::collected
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, StringViewArray, StringViewBuilder};
 use arrow::compute::{SortOptions, partition};
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion_common::{Result, ScalarValue};
@@ -29,8 +30,8 @@ pub(super) fn all() -> impl Iterator<Item = Arc<AggregateUDF>> {
 pub const DISTINCT: &str = "distinct;";
 
 #[derive(Debug, PartialEq, Eq, Hash)]
-struct StringAgg {
-    ordered: bool,
+pub(super) struct StringAgg {
+    pub(super) ordered: bool,
     signature: Signature,
 }
 
@@ -147,15 +148,45 @@ impl Rows {
             }
             return Ok(ScalarValue::Binary(Some(out)));
         }
-        let (values, delimiters) = (values.as_string_view(), delimiters.as_string_view());
         let mut out = String::new();
-        for (n, row) in rows.iter().enumerate() {
-            if n > 0 && delimiters.is_valid(*row) {
-                out.push_str(delimiters.value(*row));
-            }
-            out.push_str(values.value(*row));
-            check_text(out.len())?;
-        }
+        join_texts(values.as_string_view(), delimiters.as_string_view(), rows.iter().copied(), &mut out)?;
         Ok(ScalarValue::Utf8View(Some(out)))
     }
+}
+
+/// Appends the values of some rows to `out`. Returns whether there were any.
+fn join_texts(
+    values: &StringViewArray,
+    delimiters: &StringViewArray,
+    rows: impl Iterator<Item = usize>,
+    out: &mut String,
+) -> Result<bool> {
+    let mut has_values = false;
+    for row in rows {
+        if has_values && delimiters.is_valid(row) {
+            out.push_str(delimiters.value(row));
+        }
+        out.push_str(values.value(row));
+        check_text(out.len())?;
+        has_values = true;
+    }
+    Ok(has_values)
+}
+
+/// The result for each group of rows that are in order. `None` for binary strings.
+pub(super) fn join_groups(
+    values: &ArrayRef,
+    delimiters: &ArrayRef,
+    groups: &[Range<usize>],
+) -> Result<Option<ArrayRef>> {
+    let (Some(values), Some(delimiters)) = (values.as_string_view_opt(), delimiters.as_string_view_opt()) else {
+        return Ok(None);
+    };
+    let (mut results, mut text) = (StringViewBuilder::with_capacity(groups.len()), String::new());
+    for group in groups {
+        text.clear();
+        let has_values = join_texts(values, delimiters, group.clone().filter(|row| values.is_valid(*row)), &mut text)?;
+        results.append_option(has_values.then_some(&text));
+    }
+    Ok(Some(Arc::new(results.finish())))
 }

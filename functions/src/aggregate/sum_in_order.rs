@@ -16,6 +16,7 @@ use sightline_types::codec::float::normalize_f64;
 
 use crate::comparable::one_nan;
 use crate::error::refuse;
+use crate::simd::vectorized;
 
 /// Beyond so many values nobody compares last digits, and Arrow's way is several times faster.
 const ORDERED_MAX: u64 = 1_000_000;
@@ -102,7 +103,10 @@ impl CheckedSums {
 fn list_infinities(values: &ArrayRef) -> impl Iterator<Item = usize> {
     let values = values.as_primitive::<Float64Type>();
     // Without an early exit this loop is vectorised.
-    let has_any = values.values().iter().fold(false, |found, value| found | value.is_infinite());
+    let has_any = vectorized(
+        #[inline(always)]
+        || values.values().iter().fold(false, |found, value| found | value.is_infinite()),
+    );
     (0..if has_any { values.len() } else { 0 }).filter(|row| values.is_valid(*row) && values.value(*row).is_infinite())
 }
 

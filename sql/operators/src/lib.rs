@@ -1,17 +1,25 @@
-//! Faster operators for GROUP BY and hash joins. They replace DataFusion's once a physical plan is otherwise final.
+//! Faster operators for GROUP BY, hash joins, sorts and windows. They replace DataFusion's once a physical plan is otherwise final.
 
+mod adjacent;
+mod demand;
+mod fallback;
 mod groups;
 mod join;
 mod keys;
+mod node;
 mod rule;
+mod sort;
+mod window;
 
+use std::fmt::Display;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch, RecordBatchOptions};
 use arrow::buffer::BooleanBuffer;
-use arrow::compute::prep_null_mask_filter;
+use arrow::compute::{concat, prep_null_mask_filter};
 use arrow::datatypes::SchemaRef;
 use datafusion::common::Result;
+use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_plan::{ExecutionPlan, ExecutionPlanProperties, PhysicalExpr};
 use sightline_context::registry::{OptimizerRules, PhysicalRule, Registry};
 
@@ -24,8 +32,9 @@ pub fn register(registry: &mut Registry) {
 }
 
 fn add_rule(rules: &mut Vec<PhysicalRule>) {
-    let position = rules.iter().position(|rule| rule.name() == "bound_memory").unwrap_or(rules.len());
-    rules.insert(position, Arc::new(rule::ReplaceOperators));
+    let find = |name: &str| rules.iter().position(|rule| rule.name() == name).expect("the planner has this rule");
+    let (position, bound_memory) = (find("ties"), rules[find("bound_memory")].clone());
+    rules.insert(position, Arc::new(rule::ReplaceOperators { bound_memory }));
 }
 
 fn count_partitions(plan: &Plan) -> usize {
@@ -36,15 +45,41 @@ fn evaluate(expression: &Expression, batch: &RecordBatch) -> Result<ArrayRef> {
     expression.evaluate(batch)?.into_array_of_size(batch.num_rows())
 }
 
-/// The result has false in place of NULL.
+/// One array for all rows of some batches, of which there is at least one.
+fn evaluate_in_pieces(expression: &Expression, batches: &[RecordBatch]) -> Result<ArrayRef> {
+    /// A function's output for one call is limited.
+    const PIECE_ROWS: usize = 16_384;
+    let mut pieces = Vec::new();
+    for batch in batches {
+        let (rows, step) = (batch.num_rows(), if expression.is::<Column>() { usize::MAX } else { PIECE_ROWS });
+        match rows <= step {
+            true => pieces.push(evaluate(expression, batch)?),
+            false => {
+                for start in (0..rows).step_by(step) {
+                    pieces.push(evaluate(expression, &batch.slice(start, step.min(rows - start)))?);
+                }
+            }
+        }
+    }
+    Ok(concat(&pieces.iter().map(AsRef::as_ref).collect::<Vec<_>>())?)
+}
+
 fn evaluate_condition(condition: &Expression, batch: &RecordBatch) -> Result<BooleanArray> {
-    let selected = evaluate(condition, batch)?;
-    Ok(match selected.as_boolean_opt() {
+    Ok(to_selection(&evaluate(condition, batch)?))
+}
+
+/// The result has false in place of NULL.
+fn to_selection(selected: &ArrayRef) -> BooleanArray {
+    match selected.as_boolean_opt() {
         Some(selected) if selected.nulls().is_some() => prep_null_mask_filter(selected),
         Some(selected) => selected.clone(),
         // An untyped NULL.
-        None => BooleanArray::new(BooleanBuffer::new_unset(batch.num_rows()), None),
-    })
+        None => BooleanArray::new(BooleanBuffer::new_unset(selected.len()), None),
+    }
+}
+
+fn format_list(items: impl IntoIterator<Item = impl Display>) -> String {
+    items.into_iter().map(|item| item.to_string()).collect::<Vec<_>>().join(", ")
 }
 
 fn build_batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch> {

@@ -36,7 +36,7 @@ mod rewrite;
 pub mod routine;
 pub mod runtime;
 mod subquery;
-mod window;
+pub mod window;
 
 use std::cell::Cell;
 use std::collections::HashMap;

@@ -29,19 +29,7 @@ impl Chunk {
     /// A sorted copy of some groups, given the hashes of their keys.
     pub(crate) fn sort(keys: &KeyRows, states: &[ArrayRef], hashes: &[u64]) -> Result<Chunk> {
         let bucket = |hash: &u64| (hash >> (u64::BITS - BUCKET_BITS)) as usize;
-        let mut next = [0_u32; BUCKETS];
-        hashes.iter().for_each(|hash| next[bucket(hash)] += 1);
-        let mut starts = vec![0];
-        for (n, count) in next.iter_mut().enumerate() {
-            starts.push(starts[n] + *count);
-            *count = starts[n];
-        }
-        let mut order = vec![0; hashes.len()];
-        for (hash, row) in hashes.iter().zip(0..) {
-            let position = &mut next[bucket(hash)];
-            order[*position as usize] = row;
-            *position += 1;
-        }
+        let (order, starts) = order_by_bucket(hashes.iter().map(bucket), BUCKETS);
         let keys = keys.permute(&order);
         let order = UInt32Array::from(order);
         Ok(Chunk { keys, states: copy_rows(states, &order)?, starts })
@@ -65,15 +53,39 @@ impl Chunk {
     }
 }
 
+/// The rows in the order of their buckets; and the first position of each bucket, followed by the number of rows.
+#[inline]
+pub(crate) fn order_by_bucket(buckets: impl Iterator<Item = usize> + Clone, count: usize) -> (Vec<u32>, Vec<u32>) {
+    let mut next = vec![0_u32; count];
+    buckets.clone().for_each(|bucket| next[bucket] += 1);
+    let mut starts = vec![0];
+    for (n, count) in next.iter_mut().enumerate() {
+        starts.push(starts[n] + *count);
+        *count = starts[n];
+    }
+    let mut order = vec![0; starts[count] as usize];
+    for (bucket, row) in buckets.zip(0..) {
+        let position = &mut next[bucket];
+        order[*position as usize] = row;
+        *position += 1;
+    }
+    (order, starts)
+}
+
 /// Some rows, in buffers that retain no others.
 pub(crate) fn copy_rows(columns: &[ArrayRef], rows: &UInt32Array) -> Result<Vec<ArrayRef>> {
-    let copy = |column: &ArrayRef| -> Result<ArrayRef> {
-        let taken = take(column, rows, None)?;
-        Ok(match taken.data_type() {
-            DataType::Utf8View => Arc::new(taken.as_string_view().gc()),
-            DataType::BinaryView => Arc::new(taken.as_binary_view().gc()),
-            _ => taken,
-        })
-    };
-    columns.iter().map(copy).collect()
+    columns.iter().map(|column| Ok(detach_text(take(column, rows, None)?))).collect()
+}
+
+/// The same values, with views that retain no other text.
+pub(crate) fn detach_text(values: ArrayRef) -> ArrayRef {
+    match values.data_type() {
+        DataType::Utf8View if !values.as_string_view().data_buffers().is_empty() => {
+            Arc::new(values.as_string_view().gc())
+        }
+        DataType::BinaryView if !values.as_binary_view().data_buffers().is_empty() => {
+            Arc::new(values.as_binary_view().gc())
+        }
+        _ => values,
+    }
 }

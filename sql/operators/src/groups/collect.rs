@@ -7,6 +7,7 @@ use arrow::compute::concat;
 use datafusion::common::{HashSet, Result};
 use datafusion::execution::SpillFile;
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
+use datafusion::physical_plan::SpillManager;
 use sightline_functions::aggregate::size::{ARRAY_BYTES, copied_bytes, shared_bytes};
 
 use super::chunk::{BUCKETS, Chunk};
@@ -17,6 +18,7 @@ use crate::build_batch;
 use crate::keys::column::Column;
 use crate::keys::hashed::hash_rows;
 use crate::keys::rows::KeyRows;
+use crate::node::WORKING_BYTES;
 
 /// Chunks are spilled to this many files, by bucket.
 pub(crate) const FILES: usize = 16;
@@ -38,8 +40,6 @@ const SAMPLE_RATE: u64 = 1024;
 /// With this many batches of rows in chunks, and this many for each group, the table grows to hold all groups.
 const GROWTH_BATCHES: usize = 1024;
 const GROWTH_REPEATS: usize = 8;
-/// A thread may hold this much even if the pool refuses, as it may hold a batch.
-const WORKING_BYTES: usize = 1 << 20;
 
 /// Rows that have bypassed the table.
 struct Pending {
@@ -50,7 +50,15 @@ struct Pending {
 }
 
 /// Appends a batch to a file, or finishes the file if there is none.
-type FileWriter = Box<dyn FnMut(Option<&RecordBatch>) -> Result<Option<Arc<dyn SpillFile>>> + Send>;
+pub(crate) type FileWriter = Box<dyn FnMut(Option<&RecordBatch>) -> Result<Option<Arc<dyn SpillFile>>> + Send>;
+
+pub(crate) fn create_writer(spills: &SpillManager, purpose: &str) -> Result<FileWriter> {
+    let mut file = spills.create_in_progress_file(purpose)?;
+    Ok(Box::new(move |batch| match batch {
+        Some(batch) => file.append_batch(batch).map(|_| None),
+        None => file.finish(),
+    }))
+}
 
 pub(crate) struct Collector {
     run: Arc<Run>,
@@ -208,11 +216,7 @@ impl Collector {
         self.flush_table()?;
         self.pending.keys = KeyRows::with_capacity(self.run.grouping.layout.width(), 0);
         while self.files.len() < FILES {
-            let mut file = self.run.spills.create_in_progress_file("GROUP BY")?;
-            self.files.push(Box::new(move |batch| match batch {
-                Some(batch) => file.append_batch(batch).map(|_| None),
-                None => file.finish(),
-            }));
+            self.files.push(create_writer(&self.run.spills, "GROUP BY")?);
         }
         self.sort_chunks()?;
         let grouping = &self.run.grouping;

@@ -3,10 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
-use datafusion::common::runtime::SpawnedTask;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DataFusionError, Result, internal_err};
-use datafusion::execution::memory_pool::MemoryLimit;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
 use datafusion::physical_plan::metrics::{
     BaselineMetrics, Count, ExecutionPlanMetricsSet, MetricBuilder, MetricsSet, RecordOutput, SpillMetrics, Time,
@@ -22,6 +20,7 @@ use super::collect::Collector;
 use super::grouping::{Grouping, Source};
 use super::merge::{Job, Merger, create_jobs};
 use super::top::Top;
+use crate::node::{read_memory_limit, spawn};
 use crate::{Expression, Plan, count_partitions};
 
 /// The threads together spill at this fraction of the memory limit, which leaves room for the operators around them.
@@ -73,16 +72,12 @@ impl GroupsExec {
     fn start(&self, context: Arc<TaskContext>) -> Execution {
         let (inputs, outputs) =
             (count_partitions(&self.input), self.properties.output_partitioning().partition_count());
-        let limit = match context.memory_pool().memory_limit() {
-            MemoryLimit::Finite(bytes) => bytes,
-            MemoryLimit::Infinite | MemoryLimit::Unknown => usize::MAX,
-        };
         let spill_metrics = SpillMetrics::new(&self.metrics, 0);
         let run = Arc::new(Run {
             grouping: self.grouping.clone(),
             top: self.top,
             batch_rows: context.session_config().batch_size(),
-            share: limit / LIMIT_FRACTION / inputs.max(outputs),
+            share: read_memory_limit(&context) / LIMIT_FRACTION / inputs.max(outputs),
             spills: SpillManager::new(context.runtime_env(), spill_metrics, self.grouping.state_schema.clone()),
             flushed_rows: MetricBuilder::new(&self.metrics).global_counter("flushed_rows"),
             context,
@@ -97,10 +92,8 @@ async fn collect_all(run: Arc<Run>, input: Plan, time: Time) -> Result<Arc<Mutex
     let collectors = match count_partitions(&input) {
         1 => vec![collect(run.clone(), input, 0, time.clone()).await?],
         partitions => {
-            let tasks = (0..partitions).map(|partition| {
-                let task = SpawnedTask::spawn(collect(run.clone(), input.clone(), partition, time.clone()));
-                task.join_unwind().map(|joined| joined.map_err(|e| DataFusionError::ExecutionJoin(Box::new(e)))?)
-            });
+            let tasks =
+                (0..partitions).map(|partition| spawn(collect(run.clone(), input.clone(), partition, time.clone())));
             try_join_all(tasks).await?
         }
     };

@@ -14,6 +14,7 @@ use datafusion::physical_expr::expressions::Column;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::aggregates::{PhysicalGroupBy, evaluate_group_by};
 
+use super::buffered::BufferedAccumulator;
 use crate::keys::rows::Layout;
 use crate::{Expression, evaluate, evaluate_condition};
 
@@ -73,7 +74,7 @@ impl Aggregate {
             return self.function.create_groups_accumulator();
         }
         let function = self.function.clone();
-        Ok(Box::new(GroupsAccumulatorAdapter::new(move || function.create_accumulator())))
+        Ok(Box::new(BufferedAccumulator::new(GroupsAccumulatorAdapter::new(move || function.create_accumulator()))))
     }
 
     fn read(&self, batch: &RecordBatch) -> Result<Input> {

@@ -7,12 +7,15 @@
 //! Buckets that do not fit into memory go to files, each of which then passes through both phases again. DataFusion's
 //! accumulators compute the aggregates.
 
-mod chunk;
-mod collect;
+mod buffered;
+pub(crate) mod choice;
+pub(crate) mod chunk;
+pub(crate) mod collect;
 pub(crate) mod exec;
 mod grouping;
 mod merge;
 mod runs;
+pub(crate) mod sorted;
 pub(crate) mod stages;
 mod table;
 pub(crate) mod top;

@@ -5,11 +5,11 @@
 
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType, Field, FieldRef, SchemaRef};
+use arrow::datatypes::{DataType, Field, FieldRef, Schema, SchemaRef};
 use datafusion::common::Result;
 use datafusion::functions_aggregate::count::count_udaf;
 use datafusion::physical_expr::aggregate::{AggregateExprBuilder, AggregateFunctionExpr};
-use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_expr::expressions::{CastExpr, Column};
 use datafusion::physical_plan::aggregates::{
     AggregateExec, AggregateInputMode, AggregateMode, AggregateOutputMode, PhysicalGroupBy, aggregate_expressions,
 };
@@ -41,7 +41,10 @@ pub(crate) fn plan_stages(
     let has_distinct = aggregates.iter().any(|aggregate| is_distinct_count(&aggregate.function));
     let stages = match (group_by.has_grouping_set(), has_distinct) {
         (false, false) if keys.is_empty() => None,
-        (false, false) => Grouping::new(group_by.clone(), keys, aggregates).map(|only| vec![only]),
+        (false, false) => {
+            let group_by = read_views(group_by, &first.input().schema());
+            Grouping::new(group_by, keys, aggregates).map(|only| vec![only])
+        }
         _ if !is_large || !reads_rows => None,
         (true, false) => plan_sets(first, keys, aggregates)?,
         (false, true) if !emits_states => plan_distinct(first, keys, &aggregates)?,
@@ -62,6 +65,18 @@ pub(crate) fn plan_stages(
         }
     }
     Ok(Some(stages))
+}
+
+/// The keys without casts from views to plain text. Tables read both alike, and emit the type of the key's field.
+fn read_views(keys: &PhysicalGroupBy, input: &Schema) -> PhysicalGroupBy {
+    let is_view = |value: &Expression| value.data_type(input).is_ok_and(|ty| ty == DataType::Utf8View);
+    let uncast = |(key, name): &(Expression, String)| match key.downcast_ref::<CastExpr>() {
+        Some(cast) if *cast.cast_type() == DataType::Utf8 && is_view(cast.expr()) => {
+            (cast.expr().clone(), name.clone())
+        }
+        _ => (key.clone(), name.clone()),
+    };
+    PhysicalGroupBy::new_single(keys.expr().iter().map(uncast).collect())
 }
 
 /// DataFusion's operator streams sorted input, and stops early under some limits.

@@ -31,6 +31,7 @@ impl Form {
     }
 }
 
+#[derive(Clone)]
 pub(crate) enum Values {
     I8(ScalarBuffer<i8>),
     I16(ScalarBuffer<i16>),
@@ -55,6 +56,7 @@ macro_rules! with_integers {
 }
 pub(crate) use with_integers;
 
+#[derive(Clone)]
 pub(crate) struct Column {
     pub(crate) values: Values,
     /// The values in rows that are NULL are arbitrary.

@@ -5,6 +5,7 @@ mod dense;
 pub(crate) mod hashed;
 pub(crate) mod ranked;
 pub(crate) mod rows;
+mod texts;
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use self::column::{Column, take_rows};
 use self::dense::DenseIndex;
 use self::hashed::HashIndex;
 use self::rows::{KeyRows, Layout};
+use self::texts::TextCodes;
 
 /// An array may have this many slots for each row that was read, so that clearing it never dominates.
 const SLOTS_PER_ROW: usize = 128;
@@ -47,6 +49,8 @@ pub(crate) struct KeyTable {
     stored: KeyRows,
     /// While there is one, the hash index is empty.
     dense: Option<DenseIndex>,
+    /// For each key, the integers that stand for its texts in the array.
+    texts: Vec<TextCodes>,
     rebuilds: usize,
     rows_read: usize,
     index: HashIndex,
@@ -59,7 +63,8 @@ impl KeyTable {
     pub(crate) fn new(layout: Arc<Layout>, seed: u64) -> KeyTable {
         KeyTable {
             stored: KeyRows::with_capacity(layout.width(), 0),
-            dense: layout.has_only_integers().then(DenseIndex::default),
+            dense: (!layout.has_wide_numbers()).then(DenseIndex::default),
+            texts: Vec::new(),
             rebuilds: 0,
             rows_read: 0,
             index: HashIndex::new(seed),
@@ -78,7 +83,9 @@ impl KeyTable {
     }
 
     pub(crate) fn size(&self) -> usize {
-        self.stored.size() + self.index.size() + self.batch.size() + self.dense.as_ref().map_or(0, DenseIndex::size)
+        let dense =
+            self.dense.as_ref().map_or(0, DenseIndex::size) + self.texts.iter().map(TextCodes::size).sum::<usize>();
+        self.stored.size() + self.index.size() + self.batch.size() + dense
     }
 
     pub(crate) fn into_rows(self) -> KeyRows {
@@ -101,7 +108,7 @@ impl KeyTable {
         if self.dense.is_some() && self.len() >= flush_from {
             return Ok(false);
         }
-        self.dense = None;
+        (self.dense, self.texts) = (None, Vec::new());
         if columns.iter().any(|column| column.long_strings().is_some()) && self.repeats.is_due() {
             self.intern_repeated(columns, rows, groups)?;
         } else {
@@ -131,13 +138,18 @@ impl KeyTable {
     fn intern_dense(&mut self, columns: &[Column], rows: usize, groups: &mut Vec<usize>) -> Result<bool> {
         let Some(dense) = &mut self.dense else { return Ok(false) };
         let count = self.stored.len();
-        let mut new_rows = dense.intern(columns, rows, count, groups);
+        self.texts.resize_with(columns.len(), TextCodes::default);
+        let mut encode = |columns: &[Column]| -> Option<Vec<Column>> {
+            self.texts.iter_mut().zip(columns).map(|(texts, column)| texts.encode(column)).collect()
+        };
+        let Some(codes) = encode(columns) else { return Ok(false) };
+        let mut new_rows = dense.intern(&codes, rows, count, groups);
         if new_rows.is_none() && self.rebuilds < REBUILDS_MAX {
             self.rebuilds += 1;
             let stored = self.layout.decode(&self.stored, &(0..count as u32).collect::<Vec<_>>())?;
-            let stored = Column::from_arrays(&stored)?;
-            if dense.rebuild(&stored, count, columns, (self.rows_read * SLOTS_PER_ROW).max(SLOTS_MIN)) {
-                new_rows = dense.intern(columns, rows, count, groups);
+            let Some(stored) = encode(&Column::from_arrays(&stored)?) else { return Ok(false) };
+            if dense.rebuild(&stored, count, &codes, (self.rows_read * SLOTS_PER_ROW).max(SLOTS_MIN)) {
+                new_rows = dense.intern(&codes, rows, count, groups);
             }
         }
         let Some(new_rows) = new_rows else { return Ok(false) };

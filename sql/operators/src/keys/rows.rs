@@ -168,9 +168,8 @@ impl Layout {
         self.width
     }
 
-    /// Whether every key has at most 64 bits.
-    pub(crate) fn has_only_integers(&self) -> bool {
-        self.keys.iter().all(|key| matches!(key.form, Form::Bits(..=64)))
+    pub(crate) fn has_wide_numbers(&self) -> bool {
+        self.keys.iter().any(|key| matches!(key.form, Form::Bits(65..)))
     }
 
     /// Appends rows.

@@ -4,14 +4,14 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, ArrowPrimitiveType, AsArray, PrimitiveArray, UInt8Array, downcast_primitive_array,
+    Array, ArrayRef, ArrowPrimitiveType, AsArray, BooleanArray, PrimitiveArray, UInt8Array, downcast_primitive_array,
 };
 use arrow::buffer::{BooleanBuffer, NullBuffer};
-use arrow::compute::take;
-use arrow::datatypes::Field;
+use arrow::compute::{cast, take};
+use arrow::datatypes::{DataType, Field, Float64Type};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result, ScalarValue, internal_err};
-use datafusion::logical_expr::{Case, Expr, ExprSchemable};
+use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Operator};
 use sightline_functions::simd::vectorized;
 
 use crate::datatype::datetime_operators::compares;
@@ -27,7 +27,7 @@ pub(crate) fn rewrite_case(expr: Expr, schema: &DFSchema) -> Result<Transformed<
             if branches.len() <= BRANCHES_MAX && branches.iter().all(|(condition, _)| is_cheap(condition)) =>
         {
             let field = Field::new("", expr.get_type(schema)?, expr.nullable(schema)?);
-            choose_constant(case, &field).or_else(|| choose_value(case, field, schema))
+            choose_constant(case, &field, schema).or_else(|| choose_value(case, field, schema))
         }
         _ => None,
     };
@@ -46,7 +46,7 @@ fn is_cheap(condition: &Expr) -> bool {
 }
 
 /// A CASE whose results are all constants.
-fn choose_constant(case: &Case, field: &Field) -> Option<Expr> {
+fn choose_constant(case: &Case, field: &Field, schema: &DFSchema) -> Option<Expr> {
     let read_constant = |result: &Expr| match result {
         Expr::Literal(value, None) if value.data_type() == *field.data_type() => Some(value.clone()),
         _ => None,
@@ -60,16 +60,52 @@ fn choose_constant(case: &Case, field: &Field) -> Option<Expr> {
     if !(field.data_type().is_numeric() || field.data_type().is_string()) {
         return None;
     }
+    // Views are cheaper to pick than bytes, and GROUP BY reads them without the cast back.
+    let is_text = *field.data_type() == DataType::Utf8 && field.metadata().is_empty();
+    let results = if is_text { cast(&results, &DataType::Utf8View).ok()? } else { results };
+    let picked = Arc::new(field.clone().with_data_type(results.data_type().clone()));
     let body: Body = Arc::new(move |conditions| {
         let mut branches = vec![conditions.len() as u8; conditions[0].len()];
         for (branch, condition) in conditions.iter().enumerate().rev() {
-            overwrite(&mut branches, &find_true(condition), |_| branch as u8);
+            overwrite_bytes(&mut branches, &find_true(condition), branch as u8);
         }
         Ok(take(&results, &UInt8Array::from(branches), None)?)
     });
-    let conditions = case.when_then_expr.iter().map(|(condition, _)| condition.as_ref().clone()).collect();
+    let conditions = case.when_then_expr.iter().map(|(condition, _)| compare_doubles(condition, schema)).collect();
     let printed = constants.iter().map(|value| (!value.is_null()).then(|| value.to_string())).collect::<Vec<_>>();
-    Some(Kernel::call(&format!("case {printed:?}"), Arc::new(field.clone()), conditions, body))
+    let call = Kernel::call(&format!("case {printed:?}"), picked, conditions, body);
+    Some(if is_text { datafusion::logical_expr::cast(call, DataType::Utf8) } else { call })
+}
+
+/// The condition, as a kernel if it compares a double with a constant. DataFusion copies the column for each comparison.
+fn compare_doubles(condition: &Expr, schema: &DFSchema) -> Expr {
+    let Expr::BinaryExpr(BinaryExpr { left, op, right }) = condition else { return condition.clone() };
+    let (Some(&ScalarValue::Float64(Some(bound))), Ok(DataType::Float64)) = (right.as_literal(), left.get_type(schema))
+    else {
+        return condition.clone();
+    };
+    // NaN is greater than every number, so the others are the negations of these two.
+    let (includes_bound, is_negated) = match op {
+        _ if bound.is_nan() => return condition.clone(),
+        Operator::Lt | Operator::GtEq => (false, *op == Operator::GtEq),
+        Operator::LtEq | Operator::Gt => (true, *op == Operator::Gt),
+        _ => return condition.clone(),
+    };
+    let body: Body = Arc::new(move |arrays| {
+        let values = arrays[0].as_primitive::<Float64Type>().values();
+        let is_below = |value: f64| (value < bound) | (includes_bound & (value == bound));
+        let pack = |block: &[f64]| block.iter().enumerate().fold(0, |bits, (n, v)| bits | u64::from(is_below(*v)) << n);
+        let (blocks, rest) = values.as_chunks::<64>();
+        let mut words = vec![pack(rest); blocks.len() + 1];
+        vectorized(
+            #[inline(always)]
+            || words.iter_mut().zip(blocks).for_each(|(word, block)| *word = pack(block)),
+        );
+        let below = BooleanBuffer::new(words.into(), 0, values.len());
+        Ok(Arc::new(BooleanArray::new(if is_negated { !&below } else { below }, arrays[0].nulls().cloned())))
+    });
+    let field = Arc::new(Field::new("", DataType::Boolean, false));
+    Kernel::call(&format!("{op} {bound:?}"), field, vec![left.as_ref().clone()], body)
 }
 
 /// A CASE that chooses between two columns or constants of a fixed width.
@@ -108,6 +144,19 @@ fn select<T: ArrowPrimitiveType>(holds: &BooleanBuffer, then: &PrimitiveArray<T>
     let valid = &find_valid(then.nulls(), holds.clone()) | &find_valid(otherwise.nulls(), !holds);
     let nulls = Some(NullBuffer::new(valid)).filter(|nulls| nulls.null_count() > 0);
     Arc::new(PrimitiveArray::<T>::new(values.into(), nulls).with_data_type(then.data_type().clone()))
+}
+
+/// As [`overwrite`] with a constant, eight rows at a time.
+fn overwrite_bytes(values: &mut Vec<u8>, rows: &BooleanBuffer, value: u8) {
+    const ONES: u64 = 0x0101_0101_0101_0101;
+    values.resize(rows.len().next_multiple_of(8), 0);
+    for (word, bits) in values.as_chunks_mut::<8>().0.iter_mut().zip(rows.sliced().iter()) {
+        // Byte n keeps bit n, which the addition carries into its highest bit.
+        let spread = (u64::from(*bits) * ONES) & 0x8040_2010_0804_0201;
+        let mask = ((spread + 0x7f * ONES) >> 7 & ONES) * 0xff;
+        *word = (u64::from_le_bytes(*word) & !mask | (u64::from(value) * ONES) & mask).to_le_bytes();
+    }
+    values.truncate(rows.len());
 }
 
 /// Replaces the values of the rows whose bit is set, without a branch that depends on the data.

@@ -118,7 +118,11 @@ pub fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
             };
             crate::traverse::over_expressions(node, rewrite)?.transform_data(blocking_subquery::calls)
         }
-        LogicalPlan::Window(_) => window_order::finished(blocking_subquery::calls(node)?.data).map(Transformed::yes),
+        LogicalPlan::Window(_) => {
+            let node =
+                crate::traverse::over_expressions(node, |expr, schema| expr.transform_up(|e| fold_filter(e, schema)))?;
+            window_order::finished(blocking_subquery::calls(node.data)?.data).map(Transformed::yes)
+        }
         LogicalPlan::Union(union) => Ok(crate::lower::long_unions::nest_union(union)),
         LogicalPlan::Sort(_) => blocking_subquery::calls(node),
         LogicalPlan::Projection(_) => blocking_subquery::nested_calls(node),
@@ -238,6 +242,20 @@ fn behind_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>>
         }
     }
     Ok(Transformed::new_transformed(expr, changed))
+}
+
+/// Moves the FILTER of a window aggregate that skips NULLs into its argument. The physical plan does not expose the filter.
+fn fold_filter(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
+    let Expr::WindowFunction(call) = &mut expr else { return Ok(Transformed::no(expr)) };
+    let (name, params) = (call.fun.name(), &mut call.params);
+    let ([arg], "count" | "sum" | "avg" | "min" | "max") = (&mut params.args[..], name) else {
+        return Ok(Transformed::no(expr));
+    };
+    let (_, field) = arg.to_field(schema)?;
+    let is_plain = field.data_type().is_primitive() && field.metadata().is_empty();
+    let Some(filter) = params.filter.take_if(|_| is_plain) else { return Ok(Transformed::no(expr)) };
+    *arg = Expr::Case(Case::new(None, vec![(filter, Box::new(std::mem::take(arg)))], None));
+    Ok(Transformed::yes(expr))
 }
 
 /// The order of an aggregate is run with each key once, while its state has room for all, and `first_value` panics.

@@ -144,7 +144,9 @@ fn bound_large_rows(node: Plan, has_large_groups: bool) -> Result<Transformed<Pl
 }
 
 fn emits_large_groups(node: &Plan) -> bool {
-    node.downcast_ref::<AggregateExec>().is_some_and(groups::has_growing_state) && has_varying_width(&node.schema())
+    let collects_rows = node.downcast_ref::<AggregateExec>().is_some_and(groups::has_growing_state)
+        || node.name() == "SortedAggregateExec";
+    collects_rows && has_varying_width(&node.schema())
 }
 
 fn has_varying_width(schema: &Schema) -> bool {

@@ -17,8 +17,8 @@ use datafusion::scalar::ScalarValue;
 use sightline_functions::error::to_datafusion;
 use sightline_types::error::{Error, SqlState};
 
-use super::range_offsets::{Keys, counts};
-use super::{Bound, Exclude, Frame, Framed, Keyed, Units, What};
+use super::frames::FrameSpec;
+use super::{Exclude, Frame, Framed, Keyed, What};
 use crate::memory::heap_bytes;
 
 /// Computes one window function for one partition at a time.
@@ -181,26 +181,11 @@ impl Frames {
         rest: &[ArrayRef],
         count: usize,
     ) -> Result<Frames> {
-        let groups =
+        let groups: Vec<_> =
             if columns.is_empty() { std::iter::once(0..count).collect() } else { partition(columns)?.ranges() };
         let peers = groups.iter().flat_map(|g| std::iter::repeat_n(g.clone(), g.len())).collect::<Vec<_>>();
-        let bounds = match frame.units {
-            Units::Rows => {
-                let (start, end) = counts(frame, rest)?;
-                (0..count).map(|row| cut(ends(frame, row as i128, start, end), count)).collect()
-            }
-            Units::Groups => {
-                let (start, end) = counts(frame, rest)?;
-                let numbers = groups.iter().enumerate().flat_map(|(n, g)| std::iter::repeat_n(n, g.len()));
-                let first = |n: usize| groups.get(n).map_or(count, |g| g.start);
-                let rows = |n: usize| {
-                    let range = cut(ends(frame, n as i128, start, end), groups.len());
-                    first(range.start)..first(range.end)
-                };
-                numbers.map(rows).collect()
-            }
-            Units::Range => ranges(frame, keyed, order, rest, &peers)?,
-        };
+        let spec = FrameSpec { frame: *frame, keyed, order: order.first().copied() };
+        let bounds = spec.find_frames(rest, std::slice::from_ref(&(0..count)), &groups)?;
         Ok(Frames { frame: *frame, bounds, peers })
     }
 
@@ -220,62 +205,6 @@ impl Frames {
             })
         })
     }
-}
-
-/// The ends of a frame in whatever it counts, `at` being the current one.
-fn ends(frame: &Frame, at: i128, start: i64, end: i64) -> (i128, i128) {
-    let (start, end) = (i128::from(start), i128::from(end));
-    let first = match frame.start {
-        Bound::Unbounded => 0,
-        Bound::Preceding => at - start,
-        Bound::Current => at,
-        Bound::Following => at + start,
-    };
-    let behind = match frame.end {
-        Bound::Unbounded => i128::MAX,
-        Bound::Preceding => at - end + 1,
-        Bound::Current => at + 1,
-        Bound::Following => at + end + 1,
-    };
-    (first, behind)
-}
-
-/// What of it there is.
-fn cut((first, behind): (i128, i128), count: usize) -> Range<usize> {
-    let within = |n: i128| usize::try_from(n.clamp(0, count as i128)).unwrap_or(count);
-    let (first, behind) = (within(first), within(behind));
-    first..behind.max(first)
-}
-
-/// The frames of a RANGE: by the order's column where there are offsets, else by what is equal in the order.
-fn ranges(
-    frame: &Frame,
-    keyed: Keyed,
-    order: &[arrow::compute::SortOptions],
-    rest: &[ArrayRef],
-    peers: &[Range<usize>],
-) -> Result<Vec<Range<usize>>> {
-    let keys = match (keyed, order.first()) {
-        (Keyed::No, _) => None,
-        (keyed, Some(order)) => Some(Keys::new(frame, keyed, *order, rest)?),
-        (_, None) => return exec_err!("a RANGE lacks its order"),
-    };
-    let (mut first, mut behind) = (0, 0);
-    let mut bounds = Vec::with_capacity(peers.len());
-    for (row, peers_of) in peers.iter().enumerate() {
-        first = match (frame.start, &keys) {
-            (bound @ (Bound::Preceding | Bound::Following), Some(keys)) => keys.start(bound, row, first),
-            (Bound::Current, _) => peers_of.start,
-            _ => 0,
-        };
-        behind = match (frame.end, &keys) {
-            (bound @ (Bound::Preceding | Bound::Following), Some(keys)) => keys.end(bound, row, behind),
-            (Bound::Current, _) => peers_of.end,
-            _ => peers.len(),
-        };
-        bounds.push(first..behind.max(first));
-    }
-    Ok(bounds)
 }
 
 /// What an accumulator holds.

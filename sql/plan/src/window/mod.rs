@@ -2,11 +2,12 @@
 //! floats, dates and times, frames that move where an aggregate can't take a row back, and `lag`, `lead`, `nth_value` and
 //! `ntile` with arguments that differ by row (<https://www.postgresql.org/docs/15/functions-window.html>).
 //!
-//! `rewrite/windows.rs` leaves such a frame as the last column of the window's ORDER BY, a call of [`MARK`]. Here the call
+//! `rewrite/windows.rs` leaves such a frame as the last column of the window's ORDER BY, a call of `MARK`. Here the call
 //! becomes a window function of ours that takes all it needs as arguments: those of the function, its filter, the columns
-//! of the order, the offsets. DataFusion sorts and divides the rows; [`evaluate`] does the rest, partition by partition.
+//! of the order, the offsets. DataFusion sorts and divides the rows; `evaluate` does the rest, partition by partition.
 
 mod evaluate;
+mod frames;
 mod range_offsets;
 
 use std::sync::Arc;
@@ -40,6 +41,7 @@ use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
 use self::evaluate::Evaluator;
+pub use self::frames::{FrameSpec, FramedCall};
 
 /// The function that stands for a frame.
 pub(crate) const MARK: &str = "__frame";

@@ -2,6 +2,7 @@
 //! (<https://www.postgresql.org/docs/15/btree-support-funcs.html>, `in_range`).
 
 use std::cmp::Ordering;
+use std::ops::Range;
 
 use arrow::array::{Array, ArrayRef, AsArray, DynComparator, Float64Array, Int64Array, make_comparator};
 use arrow::compute::SortOptions;
@@ -15,7 +16,7 @@ use sightline_types::error::{Error, SqlState};
 
 use super::{Bound, Frame, Keyed};
 
-/// The column and the offsets of one partition.
+/// The column and the offsets of some partitions.
 pub(super) struct Keys {
     nulls: Vec<bool>,
     nulls_first: bool,
@@ -133,10 +134,10 @@ impl Keys {
         Ok(Keys { nulls, nulls_first: order.nulls_first, descending: order.descending, values })
     }
 
-    /// The first row of the frame of `row`, `from` that of the row before.
-    pub(super) fn start(&self, bound: Bound, row: usize, from: usize) -> usize {
-        let mut at = from;
-        while at < self.nulls.len() {
+    /// The first row of the frame of `row`. `rest` is the partition from that of the row before.
+    pub(super) fn start(&self, bound: Bound, row: usize, rest: Range<usize>) -> usize {
+        let mut at = rest.start;
+        while at < rest.end {
             let stays = match (self.nulls[at], self.nulls[row]) {
                 (false, false) => self.within(at, row, bound, false),
                 // The order depends on where NULLs are only.
@@ -151,10 +152,10 @@ impl Keys {
         at
     }
 
-    /// The row behind the frame of `row`, `from` that of the row before.
-    pub(super) fn end(&self, bound: Bound, row: usize, from: usize) -> usize {
-        let mut at = from;
-        while at < self.nulls.len() {
+    /// The row behind the frame of `row`. `rest` is the partition from that of the row before.
+    pub(super) fn end(&self, bound: Bound, row: usize, rest: Range<usize>) -> usize {
+        let mut at = rest.start;
+        while at < rest.end {
             let behind = match (self.nulls[at], self.nulls[row]) {
                 (false, false) => !self.within(at, row, bound, true),
                 (here, _) if self.nulls_first => !here,
