@@ -12,7 +12,7 @@ packages=(duckdb==2.0.0 datafusion 'psycopg[binary]' tpchgen-cli pyarrow numpy)
 script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
-tpch | groups | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
+tpch | groups | analyst | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
 ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster | campaign) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
@@ -27,6 +27,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'web     hits of web pages: 43 queries beside DataFusion, chDB and DuckDB; all answers are compared'
     echo 'events  events of a shop: 12 queries beside DataFusion and DuckDB; all answers are compared'
     echo 'groups  groups by a few small keys over 20 million rows, beside DuckDB; all answers are compared'
+    echo 'analyst windows, sorts and costly aggregates over 10 million rows, beside DuckDB; all answers are compared'
     echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; all answers are compared'
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order, beside the time of loading them'
