@@ -204,7 +204,9 @@ class LikePostgres(ServerTest):
             "SELECT i FROM t ORDER BY x LIMIT 1 OFFSET 100": ["SortExec: mode=Ranges"],
             "SELECT median(x), stddev(x) FROM t GROUP BY n": ["SortedAggregateExec: mode=Adaptive"],
             "SELECT array_agg(x ORDER BY i) FROM t GROUP BY n": ["SortedAggregateExec", "SortExec: mode=Clusters"],
-            "SELECT count(*) FILTER (WHERE flag) OVER () FROM (TABLE t UNION ALL TABLE t) u": ["WindowExec: mode=Totals"],
+            "SELECT count(*) FILTER (WHERE flag) OVER () FROM (TABLE t UNION ALL TABLE t) u": [
+                "WindowExec: mode=Totals"
+            ],
             "SELECT stddev(x) OVER (ORDER BY i ROWS 9 PRECEDING) FROM t": ["WindowExec", "SortExec: mode=Ranges"],
         }.items():
             with self.subTest(query):
