@@ -21,7 +21,7 @@ use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, unbounded_
 use tokio::sync::{oneshot, watch};
 
 use crate::ageing::journal::Run;
-use crate::ageing::{Ager, Request, Wish};
+use crate::ageing::{Ager, DEFAULT_RATE, Request, Wish};
 use crate::budget::{Budget, Holder, Sizes};
 use crate::catalog::tenant::DEFAULT_TENANT;
 use crate::catalog::{ColumnDef, MetaCatalog, RoleDef, TableDef, TenantDef};
@@ -92,7 +92,7 @@ impl Options {
             parts: None,
             part_cache_bytes: 4 << 30,
             column_cache_bytes: None,
-            maintenance_rate: 64 << 20,
+            maintenance_rate: DEFAULT_RATE,
             part_grace_period: Duration::from_secs(15 * 60),
             unsafe_no_sync: false,
         }
@@ -462,6 +462,7 @@ impl Engine {
     /// # Errors
     /// 3D000 or 42P01 if it is gone; those of the store.
     pub async fn optimize(&self, tenant: TenantId, table: TableId) -> Result<()> {
+        let _urgency = self.ager.pace.hurry();
         self.ask(tenant, table, Wish::All).await
     }
 

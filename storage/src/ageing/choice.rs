@@ -9,10 +9,9 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef};
-use arrow::row::{OwnedRow, RowConverter, SortField};
-
+use super::overlap::Layout;
 use crate::catalog::TableDef;
+use crate::column_cache::CHUNK_ROWS;
 use crate::ids::Index;
 use crate::parts::Part;
 use crate::table::lexeme_filter::indexed_columns;
@@ -29,12 +28,8 @@ const LOADED_FULL_FRACTION: u64 = 5;
 const RUN_ONE_IN: u64 = 20;
 /// Smaller parts are left to grow, whatever is deleted in them (bytes in memory).
 const DELETED_BYTES_MIN: u64 = 4 << 20;
-/// So many sorted parts may hold one key, before they are merged.
-const OVERLAP_MAX: usize = 8;
-/// The same where somebody asks for order.
-const OVERLAP_MAX_THOROUGH: usize = 1;
-/// The most parts that are merged at once: of each a row group is in memory.
-const MERGE_MAX: usize = 8;
+/// A reader holds about so many batches: one is decoded, with its sort keys, and the pages of the next are not.
+const READER_BATCHES: u64 = 2;
 /// Rows in memory are about so many times larger than in a part: for parts that do not say.
 const COMPRESSION: u64 = 4;
 
@@ -67,6 +62,13 @@ pub(crate) struct Terms<'a> {
     pub(crate) asked: Option<&'a HashSet<String>>,
 }
 
+impl Terms<'_> {
+    /// The memory for the readers of one merge.
+    fn merge_bytes(&self) -> u64 {
+        2 * self.part_bytes
+    }
+}
+
 /// What is to be done in a table, by partition. Nothing of it concerns the same part twice.
 pub(crate) fn groups(def: &TableDef, parts: &[Arc<Part>], terms: &Terms) -> Vec<Group> {
     let mut partitions: BTreeMap<&str, Vec<Arc<Part>>> = BTreeMap::new();
@@ -87,18 +89,71 @@ fn partition(def: &TableDef, mut parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Gr
     }
     groups.extend(joined(dead, terms));
     if terms.asked.is_some() {
-        let (loose, full): (Vec<_>, Vec<_>) =
-            live.into_iter().partition(|p| is_outdated(def, p, terms) || !is_full(p, terms));
-        groups.extend(packed(def, loose, terms));
-        groups.extend(overlapping(def, &full, OVERLAP_MAX_THOROUGH));
+        groups.extend(plan_optimize(def, &live, terms));
         return groups;
     }
     let (riddled, live): (Vec<_>, Vec<_>) = live.into_iter().partition(|p| is_riddled(p));
     groups.extend(riddled.into_iter().map(|p| Group { why: Why::Deleted, parts: vec![p] }));
     let (full, small): (Vec<_>, Vec<_>) = live.into_iter().partition(|p| is_full(p, terms));
     groups.extend(joined(small, terms));
-    groups.extend(overlapping(def, &full, OVERLAP_MAX));
+    let crowded = Layout::new(def, &full).find_crowded(terms.merge_bytes());
+    groups.extend(crowded.map(|positions| Group { why: Why::Overlap, parts: select(&full, positions) }));
     groups
+}
+
+/// The groups of an OPTIMIZE.
+fn plan_optimize(def: &TableDef, parts: &[Arc<Part>], terms: &Terms) -> Vec<Group> {
+    let (full, small): (Vec<_>, Vec<_>) = parts.iter().cloned().partition(|part| is_full(part, terms));
+    let is_little = small.iter().map(|part| weight(part)).sum::<u64>() * FULL_FRACTION < terms.part_bytes;
+    let clusters = Layout::new(def, &full).list_clusters();
+    // A few new rows are not worth writing a whole sorted table again.
+    if is_little && !clusters.is_empty() && clusters.iter().all(|cluster| cluster.len() == 1) {
+        let mut groups = pack(def, &small, (0..small.len()).map(|position| vec![position]).collect(), terms);
+        groups.extend(plan_disjoint(def, &full, terms));
+        return groups;
+    }
+    plan_disjoint(def, parts, terms)
+}
+
+/// Merges parts that overlap, whatever their size, and packs small ones only with their neighbours in key order. So the new parts
+/// do not overlap, and no row has to be written again.
+fn plan_disjoint(def: &TableDef, parts: &[Arc<Part>], terms: &Terms) -> Vec<Group> {
+    let is_loose = |position: &usize| is_outdated(def, &parts[*position], terms) || !is_full(&parts[*position], terms);
+    let layout = Layout::new(def, parts);
+    let unsorted = layout.list_unsorted().filter(is_loose).map(|position| vec![position]);
+    let mut groups = pack(def, parts, unsorted.collect(), terms);
+    let mut neighbours = Vec::new();
+    for cluster in layout.list_clusters() {
+        let bytes = cluster.iter().map(|position| weight(&parts[*position])).sum::<u64>();
+        if cluster.iter().all(is_loose) && bytes <= terms.part_bytes {
+            neighbours.push(cluster);
+            continue;
+        }
+        groups.extend(pack(def, parts, std::mem::take(&mut neighbours), terms));
+        match cluster[..] {
+            [position] if !is_loose(&position) => {}
+            [_] => groups.extend(pack(def, parts, vec![cluster], terms)),
+            _ => {
+                let merges = layout.split_cluster(&cluster, terms.merge_bytes()).into_iter();
+                groups.extend(merges.map(|merge| Group { why: Why::Overlap, parts: select(parts, merge) }));
+            }
+        }
+    }
+    groups.extend(pack(def, parts, neighbours, terms));
+    groups
+}
+
+/// The parts at these positions, in the order of `parts`.
+fn select(parts: &[Arc<Part>], mut positions: Vec<usize>) -> Vec<Arc<Part>> {
+    positions.sort_unstable();
+    positions.into_iter().map(|position| parts[position].clone()).collect()
+}
+
+/// The memory that it takes to read a part from start to end.
+pub(super) fn estimate_reader_bytes(part: &Part) -> u64 {
+    let row_group = part.meta.size / (part.meta.row_groups.len() as u64).max(1);
+    let batches = part.meta.rows.div_ceil(CHUNK_ROWS as u64).max(1);
+    row_group + raw_bytes(part) / batches * READER_BATCHES.min(batches)
 }
 
 /// Bytes in memory of all rows of the part.
@@ -157,49 +212,24 @@ fn grows(parts: &[Arc<Part>]) -> bool {
     weights.clone().max().unwrap_or_default() * 2 <= weights.sum()
 }
 
-/// All parts in as few as possible; one that stands alone and is up to date stays.
-fn packed(def: &TableDef, parts: Vec<Arc<Part>>, terms: &Terms) -> Vec<Group> {
-    let mut packs: Vec<(u64, u64, Vec<Arc<Part>>)> = Vec::new();
-    for part in parts {
-        let (bytes, rows) = (weight(&part), part.rows());
+/// Packs consecutive sets of positions into as few parts as possible. A part that stands alone and is up to date stays.
+fn pack(def: &TableDef, parts: &[Arc<Part>], sets: Vec<Vec<usize>>, terms: &Terms) -> Vec<Group> {
+    let mut packs: Vec<(u64, u64, Vec<usize>)> = Vec::new();
+    for set in sets {
+        let sum = |measure: fn(&Part) -> u64| set.iter().map(|position| measure(&parts[*position])).sum::<u64>();
+        let (bytes, rows) = (sum(weight), sum(Part::rows));
         match packs.last_mut() {
             Some((b, r, pack)) if *b + bytes <= terms.part_bytes && *r + rows <= PART_ROWS_MAX as u64 => {
                 (*b, *r) = (*b + bytes, *r + rows);
-                pack.push(part);
+                pack.extend(set);
             }
-            _ => packs.push((bytes, rows, vec![part])),
+            _ => packs.push((bytes, rows, set)),
         }
     }
     let worth = |parts: &Vec<Arc<Part>>| parts.len() > 1 || parts.iter().any(|p| is_outdated(def, p, terms));
-    let packs = packs.into_iter().map(|(_, _, parts)| parts).filter(worth);
+    let packs = packs.into_iter().map(|(_, _, positions)| select(parts, positions)).filter(worth);
     let why = |parts: &[Arc<Part>]| if parts.len() > 1 { Why::Small } else { Why::Deleted };
     packs.map(|parts| Group { why: why(&parts), parts }).collect()
-}
-
-/// Sorted parts of which more than `most` hold one key.
-fn overlapping(def: &TableDef, parts: &[Arc<Part>], most: usize) -> Option<Group> {
-    if parts.len() <= most {
-        return None;
-    }
-    let column = def.cluster_by.first().and_then(|id| def.column_by_id(*id))?;
-    let converter = RowConverter::new(vec![SortField::new(column.ty.bare().arrow())]).ok()?;
-    let range = |(at, part): (usize, &Arc<Part>)| {
-        // Bounds of long strings that were cut may overlap for ever.
-        let stats = part.meta.columns.iter().find(|c| c.column == column.id && c.exact)?;
-        let bounds: &ArrayRef = stats.bounds.as_ref().filter(|b| *b.data_type() == column.ty.bare().arrow())?;
-        let rows = converter.convert_columns(std::slice::from_ref(bounds)).ok()?;
-        Some((rows.row(0).owned(), rows.row(1).owned(), at))
-    };
-    let ranges = parts.iter().enumerate().filter_map(range).collect::<Vec<(OwnedRow, OwnedRow, usize)>>();
-    // Somewhere behind the start of one of them most lie over one another. Ends that touch do not count: equal keys may be
-    // in two parts however they are cut.
-    let over = |start: &OwnedRow| ranges.iter().filter(|(from, to, _)| from <= start && start < to).collect::<Vec<_>>();
-    let deepest = ranges.iter().map(|(from, _, _)| over(from)).max_by_key(Vec::len)?;
-    if deepest.len() <= most {
-        return None;
-    }
-    let parts = deepest.into_iter().take(MERGE_MAX).map(|(_, _, at)| parts[*at].clone()).collect();
-    Some(Group { why: Why::Overlap, parts })
 }
 
 #[cfg(test)]

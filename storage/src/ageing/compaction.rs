@@ -13,7 +13,7 @@ use arrow::array::RecordBatch;
 use roaring::{RoaringBitmap, RoaringTreemap};
 use tokio::runtime::Handle;
 
-use super::choice::Group;
+use super::choice::{Group, estimate_reader_bytes};
 use super::{Ager, canceled};
 use crate::catalog::{ColumnDef, TableDef};
 use crate::cluster::Tenure;
@@ -93,11 +93,11 @@ impl Compaction<'_> {
         }
     }
 
-    /// What it holds in memory beside the rows of a new part: a row group of each part that is open, and `_row` of the new
+    /// What it holds in memory beside the rows of a new part: a row group and a batch of each part, and `_row` of the new
     /// rows, and of the old ones where some are deleted.
     pub(super) fn bytes(&self) -> u64 {
         let parts = self.group.parts.iter();
-        let groups = parts.clone().map(|p| p.meta.size / (p.meta.row_groups.len() as u64).max(1)).sum::<u64>();
+        let groups = parts.clone().map(|p| estimate_reader_bytes(p)).sum::<u64>();
         let numbers = parts.map(|p| p.rows() + if p.deletion.is_some() { p.meta.rows } else { 0 }).sum::<u64>();
         groups + numbers * size_of::<u64>() as u64
     }

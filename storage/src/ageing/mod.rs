@@ -9,18 +9,21 @@
 pub(crate) mod choice;
 mod compaction;
 pub mod journal;
+mod overlap;
 mod pace;
 mod retention;
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
 
-pub(crate) use pace::Pace;
+pub(crate) use pace::{DEFAULT_RATE, Pace};
 
 use self::choice::{Group, Terms, Why, groups};
 use self::compaction::Compaction;
@@ -48,7 +51,7 @@ const TICK: Duration = Duration::from_secs(30);
 const REST_US: i64 = 60_000_000;
 /// How often memory is asked for while there is none.
 const ROOM_TICK: Duration = Duration::from_millis(200);
-/// How often a table is looked at for one request: sorting parts that overlap takes several rounds.
+/// How often a table is looked at for one request: more overlapping parts than fit into memory take several rounds.
 const ROUNDS_MAX: usize = 100;
 
 /// Does maintenance.
@@ -93,6 +96,14 @@ enum Piece {
     Drop(Vec<Arc<Part>>),
 }
 
+/// Who has started a piece of work.
+enum Origin<'a> {
+    /// A statement, which waits for it.
+    Request(&'a mut Reply),
+    /// The background task. The token withdraws the work without an error.
+    Background(CancellationToken),
+}
+
 /// Tables that had a failure, and until when they are left alone.
 type Resting = HashMap<(TenantId, TableId), i64>;
 
@@ -117,8 +128,9 @@ impl Ager {
     pub(crate) async fn run(self, mut requests: UnboundedReceiver<Request>) {
         let (mut resting, mut last) = (Resting::new(), (TenantId(0), TableId(0)));
         let mut homes = self.published.homes.subscribe();
+        let mut waiting = VecDeque::new();
         loop {
-            if let Ok(request) = requests.try_recv() {
+            if let Some(request) = waiting.pop_front().or_else(|| requests.try_recv().ok()) {
                 self.serve(request).await;
                 continue;
             }
@@ -127,8 +139,24 @@ impl Ager {
             match self.due(&resting, last).await {
                 Ok(Some((tenure, tenant, table, piece))) => {
                     last = (tenant.tenant, table.def.id);
-                    match self.work(&tenure, &tenant, &table, piece, None).await {
+                    let withdrawn = CancellationToken::new();
+                    let mut work =
+                        pin!(self.work(&tenure, &tenant, &table, piece, Origin::Background(withdrawn.clone())));
+                    let done = loop {
+                        tokio::select! {
+                            done = &mut work => break done,
+                            Some(request) = requests.recv() => {
+                                // OPTIMIZE would write the same rows again.
+                                if matches!(request.wish, Wish::All) && (request.tenant, request.table) == last {
+                                    withdrawn.cancel();
+                                }
+                                waiting.push_back(request);
+                            }
+                        }
+                    };
+                    match done {
                         Ok(true) => {}
+                        Ok(false) if withdrawn.is_cancelled() => {}
                         Err(_) if tenure.closed.is_cancelled() => {}
                         Ok(false) | Err(_) => drop(resting.insert(last, now + REST_US)),
                     }
@@ -224,7 +252,7 @@ impl Ager {
                 return Ok(());
             }
             for piece in found {
-                self.work(&tenure, &snapshot, &seen, piece, Some(&mut *reply)).await?;
+                self.work(&tenure, &snapshot, &seen, piece, Origin::Request(&mut *reply)).await?;
                 if reply.is_closed() {
                     return Err(canceled());
                 }
@@ -245,7 +273,8 @@ impl Ager {
             if parts.is_empty() {
                 return Ok(false);
             }
-            if self.work(&tenure, &snapshot, current, Piece::Drop(parts), None).await? {
+            let origin = Origin::Background(CancellationToken::new());
+            if self.work(&tenure, &snapshot, current, Piece::Drop(parts), origin).await? {
                 return Ok(true);
             }
         }
@@ -259,7 +288,7 @@ impl Ager {
         tenant: &Arc<TenantSnapshot>,
         table: &Arc<TableSnapshot>,
         piece: Piece,
-        reply: Option<&mut Reply>,
+        origin: Origin<'_>,
     ) -> Result<bool> {
         let (kind, parts) = match &piece {
             Piece::Compact(group, _) => ("compaction", group.parts.clone()),
@@ -271,7 +300,7 @@ impl Ager {
         (run.parts_in, run.bytes_in) = (parts.len() as u64, parts.iter().map(|p| p.meta.size).sum());
         let number = self.published.journal.begin(run);
         let done = match piece {
-            Piece::Compact(group, forgotten) => self.compact(tenure, tenant, table, group, forgotten, reply).await,
+            Piece::Compact(group, forgotten) => self.compact(tenure, tenant, table, group, forgotten, origin).await,
             // Only as long as the table is defined as it was when it was decided.
             Piece::Expire(parts) => {
                 let version = Some(tenant.catalog.version);
@@ -317,7 +346,7 @@ impl Ager {
         table: &Arc<TableSnapshot>,
         group: Group,
         forgotten: Index,
-        reply: Option<&mut Reply>,
+        origin: Origin<'_>,
     ) -> Result<(Outcome, Vec<PartMeta>)> {
         if group.why == Why::Forgotten {
             return Ok((self.remove(tenure, tenant, table.def.id, &group.parts, None).await?, Vec::new()));
@@ -333,7 +362,7 @@ impl Ager {
             forgotten,
             cancel: cancel.clone(),
         };
-        let is_awaited = reply.is_some();
+        let is_awaited = matches!(origin, Origin::Request(_));
         let work = async {
             // If nobody waits for it, it does not wait either.
             let held = if is_awaited { Some(self.room(&cancel).await?) } else { self.share() };
@@ -342,12 +371,12 @@ impl Ager {
             compaction.run().await
         };
         let abandoned = async {
-            match reply {
-                Some(reply) => reply.closed().await,
-                None => std::future::pending().await,
+            match origin {
+                Origin::Request(reply) => reply.closed().await,
+                Origin::Background(withdrawn) => withdrawn.cancelled().await,
             }
         };
-        let mut work = std::pin::pin!(work);
+        let mut work = pin!(work);
         tokio::select! {
             done = &mut work => return done,
             () = abandoned => {}
@@ -355,7 +384,10 @@ impl Ager {
         }
         // Not dropped: it has to clean up.
         cancel.store(true, Ordering::Relaxed);
-        work.await.map_err(|e| tenure.check().err().unwrap_or(e))
+        match work.await.map_err(|e| tenure.check().err().unwrap_or(e)) {
+            Err(e) if !is_awaited && e.code() == SqlState::QUERY_CANCELED => Ok((Outcome::Stale, Vec::new())),
+            done => done,
+        }
     }
 
     /// Its share of the memory, if there is room.

@@ -1,10 +1,12 @@
 //! Spreads work over time: maintenance leaves most of the machine to those who wait for an answer.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
+/// The default of `maintenance_rate`, in bytes a second.
+pub(crate) const DEFAULT_RATE: u64 = 64 << 20;
 /// Work that was late may be made up for by so much.
 const CREDIT: Duration = Duration::from_millis(100);
 
@@ -15,11 +17,33 @@ pub(crate) struct Pace {
     bytes_per_second: AtomicU64,
     /// When all work so far would be done at that rate.
     due: Mutex<Instant>,
+    /// How many [`Urgency`]s exist.
+    urgent: AtomicUsize,
+}
+
+/// While it exists, compaction runs at full speed. An operator who has lowered the rate below its default keeps that limit.
+#[derive(Debug)]
+pub(crate) struct Urgency<'a>(&'a Pace);
+
+impl Drop for Urgency<'_> {
+    fn drop(&mut self) {
+        self.0.urgent.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Pace {
     pub(crate) fn new(bytes_per_second: u64) -> Pace {
-        Pace { bytes_per_second: bytes_per_second.into(), due: Mutex::new(Instant::now()) }
+        Pace { bytes_per_second: bytes_per_second.into(), due: Mutex::new(Instant::now()), urgent: 0.into() }
+    }
+
+    /// For a statement that waits for compaction.
+    pub(crate) fn hurry(&self) -> Urgency<'_> {
+        self.urgent.fetch_add(1, Ordering::Relaxed);
+        Urgency(self)
+    }
+
+    fn is_hurried(&self) -> bool {
+        self.urgent.load(Ordering::Relaxed) > 0 && self.bytes_per_second.load(Ordering::Relaxed) >= DEFAULT_RATE
     }
 
     /// Changes the rate, and forgets the delay that the old one has built up.
@@ -33,10 +57,11 @@ impl Pace {
     #[expect(clippy::disallowed_methods, reason = "a thread for blocking work, whose purpose is to take its time")]
     pub(crate) fn spend(&self, bytes: u64) {
         // A thread that was woken on this core would wait for the kernel's next tick, up to 4 ms, though another core idles.
-        self.early(bytes, Instant::now()).map_or_else(std::thread::yield_now, std::thread::sleep);
+        let early = if self.is_hurried() { None } else { self.early(bytes, Instant::now()) };
+        early.map_or_else(std::thread::yield_now, std::thread::sleep);
     }
 
-    /// The same for a task.
+    /// The same for a task, which is never hurried.
     pub(crate) async fn wait(&self, bytes: u64) {
         if let Some(delay) = self.early(bytes, Instant::now()) {
             tokio::time::sleep(delay).await;
@@ -70,5 +95,17 @@ mod tests {
         // What was not used long ago is gone.
         assert_eq!(pace.early(500, ms(5000)), Some(Duration::from_millis(410)));
         assert_eq!(Pace::new(0).early(u64::MAX, start), None);
+    }
+
+    #[test]
+    fn only_a_lowered_rate_binds_urgent_work() {
+        let pace = Pace::new(DEFAULT_RATE);
+        let urgency = pace.hurry();
+        assert!(pace.is_hurried());
+        pace.set_rate(DEFAULT_RATE - 1);
+        assert!(!pace.is_hurried());
+        pace.set_rate(DEFAULT_RATE);
+        drop(urgency);
+        assert!(!pace.is_hurried());
     }
 }

@@ -94,10 +94,14 @@ impl Input {
 fn merged(open: &mut [Input]) -> Result<Option<RecordBatch>> {
     let mut places = Vec::new();
     let mut order = (0..open.len()).collect::<Vec<_>>();
+    order.sort_unstable_by_key(|i| (open[*i].key(), *i));
     loop {
         let inputs = &*open;
-        order.sort_unstable_by_key(|i| (inputs[*i].key(), *i));
-        let Some(least) = order.first().copied() else { return Ok(None) };
+        let Some(first) = order.first().copied() else { return Ok(None) };
+        // Only the first one has advanced.
+        let before = order[1..].partition_point(|i| (inputs[*i].key(), *i) < (inputs[first].key(), first));
+        order[..=before].rotate_left(1);
+        let least = order[0];
         // As far as the next part has no smaller one.
         let input = &inputs[least];
         let bound = order.get(1).map(|i| (inputs[*i].key(), *i));

@@ -23,6 +23,8 @@ use crate::types::SqlType;
 
 /// Longer strings are cut in bounds: a zone map needs no whole documents.
 const BOUND_BYTES_MAX: usize = 64;
+/// Shorter runs of equal texts are not worth skipping.
+const RUN_ROWS_MIN: usize = 4;
 
 /// Gathers the statistics of all columns of a part.
 #[derive(Debug)]
@@ -114,6 +116,17 @@ pub(crate) fn chunk_bounds(array: &ArrayRef) -> Result<Option<ArrayRef>> {
     })
 }
 
+/// The least and the greatest text. Sorted rows have long runs of equal views, of which only the first is compared.
+fn find_text_bounds(values: &StringViewArray) -> Option<(&str, &str)> {
+    let views = values.views();
+    let repeats = views.windows(2).filter(|pair| pair[0] == pair[1]).count();
+    if values.null_count() > 0 || repeats * RUN_ROWS_MIN < views.len() * (RUN_ROWS_MIN - 1) {
+        return min_string_view(values).zip(max_string_view(values));
+    }
+    let firsts = (0..views.len()).filter(|row| *row == 0 || views[*row] != views[row - 1]).map(|row| values.value(row));
+    firsts.map(|text| (text, text)).reduce(|(least, greatest), (text, _)| (least.min(text), greatest.max(text)))
+}
+
 /// Least and greatest value as an array of two.
 fn bounds(array: &ArrayRef) -> Result<Bounds> {
     let pair = match array.data_type() {
@@ -140,8 +153,7 @@ fn bounds(array: &ArrayRef) -> Result<Bounds> {
             pair.map(|(lo, hi)| Arc::new(BooleanArray::from(vec![lo, hi])) as ArrayRef)
         }
         DataType::Utf8View => {
-            let values = array.as_string_view();
-            let pair = min_string_view(values).zip(max_string_view(values));
+            let pair = find_text_bounds(array.as_string_view());
             pair.map(|(lo, hi)| Arc::new(StringViewArray::from_iter_values([lo, hi])) as ArrayRef)
         }
         DataType::Binary => {

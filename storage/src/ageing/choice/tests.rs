@@ -1,6 +1,6 @@
 //! Manifests and what is to be done with them, one line each.
 
-use arrow::array::Int64Array;
+use arrow::array::{ArrayRef, Int64Array};
 
 use super::*;
 use crate::catalog::ColumnDef;
@@ -153,6 +153,14 @@ fn what_can_be_done_if_somebody_asks() {
     // Ends that touch are no overlap, or parts with equal keys would be merged for ever.
     check(true, terms, "a:200[1..5] b:200[5..9] c:200[9..9]", "");
     check(true, terms, "a:200[1..5] b:200[4..9] c:200[9..12]", "overlap a+b");
+    // Small parts take part in the merge, instead of being packed first.
+    check(true, terms, "a:100[1..9] b:100[1..9] c:200[1..9] d:1[2..3]", "overlap a+b+c+d");
+    check(true, terms, "a:9[1..9] b:9[1..9] c:9[20..30]", "small a+b+c");
+    // Together they would overlap the part between them.
+    check(true, terms, "a:90[1..2] b:200[3..4] c:90[5..6]", "");
+    // A few new rows leave the sorted ones alone.
+    check(true, terms, "a:200[1..5] b:200[5..9] c:9[1..9] d:9[1..9]", "small c+d");
+    check(true, terms, "a:200-1[1..2] b:300-1[3..4] c:200[5..6]", "deleted a, deleted b");
 }
 
 #[test]
@@ -163,4 +171,73 @@ fn sorted_parts_that_lie_over_one_another() {
     check(true, terms, &many(8), "");
     check(true, terms, &many(9), "overlap a+b+c+d+e+f+g+h");
     check(false, terms, &many(9), "");
+}
+
+/// Parts whose rows are spread evenly over their keys, and what merging does to them.
+#[derive(Default)]
+struct Simulation {
+    parts: Vec<Arc<Part>>,
+    made: usize,
+    rewritten: usize,
+}
+
+impl Simulation {
+    const KEYS: i64 = 1 << 40;
+
+    fn add(&mut self, from: i64, to: i64) {
+        self.made += 1;
+        let mut meta = PartMeta::clone(&part(&format!("p{}:200[{from}..{to}]", self.made)).meta);
+        (meta.size, meta.rows, meta.row_groups) = (16 * MIB, 1 << 20, vec![1 << 18; 4]);
+        self.parts.push(Arc::new(Part::new(meta)));
+    }
+
+    fn keys(part: &Part) -> (i64, i64) {
+        let bounds = part.meta.columns[0].bounds.as_ref().unwrap().as_any().downcast_ref::<Int64Array>().unwrap();
+        (bounds.value(0), bounds.value(1))
+    }
+
+    /// Merges until nothing is due.
+    fn settle(&mut self, terms: &Terms) {
+        while let Some(group) = groups(&table(true), &self.parts, terms).into_iter().next() {
+            self.parts.retain(|part| !group.parts.iter().any(|merged| Arc::ptr_eq(part, merged)));
+            let ranges = group.parts.iter().map(|part| Simulation::keys(part));
+            let mut keys =
+                ranges.flat_map(|(from, to)| (0..=99).map(move |n| from + (to - from) * n / 99)).collect::<Vec<_>>();
+            keys.sort_unstable();
+            keys.chunks(100).for_each(|keys| self.add(keys[0], keys[99]));
+            self.rewritten += group.parts.len();
+            assert!(self.rewritten < 10_000, "merging does not end");
+        }
+    }
+
+    fn depth(&self) -> usize {
+        let ranges = self.parts.iter().map(|part| Simulation::keys(part)).collect::<Vec<_>>();
+        let count = |key: i64| ranges.iter().filter(|(from, to)| (*from..*to).contains(&key)).count();
+        ranges.iter().map(|(from, _)| count(*from)).max().unwrap()
+    }
+}
+
+#[test]
+fn a_steady_feed_is_rewritten_a_few_times() {
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: None };
+    let mut simulation = Simulation::default();
+    for _ in 0..200 {
+        simulation.add(0, Simulation::KEYS);
+        simulation.settle(&terms);
+        assert!(simulation.depth() <= 24, "{} parts hold one key", simulation.depth());
+    }
+    assert!(simulation.rewritten <= 200 * 5 / 2, "{} parts were rewritten", simulation.rewritten);
+}
+
+#[test]
+fn optimize_writes_each_row_once_if_the_readers_fit() {
+    let asked = HashSet::new();
+    let terms = Terms { part_bytes: 256 * MIB, forgotten: Index(0), asked: Some(&asked) };
+    for (parts, most) in [(60, 60), (200, 600)] {
+        let mut simulation = Simulation::default();
+        (0..parts).for_each(|_| simulation.add(0, Simulation::KEYS));
+        simulation.settle(&terms);
+        assert_eq!(simulation.depth(), 1);
+        assert!(simulation.rewritten <= most, "{} of {parts} parts were rewritten", simulation.rewritten);
+    }
 }

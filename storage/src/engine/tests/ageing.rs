@@ -275,6 +275,29 @@ async fn who_no_longer_waits_has_cancelled_it_and_nothing_is_left() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn optimize_replaces_background_work_on_its_table() {
+    let dir = tempfile::tempdir().unwrap();
+    let options = Options { unsafe_no_sync: true, maintenance_rate: 200_000, ..Options::new(dir.path()) };
+    let node = Node { engine: Some(Engine::open(options, clock()).await.unwrap()), dir };
+    let table = node.table("t").await;
+    for n in 0..4 {
+        node.part(table, n * 20_000..(n + 1) * 20_000).await;
+    }
+    let list_runs = || {
+        let runs = node.engine().maintenance().into_iter().filter(|run| run.kind == "compaction");
+        runs.map(|run| (run.parts_in, run.error)).collect::<Vec<_>>()
+    };
+    eventually("a merge starts", || list_runs() == [(4, None)]).await;
+    node.insert(table, 80_000..80_001).await;
+    let unblock = async {
+        eventually("it is replaced", || list_runs() == [(5, None)]).await;
+        node.engine().set_maintenance_rate(0);
+    };
+    futures::join!(node.optimize(table), unblock);
+    assert_eq!((list_runs(), node.parts(table)), (vec![(5, None)], vec![(80_001, 0)]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn it_ends_while_others_delete() {
     let (node, _) = timed().await;
     let table = node.table("t").await;
