@@ -435,6 +435,8 @@ fn memory(page: &mut Page, database: &Arc<Database>) {
     page.sample("sightline_shared_plan_queries_total", &[], shared.load(Ordering::Relaxed));
     page.family("sightline_direct_queries_total", "counter", "Small queries that ran without physical planning.");
     page.sample("sightline_direct_queries_total", &[], direct.load(Ordering::Relaxed));
+    page.family("sightline_index_searches_total", "counter", "Searches that an index answered.");
+    page.sample("sightline_index_searches_total", &[], database.engine.indexes().count_searches());
     page.family("sightline_spilled_bytes", "gauge", "Bytes of the temporary files of running statements.");
     page.sample("sightline_spilled_bytes", &[], database.spilled_bytes());
 }

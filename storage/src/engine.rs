@@ -37,6 +37,7 @@ use crate::hash::state_hash;
 use crate::ids::{GroupId, Index, META_GROUP, RoleId, SUPERUSER, TableId, TenantId};
 use crate::integrity::scrub::Scrubber;
 use crate::integrity::{Integrity, IntegrityReport};
+use crate::keys::index::Indexes;
 use crate::keys::{Finder, Found, KeySearch, Matches};
 use crate::local::LocalLog;
 use crate::log::Log;
@@ -464,6 +465,11 @@ impl Engine {
     pub async fn optimize(&self, tenant: TenantId, table: TableId) -> Result<()> {
         let _urgency = self.ager.pace.hurry();
         self.ask(tenant, table, Wish::All).await
+    }
+
+    /// The sorted indexes of parts and hot rows.
+    pub fn indexes(&self) -> &Indexes {
+        &self.finder.indexes
     }
 
     /// Does now what maintenance would do to the table in time.

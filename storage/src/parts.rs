@@ -75,6 +75,18 @@ impl Part {
         Part { deletion: None, ..self.clone() }.without(positions)
     }
 
+    /// The same part for a reader who wants only the rows at these ascending positions.
+    #[must_use]
+    pub fn with_only(&self, positions: &[u32]) -> Part {
+        let (mut others, mut next) = (RoaringBitmap::new(), 0);
+        for position in positions {
+            others.insert_range(next..*position);
+            next = position + 1;
+        }
+        others.insert_range(next..u32::try_from(self.meta.rows).unwrap_or(u32::MAX));
+        self.with_deleted(&others).unwrap_or_else(|| self.clone())
+    }
+
     /// Notes which entry deleted the rows that it lacks now.
     #[must_use]
     pub(crate) fn deleted_by(mut self, entry: Index) -> Part {

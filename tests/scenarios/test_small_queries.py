@@ -58,11 +58,13 @@ class SmallQueries(ServerTest):
     def counts(self):
         return self.count("shared_plan_queries"), self.count("direct_queries")
 
+    def send(self, sql, comment, db=None, extended=False):
+        wire, text = (db or self.db).raw.pgconn, commented(sql, comment)
+        return outcome(wire.exec_params(text, []) if extended else wire.exec_(text))
+
     def compare(self, sql, db=None, extended=False):
-        wire = (db or self.db).raw.pgconn
-        text = commented(sql, self.comment)
-        found = outcome(wire.exec_params(text, []) if extended else wire.exec_(text))
-        self.assertEqual(found, outcome(wire.exec_(commented(sql, next(COMMENTS)))), sql)
+        found = self.send(sql, self.comment, db, extended)
+        self.assertEqual(found, self.send(sql, next(COMMENTS), db), sql)
         return found
 
     def warm(self, pattern, values, db=None):
@@ -73,10 +75,13 @@ class SmallQueries(ServerTest):
     def check(self, pattern, values, db=None, extended=False):
         """Compares all but the first two texts. Returns how many shared a plan, and how many ran directly."""
         self.warm(pattern, values, db)
-        before = self.counts()
-        for value in values[2:]:
-            self.compare(pattern.format(*value), db, extended)
-        return tuple(now - then for now, then in zip(self.counts(), before, strict=True))
+        before, texts = self.counts(), [pattern.format(*value) for value in values[2:]]
+        results = [self.send(sql, self.comment, db, extended) for sql in texts]
+        # Before the references: one is planned twice, and then runs directly, if a commit comes in between.
+        counts = tuple(now - then for now, then in zip(self.counts(), before, strict=True))
+        for sql, found in zip(texts, results, strict=True):
+            self.assertEqual(found, self.send(sql, next(COMMENTS), db), sql)
+        return counts
 
     def test_dashboard_conditions_share_a_direct_plan(self):
         numbers = [(n,) for n in (3, 14, 15, 92)]
@@ -114,9 +119,90 @@ class SmallQueries(ServerTest):
         self.assertEqual(self.check(PANEL, WINDOWS, extended=True), (2, 2))
         self.assertEqual(self.compare(PANEL.format("31T00:00:00", "01T00:00:00"), extended=True)[1], b"22008")
 
-    def test_joins_share_a_plan_that_the_planner_runs(self):
+    def test_joins_share_a_direct_plan(self):
         pattern = "SELECT a.host, count(*) FROM m a JOIN m b ON a.id = b.small WHERE a.id < {} GROUP BY 1 ORDER BY 1"
-        self.assertEqual(self.check(pattern, [(5,), (6,), (7,), (8,)]), (2, 0))
+        self.assertEqual(self.check(pattern, [(5,), (6,), (7,), (8,)]), (2, 2))
+
+    def test_series_share_a_direct_plan(self):
+        start = "timestamptz '2026-06-01 0{0}:00+00'"
+        series = f"generate_series({start}, {start} + interval '20 min', interval '5 min') AS s"
+        window = f"at >= {start} AND at < {start} + interval '12 min'"
+        for pattern in [
+            f"SELECT s, count(id) FROM {series} LEFT JOIN m ON date_trunc('minute', at) = s AND {window} GROUP BY 1",
+            f"SELECT s, sum(n) FROM {series} LEFT JOIN m ON at BETWEEN s AND s + interval '1 min' GROUP BY 1",
+            "SELECT s, max(id) FROM generate_series(8, 0, -2) s LEFT JOIN m ON n = s AND id < 1{0} GROUP BY 1",
+            "SELECT s - now(), count(id) FROM generate_series(now() - interval '1 day', now(), '1 hour') s "
+            "LEFT JOIN m ON at = s AND id > {0} GROUP BY 1",
+        ]:
+            with self.subTest(pattern):
+                counts = self.check(pattern + " ORDER BY 1", [(n,) for n in range(4)])
+                self.assertEqual(counts, (0, 0) if "s - now()" in pattern else (2, 2))
+
+    def test_a_series_follows_the_clock_and_the_time_zone(self):
+        sql = (
+            "SELECT count(*), count(id) FROM generate_series(now() - interval '1 day', now(), '1 hour') s "
+            "LEFT JOIN m ON at = s AND at <= now()"
+        )
+        before = self.count("direct_queries")
+        for n in range(1, 5):
+            self.db.run(f"BEGIN; INSERT INTO m (id, at) VALUES (-{n}, now())")
+            self.assertEqual(self.db.run(sql), "25|1")
+            self.db.run("COMMIT")
+        self.assertGreaterEqual(self.count("direct_queries") - before, 3)
+        self.db.run("SET TimeZone = 'Europe/Berlin'")
+        pattern = (
+            "SELECT s, id FROM generate_series(timestamptz '2026-03-2{}', timestamptz '2026-04-01', '1 day') s "
+            "LEFT JOIN m ON at = s ORDER BY 1"
+        )
+        self.assertEqual(self.check(pattern, [(n,) for n in range(4)]), (2, 2))
+        self.assertEqual(self.compare(pattern.replace("03-2{}", "05-01"))[2], [])
+
+    def test_joins_of_every_kind(self):
+        self.db.run(
+            "CREATE TABLE d AS SELECT id, nullif(id % 9, 4) AS k, host, price, v, tag, ARRAY[id] AS list "
+            "FROM m LIMIT 30"
+        )
+        conditions = [
+            "a.n = d.k",
+            "a.host = d.host AND a.n = d.k",
+            "a.n IS NOT DISTINCT FROM d.k",
+            "a.v = -d.v",
+            "a.price = d.price AND a.id + d.id > 9",
+            "a.tag = d.tag AND a.n <> d.k",
+            "a.n > d.k",
+            "a.id >= d.k AND a.id < d.k + 3",
+            "d.host <= a.host AND a.id % 2 = 0",
+            "a.n = d.k OR a.id = d.id",
+            "true",
+        ]
+        left = "(SELECT * FROM m WHERE id < {}) a"
+        joins = [
+            f"SELECT a.id, d.id, list FROM {left} {kind} JOIN d ON @ ORDER BY 1, 2" for kind in ("", "LEFT", "RIGHT")
+        ]
+        joins += [f"SELECT a.id FROM {left} WHERE {no} EXISTS (SELECT FROM d WHERE @) ORDER BY 1" for no in ("", "NOT")]
+        patterns = [join.replace("@", condition) for join in joins for condition in conditions[:-1]]
+        patterns += [joins[1].replace("LEFT", "FULL").replace("@", conditions[n]) for n in (0, 1, 4, -1)]
+        for pattern in patterns if SOAK else patterns[::3]:
+            with self.subTest(pattern):
+                self.assertEqual(self.check(pattern, [(5,), (6,), (7,), (0,), (45,)]), (3, 3))
+
+    def test_joins_that_the_planner_runs(self):
+        for pattern in [
+            "SELECT count(*) FROM m WHERE id < {} AND small NOT IN (SELECT n FROM m)",
+            "SELECT count(*) FROM m a JOIN m b ON a.n = b.n WHERE a.id > {}",
+            "SELECT count(*) FROM m a JOIN m b ON a.id / b.n = b.id WHERE a.id < {}",
+        ]:
+            with self.subTest(pattern):
+                self.assertEqual(self.check(pattern, [(5,), (6,), (7,), (8,)])[1], 0)
+
+    def test_limits_as_parameters(self):
+        sql = "SELECT id FROM m WHERE n = 1 ORDER BY id DESC LIMIT {} OFFSET {}"
+        self.db.run("PREPARE page (bigint, bigint) AS " + sql.format("$1", "$2"))
+        wire, before = self.db.raw.pgconn, self.count("direct_queries")
+        for values in [(1, 1), (2, 2), (3, 0), (0, 0), ("NULL", 280), (2, "NULL"), (2**63 - 1, 283), (-1, 0), (1, -1)]:
+            found = outcome(wire.exec_("EXECUTE page ({}, {})".format(*values).encode()))
+            self.assertEqual(found[:3], outcome(wire.exec_(commented(sql.format(*values), next(COMMENTS))))[:3], values)
+        self.assertGreaterEqual(self.count("direct_queries") - before, 6)
 
     def test_other_literals_stay_in_the_key(self):
         for pattern, values in [

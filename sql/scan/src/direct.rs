@@ -1,115 +1,29 @@
 //! Reads a few rows straight from memory, for plans that run without DataFusion's physical planner.
 //!
 //! Zone maps are compared with the constants of the filter directly: building a `PruningPredicate` takes longer than such a query.
+//! Where they leave many rows, an index may find fewer.
 
-use std::cmp::Ordering;
+use std::borrow::Cow;
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, RecordBatch, RecordBatchOptions};
+use arrow::array::{ArrayRef, BooleanArray, RecordBatch, RecordBatchOptions};
 use arrow::compute::filter_record_batch;
-use arrow::datatypes::{Int64Type, Schema, SchemaRef, TimestampMicrosecondType};
-use datafusion::common::{Result, ScalarValue};
-use datafusion::logical_expr::Operator;
+use arrow::datatypes::SchemaRef;
+use datafusion::common::{Result, ScalarValue, internal_datafusion_err};
 use datafusion::physical_expr::PhysicalExpr;
-use datafusion::physical_expr::expressions::{BinaryExpr, Column, InListExpr, Literal};
 use sightline_functions::error::to_datafusion;
-use sightline_storage::column_cache::CHUNK_ROWS;
-use sightline_storage::column_cache::chunks::chunks;
+use sightline_storage::column_cache::chunks::{Chunk, chunks, place};
+use sightline_storage::column_cache::{CHUNK_ROWS, EncodedColumn, Values};
+pub use sightline_storage::keys::index::FirstRows;
+use sightline_storage::keys::index::{Hits, Search};
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
 
+use crate::bounds::{Bounds, compare_bound};
+use crate::index::{SCAN_ROWS_MAX, choose_lookups, count_rows_worth};
 use crate::table::TableOptions;
-use crate::zones::has_order;
 
-/// How the least and the greatest value of a container compare with a constant, where that is known.
-type Position = (Option<Ordering>, Option<Ordering>);
-
-/// The part of a filter that zone maps can refute.
-enum Bounds<'a> {
-    Compare { column: usize, op: Operator, value: &'a ScalarValue },
-    All(Vec<Bounds<'a>>),
-    Any(Vec<Bounds<'a>>),
-}
-
-impl<'a> Bounds<'a> {
-    /// None if zone maps say nothing about the condition.
-    fn of(condition: &'a Arc<dyn PhysicalExpr>, schema: &Schema) -> Option<Bounds<'a>> {
-        if let Some(list) = condition.downcast_ref::<InListExpr>().filter(|list| !list.negated()) {
-            let items = list.list().iter().map(|item| Bounds::compare(list.expr(), Operator::Eq, item, schema));
-            return items.collect::<Option<_>>().map(Bounds::Any);
-        }
-        let binary = condition.downcast_ref::<BinaryExpr>()?;
-        let (left, right) = (binary.left(), binary.right());
-        match *binary.op() {
-            Operator::And => Bounds::all([left, right], schema),
-            Operator::Or => Some(Bounds::Any(vec![Bounds::of(left, schema)?, Bounds::of(right, schema)?])),
-            op @ (Operator::Eq | Operator::Lt | Operator::LtEq | Operator::Gt | Operator::GtEq) => {
-                Bounds::compare(left, op, right, schema).or_else(|| Bounds::compare(right, op.swap()?, left, schema))
-            }
-            _ => None,
-        }
-    }
-
-    fn all(conditions: impl IntoIterator<Item = &'a Arc<dyn PhysicalExpr>>, schema: &Schema) -> Option<Bounds<'a>> {
-        let known = conditions.into_iter().filter_map(|condition| Bounds::of(condition, schema)).collect::<Vec<_>>();
-        (!known.is_empty()).then_some(Bounds::All(known))
-    }
-
-    fn compare(
-        column: &Arc<dyn PhysicalExpr>,
-        op: Operator,
-        value: &'a Arc<dyn PhysicalExpr>,
-        schema: &Schema,
-    ) -> Option<Bounds<'a>> {
-        let (column, value) = (column.downcast_ref::<Column>()?.index(), value.downcast_ref::<Literal>()?.value());
-        let ty = schema.fields().get(column)?.data_type();
-        // NaN and the sign of zero make the order of floats a special case.
-        let is_ordered = has_order(ty) && !ty.is_floating() && !value.is_null() && value.data_type() == *ty;
-        is_ordered.then_some(Bounds::Compare { column, op, value })
-    }
-
-    /// Whether a container may have a row that passes.
-    fn may_match(&self, locate: &dyn Fn(usize, &ScalarValue) -> Position) -> bool {
-        match self {
-            Bounds::All(all) => all.iter().all(|bounds| bounds.may_match(locate)),
-            Bounds::Any(any) => any.iter().any(|bounds| bounds.may_match(locate)),
-            Bounds::Compare { column, op, value } => {
-                let (least, greatest) = locate(*column, value);
-                match op {
-                    Operator::Lt => least.is_none_or(Ordering::is_lt),
-                    Operator::LtEq => least.is_none_or(Ordering::is_le),
-                    Operator::Gt => greatest.is_none_or(Ordering::is_gt),
-                    Operator::GtEq => greatest.is_none_or(Ordering::is_ge),
-                    _ => least.is_none_or(Ordering::is_le) && greatest.is_none_or(Ordering::is_ge),
-                }
-            }
-        }
-    }
-
-    fn collect_columns(&self, columns: &mut Vec<usize>) {
-        match self {
-            Bounds::All(inner) | Bounds::Any(inner) => inner.iter().for_each(|bounds| bounds.collect_columns(columns)),
-            Bounds::Compare { column, .. } if !columns.contains(column) => columns.push(*column),
-            Bounds::Compare { .. } => {}
-        }
-    }
-}
-
-/// Compares one bound with a constant of the same type.
-fn compare_bound(bounds: &ArrayRef, row: usize, value: &ScalarValue) -> Option<Ordering> {
-    if bounds.is_null(row) {
-        return None;
-    }
-    match value {
-        ScalarValue::TimestampMicrosecond(Some(value), _) => {
-            Some(bounds.as_primitive_opt::<TimestampMicrosecondType>()?.value(row).cmp(value))
-        }
-        ScalarValue::Int64(Some(value)) => Some(bounds.as_primitive_opt::<Int64Type>()?.value(row).cmp(value)),
-        _ => ScalarValue::try_from_array(bounds, row).ok()?.partial_cmp(value),
-    }
-}
-
-/// A read of the chunks that zone maps leave.
+/// A read of the rows that zone maps or an index leave.
 #[derive(Debug)]
 pub struct DirectScan<'a> {
     pub snapshot: &'a TableSnapshot,
@@ -118,27 +32,153 @@ pub struct DirectScan<'a> {
     pub projection: &'a [usize],
     /// Those columns, all nullable: deleted rows may have NULLs.
     pub schema: &'a SchemaRef,
-    /// Over `schema`. They skip chunks, not rows.
+    /// Over `schema`. Rows that fail them may be skipped, but need not be.
     pub conditions: &'a [Arc<dyn PhysicalExpr>],
     pub rows_max: usize,
 }
 
+/// What a direct scan has read.
+#[derive(Debug)]
+pub struct DirectRows {
+    /// In the order of a scan with one partition.
+    pub batches: Vec<RecordBatch>,
+    /// False if these are only the first rows that were asked for, and more exist.
+    pub is_complete: bool,
+    pub is_from_index: bool,
+}
+
+type NumberedChunks = Vec<(usize, Chunk)>;
+
+/// The chunks that zone maps leave.
+struct Selection<'a> {
+    parts: Vec<(&'a Arc<Part>, NumberedChunks)>,
+    hot: Vec<&'a RecordBatch>,
+    rows: usize,
+}
+
 impl DirectScan<'_> {
-    /// The rows, in the order of a scan with one partition. None if there are `rows_max` or more, or if a column that is needed
-    /// is not in memory.
+    /// The rows, in the order of a scan with one partition, and without the help of indexes. None if there are `rows_max` or
+    /// more, or if a column that is needed is not in memory.
     ///
     /// # Errors
     /// XX001 if hot rows are damaged.
     pub fn read(&self) -> Result<Option<Vec<RecordBatch>>> {
-        let bounds = Bounds::all(self.conditions, self.schema);
+        let (bounds, hot) = (Bounds::all(self.conditions, self.schema), self.snapshot.hot().map_err(to_datafusion)?);
+        let selection = self.select_chunks(&self.select_parts(bounds.as_ref()), &hot, bounds.as_ref())?;
+        selection.map_or(Ok(None), |selection| self.read_chunks(selection))
+    }
+
+    /// As [`read`](DirectScan::read), but by an index where that is faster. With `order`, a column of `schema` and the first rows
+    /// by it, the later rows may be left out.
+    ///
+    /// # Errors
+    /// As for [`read`](DirectScan::read).
+    pub async fn search(&self, order: Option<(usize, FirstRows)>) -> Result<Option<DirectRows>> {
+        let (bounds, hot) = (Bounds::all(self.conditions, self.schema), self.snapshot.hot().map_err(to_datafusion)?);
+        let parts = self.select_parts(bounds.as_ref());
+        let selection = self.select_chunks(&parts, &hot, bounds.as_ref())?;
+        let left = selection.as_ref().map(|selection| selection.rows as u64);
+        if !self.snapshot.def.indexes.is_empty()
+            && left.is_none_or(|rows| rows > SCAN_ROWS_MAX)
+            && let Some(hits) = self.search_indexes(&parts, bounds.as_ref(), order, left).await?
+        {
+            let batches = self.gather(&parts, &hot, &hits)?;
+            return Ok(batches.map(|batches| DirectRows {
+                batches,
+                is_complete: hits.is_complete,
+                is_from_index: true,
+            }));
+        }
+        let batches = selection.map_or(Ok(None), |selection| self.read_chunks(selection))?;
+        Ok(batches.map(|batches| DirectRows { batches, is_complete: true, is_from_index: false }))
+    }
+
+    /// `left` are the rows that zone maps leave, if they are few enough to be read.
+    async fn search_indexes(
+        &self,
+        parts: &[&Arc<Part>],
+        bounds: Option<&Bounds<'_>>,
+        order: Option<(usize, FirstRows)>,
+        left: Option<u64>,
+    ) -> Result<Option<Hits>> {
+        let Some(engine) = &self.options.engine else { return Ok(None) };
+        let (def, all) = (&self.snapshot.def, self.snapshot.rows());
+        let rows_max = count_rows_worth(left.unwrap_or(all)).min(self.rows_max);
+        let sorted = order.map(|(column, _)| self.projection[column]);
+        for lookup in choose_lookups(def, bounds, self.projection, sorted) {
+            // Zone maps that skip most of the table have answered a range as well as an index would.
+            if lookup.is_only_range() && left.is_some_and(|left| left < all / 2) {
+                continue;
+            }
+            let first = order.map(|(_, first)| first).filter(|_| lookup.is_sorted);
+            let probe = lookup.build_probe(def)?;
+            let search = engine.indexes().search_table(self.snapshot, parts, &probe, first, rows_max);
+            match search.await.map_err(to_datafusion)? {
+                Search::Found(hits) => return Ok(Some(hits)),
+                Search::TooManyRows => {}
+                Search::Unavailable => break,
+            }
+        }
+        Ok(None)
+    }
+
+    /// The rows that an index has found; none if a column is not in memory.
+    fn gather(&self, parts: &[&Arc<Part>], hot: &[RecordBatch], hits: &Hits) -> Result<Option<Vec<RecordBatch>>> {
+        // The chunks that have such rows, each as a source and a number in it. The source after the parts is the hot rows.
+        let (mut sources, mut touched, mut places) = (Vec::new(), Vec::new(), Vec::new());
+        let mut add_row = |chunk: (usize, usize), row: usize| {
+            if touched.last() != Some(&chunk) {
+                touched.push(chunk);
+            }
+            places.push((touched.len() - 1, row));
+        };
+        for (part, positions) in parts.iter().zip(&hits.parts).filter(|(_, positions)| !positions.is_empty()) {
+            let Some(columns) = self.find_columns(part) else { return Ok(None) };
+            for position in positions {
+                let found = place(&part.meta.row_groups, (*position).into());
+                let (chunk, row) = found.ok_or_else(|| internal_datafusion_err!("a row beyond its part"))?;
+                add_row((sources.len(), chunk), row);
+            }
+            sources.push(columns);
+        }
+        for (chunk, positions) in hits.hot.iter().enumerate() {
+            positions.iter().for_each(|position| add_row((sources.len(), chunk), *position as usize));
+        }
+        if places.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let gather_column = |(column, position): (usize, &usize)| {
+            let values = |&(source, chunk): &(usize, usize)| match sources.get(source) {
+                Some(columns) => Cow::Borrowed(&columns[column].chunks[chunk]),
+                None => Cow::Owned(Values::Plain(hot[chunk].column(*position).clone())),
+            };
+            Values::gather(&touched.iter().map(values).collect::<Vec<_>>(), &places)
+        };
+        let columns = self.projection.iter().enumerate().map(gather_column).collect::<Result<_, _>>()?;
+        Ok(Some(split_batch(&self.build_batch(columns, places.len())?)))
+    }
+
+    /// Unlike a peek, this counts as a use, which loads the columns or protects them from eviction.
+    fn find_columns(&self, part: &Arc<Part>) -> Option<Vec<Arc<EncodedColumn>>> {
+        self.options.columns.as_ref()?.find_encoded(&self.snapshot.def, part, self.projection)
+    }
+
+    fn select_parts(&self, bounds: Option<&Bounds<'_>>) -> Vec<&Arc<Part>> {
+        self.snapshot.parts.iter().filter(|part| self.may_match_part(part, bounds)).collect()
+    }
+
+    /// None if `rows_max` rows or more are left, or if a column is not in memory.
+    fn select_chunks<'s>(
+        &self,
+        parts: &[&'s Arc<Part>],
+        hot: &'s [RecordBatch],
+        bounds: Option<&Bounds<'_>>,
+    ) -> Result<Option<Selection<'s>>> {
         if bounds.is_none() && self.snapshot.rows() >= self.rows_max as u64 {
             return Ok(None);
         }
-        let hot = self.snapshot.hot().map_err(to_datafusion)?;
-        let hot = self.select_hot(&hot, bounds.as_ref())?;
-        let mut rows = hot.iter().map(|chunk| chunk.num_rows()).sum::<usize>();
-        let mut parts = Vec::new();
-        for part in self.snapshot.parts.iter().filter(|part| self.may_match_part(part, bounds.as_ref())) {
+        let mut selection = Selection { parts: Vec::new(), hot: Vec::new(), rows: 0 };
+        for part in parts {
             let Some(cache) = &self.options.columns else { return Ok(None) };
             let Some(columns) = cache.peek_encoded(&self.snapshot.def, part, self.projection) else { return Ok(None) };
             let mut selected = Vec::new();
@@ -147,23 +187,25 @@ impl DirectScan<'_> {
                     Some(zones) => (compare_bound(&zones.least, n, value), compare_bound(&zones.greatest, n, value)),
                     None => (None, None),
                 };
-                if bounds.as_ref().is_none_or(|bounds| bounds.may_match(&locate)) {
-                    rows += chunk.rows;
+                if bounds.is_none_or(|bounds| bounds.may_match(&locate)) {
+                    selection.rows += chunk.rows;
                     selected.push((n, chunk));
                 }
-                if rows >= self.rows_max {
+                if selection.rows >= self.rows_max {
                     return Ok(None);
                 }
             }
-            parts.push((cache, part, selected));
+            selection.parts.push((part, selected));
         }
-        if rows >= self.rows_max {
-            return Ok(None);
-        }
+        selection.hot = self.select_hot(hot, bounds)?;
+        selection.rows += selection.hot.iter().map(|chunk| chunk.num_rows()).sum::<usize>();
+        Ok(Some(selection).filter(|selection| selection.rows < self.rows_max))
+    }
+
+    fn read_chunks(&self, selection: Selection<'_>) -> Result<Option<Vec<RecordBatch>>> {
         let mut batches = Vec::new();
-        for (cache, part, selected) in parts {
-            // Unlike `peek`, this counts as a use, which protects the columns from eviction.
-            let Some(columns) = cache.find_encoded(&self.snapshot.def, part, self.projection) else { return Ok(None) };
+        for (part, selected) in selection.parts {
+            let Some(columns) = self.find_columns(part) else { return Ok(None) };
             let live = part.deletion.as_ref().map(|deletion| deletion.live(&part.meta.row_groups));
             for (n, chunk) in selected {
                 let arrays = columns.iter().map(|column| column.chunks[n].to_array()).collect::<Result<Vec<_>, _>>()?;
@@ -176,10 +218,9 @@ impl DirectScan<'_> {
                 });
             }
         }
-        for chunk in hot {
-            let rows = chunk.num_rows();
-            let whole = self.build_batch(self.projection.iter().map(|n| chunk.column(*n).clone()).collect(), rows)?;
-            batches.extend((0..rows).step_by(CHUNK_ROWS).map(|from| whole.slice(from, CHUNK_ROWS.min(rows - from))));
+        for chunk in selection.hot {
+            let columns = self.projection.iter().map(|n| chunk.column(*n).clone()).collect();
+            batches.extend(split_batch(&self.build_batch(columns, chunk.num_rows())?));
         }
         Ok(Some(batches))
     }
@@ -219,4 +260,13 @@ impl DirectScan<'_> {
         };
         Ok(hot.iter().enumerate().filter(|(n, _)| may_match(*n)).map(|(_, chunk)| chunk).collect())
     }
+}
+
+/// Cuts a batch into batches of the usual size.
+pub fn split_batch(batch: &RecordBatch) -> Vec<RecordBatch> {
+    let rows = batch.num_rows();
+    if (1..=CHUNK_ROWS).contains(&rows) {
+        return vec![batch.clone()];
+    }
+    (0..rows).step_by(CHUNK_ROWS).map(|from| batch.slice(from, CHUNK_ROWS.min(rows - from))).collect()
 }

@@ -5,7 +5,8 @@
 //! store ever sees. So projection with expressions, static and dynamic filters, limits, byte-range splits, work stealing,
 //! statistics and metrics are DataFusion's own code for both tiers, and a join sees one leaf.
 //!
-//! 1. [`plan`] prunes parts by the manifest's zone maps ([`PartZones`]) before anything is opened.
+//! 1. [`plan`] prunes parts by the manifest's zone maps ([`PartZones`]) before anything is opened. Where an index finds few
+//!    rows of a part, its other rows count as deleted ([`index`]).
 //! 2. What is left becomes files with statistics, split into partitions by the cost of decoding them.
 //! 3. DataFusion pushes projection and filters into [`HybridSource`].
 //! 4. Parquet is read through [`StoredColumns`], which knows stored names, younger columns and older types.
@@ -14,12 +15,14 @@
 //! 7. The filter above a scan runs inside it ([`fused`], [`filter`]), and wide rows under a LIMIT are read last ([`late`]).
 
 mod adapter;
+mod bounds;
 mod choice;
 mod decoded;
 mod demand;
 pub mod direct;
 mod filter;
 mod fused;
+mod index;
 mod late;
 mod memory;
 pub mod meter;
@@ -56,6 +59,7 @@ use datafusion::physical_plan::metrics::MetricBuilder;
 use object_store::ObjectStore;
 use parquet::arrow::arrow_reader::RowSelection;
 use sightline_storage::column_cache::ColumnCache;
+use sightline_storage::keys::index::Indexes;
 use sightline_storage::parts::Part;
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::{LiveMasks, PartStore};
@@ -105,6 +109,7 @@ pub(crate) struct Request<'a> {
     pub(crate) zones: &'a Arc<ZoneCache>,
     /// Decoded columns of parts, if they are kept.
     pub(crate) columns: Option<&'a Arc<ColumnCache>>,
+    pub(crate) indexes: Option<&'a Indexes>,
     /// Counts what is read; none for a scan that nobody runs in a statement.
     pub(crate) memory: Option<&'a Arc<dyn MemoryPool>>,
     pub(crate) meter: Option<&'a Arc<dyn ReadMeter>>,
@@ -138,8 +143,13 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     };
     let pruned = request.snapshot.parts.len() - parts.len();
     let mut scan = Scan::new(&request, &columns, &wanted);
-    for part in &parts {
-        scan.add_part(part);
+    let found = index::search_parts(&request, &parts)?;
+    for (part, positions) in parts.iter().zip(&found) {
+        match positions.as_deref() {
+            None => scan.add_part(part),
+            Some([]) => {}
+            Some(positions) => scan.add_part(&Arc::new(part.with_only(positions))),
+        }
     }
     scan.add_hot(&hot)?;
     if scan.files.is_empty() {
@@ -159,7 +169,12 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     count("cold_rows", parts.iter().map(|p| p.rows()).sum());
     count("deleted_rows", parts.iter().map(|p| p.deleted_rows()).sum());
     count("hot_rows", hot.iter().map(|c| c.num_rows() as u64).sum());
-    let groups = grouped(scan.files, parts.iter().map(|p| p.rows()).sum(), state.config().target_partitions());
+    if found.iter().any(Option::is_some) {
+        count("index_rows", found.iter().flatten().map(|positions| positions.len() as u64).sum());
+    }
+    let rows =
+        parts.iter().zip(&found).map(|(part, found)| found.as_ref().map_or(part.rows(), |rows| rows.len() as u64));
+    let groups = grouped(scan.files, rows.sum(), state.config().target_partitions());
     let statistics = scan.summaries.into_statistics(&scan.width);
     let config = FileScanConfigBuilder::new(objects_url(), source)
         .with_file_groups(groups)
@@ -171,16 +186,17 @@ pub(crate) fn plan(request: Request<'_>, state: &dyn Session) -> Result<Arc<dyn 
     Ok(DataSourceExec::from_data_source(config))
 }
 
-/// How many rows the scan will look at, as far as zone maps tell: a guess of its size before it is planned.
+/// How many rows the scan will look at, as far as zone maps and indexes tell: a guess of its size before it is planned.
 pub(crate) fn rows_left(request: &Request<'_>) -> Result<u64> {
     let Some(pruner) = request.pruner() else { return Ok(request.snapshot.rows()) };
     let def = &request.snapshot.def;
     let parts = kept_parts(request, &StoredColumns::new(def)?, Some(&pruner));
-    let rows = |part: &Arc<Part>| match request.columns {
-        Some(cache) => decoded::rows_left(cache, def, part, request.schema, &pruner),
-        None => part.rows(),
+    let rows = |(part, found): (&Arc<Part>, Option<Vec<u32>>)| match (found, request.columns) {
+        (Some(positions), _) => positions.len() as u64,
+        (None, Some(cache)) => decoded::rows_left(cache, def, part, request.schema, &pruner),
+        (None, None) => part.rows(),
     };
-    Ok(request.snapshot.hot_rows() + parts.iter().map(rows).sum::<u64>())
+    Ok(request.snapshot.hot_rows() + parts.iter().zip(index::search_parts(request, &parts)?).map(rows).sum::<u64>())
 }
 
 /// Whether a column that is read has a NaN in one of these parts.

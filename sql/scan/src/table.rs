@@ -66,7 +66,7 @@ impl Table {
         objects: Arc<dyn ObjectStore>,
         options: TableOptions,
     ) -> Arc<Table> {
-        let schema = snapshot.def.arrow_schema();
+        let schema = snapshot.schema();
         Arc::new(Table { snapshot, tenant, schema, objects, options, refused: Vec::new(), is_protected: false })
     }
 
@@ -204,6 +204,8 @@ impl Table {
             store: self.part_store(),
             zones: &self.options.zones,
             columns: self.options.columns.as_ref(),
+            // The bytes that such a scan reads, and its plan, would tell how many hidden rows have a value.
+            indexes: self.options.engine.as_deref().filter(|_| !self.is_protected).map(Engine::indexes),
             memory: self.options.memory.as_ref(),
             meter: self.options.meter.as_ref(),
             projection,

@@ -28,7 +28,6 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use arrow::array::ArrayRef;
-use arrow::datatypes::DataType;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
@@ -100,6 +99,8 @@ pub struct EncodedColumn {
     pub nulls: Vec<u64>,
     /// Bounds of the chunks, if the type has an order.
     pub zones: Option<Zones>,
+    /// [`ColumnDef::missing`] when it was decoded.
+    missing: Option<Vec<u8>>,
     held: Vec<Hold>,
 }
 
@@ -266,7 +267,8 @@ impl ColumnCache {
                 part.columns.remember(column.id, asked);
                 return Ok(false);
             };
-            part.columns.keep(column.id, Arc::new(EncodedColumn { chunks, nulls, zones, held }));
+            let missing = column.missing.clone();
+            part.columns.keep(column.id, Arc::new(EncodedColumn { chunks, nulls, zones, missing, held }));
             self.list(&part.columns);
         }
         Ok(true)
@@ -353,7 +355,7 @@ impl PartColumns {
         for column in positions.iter().filter_map(|p| def.columns.get(*p)) {
             let slot = slots.by_column.entry(column.id).or_default();
             slot.heat.add(now);
-            match slot.column.as_ref().filter(|c| c.is_of(&column.ty.arrow())) {
+            match slot.column.as_ref().filter(|c| c.is_of(column)) {
                 Some(decoded) => columns.push(decoded.clone()),
                 None => {
                     missing.push(column.id);
@@ -372,7 +374,7 @@ impl PartColumns {
         let decoded = |position: &usize| {
             let column = def.columns.get(*position)?;
             let decoded = slots.by_column.get(&column.id)?.column.as_ref()?;
-            decoded.is_of(&column.ty.arrow()).then(|| decoded.clone())
+            decoded.is_of(column).then(|| decoded.clone())
         };
         positions.iter().map(decoded).collect()
     }
@@ -382,7 +384,7 @@ impl PartColumns {
     pub(crate) fn value(&self, column: &ColumnDef, row_groups: &[u64], position: u64) -> Option<ArrayRef> {
         let decoded = self.0.lock().by_column.get(&column.id)?.column.clone()?;
         let (chunk, row) = chunks::place(row_groups, position)?;
-        let values = decoded.chunks.get(chunk).filter(|_| decoded.is_of(&column.ty.arrow()))?;
+        let values = decoded.chunks.get(chunk).filter(|_| decoded.is_of(column))?;
         (row < values.len()).then(|| values.slice(row, 1))?.to_array().ok()
     }
 
@@ -391,7 +393,7 @@ impl PartColumns {
         let slots = self.0.lock();
         let is_missing = |column: &&ColumnDef| {
             let decoded = slots.by_column.get(&column.id).and_then(|slot| slot.column.as_ref());
-            !slots.removed && !decoded.is_some_and(|c| c.is_of(&column.ty.arrow()))
+            !slots.removed && !decoded.is_some_and(|c| c.is_of(column))
         };
         positions.iter().filter_map(|position| def.columns.get(*position)).filter(is_missing).collect()
     }
@@ -466,8 +468,10 @@ impl PartColumns {
 }
 
 impl EncodedColumn {
-    /// Whether it is of this type: that of a table's column may have changed since.
-    fn is_of(&self, ty: &DataType) -> bool {
-        self.chunks.first().is_none_or(|chunk| chunk.data_type() == ty)
+    /// Whether it has the values of this column. Its type may have changed since, and a transaction that was rolled back may have
+    /// used its number for a column with another default.
+    fn is_of(&self, column: &ColumnDef) -> bool {
+        self.missing == column.missing
+            && self.chunks.first().is_none_or(|chunk| *chunk.data_type() == column.ty.arrow())
     }
 }

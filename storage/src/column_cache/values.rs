@@ -1,9 +1,10 @@
 //! The forms in which the cache stores a chunk of a column. The compact ones save memory, and filters read them directly.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, ArrowPrimitiveType, AsArray, PrimitiveArray, UInt16Array};
-use arrow::compute::{FilterPredicate, take};
+use arrow::compute::{FilterPredicate, interleave, take};
 use arrow::datatypes::{DataType, Decimal128Type, Int16Type, Int32Type, Int64Type};
 use arrow::error::ArrowError;
 
@@ -90,6 +91,45 @@ impl Values {
             }
             Values::Coded { codes, dictionary } => take(dictionary, &predicate.filter(codes)?, None),
         }
+    }
+
+    /// Scattered rows of one column, as an array of its type. Each place is a position in `chunks` and a row of that chunk.
+    ///
+    /// # Errors
+    /// Those of Arrow's `interleave`.
+    pub fn gather(chunks: &[Cow<'_, Values>], places: &[(usize, usize)]) -> Result<ArrayRef, ArrowError> {
+        if let Some(narrow) = chunks.iter().find(|chunk| matches!(***chunk, Values::Narrow { .. })) {
+            let numbers = places.iter().map(|(chunk, row)| chunks[*chunk].read_number(*row));
+            return Ok(match narrow.data_type() {
+                DataType::Int64 => {
+                    Arc::new(numbers.map(|n| n.map(|n| n as i64)).collect::<PrimitiveArray<Int64Type>>())
+                }
+                ty => Arc::new(numbers.collect::<PrimitiveArray<Decimal128Type>>().with_data_type(ty.clone())),
+            });
+        }
+        let locate = |&(chunk, row): &(usize, usize)| match chunks[chunk].as_ref() {
+            Values::Coded { codes, .. } => (chunk, codes.value(row).into()),
+            _ => (chunk, row),
+        };
+        let arrays = chunks.iter().map(|chunk| chunk.stored_values()).collect::<Vec<_>>();
+        interleave(&arrays, &places.iter().map(locate).collect::<Vec<_>>())
+    }
+
+    fn stored_values(&self) -> &dyn Array {
+        let (Values::Plain(array) | Values::Narrow { numbers: array, .. } | Values::Coded { dictionary: array, .. }) =
+            self;
+        array.as_ref()
+    }
+
+    /// A value of a column of integers or decimals.
+    fn read_number(&self, row: usize) -> Option<i128> {
+        let numbers = self.stored_values();
+        numbers.is_valid(row).then(|| match numbers.data_type() {
+            DataType::Int16 => numbers.as_primitive::<Int16Type>().value(row).into(),
+            DataType::Int32 => numbers.as_primitive::<Int32Type>().value(row).into(),
+            DataType::Int64 => numbers.as_primitive::<Int64Type>().value(row).into(),
+            _ => numbers.as_primitive::<Decimal128Type>().value(row),
+        })
     }
 
     /// The arrays that it holds in memory.

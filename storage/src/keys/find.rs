@@ -14,6 +14,8 @@ use futures::TryStreamExt;
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
 use super::KeyHasher;
+use super::hash::sign_columns;
+use super::index::Indexes;
 use super::kept::{Keeper, Thing, What};
 use super::table::{KeyTable, Keyed};
 use crate::budget::Budget;
@@ -24,7 +26,7 @@ use crate::parts::Part;
 use crate::snapshot::TableSnapshot;
 use crate::table::pick;
 use crate::table::store::PartStore;
-use crate::table::stored::{column_of, converted};
+use crate::table::stored::{column_of, converted, missing_value};
 
 /// Rows that are decoded together when one of them is wanted. A row group is a whole number of them.
 const BLOCK_ROWS: u64 = 16 * 1024;
@@ -58,9 +60,10 @@ impl KeySearch {
             return None;
         }
         let columns = index.key_columns()?.into_iter().map(|id| table.column_by_id(id).cloned());
+        let columns = columns.collect::<Option<Vec<_>>>()?;
         Some(KeySearch {
-            index: (index.id, table.version),
-            columns: columns.collect::<Option<_>>()?,
+            index: (index.id, table.version, sign_columns(&columns) ^ u64::from(index.nulls_not_distinct)),
+            columns,
             hasher: KeyHasher::new(tenant, table, index)?,
         })
     }
@@ -145,11 +148,13 @@ fn orders(ty: &DataType) -> bool {
 pub(crate) struct Finder {
     keeper: Arc<Keeper>,
     parts: PartStore,
+    pub(crate) indexes: Indexes,
 }
 
 impl Finder {
     pub(crate) fn new(parts: PartStore, memory: &Arc<Budget>) -> Finder {
-        Finder { keeper: Keeper::new(memory), parts }
+        let keeper = Keeper::new(memory);
+        Finder { indexes: Indexes::new(keeper.clone(), parts.clone()), keeper, parts }
     }
 
     /// Whether a row may have one of these keys; false is certain.
@@ -230,7 +235,7 @@ impl Finder {
         };
         match table {
             Thing::Keys(table) => Ok(Some(table)),
-            Thing::Footer(_) | Thing::Values(_) => Err(Error::internal("a table of keys is something else")),
+            _ => Err(Error::internal("a table of keys is something else")),
         }
     }
 
@@ -265,7 +270,7 @@ impl Finder {
         };
         match self.keeper.get_or(part.kept(), What::Footer, read).await? {
             Thing::Footer(footer) => Ok(footer),
-            Thing::Keys(_) | Thing::Values(_) => Err(Error::internal("a footer is something else")),
+            _ => Err(Error::internal("a footer is something else")),
         }
     }
 
@@ -276,6 +281,11 @@ impl Finder {
         for column in columns {
             if let Some(value) = part.columns.value(column, &part.meta.row_groups, position.into()) {
                 values.push(value);
+                continue;
+            }
+            // A default is not cached: a transaction that is rolled back gives up the column's number.
+            if !part.meta.columns.iter().any(|stats| stats.column == column.id) {
+                values.push(missing_value(column)?);
                 continue;
             }
             let what = What::Block(column.id, block as u32);

@@ -1,5 +1,7 @@
 //! Hashes of keys. They are in the log: what is hashed of a value, and how, never changes.
 
+use std::hash::{DefaultHasher, Hash, Hasher};
+
 use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::datatypes::{
     ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Decimal256Type, Float32Type, Float64Type, Int16Type,
@@ -8,7 +10,7 @@ use arrow::datatypes::{
 use sightline_numeric::bytes;
 use sightline_types::extension::{ExtensionType, fold_case, stored_bytes};
 
-use crate::catalog::{IndexDef, IndexKey, TableDef};
+use crate::catalog::{ColumnDef, IndexDef, IndexKey, TableDef};
 use crate::error::{Error, Result};
 use crate::ids::{TableId, TenantId};
 use crate::table::partition::hash_bytes;
@@ -63,6 +65,16 @@ impl KeyHasher {
         }
         Ok(hashes)
     }
+}
+
+/// Equal for columns whose stored rows read the same. Ids and versions cannot tell that, since a transaction that was rolled back
+/// may have used them for something else. It is never stored.
+pub(super) fn sign_columns<'a>(columns: impl IntoIterator<Item = &'a ColumnDef>) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for column in columns {
+        (column.id, &column.stored_name, column.ty.arrow(), &column.missing).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 /// The hash that stands for all keys of a table.

@@ -1,6 +1,6 @@
-//! What is kept in memory of parts, so that single rows are found and read without a scan: footers, tables of keys, decoded
-//! pieces of columns. All of it is made again when it is missing. It has an eighth of the node's memory as long as nobody else
-//! needs it, and who was not asked for since the hand of the clock last passed makes way.
+//! What is kept in memory of parts, so that single rows are found and read without a scan: footers, tables of keys, sorted
+//! indexes, decoded pieces of columns. All of it is made again when it is missing. It has an eighth of the node's memory as long as
+//! nobody else needs it, and who was not asked for since the hand of the clock last passed makes way.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::Future;
@@ -11,6 +11,7 @@ use arrow::array::ArrayRef;
 use parking_lot::{Mutex, RwLock};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
+use super::index::SortedKeys;
 use super::table::{KeyTable, Keyed};
 use crate::budget::{Budget, Hold, Holder, Spare};
 use crate::error::Result;
@@ -29,12 +30,16 @@ pub(crate) struct Kept {
     making: tokio::sync::Mutex<()>,
     /// How often a key was looked for without a table of keys.
     pub(super) asked: AtomicU64,
+    /// For each sorted index that has been built, how many more requests it takes to build it again.
+    rebuilds: Mutex<HashMap<u64, u32>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum What {
     Footer,
     Keys(Keyed),
+    /// The sorted index of the columns with this signature.
+    Index(u64),
     /// A column's values in the block of this number.
     Block(ColumnId, u32),
 }
@@ -43,6 +48,7 @@ pub(super) enum What {
 pub(super) enum Thing {
     Footer(ArrowReaderMetadata),
     Keys(Arc<KeyTable>),
+    Index(Arc<SortedKeys>),
     Values(ArrayRef),
 }
 
@@ -79,6 +85,15 @@ impl Kept {
         let item = items.get(&what)?;
         item.used.store(true, Ordering::Relaxed);
         Some(item.thing.clone())
+    }
+
+    /// Counts a request for a missing index. True for the first one, and then after each `interval` more.
+    pub(super) fn admit_build(&self, signature: u64, interval: u32) -> bool {
+        let mut rebuilds = self.rebuilds.lock();
+        let left = rebuilds.entry(signature).or_default();
+        let is_due = *left == 0;
+        *left = if is_due { interval } else { *left - 1 };
+        is_due
     }
 }
 
@@ -124,11 +139,16 @@ impl Keeper {
         Ok(thing)
     }
 
+    /// The most bytes that it keeps.
+    pub(super) fn limit(&self) -> u64 {
+        self.memory.limit() / FRACTION
+    }
+
     /// Keeps it if there is room, or can be made.
-    fn keep(&self, part: &Arc<Kept>, what: What, thing: Thing, bytes: u64) {
+    pub(super) fn keep(&self, part: &Arc<Kept>, what: What, thing: Thing, bytes: u64) {
         let full = || {
             let held = self.held.load(Ordering::Relaxed) + bytes;
-            held > self.memory.limit() / FRACTION || self.memory.total() + bytes > self.memory.limit()
+            held > self.limit() || self.memory.total() + bytes > self.memory.limit()
         };
         while full() {
             if !self.let_go() {

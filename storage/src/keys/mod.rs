@@ -5,10 +5,12 @@
 //! ([`Op::NewKeys`](crate::command::Op::NewKeys)). Two keys may have one hash: then a command loses a race that was none.
 //!
 //! [`KeySearch`] finds the row with a key, or that there is none, without a query. Hot chunks and parts have tables of their
-//! keys for that, made when they are first wanted, and held in memory only: nothing of them is durable.
+//! keys for that, made when they are first wanted, and held in memory only: nothing of them is durable. The same
+//! holds for the sorted indexes in [`index`], which find many rows.
 
 mod find;
 mod hash;
+pub mod index;
 mod kept;
 mod table;
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::RwLock;
 
+use super::index::SortedKeys;
 use crate::budget::{Budget, Hold, Holder};
 use crate::error::Result;
 use crate::ids::IndexId;
@@ -62,14 +63,28 @@ fn bucket(hash: u64, shift: u32) -> usize {
 }
 
 /// What a table of keys is of: an index, in a version of its table, since a column's type may change and its rows stay as they
-/// are, but not the hashes.
-pub(crate) type Keyed = (IndexId, u32);
+/// are, but not the hashes. The last is the signature of its columns.
+pub(crate) type Keyed = (IndexId, u32, u64);
 
 /// The tables of one chunk of hot rows, one for each index that was asked for. They go with the chunk.
 #[derive(Debug, Default)]
-pub(crate) struct ChunkKeys(RwLock<Vec<(Keyed, Arc<KeyTable>, Hold)>>);
+pub(crate) struct ChunkKeys {
+    tables: RwLock<Vec<(Keyed, Arc<KeyTable>, Hold)>>,
+    /// Sorted indexes, by the signature of their columns.
+    indexes: RwLock<Vec<(u64, Arc<SortedKeys>, Hold)>>,
+}
 
 impl ChunkKeys {
+    pub(super) fn find_index(&self, signature: u64) -> Option<Arc<SortedKeys>> {
+        self.indexes.read().iter().find(|(known, ..)| *known == signature).map(|(_, keys, _)| keys.clone())
+    }
+
+    pub(super) fn add_index(&self, signature: u64, keys: Arc<SortedKeys>, hold: Hold) {
+        let mut indexes = self.indexes.write();
+        indexes.retain(|(known, ..)| *known != signature);
+        indexes.push((signature, keys, hold));
+    }
+
     /// The table of an index, made of `hashes` if there is none yet.
     pub(crate) fn of(
         &self,
@@ -80,16 +95,16 @@ impl ChunkKeys {
         let known = |tables: &[(Keyed, Arc<KeyTable>, Hold)]| {
             tables.iter().find(|(id, ..)| *id == index).map(|(_, table, _)| table.clone())
         };
-        if let Some(table) = known(&self.0.read()) {
+        if let Some(table) = known(&self.tables.read()) {
             return Ok(table);
         }
         let table = Arc::new(KeyTable::new(&hashes()?));
-        let mut tables = self.0.write();
+        let mut tables = self.tables.write();
         // Somebody else may have made it meanwhile.
         if let Some(table) = known(&tables) {
             return Ok(table);
         }
-        tables.retain(|((id, _), ..)| *id != index.0);
+        tables.retain(|((id, ..), ..)| *id != index.0);
         tables.push((index, table.clone(), memory.hold(Holder::Keys, table.bytes())));
         Ok(table)
     }

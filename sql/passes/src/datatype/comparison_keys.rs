@@ -24,6 +24,9 @@ use crate::inline_udf::{Body, Kernel};
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
 
+/// The name of the function that gives floats one zero and one NaN.
+pub const ONE_ZERO: &str = "one zero";
+
 /// Rewrites a plan fresh from the planner.
 pub fn add_comparison_keys(plan: LogicalPlan) -> Result<LogicalPlan> {
     plan.transform_up_nested(|node| {
@@ -99,7 +102,7 @@ fn digits(expr: Expr, field: &FieldRef) -> Expr {
 pub(crate) fn one_zero(expr: Expr, field: &FieldRef) -> Expr {
     let of = field.clone();
     let body: Body = Arc::new(move |arrays| comparable(&arrays[0], &of));
-    Kernel::call("one zero", field.clone(), vec![expr], body)
+    Kernel::call(ONE_ZERO, field.clone(), vec![expr], body)
 }
 
 fn call(name: &str, ty: DataType, expr: Expr, field: &FieldRef, body: Body) -> Expr {

@@ -6,6 +6,7 @@ use arrow::datatypes::Field;
 use datafusion::common::Result;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::logical_expr::expr::Placeholder;
+use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::utils::split_conjunction;
 use datafusion::logical_expr::{Expr, LogicalPlan, ScalarUDF};
 use datafusion::scalar::ScalarValue;
@@ -15,10 +16,14 @@ use sightline_context::query::QueryContext;
 use sightline_passes::walk::{Walk, WalkNested};
 
 use crate::direct::Pipeline;
+use crate::direct::series::find_constant_list;
 use crate::function::transaction_time;
 use crate::interrupt::run_planning;
 use crate::protect::session_values::SessionCall;
 use crate::{Planned, PlannerRuntime, execute};
+
+/// How DataFusion begins the name of an unnested column.
+const UNNEST_PLACEHOLDER: &str = "__unnest_placeholder(";
 
 static GENERATED_NAME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new("(__(?:common_expr|correlated_sq|scalar_sq)_)[0-9]+").expect("a constant pattern"));
@@ -73,17 +78,23 @@ impl Hidden {
     }
 }
 
-/// Replaces each [`Hidden`] call by a parameter behind the first `count`, and returns the calls. None if there is one outside a
-/// filter.
+/// Replaces each [`Hidden`] call by a parameter behind the first `count`, and returns the calls. None if there is one that is
+/// neither in a condition nor in the arguments of a function in FROM.
 pub(super) fn parameterize_calls(plan: &LogicalPlan, count: usize) -> Option<(LogicalPlan, Vec<Hidden>)> {
     let (mut calls, mut is_elsewhere) = (Vec::new(), false);
-    let replaced = plan.clone().transform_up_nested(|node| {
-        let is_filter = matches!(node, LogicalPlan::Filter(_));
+    let mut is_list = false;
+    let replaced = plan.clone().transform_down_with_subqueries(|node| {
+        // The array is in the node that comes next, the input of the one that unnests it.
+        let unnests = matches!(&node, LogicalPlan::Unnest(unnest) if find_constant_list(unnest).is_some());
+        let is_allowed =
+            std::mem::replace(&mut is_list, unnests) || matches!(node, LogicalPlan::Filter(_) | LogicalPlan::Join(_));
+        let names = NamePreserver::new(&node);
         node.map_expressions(|expr| {
-            expr.transform_up(|expr| {
+            let name = names.save(&expr);
+            let replaced = expr.transform_up(|expr| {
                 let Expr::ScalarFunction(call) = &expr else { return Ok(Transformed::no(expr)) };
                 let Some(hidden) = Hidden::of(&call.func) else { return Ok(Transformed::no(expr)) };
-                if !is_filter {
+                if !is_allowed {
                     is_elsewhere = true;
                     return Ok(Transformed::no(expr));
                 }
@@ -91,7 +102,8 @@ pub(super) fn parameterize_calls(plan: &LogicalPlan, count: usize) -> Option<(Lo
                 let field = Field::new("", call.func.return_type(&[])?, true);
                 let id = format!("${}", count + calls.len());
                 Ok(Transformed::yes(Expr::Placeholder(Placeholder::new_with_field(id, Some(Arc::new(field))))))
-            })
+            })?;
+            Ok(if replaced.transformed { replaced.update_data(|expr| name.restore(expr)) } else { replaced })
         })
     });
     Some((replaced.ok().filter(|_| !is_elsewhere)?.data, calls))
@@ -120,9 +132,19 @@ fn describe_nodes(plan: &LogicalPlan) -> Result<Vec<String>> {
         texts.dedup();
         texts
     }
-    let mut lines = Vec::new();
+    let (mut lines, mut unnested) = (Vec::new(), Vec::new());
     plan.apply_nested(|node| {
+        if let LogicalPlan::Unnest(unnest) = node {
+            unnested.extend(
+                unnest.exec_columns.iter().filter_map(|column| column.name.strip_suffix(')').map(str::to_owned)),
+            );
+        }
         lines.push(match node {
+            LogicalPlan::Join(join) => {
+                let (kind, keys) = ((join.join_type, join.null_equality, join.null_aware), join.on.iter());
+                let keys = keys.map(|(left, right)| format!("{left} = {right}")).collect::<Vec<_>>();
+                format!("Join: {kind:?} {keys:?} {:?}", sorted(&join.filter))
+            }
             LogicalPlan::Filter(filter) => format!("Filter: {:?}", sorted([&filter.predicate])),
             LogicalPlan::TableScan(scan) => {
                 format!(
@@ -137,6 +159,10 @@ fn describe_nodes(plan: &LogicalPlan) -> Result<Vec<String>> {
         });
         Ok(TreeNodeRecursion::Continue)
     })?;
+    // An unnested column is named after its expression as written, with literals or with parameters.
+    for (number, name) in unnested.iter().enumerate().filter(|(_, name)| name.starts_with(UNNEST_PLACEHOLDER)) {
+        lines.iter_mut().for_each(|line| *line = line.replace(name, &format!("{UNNEST_PLACEHOLDER}{number}")));
+    }
     // Generated names are numbered across all plans of a node.
     let mut names = Vec::new();
     let mut renumber = |found: &Captures<'_>| {

@@ -6,8 +6,8 @@
 //! 3. From then on only the tables are put in, which are those of the statement's own snapshot, and the parameters.
 //!
 //! A plan depends on its [`Key`]: the tenant, the role and the catalogs that hold their privileges, the types of parameters,
-//! `search_path`, and the settings that casts read. In a filter, `now()` becomes a parameter; elsewhere it is replaced for each
-//! run, and the plan is optimised again. A plan that refers to its own statement is not cached ([`look`]): one with session or
+//! `search_path`, and the settings that casts read. In a condition or a series, `now()` becomes a parameter; elsewhere it is
+//! replaced for each run, and the plan is optimised again. A plan that refers to its own statement is not cached ([`look`]): one with session or
 //! catalog functions (`current_user`, `current_setting`), system relations, files, sequences, or literals such as `'today'`.
 //! The settings and claims that a row policy reads are treated like `now()`.
 
@@ -43,6 +43,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::generic::{Generic, Hidden, parameterize_calls};
 use crate::direct::Pipeline;
+use crate::direct::series::Integers;
 use crate::function::transaction_time;
 use crate::interrupt::run_planning;
 use crate::protect::session_values;
@@ -85,9 +86,9 @@ struct Made {
     /// Tables are [`Absent`].
     plan: LogicalPlan,
     number: u64,
-    /// It calls a function such as `now()` outside a filter: then it is not optimised.
+    /// It calls a function such as `now()` outside conditions and series: then it is not optimised.
     timed: bool,
-    /// Such functions in filters, which have become parameters.
+    /// Such functions in conditions and series, which have become parameters.
     hidden: Vec<Hidden>,
     pipeline: Option<Arc<Pipeline>>,
     columns: Arc<[Column]>,
@@ -234,18 +235,23 @@ impl Made {
             None => (planned.plan.clone(), Vec::new()),
         };
         let plan = if has_shared { refine::prepare(ctx, &ready.state, plan).ok()? } else { plan };
-        let mut scanned = None;
+        let mut has_table = false;
         let plan = with_sources(plan, &mut |scan: &TableScan| {
+            if Integers::of(scan).is_some() {
+                return Ok(scan.source.clone());
+            }
             let provider = source_as_provider(&scan.source)?;
             let table = provider.downcast_ref::<Table>().map(|t| (t.snapshot().def.id, t.is_protected()));
             let (table, is_protected) = table.ok_or_else(|| internal_datafusion_err!("no table of a user"))?;
-            scanned = Some(table);
+            has_table = true;
             Ok(Arc::new(Absent { is_protected, table, schema: scan.source.schema() }))
         });
         let plan = plan.ok()?;
-        let compile = |table| Pipeline::compile(&plan, table, ready.state.execution_props());
+        let find_table =
+            |scan: &TableScan| scan.source.downcast_ref::<Absent>().map(|absent| (absent.table, absent.is_protected));
+        let compile = || Pipeline::compile(&plan, &find_table, ready.state.execution_props());
         Some(Made {
-            pipeline: scanned.filter(|_| !timed && !has_shared).and_then(compile).map(Arc::new),
+            pipeline: (has_table && !timed && !has_shared).then(compile).flatten().map(Arc::new),
             plan,
             hidden,
             number: NEXT.fetch_add(1, Ordering::Relaxed),
@@ -258,12 +264,12 @@ impl Made {
     /// The plan with the tables that the statement sees.
     fn planned(&self, ctx: &Arc<QueryContext>, hidden: Vec<ScalarValue>) -> error::Result<Planned> {
         let plan = with_sources(self.plan.clone(), &mut |scan: &TableScan| {
-            let table = scan.source.downcast_ref::<Absent>().and_then(|t| ctx.snapshot.tables.get(&t.table));
+            let Some(absent) = scan.source.downcast_ref::<Absent>() else { return Ok(scan.source.clone()) };
+            let table = ctx.snapshot.tables.get(&absent.table);
             let table = table.ok_or_else(|| internal_datafusion_err!("a plan without its table"))?;
             ctx.limits.0.inputs.add_table(table.def.id);
             let table = ctx.database.table(table.clone(), ctx.identity.tenant, &ctx.memory);
-            let is_protected = scan.source.downcast_ref::<Absent>().is_some_and(|absent| absent.is_protected);
-            Ok(provider_as_source(if is_protected { table.mark_protected() } else { table }))
+            Ok(provider_as_source(if absent.is_protected { table.mark_protected() } else { table }))
         });
         let plan = match self.timed {
             true => plan.and_then(|plan| session_values::rebind(transaction_time::with_time(plan, ctx)?, ctx)),
@@ -287,7 +293,7 @@ fn look(plan: &LogicalPlan, state: &SessionState) -> Option<bool> {
     let (mut kept, mut timed) = (true, false);
     let looked = plan.apply_nested(|node| {
         kept &= match node {
-            LogicalPlan::TableScan(scan) if SharedQuery::of(scan).is_some() => true,
+            LogicalPlan::TableScan(scan) if SharedQuery::of(scan).is_some() || Integers::of(scan).is_some() => true,
             LogicalPlan::TableScan(scan) => {
                 source_as_provider(&scan.source).is_ok_and(|p| p.downcast_ref::<Table>().is_some_and(Table::is_plain))
             }

@@ -13,8 +13,10 @@ use datafusion::physical_expr::GroupsAccumulatorAdapter;
 use datafusion::physical_expr::aggregate::{AggregateFunctionExpr, LoweredAggregateBuilder};
 use datafusion::physical_plan::aggregates::group_values::new_group_values;
 use datafusion::physical_plan::aggregates::order::GroupOrdering;
+use sightline_scan::direct::split_batch;
 
-use super::{Expression, Run, build_batch, compile_columns, evaluate, filter, nullable_schema, split};
+use super::run::Run;
+use super::{Expression, build_batch, compile_columns, evaluate, filter, nullable_schema};
 
 /// Keys and aggregate calls.
 #[derive(Debug)]
@@ -54,7 +56,7 @@ impl Aggregation {
         &self,
         batches: Vec<RecordBatch>,
         is_filtered: bool,
-        run: &mut Run,
+        run: &mut Run<'_>,
     ) -> Result<Vec<RecordBatch>> {
         if !self.keys.is_empty() {
             return self.compute_groups(batches, run).await;
@@ -62,13 +64,13 @@ impl Aggregation {
         // DataFusion's filter merges its output into full batches, and the last digits of a sum of floats depend on the batches.
         let has_floats = || self.output.fields().iter().any(|field| field.data_type().is_floating());
         let batches = match is_filtered && has_floats() {
-            true => run.concatenate(batches)?.as_ref().map(split).unwrap_or_default(),
+            true => run.concatenate(batches)?.as_ref().map(split_batch).unwrap_or_default(),
             false => batches,
         };
         Ok(vec![self.compute_totals(&batches, run).await?])
     }
 
-    async fn compute_totals(&self, batches: &[RecordBatch], run: &mut Run) -> Result<RecordBatch> {
+    async fn compute_totals(&self, batches: &[RecordBatch], run: &mut Run<'_>) -> Result<RecordBatch> {
         let mut columns = Vec::with_capacity(self.calls.len());
         for call in &self.calls {
             let (mut accumulator, mut reserved) = (call.function.create_accumulator()?, 0);
@@ -83,7 +85,7 @@ impl Aggregation {
         build_batch(&self.output, columns, 1)
     }
 
-    async fn compute_groups(&self, batches: Vec<RecordBatch>, run: &mut Run) -> Result<Vec<RecordBatch>> {
+    async fn compute_groups(&self, batches: Vec<RecordBatch>, run: &mut Run<'_>) -> Result<Vec<RecordBatch>> {
         let mut table = new_group_values(self.key_schema.clone(), &GroupOrdering::None)?;
         let mut accumulators = self.calls.iter().map(Call::create_accumulator).collect::<Result<Vec<_>>>()?;
         let (mut groups, mut reserved) = (Vec::new(), 0);
@@ -106,7 +108,7 @@ impl Aggregation {
         for accumulator in &mut accumulators {
             columns.push(accumulator.evaluate(EmitTo::All)?);
         }
-        Ok(split(&build_batch(&self.output, columns, rows)?))
+        Ok(split_batch(&build_batch(&self.output, columns, rows)?))
     }
 }
 
@@ -121,7 +123,7 @@ impl Call {
 }
 
 /// Reserves what a state has grown by, twice: it is copied when it is emitted.
-fn reserve_state(run: &mut Run, reserved: &mut usize, bytes: usize) -> Result<()> {
+fn reserve_state(run: &mut Run<'_>, reserved: &mut usize, bytes: usize) -> Result<()> {
     let grown = bytes.saturating_sub(*reserved);
     *reserved += grown;
     run.reserve(2 * grown)

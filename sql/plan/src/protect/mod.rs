@@ -16,7 +16,7 @@ use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Result, TableReference, internal_datafusion_err, internal_err};
-use datafusion::datasource::{DefaultTableSource, ViewTable, provider_as_source};
+use datafusion::datasource::{DefaultTableSource, ViewTable, provider_as_source, source_as_provider};
 use datafusion::logical_expr::{
     Expr, LogicalPlan, LogicalPlanBuilder, TableScan, TableScanBuilder, TableSource, TableType,
 };
@@ -29,6 +29,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::resolve::stored_column_name;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::walk::{Walk, WalkNested};
+use sightline_scan::table::Table;
 use sightline_storage::catalog::{ColumnDef, TableDef, ViewDef};
 use sightline_syntax::parser;
 use sightline_types::error::{self, Error, SqlState};
@@ -218,9 +219,24 @@ pub(crate) fn protect_view(ctx: &QueryContext, view: &ViewDef, plan: LogicalPlan
     add_barrier(ctx, view, plan)
 }
 
+/// Tells the tables of a plan that the reader may not see all their rows.
+fn mark_tables(plan: LogicalPlan) -> Result<LogicalPlan> {
+    let marked = plan.transform_up_nested(|node| {
+        let LogicalPlan::TableScan(mut scan) = node else { return Ok(Transformed::no(node)) };
+        let provider = source_as_provider(&scan.source).ok();
+        let Some(table) = provider.as_ref().and_then(|provider| provider.downcast_ref::<Table>()) else {
+            return Ok(Transformed::no(LogicalPlan::TableScan(scan)));
+        };
+        scan.source = provider_as_source(table.mark_protected());
+        Ok(Transformed::yes(LogicalPlan::TableScan(scan)))
+    });
+    Ok(marked?.data)
+}
+
 /// Puts a barrier above the plan of a view or endpoint.
 pub(crate) fn add_barrier(ctx: &QueryContext, view: &ViewDef, plan: LogicalPlan) -> error::Result<LogicalPlan> {
     let is_opaque = !policy::is_owner(&ctx.identity, view.owner);
+    let plan = if is_opaque { mark_tables(plan).map_err(from_datafusion)? } else { plan };
     // A barrier does not maintain an order, so the view's ORDER BY stays above it.
     let placed = session_values::detach(ctx, plan)?.transform_down(|node| {
         Ok(match ends_with_sort(&node) {

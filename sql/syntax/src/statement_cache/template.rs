@@ -1,7 +1,8 @@
 //! Templates: one parsed statement for all texts that differ only in the constants of their conditions.
 //!
 //! Texts that are equal but for their literals are a [`Family`]. A literal becomes a parameter once it has been seen to vary, and
-//! only if it is part of a constant that WHERE or HAVING compares with a column. All other literals stay in the template's text.
+//! only if it is part of a constant that WHERE, HAVING or ON compares with a column, or that bounds a `generate_series` in FROM.
+//! All other literals stay in the template's text.
 
 use std::borrow::Cow;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -11,8 +12,8 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use sightline_types::sql_type::{Precise, SqlType};
 use sqlparser::ast::{
-    BinaryOperator, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, ObjectName, Query, Select, TableFactor,
-    UnaryOperator, Visitor,
+    BinaryOperator, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, JoinConstraint, JoinOperator, ObjectName,
+    Query, Select, TableFactor, UnaryOperator, Visitor,
 };
 
 use super::literals::{Literal, Scanned};
@@ -122,7 +123,7 @@ fn parse_query(text: &str) -> Option<(Statement, Vec<usize>)> {
     is_plain.then(|| (Arc::unwrap_or_clone(statement), conditions.compared))
 }
 
-/// Collects the compared parameters of WHERE and HAVING. Breaks at locks, system relations and functions in FROM.
+/// Collects the parameters that are compared or bound a series. Breaks at locks, system relations and other functions in FROM.
 #[derive(Default)]
 struct Conditions {
     compared: Vec<usize>,
@@ -147,12 +148,31 @@ impl Visitor for Conditions {
             TableFactor::Table { args: None, .. } | TableFactor::Derived { .. } | TableFactor::NestedJoin { .. } => {
                 ControlFlow::Continue(())
             }
+            TableFactor::Table { name, args: Some(args), .. }
+                if name.to_string().eq_ignore_ascii_case("generate_series") =>
+            {
+                for argument in &args.args {
+                    if let FunctionArg::Unnamed(FunctionArgExpr::Expr(bound)) = argument {
+                        self.add_constant(bound);
+                    }
+                }
+                ControlFlow::Continue(())
+            }
             _ => ControlFlow::Break(()),
         }
     }
 
     fn pre_visit_select(&mut self, select: &Select) -> ControlFlow<()> {
         select.selection.iter().chain(&select.having).for_each(|condition| self.add_condition(condition));
+        for join in select.from.iter().flat_map(|from| &from.joins) {
+            use JoinOperator::{FullOuter, Inner, Join, Left, LeftOuter, Right, RightOuter};
+            if let Join(on) | Inner(on) | Left(on) | LeftOuter(on) | Right(on) | RightOuter(on) | FullOuter(on) =
+                &join.join_operator
+                && let JoinConstraint::On(condition) = on
+            {
+                self.add_condition(condition);
+            }
+        }
         ControlFlow::Continue(())
     }
 }
@@ -182,11 +202,13 @@ impl Conditions {
             Expr::Function(call) if call.name.to_string().eq_ignore_ascii_case("count") => ControlFlow::Break(()),
             _ => ControlFlow::Continue(()),
         });
-        for operand in operands.into_iter().filter(|_| column.is_break()) {
-            let mut parameters = Vec::new();
-            if collect_constant(operand, &mut parameters) {
-                self.compared.extend(parameters);
-            }
+        operands.into_iter().filter(|_| column.is_break()).for_each(|operand| self.add_constant(operand));
+    }
+
+    fn add_constant(&mut self, operand: &Expr) {
+        let mut parameters = Vec::new();
+        if collect_constant(operand, &mut parameters) {
+            self.compared.extend(parameters);
         }
     }
 }

@@ -1,15 +1,22 @@
-//! Finds hot rows by the hashes of their keys.
+//! Finds hot rows by their keys.
 
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
+use roaring::RoaringBitmap;
 
 use super::{Chunk, HotRows};
 use crate::budget::Budget;
 use crate::error::Result;
-use crate::keys::{KeySearch, KeyTable};
+use crate::keys::{ChunkKeys, KeySearch, KeyTable};
 
 impl HotRows {
+    /// For each batch of [`chunks`](HotRows::chunks): its stored rows, their indexes, and which of them are deleted.
+    pub(crate) fn list_live_chunks(&self) -> Vec<(&RecordBatch, &ChunkKeys, &RoaringBitmap)> {
+        let live = self.all().filter(|chunk| chunk.deleted.len() < chunk.rows.num_rows() as u64);
+        live.map(|chunk| (&chunk.rows, chunk.keys.as_ref(), &chunk.deleted)).collect()
+    }
+
     /// Whether a row may have a key with one of these hashes.
     pub(crate) fn has_hash(&self, search: &KeySearch, memory: &Arc<Budget>, hashes: &[u64]) -> Result<bool> {
         for chunk in self.all() {

@@ -1,0 +1,214 @@
+//! Sorted indexes, which find rows by equality, by a range, or in order.
+//!
+//! Each part and each hot chunk has its own ([`sorted`]), in memory only. It is built when a query first wants it, so writes do
+//! no work for it, and it never changes: readers leave out deleted rows. The indexes of parts are built in the background, and
+//! queries scan until they are ready.
+
+mod probe;
+mod search;
+mod sorted;
+#[cfg(test)]
+mod tests;
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures::TryStreamExt;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+
+use self::probe::KeyColumns;
+pub use self::probe::{Condition, Probe};
+pub use self::search::FirstRows;
+use self::search::{Deleted, Source, find_rows};
+use self::sorted::KeyList;
+pub(crate) use self::sorted::SortedKeys;
+use super::kept::{Keeper, Thing, What};
+use crate::budget::Holder;
+use crate::column_cache::CHUNK_ROWS;
+use crate::error::{Error, Result};
+use crate::parts::Part;
+use crate::snapshot::TableSnapshot;
+use crate::table::read::read_footer;
+use crate::table::{PartStore, pick};
+
+/// An index that was dropped, or did not fit, is built again after so many more requests: building costs as much as that many scans.
+const REBUILD_REQUESTS: u32 = 128;
+
+/// The indexes of a node. Cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Indexes {
+    keeper: Arc<Keeper>,
+    store: PartStore,
+    /// One build runs at a time.
+    builder: Arc<Semaphore>,
+    searches: Arc<AtomicU64>,
+}
+
+/// The outcome of a search.
+#[derive(Debug)]
+pub enum Search<T> {
+    Found(T),
+    TooManyRows,
+    /// An index is not in memory.
+    Unavailable,
+}
+
+/// The positions of rows, in ascending order.
+#[derive(Debug)]
+pub struct Hits {
+    /// For each part that was searched.
+    pub parts: Vec<Vec<u32>>,
+    /// For each batch of [`TableSnapshot::hot`].
+    pub hot: Vec<Vec<u32>>,
+    /// False if more rows match than the first ones that were asked for.
+    pub is_complete: bool,
+}
+
+impl Indexes {
+    pub(super) fn new(keeper: Arc<Keeper>, store: PartStore) -> Indexes {
+        Indexes { keeper, store, builder: Arc::new(Semaphore::new(1)), searches: Arc::default() }
+    }
+
+    /// How many searches have been answered.
+    pub fn count_searches(&self) -> u64 {
+        self.searches.load(Ordering::Relaxed)
+    }
+
+    /// Finds at most `rows_max` rows in some parts of a table and in its hot rows. Missing indexes are [requested](Indexes::request).
+    ///
+    /// # Errors
+    /// Those of converting hot rows to the types of their columns.
+    pub async fn search_table(
+        &self,
+        table: &TableSnapshot,
+        parts: &[&Arc<Part>],
+        probe: &Probe,
+        first: Option<FirstRows>,
+        rows_max: usize,
+    ) -> Result<Search<Hits>> {
+        let Some(mut sources) = parts.iter().map(|part| open_part(part, probe)).collect::<Option<Vec<_>>>() else {
+            self.request(parts, probe);
+            return Ok(Search::Unavailable);
+        };
+        for (rows, known, deleted) in table.rows.list_live_chunks() {
+            let keys = match known.find_index(probe.columns.signature) {
+                Some(keys) => keys,
+                None => {
+                    tokio::task::yield_now().await;
+                    let mut keys = KeyList::default();
+                    keys.extend(&probe.columns.encode(rows)?)?;
+                    let keys = Arc::new(keys.sort());
+                    let Some(hold) = self.keeper.memory.try_hold(Holder::Keys, keys.bytes()) else {
+                        return Ok(Search::Unavailable);
+                    };
+                    known.add_index(probe.columns.signature, keys.clone(), hold);
+                    keys
+                }
+            };
+            sources.push(Source { keys, deleted: Deleted::Chunk(deleted) });
+        }
+        let Some(mut rows) = find_rows(&sources, probe, first, rows_max) else { return Ok(Search::TooManyRows) };
+        let mut hot = rows.positions.split_off(parts.len());
+        for (positions, source) in hot.iter_mut().zip(&sources[parts.len()..]) {
+            // Readers get hot chunks without their deleted rows.
+            if let Deleted::Chunk(deleted) = source.deleted {
+                positions.iter_mut().for_each(|position| *position -= deleted.rank(*position) as u32);
+            }
+        }
+        self.searches.fetch_add(1, Ordering::Relaxed);
+        Ok(Search::Found(Hits { parts: rows.positions, hot, is_complete: rows.is_complete }))
+    }
+
+    /// The ascending positions of at most `rows_max` rows of one part.
+    pub fn search_part(&self, part: &Part, probe: &Probe, rows_max: usize) -> Search<Vec<u32>> {
+        let Some(source) = open_part(part, probe) else { return Search::Unavailable };
+        let Some(mut rows) = find_rows(&[source], probe, None, rows_max) else { return Search::TooManyRows };
+        self.searches.fetch_add(1, Ordering::Relaxed);
+        Search::Found(rows.positions.swap_remove(0))
+    }
+
+    /// Starts to build the indexes that a probe needs of these parts, newest first and as many as fit. It does nothing while
+    /// another build runs.
+    pub fn request(&self, parts: &[&Arc<Part>], probe: &Probe) {
+        let (Ok(permit), Ok(runtime)) = (self.builder.clone().try_acquire_owned(), Handle::try_current()) else {
+            return;
+        };
+        let columns = probe.columns.clone();
+        let mut parts = parts.to_vec();
+        parts.sort_by_key(|part| std::cmp::Reverse((part.meta.last, part.meta.row_base)));
+        let (mut missing, mut bytes) = (Vec::new(), 0);
+        for part in parts {
+            let known = find_index(part, &columns);
+            let estimate = part.meta.rows * (columns.estimate_bytes() + size_of::<u32>()) as u64;
+            bytes += known.as_ref().map_or(estimate, |keys| keys.bytes());
+            if bytes > self.bytes_max() {
+                break;
+            }
+            if known.is_none() && part.kept().admit_build(columns.signature, REBUILD_REQUESTS) {
+                missing.push(part.clone());
+            }
+        }
+        if missing.is_empty() {
+            return;
+        }
+        let (indexes, handle) = (self.clone(), runtime.clone());
+        runtime.spawn(async move {
+            for part in missing {
+                let (indexes, handle, columns) = (indexes.clone(), handle.clone(), columns.clone());
+                // A thread of its own, or the scans that the index is to replace would hold it up at each step.
+                let built = tokio::task::spawn_blocking(move || handle.block_on(indexes.build(&part, &columns))).await;
+                if let Ok(Err(error)) = built {
+                    // A query that reads the part reports what is wrong with it.
+                    tracing::debug!(%error, "could not build an index");
+                }
+            }
+            drop(permit);
+        });
+    }
+
+    /// What one index of a table may take, so that it does not push out everything else.
+    fn bytes_max(&self) -> u64 {
+        self.keeper.limit() / 4 * 3
+    }
+
+    /// Builds the index of a part, unless memory is short. It blocks its thread.
+    async fn build(&self, part: &Part, columns: &KeyColumns) -> Result<()> {
+        let footer = read_footer(&self.store, &part.meta).await?;
+        let names = columns.iter().map(|column| column.stored_name.as_str()).collect::<Vec<_>>();
+        let mut batches = pin!(pick::rows(&self.store, &part.meta, &footer, &names, 0..part.meta.rows, CHUNK_ROWS)?);
+        let (mut keys, mut holds, mut held) = (KeyList::default(), Vec::new(), 0);
+        while let Some(batch) = batches.try_next().await? {
+            keys.extend(&columns.encode(&batch)?)?;
+            let needed = keys.estimate_sort_bytes();
+            let fits = needed <= 2 * self.keeper.limit();
+            let Some(hold) = fits.then(|| self.keeper.memory.try_hold(Holder::Keys, needed - held)).flatten() else {
+                return Ok(());
+            };
+            holds.push(hold);
+            held = needed;
+        }
+        if keys.len() as u64 != part.meta.rows {
+            return Err(Error::internal("a part has another number of rows than its manifest"));
+        }
+        let sorted = keys.sort();
+        drop(holds);
+        let bytes = sorted.bytes();
+        if bytes <= self.bytes_max() {
+            self.keeper.keep(part.kept(), What::Index(columns.signature), Thing::Index(Arc::new(sorted)), bytes);
+        }
+        Ok(())
+    }
+}
+
+fn find_index(part: &Part, columns: &KeyColumns) -> Option<Arc<SortedKeys>> {
+    match part.kept().get(What::Index(columns.signature))? {
+        Thing::Index(keys) => Some(keys),
+        _ => None,
+    }
+}
+
+fn open_part<'a>(part: &'a Part, probe: &Probe) -> Option<Source<'a>> {
+    Some(Source { keys: find_index(part, &probe.columns)?, deleted: Deleted::Part(part.deletion.as_ref()) })
+}
