@@ -75,9 +75,9 @@ def compare(postgres, ours):
                 assert theirs == mine and theirs, (name, at, theirs[:3], mine[:3])
 
 
-def rate(server, script, clients, mode, user="sightline"):
+def rate(server, script, clients, mode, user="sightline", seconds=SECONDS):
     """Queries a second."""
-    command = [pgbench(), "-n", "-M", mode, "-f", str(script), "-c", str(clients), "-j", str(min(clients, 2)), "-T", str(SECONDS)]
+    command = [pgbench(), "-n", "-M", mode, "-f", str(script), "-c", str(clients), "-j", str(min(clients, 2)), "-T", str(seconds)]
     command += ["-h", server.host, "-p", str(server.port), "-U", user, "sightline"]
     said = subprocess.run(command, check=True, capture_output=True, text=True).stdout
     return float(re.search(r"tps = ([\d.]+)", said)[1])

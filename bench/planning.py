@@ -63,6 +63,21 @@ def measure(ours: Any, theirs: Any, name: str) -> None:
     verdict(f"of {name} to PostgreSQL", our_time / their_time, LIMIT)
 
 
+def measure_growth(ours: Any, theirs: Any) -> None:
+    """Ten times as many conditions with an expression, which are not packed, should take ten times as long."""
+    times: dict[int, list[float]] = {200: [], 2000: []}
+    for number in range(3 * ROUNDS):
+        for count, taken in times.items():
+            sql = f"SELECT count(*) FROM t WHERE {repeat(count + number, '(a = {i} AND b + 1 > {i})', ' OR ')}"
+            seconds, rows = time_query(ours, sql)
+            if rows != theirs.execute(sql).fetchall():
+                raise SystemExit(f"bench: the answers to {count + number} ORed pairs differ")
+            taken.append(seconds / (count + number) * count)
+    few, many = (statistics.median(taken) for taken in times.values())
+    print(f"ORed pairs with an expression: 200 in {few * 1000:.0f} ms, 2000 in {many * 1000:.0f} ms; {load()}")
+    verdict("of 2000 ORed pairs to 200", many / few, 10)
+
+
 def main() -> None:
     with Postgres() as postgres, Server() as server, postgres.connect() as theirs, server.connect() as ours:
         for connection in (ours, theirs):
@@ -70,6 +85,7 @@ def main() -> None:
             connection.execute("ANALYZE t")
         for name in STATEMENTS:
             measure(ours, theirs, name)
+        measure_growth(ours, theirs)
 
 
 if __name__ == "__main__":

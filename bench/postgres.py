@@ -56,9 +56,9 @@ class Postgres:
     def run(self, program, *arguments):
         subprocess.run([*self.as_user, str(BIN / program), *map(str, arguments)], check=True, stdout=subprocess.DEVNULL, cwd="/")
 
-    def connect(self, database="sightline"):
+    def connect(self, database="sightline", user="sightline"):
         """A session that commits each statement."""
-        return psycopg.connect(host=self.host, port=self.port, user="sightline", dbname=database, autocommit=True)
+        return psycopg.connect(host=self.host, port=self.port, user=user, dbname=database, autocommit=True)
 
     def pids(self):
         """All its processes."""

@@ -13,7 +13,7 @@ script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
 tpch | groups | analyst | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
-ingest | dml | disk | fresh | connect | point | dashboard | ageing | catalog | watch | cluster | campaign) ;;
+ingest | dml | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -30,7 +30,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'analyst windows, sorts and costly aggregates over 10 million rows, beside DuckDB; all answers are compared'
     echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; all answers are compared'
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
-    echo 'optimize OPTIMIZE TABLE of rows loaded in key order, beside the time of loading them'
+    echo 'optimize OPTIMIZE TABLE of rows loaded in key order and in time order, beside the time of loading them; or name the parts'
     echo 'checksums the share of the CPU time of first runs that goes into checking parts'
     echo 'policies TPC-H under row policies, beside the owner of the tables and a role that is exempt'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
@@ -44,6 +44,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'connect connections beside PostgreSQL 15: memory of each, connects a second, results as a stream, cancel'
     echo 'point   one row by its key, prepared and simple, at 1, 16 and 64 clients, beside PostgreSQL 15'
     echo 'dashboard small windows out of a table of events by 16 clients, beside PostgreSQL 15'
+    echo 'application the last events of a user by an index, and small joins, by 16 clients beside PostgreSQL 15'
     echo 'fresh   sum over rows inserted one by one, before any flush, beside the same rows loaded by one COPY'
     echo 'ageing  one-row INSERTs beside OPTIMIZE TABLE, scans after deletes and after it'
     echo 'catalog what psql asks to describe and to complete among 1,000 tables, beside PostgreSQL 15'
