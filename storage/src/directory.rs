@@ -22,12 +22,9 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use crate::error::{Error, Result, SqlState};
+pub(crate) use crate::objects::disk::spare_bytes;
 
-/// Room on the disk that rows leave free, beside what is still to be written: definitions and deletes need some.
-const RESERVE_BYTES: u64 = 32 << 20;
-/// The same on a small disk: one part in so many of it.
-const RESERVE_FRACTION: u64 = 16;
+use crate::error::{Error, Result, SqlState};
 
 /// The first format, of a node without peers.
 pub(crate) const FORMAT_ALONE: u32 = 1;
@@ -135,13 +132,6 @@ fn make(path: &Path) -> std::io::Result<()> {
         File::open(above)?.sync_all()?;
     }
     Ok(())
-}
-
-/// Bytes that rows may still take of the disk that holds `path`; none if its reserve is touched. Where the system does not
-/// tell there is always room.
-pub(crate) fn spare_bytes(path: &Path) -> Option<u64> {
-    let Ok(disk) = fs4::statvfs(path) else { return Some(u64::MAX) };
-    disk.available_space().checked_sub(RESERVE_BYTES.min(disk.total_space() / RESERVE_FRACTION))
 }
 
 /// The error of a write that the disk has no room for, made before anything is written.

@@ -34,7 +34,6 @@ pub mod keys;
 pub mod log;
 pub mod metrics;
 pub mod numeric;
-pub mod objects;
 pub mod parts;
 pub mod records;
 pub mod snapshot;
@@ -55,4 +54,5 @@ mod rows;
 mod store;
 mod writer;
 
+pub use sightline_objects as objects;
 pub use sightline_types::{error, ids, secret, sql_type as types};

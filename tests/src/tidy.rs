@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 const ARROWS: &[(&str, &str, &[&str])] = &[
     ("numeric", "numeric", &[]),
     ("types", "types", &["numeric"]),
-    ("storage", "storage", &["types"]),
+    ("storage/objects", "objects", &["types"]),
+    ("storage", "storage", &["objects"]),
     ("replication", "replication", &["storage"]),
     ("functions/chart", "chart", &["types"]),
     ("functions", "functions", &["chart"]),

@@ -11,8 +11,9 @@
 mod address;
 pub mod cache;
 mod credentials;
+pub mod disk;
 mod exchange;
-pub(crate) mod place;
+pub mod place;
 mod request;
 mod stale;
 pub mod traffic;
@@ -26,13 +27,15 @@ use object_store::path::Path as ObjectPath;
 use object_store::prefix::PrefixStore;
 use object_store::{BackoffConfig, ClientOptions, ObjectStore, RetryConfig};
 
-pub(crate) use self::stale::abort_uploads;
+pub use self::stale::abort_uploads;
 use self::traffic::{Counting, Traffic};
 pub use sightline_types::foreign::s3_failure as fault;
 
-use crate::error::{Error, Result, SqlState};
-use crate::secret::Secret;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::secret::Secret;
 
+/// So that a `log_level` for `sightline_storage` covers this crate too.
+const LOG_TARGET: &str = "sightline_storage::objects";
 /// How long a connection may take to be made; a host that is down does not answer at all.
 const CONNECT: Duration = Duration::from_secs(5);
 /// The first wait before a request is repeated; each further one is twice as long, by chance a bit less.
@@ -43,7 +46,7 @@ const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const REPEATS_MAX: usize = 30;
 
 /// How long to wait after a failure before what nobody waits for is tried again: twice as long each time, up to a minute.
-pub(crate) fn pause(attempt: u32) -> Duration {
+pub fn pause(attempt: u32) -> Duration {
     Duration::from_secs(1 << attempt.min(6)).min(Duration::from_secs(60))
 }
 
@@ -180,7 +183,10 @@ fn connect_at(url: &S3Url, options: &S3Options, location: Location) -> Result<Bu
         .with_http_connector(Counting { traffic: traffic.clone(), timeout: options.timeout });
     let (builder, signed) = credentials::add_credentials(builder, options);
     if !signed {
-        tracing::warn!(%url, "no S3 credentials are set, so requests are anonymous; set s3_access_key or AWS_* variables");
+        tracing::warn!(
+            target: LOG_TARGET, %url,
+            "no S3 credentials are set, so requests are anonymous; set s3_access_key or AWS_* variables"
+        );
     }
     let s3 = Arc::new(builder.build().map_err(|e| wrong(format!("cannot use {url}: {e}")))?);
     let objects: Arc<dyn ObjectStore> = if url.prefix.is_empty() {

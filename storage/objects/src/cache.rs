@@ -25,7 +25,7 @@ use object_store::{
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, OwnedMutexGuard};
 
-use crate::directory::spare_bytes;
+use crate::disk::spare_bytes;
 
 /// Bytes of a block: a request costs as much time as so many bytes do.
 const BLOCK_BYTES: u64 = 256 << 10;
@@ -90,7 +90,7 @@ impl Cache {
     ///
     /// # Errors
     /// Those of the disk.
-    pub(crate) fn open(folder: PathBuf, limit: u64) -> std::io::Result<Cache> {
+    pub fn open(folder: PathBuf, limit: u64) -> std::io::Result<Cache> {
         fs::create_dir_all(&folder)?;
         let mut found = Vec::new();
         for entry in fs::read_dir(&folder)? {
@@ -145,7 +145,10 @@ impl Cache {
         if found.is_none() {
             let mut held = self.held.lock();
             if held.blocks.contains_key(key) {
-                tracing::warn!(file = %self.path(key).display(), "discarded a damaged block of the cache");
+                tracing::warn!(
+                    target: crate::LOG_TARGET, file = %self.path(key).display(),
+                    "discarded a damaged block of the cache"
+                );
             }
             held.forget(key);
             self.delete(key);
@@ -171,7 +174,10 @@ impl Cache {
         match write_file(&self.path(key), bytes, *size) {
             Ok(()) => self.held.lock().written(key),
             Err(e) => {
-                tracing::warn!(error = %e, "a block of a part could not be kept on the local disk");
+                tracing::warn!(
+                    target: crate::LOG_TARGET, error = %e,
+                    "a block of a part could not be kept on the local disk"
+                );
                 self.delete(key);
                 self.held.lock().forget(key);
             }
@@ -182,12 +188,14 @@ impl Cache {
         match fs::remove_file(self.path(key)) {
             Ok(()) => {}
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => {}
-            Err(e) => tracing::warn!(error = %e, "a block of a part could not be deleted from the local disk"),
+            Err(e) => {
+                tracing::warn!(target: crate::LOG_TARGET, error = %e, "a block of a part could not be deleted from the local disk")
+            }
         }
     }
 
     /// Deletes all blocks of a part.
-    pub(crate) fn forget_part(&self, location: &ObjectPath) {
+    pub fn forget_part(&self, location: &ObjectPath) {
         let Some(stem) = stem_of(location) else { return };
         let mut held = self.held.lock();
         let written = held.blocks.iter().filter(|(key, block)| *key.0 == *stem && block.read_at.is_some());
@@ -296,9 +304,9 @@ fn read_file(path: &Path) -> Option<Found> {
 
 /// A store of parts with local copies of what was read.
 #[derive(Debug)]
-pub(crate) struct Cached {
-    pub(crate) inner: Arc<dyn ObjectStore>,
-    pub(crate) cache: Arc<Cache>,
+pub struct Cached {
+    pub inner: Arc<dyn ObjectStore>,
+    pub cache: Arc<Cache>,
 }
 
 impl fmt::Display for Cached {
@@ -477,7 +485,7 @@ fn plain_range(options: &GetOptions) -> Option<Range<u64>> {
 }
 
 /// The response with these bytes, from `start`, of an object of `size` bytes.
-pub(crate) fn build_get_result(location: &ObjectPath, size: u64, start: u64, bytes: Bytes) -> GetResult {
+pub fn build_get_result(location: &ObjectPath, size: u64, start: u64, bytes: Bytes) -> GetResult {
     let meta = ObjectMeta {
         location: location.clone(),
         last_modified: std::time::SystemTime::UNIX_EPOCH.into(),

@@ -14,7 +14,7 @@ use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 use super::fault::{Fault, Kind};
 use super::stale::abort_uploads;
 use super::{Bucket, Location, S3Options, S3Url, connect, connect_at};
-use crate::error::{Error, Result, SqlState};
+use sightline_types::error::{Error, Result, SqlState};
 
 /// The object that names the directory.
 const MARKER: &str = "SIGHTLINE";
@@ -23,7 +23,7 @@ const FILE: &str = "PARTS";
 /// What both begin with.
 const TITLE: &str = "sightline parts of data directory";
 /// The folder of all parts.
-pub(crate) const FOLDER: &str = "cold";
+pub const FOLDER: &str = "cold";
 /// Where parts lie that are in no bucket.
 const LOCAL: &str = "the data directory";
 
@@ -64,7 +64,7 @@ impl Remembered {
 ///
 /// # Errors
 /// XX001 if the file is damaged; 58030 from the disk.
-pub(crate) fn directory_id(directory: &Path) -> Result<Option<String>> {
+pub fn directory_id(directory: &Path) -> Result<Option<String>> {
     Ok(Remembered::read(directory)?.map(|known| known.id))
 }
 
@@ -72,7 +72,7 @@ pub(crate) fn directory_id(directory: &Path) -> Result<Option<String>> {
 ///
 /// # Errors
 /// As for [`connect`].
-pub(crate) async fn locate(directory: &Path, url: &S3Url, options: &S3Options) -> Result<Bucket> {
+pub async fn locate(directory: &Path, url: &S3Url, options: &S3Options) -> Result<Bucket> {
     let known = Remembered::read(directory)?.filter(|known| known.place == url.to_string());
     locate_marker(known.as_ref().map(|known| known.id.as_str()), url, options).await
 }
@@ -95,7 +95,7 @@ async fn locate_marker(id: Option<&str>, url: &S3Url, options: &S3Options) -> Re
 /// # Errors
 /// 55000 if they lie elsewhere, or if the bucket is somebody else's; those of the bucket, in words for whoever starts a
 /// server.
-pub(crate) async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts: bool) -> Result<()> {
+pub async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts: bool) -> Result<()> {
     let place = bucket.map_or(LOCAL.to_string(), |b| b.url.to_string());
     let known = Remembered::read(directory)?;
     let was = known.as_ref().map_or(LOCAL, |k| k.place.as_str());
@@ -118,7 +118,7 @@ pub(crate) async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts:
 ///
 /// # Errors
 /// 55000 if the parts are elsewhere, or if the bucket is not the cluster's; those of the bucket.
-pub(crate) async fn settle_member(
+pub async fn settle_member(
     directory: &Path,
     parts: Option<&(S3Url, S3Options)>,
     cluster: &str,
@@ -217,11 +217,13 @@ fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
 ///
 /// # Errors
 /// Those of the bucket.
-pub(crate) async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
+pub async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
     match abort_uploads(bucket, FOLDER, &|_| true).await {
         Ok(0) => {}
-        Ok(uploads) => tracing::info!(uploads, "gave up uploads that a crash cut off"),
-        Err(e) => tracing::warn!(error = %e, "uploads that a crash cut off may be left in the bucket"),
+        Ok(uploads) => tracing::info!(target: crate::LOG_TARGET, uploads, "gave up uploads that a crash cut off"),
+        Err(e) => {
+            tracing::warn!(target: crate::LOG_TARGET, error = %e, "uploads that a crash cut off may be left in the bucket")
+        }
     }
     let mut found = bucket.objects.list(Some(&ObjectPath::from(FOLDER)));
     let mut orphans = Vec::new();
@@ -234,7 +236,10 @@ pub(crate) async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<u
     let paths = orphans.iter().map(ToString::to_string).collect::<Vec<_>>();
     // An orphan costs only space, so it must not prevent a start.
     if let Err(e) = delete_objects(&*bucket.objects, Some(bucket), &paths).await {
-        tracing::warn!(objects = paths.len(), error = %e, "could not delete objects that the catalog does not list");
+        tracing::warn!(
+            target: crate::LOG_TARGET, objects = paths.len(), error = %e,
+            "could not delete objects that the catalog does not list"
+        );
         return Ok(0);
     }
     Ok(paths.len())
@@ -244,7 +249,7 @@ pub(crate) async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<u
 ///
 /// # Errors
 /// 58030 from the store; some objects may be left.
-pub(crate) async fn delete_objects(objects: &dyn ObjectStore, bucket: Option<&Bucket>, paths: &[String]) -> Result<()> {
+pub async fn delete_objects(objects: &dyn ObjectStore, bucket: Option<&Bucket>, paths: &[String]) -> Result<()> {
     let locations = paths.iter().map(|path| Ok(ObjectPath::parse(path)?)).collect::<Vec<_>>();
     let mut deleted = objects.delete_stream(futures::stream::iter(locations).boxed());
     while let Some(result) = deleted.next().await {

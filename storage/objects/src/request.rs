@@ -6,7 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::traffic::Counting;
 use super::{Bucket, client_options};
-use crate::error::{Error, Result, SqlState};
+use sightline_types::error::{Error, Result, SqlState};
 
 /// What S3's signature requires to be escaped: all but the unreserved characters of RFC 3986.
 pub(super) const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -40,7 +40,7 @@ impl Bucket {
     ///
     /// # Errors
     /// 58030 at the first object that cannot be deleted.
-    pub(crate) async fn delete_each(&self, paths: &[String]) -> Result<()> {
+    pub async fn delete_each(&self, paths: &[String]) -> Result<()> {
         let client = self.create_client()?;
         for path in paths {
             let target = format!("/{}", utf8_percent_encode(&self.location.key(path), RESERVED_IN_PATH));

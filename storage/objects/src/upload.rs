@@ -8,7 +8,7 @@ use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt, PutPayload};
 use tokio::task::JoinSet;
 
 use super::pause;
-use crate::error::{Error, Result, SqlState};
+use sightline_types::error::{Error, Result, SqlState};
 
 /// Bytes of a piece. S3 wants at least 5 MiB, and some servers that all are of one size.
 pub const PIECE_BYTES: usize = 8 << 20;
@@ -56,7 +56,7 @@ impl Upload {
     }
 
     /// The same for a name that nobody else has: after a failure nothing is left of it.
-    pub(crate) fn of_part(objects: Arc<dyn ObjectStore>, path: ObjectPath) -> Upload {
+    pub fn of_part(objects: Arc<dyn ObjectStore>, path: ObjectPath) -> Upload {
         let mut upload = Upload::new(objects, path);
         upload.own_name = true;
         upload
@@ -141,11 +141,11 @@ impl Upload {
     }
 
     /// Gives the object up and returns when nothing of it is left, or when that could not be done once.
-    pub(crate) async fn abort(mut self) {
+    pub async fn abort(mut self) {
         self.done = true;
         let rest = self.rest();
         if let Err(e) = rest.take_back().await.1 {
-            tracing::warn!(error = %e, "what was written of an object could not be deleted");
+            tracing::warn!(target: crate::LOG_TARGET, error = %e, "what was written of an object could not be deleted");
         }
     }
 
@@ -178,7 +178,10 @@ impl Drop for Upload {
                 (rest, taken) = rest.take_back().await;
                 match taken {
                     Ok(()) => return,
-                    Err(e) => tracing::warn!(path = %rest.path, error = %e, "an upload could not be given up yet"),
+                    Err(e) => tracing::warn!(
+                        target: crate::LOG_TARGET, path = %rest.path, error = %e,
+                        "an upload could not be given up yet"
+                    ),
                 }
                 tokio::time::sleep(pause(attempt)).await;
             }
