@@ -72,18 +72,21 @@ impl Pipeline {
         find_table: &dyn Fn(&TableScan) -> Option<(TableId, bool)>,
         props: &ExecutionProps,
     ) -> Option<Pipeline> {
-        let (mut is_supported, mut joins) = (true, 0);
+        let (mut is_supported, mut joins, mut hides_rows) = (true, 0, false);
         let visited = plan.apply_nested(|node| {
             use LogicalPlan::{
                 Aggregate, EmptyRelation, Filter, Join, Limit, Projection, Sort, SubqueryAlias, TableScan, Unnest,
             };
             joins += usize::from(matches!(node, Join(_)));
+            hides_rows |= Barrier::of(node).is_some_and(Barrier::is_opaque);
             is_supported &= matches!(node, Aggregate(_) | Filter(_) | Join(_) | Limit(_) | Projection(_) | Sort(_))
                 || matches!(node, EmptyRelation(_) | SubqueryAlias(_) | TableScan(_) | Unnest(_))
                 || Barrier::of(node).is_some();
             Ok(TreeNodeRecursion::Continue)
         });
-        visited.ok().filter(|_| is_supported && joins <= JOINS_MAX)?;
+        // A join may skip an expression that fails in the ordinary plan, and hidden rows can decide which of the two runs.
+        let joins_max = if hides_rows { 0 } else { JOINS_MAX };
+        visited.ok().filter(|_| is_supported && joins <= joins_max)?;
         let plan = sightline_passes::workaround::finished(plan.clone()).ok()?;
         let root = Chain::compile(&plan, &Compiler { props, find_table }).ok()?;
         Some(Pipeline { root, skips: AtomicU32::new(0) })
