@@ -24,7 +24,12 @@ use sightline_types::keywords::quote_ident;
 use crate::log::may_read;
 
 pub(crate) const RELATION: SystemRelation = SystemRelation::new(
-    "15271\tsys\tcompliance_findings\tv\tseverity:text finding:text object:text description:text remedy:text",
+    "15271\tsys\tcompliance_findings\tv
+    severity:text     `high`, `medium` or `low`.
+    finding:text      The name of the [check](audit.md#compliance-report), such as `no_backup`.
+    object:text       The tenant, role, API key, table, view or column concerned.
+    description:text  What is wrong, in a sentence.
+    remedy:text       A statement or an instruction that corrects it.",
     build_rows,
     "The rows of `sys.compliance_report()`. For those who may read the audit log.",
 );

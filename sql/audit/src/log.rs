@@ -16,9 +16,31 @@ use sightline_storage::audit::AUDIT_TABLE;
 use crate::retention::Start;
 
 /// The columns are those of [`sightline_storage::audit::list_columns`].
-const SHAPE: &str = "15270\tsys\taudit_log\tv\tseq:int8 at:timestamptz event_type:text result:text tenant:text user_name:text \
-    role_name:text session_id:text client_addr:text application:text user_agent:text device:text command_tag:text object:text \
-    statement:text sqlstate:text masked_columns:text policies_applied:text detail:text rows:int8 hash:text";
+const SHAPE: &str = "15270\tsys\taudit_log\tv
+    seq:int8               The position in the chain, from 1 and without gaps. Order by it.
+    at:timestamptz         When the event happened. A queued event can get its `seq` after later ones.
+    event_type:text        The [kind of event](audit.md#events), such as `login` or `ddl`.
+    result:text            `success`, `denied` or `failure`.
+    tenant:text            The name that the tenant had then.
+    user_name:text         The login role.
+    role_name:text         The current role, which SET ROLE changes.
+    session_id:text        The connection's start in seconds and its process ID, both hexadecimal.
+    client_addr:text       The client's IP address.
+    application:text       The session's `application_name`.
+    user_agent:text        The `User-Agent` header of an HTTP request.
+    device:text            The ID of an API key or login session, an identity provider's subject, or a token's issuer \
+                           and claims.
+    command_tag:text       The command, such as `CREATE TABLE`.
+    object:text            The object that was changed, or the tables that were read.
+    statement:text         Up to 2 kB of the statement, [without its constants](audit.md#columns).
+    sqlstate:text          The error code; NULL on success.
+    masked_columns:text    The columns of a read that were masked for `role_name`.
+    policies_applied:text  The SELECT policies that filtered a read.
+    detail:text            Depends on the [event](audit.md#events). A read with claims adds them, and the name of its \
+                           API key.
+    rows:int8              Rows returned or written. NULL for a read under `audit_sync`, and possibly for one that \
+                           takes over half a second to send.
+    hash:text              The hexadecimal SHA-256 that [links](audit.md#verification) the event to the previous one.";
 
 pub(crate) const RELATION: SystemRelation = SystemRelation::new(
     SHAPE,

@@ -22,9 +22,19 @@ use crate::progress::list_operations;
 use crate::remote::fetch_status;
 
 pub(crate) const BACKUPS: SystemRelation = SystemRelation::new(
-    "15200\tsys\tbackups\tv\ttenant:name location:text encrypted:bool last_base_at:timestamptz keep:interval \
-     archive:interval archived_until:timestamptz lag:interval backlog_bytes:int8 gaps:int8 last_gap_at:timestamptz \
-     error:text",
+    "15200\tsys\tbackups\tv
+    tenant:name                 The tenant that is backed up.
+    location:text               The folder or S3 URL of the backup.
+    encrypted:bool              Whether the backup has a `key`.
+    last_base_at:timestamptz    The time of the newest base; NULL before the first.
+    keep:interval               How far back a restore stays possible; NULL for ever.
+    archive:interval            How often changes are shipped; NULL without an archive.
+    archived_until:timestamptz  The time up to which changes are shipped; NULL without an archive.
+    lag:interval                The time since `archived_until`.
+    backlog_bytes:int8          The size of the changes retained for shipping; NULL without an archive.
+    gaps:int8                   How often the archive has fallen too far behind.
+    last_gap_at:timestamptz     When that last happened; NULL if never.
+    error:text                  Why archiving fails now, or NULL.",
     build_backups,
     "Where tenants are backed up to, and how far their archives are. A tenant's owner sees its own; a superuser sees all.",
 );

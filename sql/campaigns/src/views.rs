@@ -40,38 +40,104 @@ macro_rules! shape_of_actions {
     ($head:literal) => {
         concat!(
             $head,
-            "\tv\tcampaign_id:int8 name:text action_id:text entity_key:text enrolment_no:int8 step:text channel:text \
-             state:text skip_reason:text branch:text attempts:int8 due_at:timestamptz sent_at:timestamptz \
-             ended_at:timestamptz provider_status:int8 error:text"
+            "\tv
+            campaign_id:int8      The campaign's OID.
+            name:text             The campaign's name.
+            action_id:text        The same for all attempts. `retry_campaign_action` takes it.
+            entity_key:text       The entity's key, as text.
+            enrolment_no:int8     Which of the entity's enrolments it belongs to.
+            step:text             The step's name.
+            channel:text          The channel of a message; NULL for other steps.
+            state:text            `queued`, `sending`, `sent`, `done` or `skipped`; a dead letter is `dead` or \
+                                  `unknown`.
+            skip_reason:text      [Why](campaigns.md#steps) it was skipped, or `error` if its failure ended the \
+                                  enrolment.
+            branch:text           The branch that an IF or SPLIT took.
+            attempts:int8         The attempts to send, including one in progress.
+            due_at:timestamptz    When the action became due.
+            sent_at:timestamptz   When the message was, or may have been, sent.
+            ended_at:timestamptz  When the outcome was recorded; NULL until then.
+            provider_status:int8  The receiver's HTTP or SMTP status, if any.
+            error:text            Why the action or its template failed, or NULL."
         )
     };
 }
 
 const RELATIONS: [SystemRelation; 7] = [
     SystemRelation::new(
-        "15680\tsys\tcampaigns\tv\tcampaign_id:oid schema_name:name name:name owner:name segment:text entity:text \
-         trigger:text state:text purpose:text consumed_version:int8 pending:int8 enrolled:int8 active:int8 \
-         completed:int8 converted:int8 exited:int8 sent:int8 dead_letters:int8 next_due_at:timestamptz \
-         last_error:text comment:text",
+        "15680\tsys\tcampaigns\tv
+        campaign_id:oid          The campaign's OID.
+        schema_name:name         The campaign's schema.
+        name:name                The campaign's name.
+        owner:name               The role that owns it.
+        segment:text             The segment that it enrols from.
+        entity:text              The entity of that segment.
+        trigger:text             `ENTER`, `EXIT`, or the trigger of FOR SEGMENT.
+        state:text               `active`, `paused`, `pending_confirmation` or `failing`.
+        purpose:text             The purpose for which consent is checked.
+        consumed_version:int8    The segment version up to which enrolment is done.
+        pending:int8             Entities whose enrolment waits for confirmation.
+        enrolled:int8            All enrolments, including the holdout and re-entries.
+        active:int8              Enrolments in progress.
+        completed:int8           Enrolments that ran to their end and have not converted.
+        converted:int8           Enrolments that met the GOAL.
+        exited:int8              Enrolments that exited or were cancelled.
+        sent:int8                Messages sent.
+        dead_letters:int8        Actions that are `dead` or `unknown`.
+        next_due_at:timestamptz  When the next step is due, at the earliest now; NULL if paused or none is.
+        last_error:text          Why it is `failing`; NULL if policies or masks hide its rows from the role.
+        comment:text             Its comment, or NULL.",
         build_campaigns,
         "[Campaigns](campaigns.md), with their state and totals.",
     ),
     SystemRelation::new(
-        "15681\tsys\tcampaign_steps\tv\tcampaign_id:oid name:name position:int4 step:text parent:text branch:text \
-         depth:int4 kind:text definition:text waiting:int8 sent:int8 done:int8 skipped:int8 dead:int8",
+        "15681\tsys\tcampaign_steps\tv
+        campaign_id:oid  The campaign's OID.
+        name:name        The campaign's name.
+        position:int4    The place in written order, from 1.
+        step:text        The step's name.
+        parent:text      The enclosing step; NULL at the top level.
+        branch:text      The branch of `parent`: `then`, `else` or a number from 1.
+        depth:int4       The number of enclosing steps.
+        kind:text        `send`, `wait`, `wait_until`, `run`, `add`, `remove`, `if`, `split`, `parallel` or `exit`.
+        definition:text  The step as SQL, without its branches.
+        waiting:int8     Enrolments that are at this step now.
+        sent:int8        Messages that the step has sent.
+        done:int8        Completed actions other than messages.
+        skipped:int8     Actions that a [check](campaigns.md#steps) has skipped.
+        dead:int8        Actions that are `dead` or `unknown`.",
         build_steps,
         "The steps of each campaign in written order, with their counts.",
     ),
     SystemRelation::new(
-        "15682\tsys\tcampaign_results\tv\tcampaign_id:oid name:name arm:text enrolled:int8 sent:int8 converted:int8 \
-         conversion_rate:float8 lift:float8 p_value:float8",
+        "15682\tsys\tcampaign_results\tv
+        campaign_id:oid         The campaign's OID.
+        name:name               The campaign's name.
+        arm:text                `holdout`, `treatment`, or a branch of a SPLIT, such as `offer:2`.
+        enrolled:int8           First enrolments in the arm; re-entries do not count.
+        sent:int8               Messages sent, including those of re-entries.
+        converted:int8          First enrolments that met the GOAL.
+        conversion_rate:float8  `converted` divided by `enrolled`; NULL for an empty arm.
+        lift:float8             The rate minus the holdout's; NULL for the holdout, or if either is empty.
+        p_value:float8          From a two-sided z-test of `lift`; NULL without a lift, or if nobody or everybody \
+                                converted.",
         build_results,
         "The conversions of each arm of a campaign, compared with its holdout.",
     ),
     SystemRelation::new(
-        "15683\tsys\tcampaign_enrolments\tv\tcampaign_id:int8 name:text entity_key:text enrolment_no:int8 \
-         campaign_version:int8 arm:text step:text state:text exit_reason:text enrolled_at:timestamptz \
-         next_due_at:timestamptz ended_at:timestamptz",
+        "15683\tsys\tcampaign_enrolments\tv
+        campaign_id:int8         The campaign's OID.
+        name:text                The campaign's name.
+        entity_key:text          The entity's key, as text.
+        enrolment_no:int8        Counts the entity's enrolments in this campaign.
+        campaign_version:int8    The version of the steps that it follows.
+        arm:text                 `holdout` or `treatment`.
+        step:text                The current step, or several with commas within PARALLEL; NULL if none.
+        state:text               `active`, `completed`, `converted`, `exited` or `cancelled`.
+        exit_reason:text         [Why](campaigns.md#steps) it ended early, such as `excluded` or `error`.
+        enrolled_at:timestamptz  When the enrolment began.
+        next_due_at:timestamptz  When its next step is due; NULL if it has none or waits for a delivery.
+        ended_at:timestamptz     When it ended; NULL while it is active.",
         |_, relation| relation.of([]),
         "Each enrolment of an entity in a campaign, and the step that it is at.",
     ),
@@ -86,8 +152,16 @@ const RELATIONS: [SystemRelation; 7] = [
         "The actions of campaigns that have failed, or may or may not have been sent.",
     ),
     SystemRelation::new(
-        "15686\tsys\tconsents\tv\tentity_id:int8 entity:text entity_key:text purpose:text granted:bool seq:int8 \
-         changed_at:timestamptz changed_by:text source:text",
+        "15686\tsys\tconsents\tv
+        entity_id:int8          The entity's OID.
+        entity:text             The entity's name.
+        entity_key:text         The key whose consent changed, as text.
+        purpose:text            What the consent is for, such as `marketing`.
+        granted:bool            True if given, false if withdrawn.
+        seq:int8                Orders the entity's log, from 0. The highest counts; in a tie, a withdrawal.
+        changed_at:timestamptz  When the entry was written.
+        changed_by:text         The role that called `set_consent`; NULL for an unsubscribe link.
+        source:text             `sql` or `unsubscribe`.",
         |_, relation| relation.of([]),
         "The log of [consent](campaigns.md#consent) given and withdrawn.",
     ),

@@ -10,8 +10,14 @@ use sightline_types::error::Result;
 use crate::stored::{Change, StoredSettings, Version, redact_value};
 
 pub(crate) const RELATION: SystemRelation = SystemRelation::new(
-    "15330\tsys\tconfig_history\tv\tversion:int8 changed_at:timestamptz changed_by:name action:text name:text \
-     old_value:text new_value:text",
+    "15330\tsys\tconfig_history\tv
+    version:int8            The number that ALTER SYSTEM RESTORE VERSION takes.
+    changed_at:timestamptz  When the version was stored.
+    changed_by:name         The role that ran ALTER SYSTEM.
+    action:text             `SET`, `RESET`, `RESET ALL` or `RESTORE VERSION n`.
+    name:text               The setting that changed.
+    old_value:text          The stored value before; NULL if there was none.
+    new_value:text          The stored value afterwards; NULL if it was removed.",
     build,
     "The last 200 versions that `ALTER SYSTEM` has stored, one row for each changed setting. NULL is no stored value, and \
      secrets are redacted. Only superusers see rows.",

@@ -79,7 +79,8 @@ pub fn entries<T: ExtensionPoint>() -> &'static [T] {
 /// A relation of `sys` or `cron`.
 #[derive(Clone, Copy)]
 pub struct SystemRelation {
-    /// OID, schema, name, kind and columns, as a line of `relations.tsv`.
+    /// OID, schema, name and kind, separated by tabs; then a line for each column, with `name:type` and a description.
+    /// A line of `relations.tsv` works too, but has no descriptions.
     pub shape: &'static str,
     pub build: Build,
     /// For `docs/sys.md`.

@@ -13,10 +13,24 @@ use crate::address::build_path;
 use crate::task::load_tasks;
 use crate::{Endpoint, identify_client};
 
-const ENDPOINTS: &str = "15300\tsys\tendpoints\tv\tendpoint_id:oid schema_name:name name:name parameters:text path:text \
-                         owner:name comment:text";
-const TASKS: &str = "15301\tsys\ttasks\tv\ttask_id:text role_name:name request:text state:text created_at:timestamptz \
-                     finished_at:timestamptz expires_at:timestamptz result_bytes:int8 sqlstate:text";
+const ENDPOINTS: &str = "15300\tsys\tendpoints\tv
+    endpoint_id:oid   The endpoint's OID.
+    schema_name:name  The endpoint's schema.
+    name:name         The endpoint's name.
+    parameters:text   The parameter list, as SQL; empty if there is none.
+    path:text         The URL path that serves it.
+    owner:name        The role that owns it.
+    comment:text      Its comment, or NULL.";
+const TASKS: &str = "15301\tsys\ttasks\tv
+    task_id:text             The identifier in the task's URL.
+    role_name:name           The role that sent the request.
+    request:text             The HTTP method and path.
+    state:text               `running`, `succeeded`, `failed` or `cancelled`.
+    created_at:timestamptz   When the request was accepted.
+    finished_at:timestamptz  When it ended; NULL while it runs.
+    expires_at:timestamptz   When the task and its result expire, 24 hours after `created_at`.
+    result_bytes:int8        The size of the stored result; NULL if there is none.
+    sqlstate:text            The error code; NULL without an error.";
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(ENDPOINTS, build_endpoints, "Saved queries that HTTP serves."));

@@ -22,9 +22,20 @@ use crate::breaker::Breaker;
 use crate::options::{Setting, write_setting};
 use crate::server::{Server, WRAPPERS, check_usage};
 
-const SHAPE: &str = "15810\tsys\tservers\tv\tserver_id:oid name:name owner:name wrapper:text options:jsonb tables:int8 \
-                     state:text failures:int4 last_success_at:timestamptz last_error:text last_error_at:timestamptz \
-                     comment:text";
+const SHAPE: &str = "15810\tsys\tservers\tv
+    server_id:oid                The server's OID.
+    name:name                    The server's name.
+    owner:name                   The role that owns it.
+    wrapper:text                 The foreign data wrapper, such as `postgres_fdw`.
+    options:jsonb                Its options, as an object. Secrets appear by name.
+    tables:int8                  The number of its foreign tables.
+    state:text                   `unknown`, `ok`, `failing`, or `open` once five failures in a row have opened the \
+                                 circuit breaker.
+    failures:int4                Consecutive failures to connect.
+    last_success_at:timestamptz  When this node last reached it; NULL if never.
+    last_error:text              The message of the latest failure, or NULL.
+    last_error_at:timestamptz    The time of that failure.
+    comment:text                 Its comment, or NULL.";
 
 pub(crate) fn register(registry: &mut Registry) {
     let description = "Foreign servers, with the outcome of this node's last connections to each.";

@@ -22,8 +22,16 @@ use url::Url;
 use crate::locale::Locale;
 use crate::pack::Pack;
 
-const SHAPE: &str = "15640\tsys\tpacks\tv\tname:name schema_name:name locale:text installed_at:timestamptz owner:name \
-                     generator:text dashboard:name path:text description:text";
+const SHAPE: &str = "15640\tsys\tpacks\tv
+    name:name                 The pack's name.
+    schema_name:name          The schema that it was installed in.
+    locale:text               The language that it was installed in.
+    installed_at:timestamptz  When `install_pack` ran.
+    owner:name                The owner of the schema.
+    generator:text            The schedule that adds sample data: `running` or `paused`; NULL if the role sees none.
+    dashboard:name            Its main dashboard; NULL if the role sees none.
+    path:text                 The URL path of that dashboard.
+    description:text          What it contains, in its language; NULL for a pack unknown to this release.";
 const GENERATOR: &str = "generator";
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -41,8 +41,19 @@ const TABLE: InternalTable = InternalTable {
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(
-        "15236\tsys\tkey_usage\tv\thour:timestamptz role:name key_name:name key_id:text claims:jsonb requests:int8 \
-         queries:int8 execution_time:float8 read_bytes:int8 written_bytes:int8 result_bytes:int8 notifications:int8",
+        "15236\tsys\tkey_usage\tv
+        hour:timestamptz       The start of the hour.
+        role:name              The login role.
+        key_name:name          The API key's name; NULL without a key.
+        key_id:text            As in `sys.api_keys`; NULL without a key.
+        claims:jsonb           The client's claims, as an object.
+        requests:int8          Statements, uploads, chart requests and job runs.
+        queries:int8           The requests that read or wrote rows.
+        execution_time:float8  Seconds of execution, excluding waits.
+        read_bytes:int8        Uncompressed bytes scanned.
+        written_bytes:int8     Uncompressed bytes inserted or updated.
+        result_bytes:int8      Uncompressed bytes returned.
+        notifications:int8     Messages queued for channels.",
         build_open_rows,
         "The [usage](quotas.md#customers-who-share-a-role) of each API key and set of claims. An hour can have several rows for one.",
     ));

@@ -42,36 +42,76 @@ pub(crate) const TENANT_STATEMENTS_TABLE: InternalTable =
 
 const RELATIONS: [SystemRelation; 6] = [
     SystemRelation::new(
-        "15230\tsys\tquotas\tv\tname:name keyed_by:text metric:text max:float8 interval:text tenants:_text roles:_text",
+        "15230\tsys\tquotas\tv
+        name:name      The quota's name.
+        keyed_by:text  Who shares a budget: `tenant`, `role`, `user`, `key` or `claim 'name'`.
+        metric:text    The [metric](quotas.md#metrics) or [limit](quotas.md#limits).
+        max:float8     The allowed amount: a count, bytes or seconds.
+        interval:text  The window of FOR; NULL for a LIMIT.
+        tenants:_text  The visible tenants that it applies to; NULL for a quota of roles.
+        roles:_text    The roles that it applies to, `public` for all; NULL for a quota of tenants.",
         build_quotas,
         "One row for each limit of each [quota](quotas.md). Time is in seconds.",
     ),
     SystemRelation::new(
-        "15231\tsys\tquota_usage\tv\tquota:name key:name metric:text used:float8 max:float8 interval:text \
-         interval_start:timestamptz interval_end:timestamptz",
+        "15231\tsys\tquota_usage\tv
+        quota:name                  The quota's name.
+        key:name                    The holder of the budget.
+        metric:text                 The [metric](quotas.md#metrics) or [limit](quotas.md#limits).
+        used:float8                 The current usage, in the unit of `max`.
+        max:float8                  The allowed amount: a count, bytes or seconds.
+        interval:text               The window of FOR; NULL for a LIMIT.
+        interval_start:timestamptz  When the current window began; NULL for a LIMIT.
+        interval_end:timestamptz    When the budget resets; NULL for a LIMIT.",
         build_quota_usage,
         "How much of each budget of this database is used now. `key` is the database, role, API key or value of a claim that has the budget.",
     ),
     SystemRelation::new(
-        "15232\tsys\tusage\tv\thour:timestamptz role:name requests:int8 queries:int8 execution_time:float8 read_bytes:int8 \
-         written_bytes:int8 result_bytes:int8 notifications:int8 storage_byte_hours:float8",
+        "15232\tsys\tusage\tv
+        hour:timestamptz           The start of the hour.
+        role:name                  The login role; NULL in the row for storage.
+        requests:int8              Statements, uploads, chart requests and job runs.
+        queries:int8               The requests that read or wrote rows.
+        execution_time:float8      Seconds of execution, excluding waits.
+        read_bytes:int8            Uncompressed bytes scanned.
+        written_bytes:int8         Uncompressed bytes inserted or updated.
+        result_bytes:int8          Uncompressed bytes returned.
+        notifications:int8         Messages queued for channels.
+        storage_byte_hours:float8  Stored bytes times the hours for which they were stored.",
         build_usage,
         "What each login role has [used](quotas.md#usage) in each hour. Storage is in rows without a role.",
     ),
     SystemRelation::new(
-        "15233\tsys\tusage_statements\tv\tmonth:text metric:text quantity:numeric unit:text unit_price:numeric \
-         amount:numeric is_closed:bool",
+        "15233\tsys\tusage_statements\tv
+        month:text          The month in UTC, as `YYYY-MM`.
+        metric:text         A [metric](quotas.md#metrics), or `storage`.
+        quantity:numeric    The number of units used at this price.
+        unit:text           `each`, `second`, `GB` or `GB-hour`.
+        unit_price:numeric  The price of one unit; NULL if none was set.
+        amount:numeric      `quantity` times `unit_price`; NULL without a price.
+        is_closed:bool      Whether the month is final.",
         build_statements,
         "The [monthly statements](quotas.md#prices-and-statements) of this database.",
     ),
     SystemRelation::new(
-        "15234\tsys\ttenant_statements\tv\ttenant_id:oid tenant:name month:text metric:text quantity:numeric unit:text \
-         unit_price:numeric amount:numeric",
+        "15234\tsys\ttenant_statements\tv
+        tenant_id:oid       The tenant's OID.
+        tenant:name         The tenant's name. The row outlives the tenant.
+        month:text          The month in UTC, as `YYYY-MM`.
+        metric:text         A [metric](quotas.md#metrics), or `storage`.
+        quantity:numeric    The number of units used at this price.
+        unit:text           `each`, `second`, `GB` or `GB-hour`.
+        unit_price:numeric  The price of one unit; NULL if none was set.
+        amount:numeric      `quantity` times `unit_price`; NULL without a price.",
         |_, relation| relation.of([]),
         "The closed monthly statements of all databases, for a superuser in the database `sightline`.",
     ),
     SystemRelation::new(
-        "15235\tsys\tprices\tv\ttenant:name metric:text unit:text unit_price:numeric",
+        "15235\tsys\tprices\tv
+        tenant:name         The tenant that is charged.
+        metric:text         A [metric](quotas.md#metrics), or `storage`.
+        unit:text           `each`, `second`, `GB` or `GB-hour`.
+        unit_price:numeric  The price of one unit, without a currency.",
         build_prices,
         "The prices in force: those of this database, or for a superuser those of all.",
     ),

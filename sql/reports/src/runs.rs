@@ -27,9 +27,22 @@ pub(crate) const RETENTION_DAYS: i64 = 30;
 const CHUNK_BYTES: usize = 1 << 20;
 
 pub(crate) const RELATION: &str = "report_runs";
-pub(crate) const SHAPE: &str = "15721\tsys\treport_runs\tv\trun_id:text report_id:int8 name:text created_at:timestamptz \
-    role_id:int8 role_name:text format:text file_name:text parameters:jsonb bytes:int8 duration_ms:float8 warnings:_text \
-    channel:text notification_id:text attached:bool";
+pub(crate) const SHAPE: &str = "15721\tsys\treport_runs\tv
+    run_id:text             The value for the argument `run` of `report()`.
+    report_id:int8          The report's OID.
+    name:text               The report's name.
+    created_at:timestamptz  When the file was stored.
+    role_id:int8            The OID of the role that rendered it, whose rows it contains.
+    role_name:text          That role's name.
+    format:text             `pdf`, `xlsx`, `csv`, `html` or `json`.
+    file_name:text          The name of the file, with its extension.
+    parameters:jsonb        The arguments that it was rendered with.
+    bytes:int8              The size of the file.
+    duration_ms:float8      The rendering time in milliseconds.
+    warnings:_text          The warnings from rendering.
+    channel:text            The channel of the mail.
+    notification_id:text    The mail's row in `sys.notifications`.
+    attached:bool           Whether the mail has the file as an attachment.";
 
 const RUNS: InternalTable = InternalTable {
     oid: 15730,

@@ -19,8 +19,18 @@ use crate::address::build_path;
 use crate::render::{find_title, list_table_titles};
 use crate::runs;
 
-const REPORTS: &str = "15720\tsys\treports\tv\treport_id:oid schema_name:name name:name title:text parameters:text \
-                       parameter_list:jsonb tables:_text formats:_text path:text owner:name comment:text";
+const REPORTS: &str = "15720\tsys\treports\tv
+    report_id:oid         The report's OID.
+    schema_name:name      The report's schema.
+    name:name             The report's name.
+    title:text            The option `title`, or else the name.
+    parameters:text       The parameter list, as SQL; empty if there is none.
+    parameter_list:jsonb  An array of objects with `name`, `type`, `default` and `label`.
+    tables:_text          The titles of the TABLE blocks that have one.
+    formats:_text         The available formats. `csv` needs a TABLE block.
+    path:text             The URL path, without the format's extension.
+    owner:name            The role that owns it.
+    comment:text          Its comment, or NULL.";
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(REPORTS, build_reports, "Reports."));

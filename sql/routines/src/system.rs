@@ -9,8 +9,18 @@ use sightline_context::routine::Routine;
 use sightline_system::routines::{format_arguments, format_definition, format_result};
 use sightline_types::error::Result;
 
-const SHAPE: &str = "15450\tsys\tfunctions\tv\toid:oid schema_name:name name:name arguments:text result:text kind:text \
-                     language:text volatility:text owner:name comment:text definition:text";
+const SHAPE: &str = "15450\tsys\tfunctions\tv
+    oid:oid           The function's OID, as in `pg_proc`.
+    schema_name:name  The function's schema.
+    name:name         The function's name.
+    arguments:text    The argument list, as SQL.
+    result:text       The return type, as SQL.
+    kind:text         `function` or `aggregate`.
+    language:text     `sql` or `wasm`; `internal` for an aggregate.
+    volatility:text   Whether it is immutable, stable or volatile.
+    owner:name        The role that owns it.
+    comment:text      Its comment, or NULL.
+    definition:text   The CREATE statement.";
 
 pub(crate) const FUNCTIONS: SystemRelation =
     SystemRelation::new(SHAPE, build, "User-defined functions and aggregates, with the statements that create them.");

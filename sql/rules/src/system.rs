@@ -19,8 +19,15 @@ use crate::entity::write_name;
 use crate::query::compile_segment;
 
 pub(crate) const SEGMENT_RULES: SystemRelation = SystemRelation::new(
-    "15660\tsys\tsegment_rules\tv\tsegment_id:oid schema_name:name name:name entity:text rule:jsonb is_current:bool \
-     error:text time_zone:text",
+    "15660\tsys\tsegment_rules\tv
+    segment_id:oid    The segment's OID.
+    schema_name:name  The segment's schema.
+    name:name         The segment's name.
+    entity:text       The entity or table of ON.
+    rule:jsonb        The [rule](segments.md#rules).
+    is_current:bool   Whether compiling the rule now gives the stored query.
+    error:text        Why the rule no longer compiles, or NULL.
+    time_zone:text    The zone in which its dates are interpreted.",
     list_rules,
     "The segments that have a rule, and whether it still compiles to their query.",
 );

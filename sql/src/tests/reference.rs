@@ -44,9 +44,12 @@ fn sys_page_is_fresh() {
     for entry in registry::entries::<SystemRelation>() {
         let oid = entry.shape.split('\t').next().and_then(|oid| oid.parse().ok()).expect("a shape starts with its OID");
         let relation = relation::by_oid(oid).expect("it is in the catalog");
-        let rows = String::from_iter(relation.columns.iter().map(|c| format!("| `{}` | {} |\n", c.name, c.ty)));
+        let rows = String::from_iter(relation.columns.iter().map(|column| {
+            format!("| `{}` | {} | {} |\n", column.name, column.ty, column.description.replace('|', "\\|"))
+        }));
         let heading = format!("{}.{}", relation.schema, relation.name);
-        let text = format!("\n## {heading}\n\n{}\n\n| Column | Type |\n|---|---|\n{rows}", entry.description);
+        let table = format!("| Column | Type | Description |\n|---|---|---|\n{rows}");
+        let text = format!("\n## {heading}\n\n{}\n\n{table}", entry.description);
         sections.push((relation.schema != "sys", heading, text));
     }
     sections.sort();
@@ -56,6 +59,17 @@ fn sys_page_is_fresh() {
     let intro = "The schemas `sys` and `cron` hold Sightline's own views. Query them like tables. `pg_catalog` and \
                  `information_schema` have\nthe relations of PostgreSQL 15.";
     check_page("sys.md", &format!("# System views\n\n{GENERATED}\n\n{intro}\n\n{index}\n{body}"));
+}
+
+#[test]
+fn sys_columns_are_described() {
+    crate::install_features();
+    let mut missing = Vec::new();
+    for relation in relation::all().iter().filter(|relation| relation.is_ours()) {
+        let columns = relation.columns.iter().filter(|column| column.description.is_empty());
+        missing.extend(columns.map(|column| format!("{}.{}.{}", relation.schema, relation.name, column.name)));
+    }
+    assert!(missing.is_empty(), "describe these columns in the shapes of their relations: {missing:?}");
 }
 
 #[test]

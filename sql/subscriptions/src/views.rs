@@ -23,15 +23,36 @@ use crate::tables::Subscribed;
 
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(
-        "15800\tsys\tsubscriptions\tv\tsubscription_id:oid schema_name:name name:name owner:name server:name \
-         slot_name:text state:text reason:text position:text held_bytes:int8 lag_time:interval tables:int8 \
-         rows_loaded:int8 dead_letters:int8 dead_letter_table:text last_batch_at:timestamptz comment:text",
+        "15800\tsys\tsubscriptions\tv
+        subscription_id:oid        The subscription's OID.
+        schema_name:name           The subscription's schema.
+        name:name                  The subscription's name.
+        owner:name                 The role that owns it.
+        server:name                The foreign server that it follows.
+        slot_name:text             Its replication slot; NULL without a PUBLICATION.
+        state:text                 `copying`, `running`, `retrying` or `paused`.
+        reason:text                Why it is paused, or the error that it retries; otherwise NULL.
+        position:text              How far the source's log is applied; NULL until the first copy commits.
+        held_bytes:int8            The WAL that PostgreSQL retains for it, as last reported; NULL if unknown.
+        lag_time:interval          The delay between the last transaction's remote commit and its application.
+        tables:int8                The number of tables that it copies.
+        rows_loaded:int8           The total of rows loaded.
+        dead_letters:int8          The total of rejected rows.
+        dead_letter_table:text     The table for rejected input; NULL if there is none.
+        last_batch_at:timestamptz  When the last batch committed; NULL before the first.
+        comment:text               Its comment, or NULL.",
         build_subscriptions,
         "[Subscriptions](subscriptions.md), with their state, position and totals.",
     ));
     registry.add(SystemRelation::new(
-        "15801\tsys\tsubscription_tables\tv\tsubscription_id:oid schema_name:name name:name table_name:text \
-         remote_schema:text remote_table:text key:_text",
+        "15801\tsys\tsubscription_tables\tv
+        subscription_id:oid  The subscription's OID.
+        schema_name:name     The subscription's schema.
+        name:name            The subscription's name.
+        table_name:text      The local table, with its schema.
+        remote_schema:text   The schema or database of the remote table.
+        remote_table:text    The remote table's name.
+        key:_text            The columns that identify a row.",
         build_tables,
         "The tables of each subscription, and the remote tables that they copy.",
     ));

@@ -20,30 +20,59 @@ use crate::sessions::SessionRecord;
 
 pub(super) const RELATIONS: [SystemRelation; 5] = [
     SystemRelation::new(
-        "15250\tsys\tapi_keys\tv\tname:name role:name key_id:text scope:text claims:jsonb valid_until:timestamptz \
-         active:bool created_at:timestamptz created_by:name",
+        "15250\tsys\tapi_keys\tv
+        name:name                The key's name.
+        role:name                The role that the key acts as.
+        key_id:text              The key's public identifier.
+        scope:text               `read`, `write`, `ingest`, `endpoints` or `all`.
+        claims:jsonb             The key's [claims](authentication.md#claims), as an object.
+        valid_until:timestamptz  When the key expires; NULL for never.
+        active:bool              False if the key or its role has expired, or the role has lost LOGIN.
+        created_at:timestamptz   When the key was created.
+        created_by:name          The role that created the key.",
         build_keys,
         "The API keys that the current role may drop, without their secrets.",
     ),
     SystemRelation::new(
-        "15251\tsys\tsessions\tv\tid:text role:name subject:text device:text address:text created_at:timestamptz \
-         refreshed_at:timestamptz expires_at:timestamptz is_current:bool",
+        "15251\tsys\tsessions\tv
+        id:text                   The identifier that DROP SESSION takes.
+        role:name                 The role that logged in.
+        subject:text              The user at the identity provider; NULL for other logins.
+        device:text               The client's description of itself, if any.
+        address:text              The client's IP address, if known.
+        created_at:timestamptz    The time of the login.
+        refreshed_at:timestamptz  When the newest refresh token was issued.
+        expires_at:timestamptz    When its tokens can no longer be refreshed.
+        is_current:bool           Whether this statement runs in that session.",
         build_sessions,
         "The login sessions of the HTTP API that the current role may end. Connections are in `pg_stat_activity`.",
     ),
     SystemRelation::new(
-        "15252\tsys\tsecond_factors\tv\trole:name confirmed:bool recovery_codes:int4 enrolled_at:timestamptz",
+        "15252\tsys\tsecond_factors\tv
+        role:name                The role that has enrolled.
+        confirmed:bool           Whether CONFIRM TOTP has completed the enrolment.
+        recovery_codes:int4      The number of unused recovery codes.
+        enrolled_at:timestamptz  The time of ENROLL TOTP.",
         build_factors,
         "The roles that have enrolled a TOTP device, and how many recovery codes each has left.",
     ),
     SystemRelation::new(
-        "15253\tsys\tregistration\tv\trole:name members:int8 max_members:int8",
+        "15253\tsys\tregistration\tv
+        role:name         The role that new users become members of.
+        members:int8      How many members it has now.
+        max_members:int8  The number of members at which registration stops.",
         build_registration,
         "The role that self-registered users join. It has no row while registration is off.",
     ),
     SystemRelation::new(
-        "15254\tsys\tusers\tv\tname:name login:bool superuser:bool create_role:bool connection_limit:int4 \
-         valid_until:timestamptz roles:_text",
+        "15254\tsys\tusers\tv
+        name:name                The role's name.
+        login:bool               Whether it has LOGIN.
+        superuser:bool           Whether it has SUPERUSER.
+        create_role:bool         Whether it has CREATEROLE.
+        connection_limit:int4    Its CONNECTION LIMIT.
+        valid_until:timestamptz  When its password expires; NULL for never.
+        roles:_text              The roles that it is a direct member of, sorted.",
         build_users,
         "The roles of `pg_roles` that are not predefined, each with the roles that were granted to it.",
     ),

@@ -13,8 +13,15 @@ use super::policy::{Policy, list_subjects};
 use super::statement::Scope;
 
 pub(super) const RELATION: SystemRelation = SystemRelation::new(
-    "15260\tsys\tnetwork_policies\tv\tpolicy_id:oid name:name server_wide:bool allowed:_text denied:_text \
-     allowed_countries:_text denied_countries:_text assigned_to:_text",
+    "15260\tsys\tnetwork_policies\tv
+    policy_id:oid            The policy's OID.
+    name:name                The policy's name.
+    server_wide:bool         True for a policy FOR SERVER, false for one of the tenant.
+    allowed:_text            The addresses and ranges of ALLOW.
+    denied:_text             The addresses and ranges of DENY, which takes precedence.
+    allowed_countries:_text  The country codes of ALLOW COUNTRIES.
+    denied_countries:_text   The country codes of DENY COUNTRIES.
+    assigned_to:_text        Where it applies: `server`, `tenant NAME` or `role NAME`.",
     build,
     "Network policies and their assignments. The tenant's owner sees those of the tenant, a superuser also the server's.",
 );

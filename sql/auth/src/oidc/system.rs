@@ -15,9 +15,22 @@ use super::discovery::Issuers;
 use super::provider::{Provider, find_own_role};
 
 pub(super) const RELATION: SystemRelation = SystemRelation::new(
-    "15261\tsys\tidentity_providers\tv\tprovider_id:oid name:name type:text issuer:text audience:text client_id:text \
-     client_secret:name redirect_uri:text scopes:text roles_claim:text roles:jsonb default_role:name claims:jsonb \
-     keys_fetched_at:timestamptz last_error:text",
+    "15261\tsys\tidentity_providers\tv
+    provider_id:oid              The provider's OID.
+    name:name                    The provider's name.
+    type:text                    Always `oidc`.
+    issuer:text                  The issuer URL that tokens must name.
+    audience:text                The audience that tokens must name.
+    client_id:text               The OAuth client ID in effect.
+    client_secret:name           The name of the secret, never its value; NULL if there is none.
+    redirect_uri:text            Where the provider sends a browser after a login; NULL if not set.
+    scopes:text                  The scopes that a login requests.
+    roles_claim:text             The claim whose values select the role.
+    roles:jsonb                  Pairs of a claim value and a role. The first match counts.
+    default_role:name            The role if no pair matches; NULL if there is none.
+    claims:jsonb                 Maps names for `sys.claim` to token claims; NULL for all about the user.
+    keys_fetched_at:timestamptz  When this node fetched the signing keys; NULL if it has none.
+    last_error:text              Why this node could not fetch them, or NULL.",
     build,
     "Identity providers, with this node's last attempt to fetch their keys. For the tenant's owner.",
 );

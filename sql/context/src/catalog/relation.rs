@@ -45,16 +45,20 @@ pub struct Column {
     /// PostgreSQL's type, which we may hold as a simpler one.
     pub type_oid: u32,
     pub not_null: bool,
+    /// Markdown for `docs/sys.md`; empty for PostgreSQL's relations.
+    pub description: &'static str,
     /// An `int2vector` or `oidvector`: an array that leaves as its items with blanks between them.
     pub(super) vector: bool,
 }
 
 impl Relation {
-    fn parse(line: &'static str, build: impl Fn(&str, &str) -> Option<Build>) -> Option<Relation> {
-        let mut fields = line.split('\t');
+    fn parse(shape: &'static str, build: impl Fn(&str, &str) -> Option<Build>) -> Option<Relation> {
+        let mut lines = shape.lines();
+        let mut fields = lines.next()?.split('\t');
         let oid = fields.next()?.parse().ok()?;
         let (schema, name, kind) = (fields.next()?, fields.next()?, fields.next()?);
-        let columns = fields.next()?.split(' ').map(Column::parse).collect::<Option<Vec<_>>>()?;
+        let inline = fields.next().into_iter().flat_map(|list| list.split(' '));
+        let columns = inline.chain(lines.map(str::trim)).map(Column::parse).collect::<Option<Vec<_>>>()?;
         let arrow = Arc::new(Schema::new(columns.iter().map(Column::field).collect::<Vec<_>>()));
         let mut number = || fields.next().and_then(|n| n.parse().ok()).unwrap_or(0);
         let row_type = (number(), number());
@@ -79,14 +83,15 @@ impl Relation {
 
 impl Column {
     fn parse(text: &'static str) -> Option<Column> {
-        let (name, ty) = text.split_once(':')?;
+        let (head, rest) = text.split_once(' ').unwrap_or((text, ""));
+        let (name, ty) = head.split_once(':')?;
         let (ty, not_null) = match ty.strip_suffix('!') {
             Some(ty) => (ty, true),
             None => (ty, false),
         };
         let vector = ty.ends_with("vector") && !ty.starts_with('_');
         let type_oid = pg_type::by_name(ty).map(|t| t.oid).or_else(|| array_of_rows(ty)).unwrap_or(0);
-        Some(Column { name, ty: type_by_name(ty), type_oid, not_null, vector })
+        Some(Column { name, ty: type_by_name(ty), type_oid, not_null, description: rest.trim_start(), vector })
     }
 
     /// How it is held. What computes with a vector must know it from an array, whose subscripts start at 1.

@@ -21,27 +21,63 @@ use super::policy::NamedPolicy;
 
 pub(super) const RELATIONS: [SystemRelation; 4] = [
     SystemRelation::new(
-        "15220\tsys\tmasking_policies\tv\tpolicy_id:oid name:name signature:text expression:text owner:name",
+        "15220\tsys\tmasking_policies\tv
+        policy_id:oid    The policy's OID.
+        name:name        The policy's name.
+        signature:text   Its parameters and result, such as `(v text) RETURNS text`.
+        expression:text  The SQL that computes the masked value; NULL except for the owner.
+        owner:name       The role that owns it.",
         list_policies,
         "Masking policies. Only a policy's owner sees its expression.",
     ),
     SystemRelation::new(
-        "15221\tsys\tmasking_policy_columns\tv\tpolicy:name table_oid:oid schema_name:name table_name:name \
-         column_name:name using_columns:_text",
+        "15221\tsys\tmasking_policy_columns\tv
+        policy:name          The masking policy's name.
+        table_oid:oid        The table's OID.
+        schema_name:name     The table's schema.
+        table_name:name      The table's name.
+        column_name:name     The masked column.
+        using_columns:_text  The further columns that USING passes to the policy.",
         list_policy_columns,
         "The columns that have a masking policy.",
     ),
     SystemRelation::new(
-        "15222\tsys\tcolumn_attributes\tv\ttable_oid:oid schema_name:name table_name:name column_name:name \
-         position:int4 type:text class:text pii:text filterable:bool indexed:bool display_name:text \
-         masking_policy:name masked:bool comment:text",
+        "15222\tsys\tcolumn_attributes\tv
+        table_oid:oid        The table's OID.
+        schema_name:name     The table's schema.
+        table_name:name      The table's name.
+        column_name:name     The column's name.
+        position:int4        The column's number, as in `pg_attribute.attnum`.
+        type:text            Its SQL type.
+        class:text           `public`, `internal`, `confidential` or `secret`.
+        pii:text             The kind of personal data, such as `email`; NULL if not set.
+        filterable:bool      Whether segment rules accept it. True unless set.
+        indexed:bool         Whether a skip index covers it, or it is a unique key by itself.
+        display_name:text    A label for applications; NULL if not set.
+        masking_policy:name  The name of its masking policy, or NULL.
+        masked:bool          Whether the current role reads masked values.
+        comment:text         The column's comment, or NULL.",
         list_column_attributes,
         "The attributes of all columns, and whether the current role sees them masked.",
     ),
     SystemRelation::new(
-        "15223\tsys\tentity_columns\tv\tentity_id:oid entity:name table_oid:oid schema_name:name table_name:name \
-         column_name:name position:int4 type:text class:text pii:text filterable:bool indexed:bool \
-         display_name:text masking_policy:name masked:bool comment:text",
+        "15223\tsys\tentity_columns\tv
+        entity_id:oid        The entity's OID.
+        entity:name          The entity's name.
+        table_oid:oid        The table's OID.
+        schema_name:name     The table's schema.
+        table_name:name      The table's name.
+        column_name:name     The column's name.
+        position:int4        The column's number, as in `pg_attribute.attnum`.
+        type:text            Its SQL type.
+        class:text           `public`, `internal`, `confidential` or `secret`.
+        pii:text             The kind of personal data, such as `email`; NULL if not set.
+        filterable:bool      Whether segment rules accept it. True unless set.
+        indexed:bool         Whether a skip index covers it, or it is a unique key by itself.
+        display_name:text    A label for applications; NULL if not set.
+        masking_policy:name  The name of its masking policy, or NULL.
+        masked:bool          Whether the current role reads masked values.
+        comment:text         The column's comment, or NULL.",
         list_entity_columns,
         "The columns of each entity, with their attributes.",
     ),

@@ -21,15 +21,35 @@ use super::{OnViolation, find_subject, find_table};
 
 pub(super) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(
-        "15840\tsys\texpectations\tv\texpectation_id:oid schema_name:name name:name owner:name table_name:text rule:text \
-         trigger:text on_violation:text dead_letter_table:text state:text reason:text last_run_at:timestamptz \
-         last_violations:int8 last_error:text comment:text",
+        "15840\tsys\texpectations\tv
+        expectation_id:oid       The expectation's OID.
+        schema_name:name         The expectation's schema.
+        name:name                The expectation's name.
+        owner:name               The role that owns it.
+        table_name:text          The table that it checks, with its schema.
+        rule:text                The CHECK condition, or the query.
+        trigger:text             When the query runs; NULL for a CHECK.
+        on_violation:text        `warn`, `fail` or `dead letter`.
+        dead_letter_table:text   The table for rejected rows; NULL for `warn` and `fail`.
+        state:text               `active` or `paused`.
+        reason:text              Why it is paused, if a reason was recorded.
+        last_run_at:timestamptz  When its last run committed; NULL before the first.
+        last_violations:int8     The violations that this run found.
+        last_error:text          Why the last run failed; NULL except for roles that may alter it.
+        comment:text             Its comment, or NULL.",
         build_expectations,
         "[Expectations](quality.md#expectations), with the result of their last run.",
     ));
     registry.add(SystemRelation::new(
-        "15841\tsys\texpectation_results\tv\texpectation_id:int8 name:text table_name:text at:timestamptz origin:text \
-         on_violation:text rows_checked:int8 violations:int8",
+        "15841\tsys\texpectation_results\tv
+        expectation_id:int8  The expectation's OID.
+        name:text            The expectation's name.
+        table_name:text      The checked table, with its schema.
+        at:timestamptz       The time of the check.
+        origin:text          `run` or `write`.
+        on_violation:text    The action at that time: `warn`, `fail` or `dead letter`.
+        rows_checked:int8    The number of rows examined.
+        violations:int8      The number of rows that broke the rule.",
         |_, relation| relation.of([]),
         "Each run of an expectation, and each write that violated one, for 90 days.",
     ));

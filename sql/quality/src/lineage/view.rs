@@ -29,8 +29,18 @@ use super::{ALL_COLUMNS, Edge, build_scope, stored};
 
 pub(super) fn register(registry: &mut Registry) {
     registry.add(SystemRelation::new(
-        "15842\tsys\tcolumn_lineage\tv\ttarget_id:oid target_schema:name target_name:name target_column:name source_id:oid \
-         source_schema:name source_name:name source_column:name kind:text origin:text pipeline:name",
+        "15842\tsys\tcolumn_lineage\tv
+        target_id:oid       The OID of the derived table or view.
+        target_schema:name  Its schema.
+        target_name:name    Its name.
+        target_column:name  The derived column; NULL for the relation as a whole.
+        source_id:oid       The OID of the relation that is read.
+        source_schema:name  Its schema.
+        source_name:name    Its name.
+        source_column:name  The column that is read; NULL for the relation as a whole.
+        kind:text           `copy`, `computed`, or `filter` if the source selects, joins or groups rows.
+        origin:text         `statement`, `view`, `materialized view`, `segment` or `pipeline`.
+        pipeline:name       The pipeline's name; NULL for other origins.",
         |ctx, relation| run_blocking(true, || build_lineage(ctx, relation)),
         "The stored columns that each column is computed from. See [Data quality](quality.md#lineage).",
     ));

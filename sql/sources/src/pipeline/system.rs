@@ -24,9 +24,25 @@ use super::state::State;
 use crate::source::qualify_table;
 
 pub(super) const RELATION: SystemRelation = SystemRelation::new(
-    "15820\tsys\tpipelines\tv\tpipeline_id:oid schema_name:name name:name owner:name source:text target:text \
-     dead_letter_table:text trigger:text state:text reason:text position:jsonb cursor:text lag:int8 lag_time:interval \
-     rows_written:int8 dead_letters:int8 batches:int8 last_batch_at:timestamptz",
+    "15820\tsys\tpipelines\tv
+    pipeline_id:oid            The pipeline's OID.
+    schema_name:name           The pipeline's schema.
+    name:name                  The pipeline's name.
+    owner:name                 The role that owns it.
+    source:text                The source or table that it reads.
+    target:text                The table that it writes.
+    dead_letter_table:text     The table for rejected input; NULL if there is none.
+    trigger:text               When it runs, as SQL.
+    state:text                 `running`, `idle`, `retrying` or `paused`.
+    reason:text                Why it is paused, or the error that it retries; otherwise NULL.
+    position:jsonb             Where reading resumes, in the source's own form; NULL at the start.
+    cursor:text                The largest value of the `cursor` column in a completed pass, or NULL.
+    lag:int8                   Messages, files or rows still to read; NULL if unknown.
+    lag_time:interval          The age of the last loaded input; 0 if nothing waits, NULL if unknown.
+    rows_written:int8          The total of rows written to the target.
+    dead_letters:int8          The total of rejected messages or rows.
+    batches:int8               The total of committed batches.
+    last_batch_at:timestamptz  When the last batch committed; NULL before the first.",
     build,
     "The pipelines that the role has a privilege on. `lag` counts the messages, files or rows that wait, and `lag_time` \
      is then the age of the last one loaded.",

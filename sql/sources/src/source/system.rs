@@ -21,8 +21,20 @@ use sightline_types::object_kind::ObjectKind;
 use super::{Source, qualify_table};
 
 pub(super) const RELATION: SystemRelation = SystemRelation::new(
-    "15320\tsys\tsources\tv\tsource_id:oid schema_name:name name:name owner:name type:text path:text options:jsonb \
-     retention:interval created_at:timestamptz format:text columns:jsonb pipelines:int8 definition:text",
+    "15320\tsys\tsources\tv
+    source_id:oid           The source's OID.
+    schema_name:name        The source's schema.
+    name:name               The source's name.
+    owner:name              The role that owns it.
+    type:text               Its TYPE, such as `webhook` or `kafka`.
+    path:text               The URL path of a webhook; NULL for other types.
+    options:jsonb           The options of WITH, as an object.
+    retention:interval      How long a webhook's rows are retained; NULL for other types.
+    created_at:timestamptz  When the source was created.
+    format:text             Its FORMAT, if it has one; `json` for a webhook.
+    columns:jsonb           An array of objects with `name`, `type` and, except for webhooks, `path`.
+    pipelines:int8          The number of pipelines that read it.
+    definition:text         The CREATE statement.",
     build,
     "The sources that the role may read. `path` is the URL path of a webhook. A secret is shown by its name.",
 );

@@ -14,12 +14,31 @@ use sightline_types::ids::MONITOR;
 
 use super::integrity::describe_damage;
 
-pub(super) const NODES_SHAPE: &str = "15030\tsys\tnodes\tv\tnode_id:int8 address:text state:text is_self:bool \
-                                      reachable:bool version:text level:int4 groups_led:int4 voter_groups:int4 lag:int8 \
-                                      missing_parts:int8 clock_offset:interval last_contact:timestamptz problem:text";
+pub(super) const NODES_SHAPE: &str = "15030\tsys\tnodes\tv
+    node_id:int8              The number that ALTER CLUSTER takes.
+    address:text              Where peers connect to it; NULL on a server without peers.
+    state:text                `active`, `draining` or `removing`.
+    is_self:bool              Whether it is the node that runs this query.
+    reachable:bool            Whether this node is in contact with it.
+    version:text              The version of its binary.
+    level:int4                The feature level of its binary.
+    groups_led:int4           The number of groups that it leads.
+    voter_groups:int4         The number of groups in which it votes.
+    lag:int8                  The most log entries that it is behind in any group.
+    missing_parts:int8        Parts that it still has to fetch.
+    clock_offset:interval     How far its clock is ahead of the cluster's median; NULL if unknown.
+    last_contact:timestamptz  When it last reported; NULL if never.
+    problem:text              Why it is unreachable or not ready, or that it has damaged parts; else NULL.";
 
-pub(super) const GROUPS_SHAPE: &str = "15031\tsys\tgroups\tv\tgroup_id:int4 leader:int8 term:int8 voters:_int8 \
-                                       learners:_int8 commit_index:int8 lag:int8 tenants:_name";
+pub(super) const GROUPS_SHAPE: &str = "15031\tsys\tgroups\tv
+    group_id:int4      The replication group's number.
+    leader:int8        The `node_id` of its leader; NULL if none is known.
+    term:int8          The Raft term.
+    voters:_int8       The nodes that vote.
+    learners:_int8     The nodes that replicate without a vote.
+    commit_index:int8  The index of the last committed log entry.
+    lag:int8           How many log entries its slowest replica is behind.
+    tenants:_name      Its tenants that the role may see.";
 
 pub(super) fn build_nodes(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

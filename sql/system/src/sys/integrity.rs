@@ -9,12 +9,25 @@ use sightline_types::error::Result;
 
 use super::cluster::{read_status, to_value};
 
-pub(super) const SCRUB_SHAPE: &str = "15032\tsys\tscrub\tv\tnode_id:int8 scrubbed_parts:int8 scrubbed_bytes:int8 \
-                                      last_scrubbed_at:timestamptz damaged_parts:int8 repaired_parts:int8";
+pub(super) const SCRUB_SHAPE: &str = "15032\tsys\tscrub\tv
+    node_id:int8                  The node, as in `sys.nodes`.
+    scrubbed_parts:int8           Parts checked since the node started.
+    scrubbed_bytes:int8           The size of those parts.
+    last_scrubbed_at:timestamptz  When it last checked a part; NULL if it has checked none.
+    damaged_parts:int8            Parts that are known to be damaged now.
+    repaired_parts:int8           Parts repaired since the node started.";
 
-pub(super) const DAMAGED_SHAPE: &str = "15033\tsys\tdamaged_parts\tv\tnode_id:int8 tenant:name table_oid:oid \
-                                        table_name:name path:text problem:text found_by:text found_at:timestamptz \
-                                        repaired_at:timestamptz repair_error:text";
+pub(super) const DAMAGED_SHAPE: &str = "15033\tsys\tdamaged_parts\tv
+    node_id:int8             The node that found the damage.
+    tenant:name              The part's tenant; NULL if it no longer exists.
+    table_oid:oid            The OID of the part's table; NULL if this node finds none.
+    table_name:name          That table's name.
+    path:text                The part's file, as in `sys.parts`.
+    problem:text             What is wrong with the file.
+    found_by:text            `read`, `backup` or `scrub`.
+    found_at:timestamptz     When the damage was detected.
+    repaired_at:timestamptz  When it was repaired; NULL while it is damaged.
+    repair_error:text        The error of the last attempt to repair it, or NULL.";
 
 pub(super) fn build_scrub(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let columns =

@@ -9,9 +9,19 @@ use sightline_context::live::LiveQueries;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15310\tsys\tlive_queries\tv\tpid:int4 database_name:name role_name:name \
-                                client_address:text id:text kind:text query:text subscribed_at:timestamptz \
-                                last_run_at:timestamptz timed:bool runs:int8 updates:int8";
+pub(super) const SHAPE: &str = "15310\tsys\tlive_queries\tv
+    pid:int4                   The session's process ID.
+    database_name:name         The session's tenant.
+    role_name:name             The session's role.
+    client_address:text        The client's IP address, if known.
+    id:text                    The identifier that the client chose.
+    kind:text                  `sql`, `endpoint`, `chart` or `dashboard`.
+    query:text                 The start of the SQL text, or the object's name.
+    subscribed_at:timestamptz  When the client subscribed.
+    last_run_at:timestamptz    When the query last ran; NULL before the first run.
+    timed:bool                 Whether a timer reruns it, because its result can change without a commit.
+    runs:int8                  How often the query has run.
+    updates:int8               How many runs produced an update for the client.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let columns = [

@@ -10,9 +10,20 @@ use sightline_context::masking::list_hidden;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15010\tsys\tmaintenance\tv\tkind:text table_oid:oid schema_name:name table_name:name \
-                                partition:text parts_in:int8 bytes_in:int8 parts_out:int8 bytes_out:int8 \
-                                rows_dropped:int8 started_at:timestamptz ended_at:timestamptz error:text";
+pub(super) const SHAPE: &str = "15010\tsys\tmaintenance\tv
+    kind:text               `flush`, `compaction`, `retention` or `drop partition`.
+    table_oid:oid           The table's OID.
+    schema_name:name        The table's schema.
+    table_name:name         The table's name.
+    partition:text          The partition's name; NULL for a flush, or if a column is hidden from the role.
+    parts_in:int8           The number of parts replaced or dropped.
+    bytes_in:int8           Their size; for a flush, the memory of the rows.
+    parts_out:int8          The number of parts written.
+    bytes_out:int8          Their size.
+    rows_dropped:int8       Rows removed permanently.
+    started_at:timestamptz  When the task began.
+    ended_at:timestamptz    When it ended; NULL while it runs.
+    error:text              Why it failed, or NULL.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

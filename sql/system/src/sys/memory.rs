@@ -10,8 +10,16 @@ use sightline_context::query::QueryContext;
 use sightline_storage::budget::Holder;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15003\tsys\tmemory\tv\tconsumer:text database_name:name pid:int4 bytes:int8 \
-                                peak_bytes:int8 limit_bytes:int8 spilled_bytes:int8";
+pub(super) const SHAPE: &str = "15003\tsys\tmemory\tv
+    consumer:text       `statement` or `database`. Superusers also see `total`, `queries`, `loads`, `flush`, \
+                        `maintenance`, `hot rows`, `store`, `caches`, `keys`, `columns`, `temporary files` and \
+                        `resident`.
+    database_name:name  The tenant; NULL in the node's rows.
+    pid:int4            The process ID of a statement's session; otherwise NULL.
+    bytes:int8          The memory held now; for `temporary files`, the disk space.
+    peak_bytes:int8     The most that a statement has held; otherwise NULL.
+    limit_bytes:int8    The consumer's own limit; NULL if it has none.
+    spilled_bytes:int8  What a statement has spilled to disk; otherwise NULL.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let columns = ["consumer", "database_name", "pid", "bytes", "peak_bytes", "limit_bytes", "spilled_bytes"];

@@ -6,9 +6,19 @@ use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15009\tsys\tobject_storage\tv\turl:text state:text away_seconds:int8 requests:int8 \
-                                errors:int8 repeats:int8 bytes_sent:int8 bytes_received:int8 cache_hits:int8 \
-                                cache_misses:int8 cache_bytes:int8 cache_max_bytes:int8";
+pub(super) const SHAPE: &str = "15009\tsys\tobject_storage\tv
+    url:text              The bucket and prefix of the parts.
+    state:text            `ok`, or `away` if the last request failed.
+    away_seconds:int8     For how long no request has succeeded; NULL while `ok`.
+    requests:int8         HTTP requests since the node started, including retries.
+    errors:int8           Requests without a response, or with status 5xx, 408 or 429.
+    repeats:int8          Retries after an error.
+    bytes_sent:int8       Bytes uploaded.
+    bytes_received:int8   Bytes downloaded.
+    cache_hits:int8       Reads served by the cache on local disk.
+    cache_misses:int8     Reads that the cache could not serve.
+    cache_bytes:int8      The cache's current size.
+    cache_max_bytes:int8  Its limit, `part_cache_size`.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

@@ -12,9 +12,18 @@ use sightline_context::query::QueryContext;
 use sightline_types::codec::Cells;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15004\tsys\tpart_columns\tv\ttable_oid:oid schema_name:name table_name:name path:text \
-                                column_name:name rows:int8 null_count:int8 min_value:text max_value:text is_exact:bool \
-                                decoded_bytes:int8";
+pub(super) const SHAPE: &str = "15004\tsys\tpart_columns\tv
+    table_oid:oid       The table's OID.
+    schema_name:name    The table's schema.
+    table_name:name     The table's name.
+    path:text           The part's file; NULL if a column of the table is hidden from the role.
+    column_name:name    The column's name.
+    rows:int8           The rows in the file, including deleted ones.
+    null_count:int8     How many of them are NULL in this column.
+    min_value:text      The lower bound, as text; NULL if there is none of the column's current type.
+    max_value:text      The upper bound, likewise.
+    is_exact:bool       False if the bounds were truncated, and so are not values of the column.
+    decoded_bytes:int8  The memory that it takes in the column cache.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

@@ -10,9 +10,17 @@ use sightline_context::masking::list_hidden;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15001\tsys\tparts\tv\ttable_oid:oid schema_name:name table_name:name tier:text \
-                                partition:text path:text rows:int8 deleted_rows:int8 bytes:int8 \
-                                created_at:timestamptz";
+pub(super) const SHAPE: &str = "15001\tsys\tparts\tv
+    table_oid:oid           The table's OID.
+    schema_name:name        The table's schema.
+    table_name:name         The table's name.
+    tier:text               `cold` for a Parquet part, `hot` for the recent rows.
+    partition:text          The partition's name; NULL for hot rows, or if a column is hidden from the role.
+    path:text               The part's file; NULL in the same cases.
+    rows:int8               Rows that are not deleted.
+    deleted_rows:int8       Deleted rows that are still stored.
+    bytes:int8              The size of the file, or the memory of the hot rows.
+    created_at:timestamptz  When the part was written; NULL for hot rows.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

@@ -9,8 +9,18 @@ use sightline_types::error::Result;
 
 use super::statements::HIDDEN;
 
-pub(super) const SHAPE: &str = "15340\tsys\tslow_queries\tv\tended_at:timestamptz tenant:name role_name:name pid:int4 \
-    duration_ms:float8 rows:int8 sqlstate:text queryid:int8 query:text request_id:text trace_id:text";
+pub(super) const SHAPE: &str = "15340\tsys\tslow_queries\tv
+    ended_at:timestamptz  When the statement ended.
+    tenant:name           The tenant in which it ran.
+    role_name:name        The role that ran it.
+    pid:int4              The session's process ID.
+    duration_ms:float8    The elapsed time in milliseconds.
+    rows:int8             Rows returned or affected; NULL if it failed or `query` is hidden.
+    sqlstate:text         The error code; NULL if it succeeded or `query` is hidden.
+    queryid:int8          As in `pg_stat_statements`; NULL if `query` is hidden.
+    query:text            The text without its constants, or `<insufficient privilege>`.
+    request_id:text       The ID of its HTTP request; NULL without one, or if `query` is hidden.
+    trace_id:text         The ID of its trace; NULL without one, or if `query` is hidden.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

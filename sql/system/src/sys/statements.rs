@@ -10,18 +10,54 @@ use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str = "15020\tsys\tpg_stat_statements\tv\tuserid:oid dbid:oid toplevel:bool queryid:int8 \
-    query:text plans:int8! total_plan_time:float8! min_plan_time:float8! max_plan_time:float8! mean_plan_time:float8! \
-    stddev_plan_time:float8! calls:int8 total_exec_time:float8 min_exec_time:float8 max_exec_time:float8 \
-    mean_exec_time:float8 stddev_exec_time:float8 rows:int8 shared_blks_hit:int8! shared_blks_read:int8! \
-    shared_blks_dirtied:int8! shared_blks_written:int8! local_blks_hit:int8! local_blks_read:int8! \
-    local_blks_dirtied:int8! local_blks_written:int8! temp_blks_read:int8! temp_blks_written:int8! \
-    blk_read_time:float8! blk_write_time:float8! temp_blk_read_time:float8! temp_blk_write_time:float8! \
-    wal_records:int8! wal_fpi:int8! wal_bytes:numeric jit_functions:int8! jit_generation_time:float8! \
-    jit_inlining_count:int8! jit_inlining_time:float8! jit_optimization_count:int8! jit_optimization_time:float8! \
-    jit_emission_count:int8! jit_emission_time:float8!";
+pub(super) const SHAPE: &str = "15020\tsys\tpg_stat_statements\tv
+    userid:oid                     The OID of the role that ran the statement.
+    dbid:oid                       The OID of the tenant.
+    toplevel:bool                  Always true.
+    queryid:int8                   Identifies the normalized statement; NULL if `query` is hidden.
+    query:text                     The text without its constants, or `<insufficient privilege>`.
+    plans:int8!                    Not measured; always 0.
+    total_plan_time:float8!        Not measured; always 0.
+    min_plan_time:float8!          Not measured; always 0.
+    max_plan_time:float8!          Not measured; always 0.
+    mean_plan_time:float8!         Not measured; always 0.
+    stddev_plan_time:float8!       Not measured; always 0.
+    calls:int8                     The number of executions.
+    total_exec_time:float8         The time of all executions, in milliseconds.
+    min_exec_time:float8           The shortest execution, in milliseconds.
+    max_exec_time:float8           The longest execution, in milliseconds.
+    mean_exec_time:float8          The mean time, in milliseconds.
+    stddev_exec_time:float8        The standard deviation of the time, in milliseconds.
+    rows:int8                      The total of rows returned or affected.
+    shared_blks_hit:int8!          Not measured; always 0.
+    shared_blks_read:int8!         Not measured; always 0.
+    shared_blks_dirtied:int8!      Not measured; always 0.
+    shared_blks_written:int8!      Not measured; always 0.
+    local_blks_hit:int8!           Not measured; always 0.
+    local_blks_read:int8!          Not measured; always 0.
+    local_blks_dirtied:int8!       Not measured; always 0.
+    local_blks_written:int8!       Not measured; always 0.
+    temp_blks_read:int8!           Not measured; always 0.
+    temp_blks_written:int8!        Not measured; always 0.
+    blk_read_time:float8!          Not measured; always 0.
+    blk_write_time:float8!         Not measured; always 0.
+    temp_blk_read_time:float8!     Not measured; always 0.
+    temp_blk_write_time:float8!    Not measured; always 0.
+    wal_records:int8!              Not measured; always 0.
+    wal_fpi:int8!                  Not measured; always 0.
+    wal_bytes:numeric              Not measured; always NULL.
+    jit_functions:int8!            Not measured; always 0.
+    jit_generation_time:float8!    Not measured; always 0.
+    jit_inlining_count:int8!       Not measured; always 0.
+    jit_inlining_time:float8!      Not measured; always 0.
+    jit_optimization_count:int8!   Not measured; always 0.
+    jit_optimization_time:float8!  Not measured; always 0.
+    jit_emission_count:int8!       Not measured; always 0.
+    jit_emission_time:float8!      Not measured; always 0.";
 
-pub(super) const INFO_SHAPE: &str = "15021\tsys\tpg_stat_statements_info\tv\tdealloc:int8 stats_reset:timestamptz";
+pub(super) const INFO_SHAPE: &str = "15021\tsys\tpg_stat_statements_info\tv
+    dealloc:int8             How often entries were evicted to make room.
+    stats_reset:timestamptz  The last reset of all statistics, or else the node's start.";
 
 /// What PostgreSQL shows instead of a statement that is nobody else's business.
 pub(super) const HIDDEN: &str = "<insufficient privilege>";

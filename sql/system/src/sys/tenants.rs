@@ -7,8 +7,13 @@ use sightline_context::catalog::rows::Rows;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
-pub(super) const SHAPE: &str =
-    "15002\tsys\ttenants\tv\toid:oid name:name owner:name replication_group:int4 created_at:timestamptz comment:text";
+pub(super) const SHAPE: &str = "15002\tsys\ttenants\tv
+    oid:oid                 The tenant's OID, as in `pg_database`.
+    name:name               The tenant's name.
+    owner:name              The role that owns it.
+    replication_group:int4  The group that stores it, as in `sys.groups`.
+    created_at:timestamptz  When the tenant was created.
+    comment:text            Its comment, or NULL.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["oid", "name", "owner", "replication_group", "created_at", "comment"]);

@@ -22,10 +22,24 @@ use crate::alert::{AlertStatus, episode_id, eval_id, fields};
 use crate::record::state;
 use crate::statement::trigger_shown;
 
-pub(super) const ALERTS: &str = "15108\tsys\talerts\tv\talert_id:oid schema_name:name name:name trigger:text severity:text \
-     health:text state:text firing:int8 pending:int8 last_eval_at:timestamptz last_eval_duration:interval \
-     next_eval_at:timestamptz evaluations:int8 missed_evaluations:int8 consecutive_errors:int8 \
-     last_error:text paused:bool";
+pub(super) const ALERTS: &str = "15108\tsys\talerts\tv
+    alert_id:oid                 The alert's OID.
+    schema_name:name             The alert's schema.
+    name:name                    The alert's name.
+    trigger:text                 When it is evaluated, as SQL.
+    severity:text                The highest among active instances, or else its SEVERITY, or NULL.
+    health:text                  `ok`, `nodata`, `error`, `paused`, or `unknown` before an evaluation.
+    state:text                   The worst among its instances: `ok`, `resolved`, `pending`, `recovering` or `firing`.
+    firing:int8                  Instances that are firing or recovering.
+    pending:int8                 Instances that wait for the FOR period to pass.
+    last_eval_at:timestamptz     The scheduled time of the last finished evaluation, or NULL.
+    last_eval_duration:interval  How long that evaluation took.
+    next_eval_at:timestamptz     When the trigger is next due; NULL if paused or not timed.
+    evaluations:int8             The total of finished evaluations, including failed ones.
+    missed_evaluations:int8      The total of missed and skipped evaluations.
+    consecutive_errors:int8      Failed evaluations since the last success.
+    last_error:text              The last evaluation's error, unless policies or masks hide it.
+    paused:bool                  Whether evaluation is paused.";
 
 pub(super) fn alerts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Alert), &|alert, job| {
@@ -64,11 +78,27 @@ fn list_readable(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
         .filter(|def| derived::check_session(ctx, def.id.0).is_ok())
 }
 
-pub(super) const ALERT_INSTANCES: &str = "15109\tsys\talert_instances\tv\talert_id:oid name:name fingerprint:text labels:jsonb values:jsonb \
-     annotations:jsonb state:text severity:text episode_id:text active_since:timestamptz \
-     fired_at:timestamptz last_true_at:timestamptz last_eval_at:timestamptz missing_count:int8 \
-     last_notified_at:timestamptz acked_by:name acked_at:timestamptz ack_until:timestamptz \
-     ack_comment:text silenced_by:text";
+pub(super) const ALERT_INSTANCES: &str = "15109\tsys\talert_instances\tv
+    alert_id:oid                  The alert's OID.
+    name:name                     The alert's name.
+    fingerprint:text              Identifies the instance within the alert.
+    labels:jsonb                  The key columns and LABELS, as an object.
+    values:jsonb                  The other columns of its latest row, as an object.
+    annotations:jsonb             The alert's ANNOTATIONS, as an object.
+    state:text                    `pending`, `firing`, `recovering` or `resolved`.
+    severity:text                 Its current severity, such as `warning`.
+    episode_id:text               Identifies the period from `active_since` until it resolves.
+    active_since:timestamptz      When the condition became true.
+    fired_at:timestamptz          When it began to fire; NULL while it is pending.
+    last_true_at:timestamptz      When the condition was last true.
+    last_eval_at:timestamptz      The time of the evaluation that stored this state.
+    missing_count:int8            Consecutive evaluations that lacked its row.
+    last_notified_at:timestamptz  When it last raised an event, even a suppressed one; NULL if never.
+    acked_by:name                 The role that acknowledged it, or NULL.
+    acked_at:timestamptz          When it was acknowledged, or NULL.
+    ack_until:timestamptz         When the acknowledgement expires; NULL without FOR.
+    ack_comment:text              The acknowledgement's COMMENT, or NULL.
+    silenced_by:text              What suppresses its notifications: `silence ID`, `alert NAME` or NULL.";
 
 pub(super) fn alert_instances(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let (shared, mut rows) = (Arc::new(ctx.with_snapshot(ctx.snapshot.clone(), None)), Vec::new());
@@ -105,13 +135,36 @@ pub(super) fn alert_instances(ctx: &QueryContext, relation: &'static Relation) -
     relation.of(rows)
 }
 
-pub(super) const ALERT_HISTORY: &str = "15110\tsys\talert_history\tv\tevent_id:text alert_id:int8 name:text definition_version:int8 \
-     eval_id:text at:timestamptz fingerprint:text labels:jsonb episode_id:text from_state:text \
-     to_state:text severity:text values:jsonb reason:text actor:text";
+pub(super) const ALERT_HISTORY: &str = "15110\tsys\talert_history\tv
+    event_id:text            Identifies the change.
+    alert_id:int8            The alert's OID.
+    name:text                The alert's name.
+    definition_version:int8  The version of the alert's definition at that time.
+    eval_id:text             The evaluation that caused it; NULL if there is an `actor`.
+    at:timestamptz           The time of the evaluation or statement.
+    fingerprint:text         Identifies the instance within the alert.
+    labels:jsonb             The key columns and LABELS, as an object.
+    episode_id:text          Shared by an instance's changes from becoming active until it resolves.
+    from_state:text          The [state](alerts.md#states) before.
+    to_state:text            The state afterwards.
+    severity:text            The instance's severity at that time.
+    values:jsonb             The other columns of its row, as an object.
+    reason:text              What the states do not show, such as `missing`, `nodata`, `error`, `definition` or \
+                             `acknowledged`; otherwise NULL.
+    actor:text               The role whose statement caused it; NULL for an evaluation.";
 
-pub(super) const ALERT_EVALUATIONS: &str = "15111\tsys\talert_evaluations\tv\teval_id:text alert_id:oid name:name scheduled_at:timestamptz \
-     started_at:timestamptz finished_at:timestamptz rows:int8 status:text sqlstate:text message:text \
-     lease_epoch:int8";
+pub(super) const ALERT_EVALUATIONS: &str = "15111\tsys\talert_evaluations\tv
+    eval_id:text              Identifies the evaluation, as in `sys.alert_history`.
+    alert_id:oid              The alert's OID.
+    name:name                 The alert's name.
+    scheduled_at:timestamptz  The time that it stands for, which `now()` returns in the query.
+    started_at:timestamptz    When the last attempt began; NULL if none has.
+    finished_at:timestamptz   When it ended; NULL until then.
+    rows:int8                 The number of rows that the query returned, or NULL.
+    status:text               As in [`sys.job_runs`](sys.md#sysjob_runs).
+    sqlstate:text             The error code; NULL without an error.
+    message:text              The error message, unless policies or masks hide it.
+    lease_epoch:int8          The epoch of the scheduler lease that ran it; 0 if none has.";
 
 pub(super) fn alert_evaluations(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     relation.of(visible(ctx, Some(ObjectKind::Alert)).flat_map(|(def, job)| {
@@ -133,9 +186,20 @@ pub(super) fn alert_evaluations(ctx: &QueryContext, relation: &'static Relation)
     }))
 }
 
-pub(super) const SILENCES: &str = "15112\tsys\tsilences\tv\tsilence_id:text alert_id:oid name:name predicate:text starts_at:timestamptz \
-     ends_at:timestamptz cron:text duration:interval time_zone:text author:name comment:text expired:bool \
-     matched_instances:int8";
+pub(super) const SILENCES: &str = "15112\tsys\tsilences\tv
+    silence_id:text         The identifier that `silenced_by` and `suppressed_by` show.
+    alert_id:oid            The alert's OID; NULL for SILENCE ALERT ALL.
+    name:name               The alert's name; NULL likewise.
+    predicate:text          The WHERE condition on labels; NULL for all instances.
+    starts_at:timestamptz   When the silence began.
+    ends_at:timestamptz     When it ends; NULL if it has no end.
+    cron:text               When a recurring silence starts; NULL for others.
+    duration:interval       How long each recurrence lasts; NULL without `cron`.
+    time_zone:text          The time zone of `cron`.
+    author:name             The role that created it.
+    comment:text            Its COMMENT, or NULL.
+    expired:bool            Whether `ends_at` has passed.
+    matched_instances:int8  Visible active instances that match it; 0 once it has expired.";
 
 pub(super) fn silences(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let (shared, mut rows) = (Arc::new(ctx.with_snapshot(ctx.snapshot.clone(), None)), Vec::new());

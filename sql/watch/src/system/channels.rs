@@ -18,8 +18,15 @@ use crate::outbox::{ChannelStatus, Notification};
 use crate::record::{decoded, state};
 use crate::statement::definition;
 
-pub(super) const CHANNELS: &str = "15113\tsys\tchannels\tv\tchannel_id:oid schema_name:name name:name type:text options:jsonb \
-     queued:int8 last_ok_at:timestamptz last_error:text";
+pub(super) const CHANNELS: &str = "15113\tsys\tchannels\tv
+    channel_id:oid          The channel's OID.
+    schema_name:name        The channel's schema.
+    name:name               The channel's name.
+    type:text               Its [type](channels.md#types-and-options), such as `email`.
+    options:jsonb           Its options, as an object. Secrets appear by name.
+    queued:int8             Notifications that await delivery, excluding those of campaigns.
+    last_ok_at:timestamptz  The last successful delivery; NULL before the first.
+    last_error:text         The error of the last attempt; NULL if it succeeded.";
 
 pub(super) fn channels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Channel), &|channel, _| {
@@ -38,8 +45,15 @@ pub(super) fn channels(ctx: &QueryContext, relation: &'static Relation) -> Resul
     })
 }
 
-pub(super) const TEMPLATES: &str = "15114\tsys\ttemplates\tv\ttemplate_id:oid schema_name:name name:name locale:text format:text \
-     subject:text body:text version:int8";
+pub(super) const TEMPLATES: &str = "15114\tsys\ttemplates\tv
+    template_id:oid   The template's OID.
+    schema_name:name  The template's schema.
+    name:name         The template's name.
+    locale:text       Its LOCALE; NULL if it has none.
+    format:text       `text`, `markdown`, `html` or `json`.
+    subject:text      The template of the subject; NULL if it has none.
+    body:text         The template of the body.
+    version:int8      The version of its definition, from 1.";
 
 pub(super) fn templates(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Template), &|Object { def, clauses: c }, _| {
@@ -48,8 +62,13 @@ pub(super) fn templates(ctx: &QueryContext, relation: &'static Relation) -> Resu
     })
 }
 
-pub(super) const SECRETS: &str = "15115\tsys\tsecrets\tv\tsecret_id:oid schema_name:name name:name created_at:timestamptz \
-     rotated_at:timestamptz placeholder:bool";
+pub(super) const SECRETS: &str = "15115\tsys\tsecrets\tv
+    secret_id:oid           The secret's OID.
+    schema_name:name        The secret's schema.
+    name:name               The secret's name.
+    created_at:timestamptz  When the secret was created.
+    rotated_at:timestamptz  When the value was last replaced; NULL if never.
+    placeholder:bool        Whether it has no value yet, as after restoring a dump.";
 
 pub(super) fn secrets(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Secret), &|Object { def, .. }, _| {
@@ -58,10 +77,24 @@ pub(super) fn secrets(ctx: &QueryContext, relation: &'static Relation) -> Result
     })
 }
 
-pub(super) const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv\tnotification_id:text kind:text object_id:int8 name:text \
-     group_key:jsonb event:text channel:text status:text suppressed_by:text attempts:int8 \
-     created_at:timestamptz next_attempt_at:timestamptz delivered_at:timestamptz provider_status:int4 \
-     error:text instances:jsonb";
+pub(super) const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv
+    notification_id:text         The identifier, which is the same for all attempts.
+    kind:text                    `alert`, `schedule`, or `channel` for EXECUTE CHANNEL.
+    object_id:int8               The OID of that alert, schedule or channel.
+    name:text                    Its name.
+    group_key:jsonb              The labels of the alert's GROUP BY, as an object.
+    event:text                   `firing`, `escalated`, `deescalated`, `repeat`, `resolved`, `nodata`, `error`, or \
+                                 `test` for EXECUTE CHANNEL.
+    channel:text                 The channel that delivers it.
+    status:text                  `queued`, `sending`, `retrying`, `delivered`, `failed`, `suppressed` or `superseded`.
+    suppressed_by:text           `silence ID` or `alert NAME` if it was suppressed; otherwise NULL.
+    attempts:int8                Delivery attempts, including one in progress.
+    created_at:timestamptz       When it was queued.
+    next_attempt_at:timestamptz  When the next attempt is due; NULL unless `queued` or `retrying`.
+    delivered_at:timestamptz     When the receiver accepted it; NULL unless `delivered`.
+    provider_status:int4         The HTTP or SMTP status of the last attempt, if any.
+    error:text                   Why the last attempt failed, or NULL.
+    instances:jsonb              The reported instances, as an array of objects.";
 
 /// Those that are not over yet; who sees which is decided together with the others.
 pub(super) fn notifications(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -14,8 +14,14 @@ use sightline_types::object_kind::ObjectKind;
 
 use super::objects::{listed, visible};
 
-pub(super) const CHARTS: &str =
-    "15122\tsys\tcharts\tv\tchart_id:oid schema_name:name name:name parameters:text path:text owner:name comment:text";
+pub(super) const CHARTS: &str = "15122\tsys\tcharts\tv
+    chart_id:oid      The chart's OID.
+    schema_name:name  The chart's schema.
+    name:name         The chart's name.
+    parameters:text   The parameter list, as SQL; empty if there is none.
+    path:text         The URL path of its PNG image.
+    owner:name        The role that owns it.
+    comment:text      Its comment, or NULL.";
 
 pub(super) fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Chart), &|chart, _| {
@@ -24,8 +30,19 @@ pub(super) fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<
     })
 }
 
-pub(super) const DASHBOARDS: &str = "15123\tsys\tdashboards\tv\tdashboard_id:oid schema_name:name name:name charts:_text path:text owner:name comment:text \
-     title:text refresh:text options:jsonb time_zone:text search_path:_text";
+pub(super) const DASHBOARDS: &str = "15123\tsys\tdashboards\tv
+    dashboard_id:oid   The dashboard's OID.
+    schema_name:name   The dashboard's schema.
+    name:name          The dashboard's name.
+    charts:_text       The names of the charts that it refers to.
+    path:text          The URL path of its page.
+    owner:name         The role that owns it.
+    comment:text       Its comment, or NULL.
+    title:text         The option `title`, or NULL.
+    refresh:text       The interval of REFRESH EVERY, `on change`, or NULL.
+    options:jsonb      The options of WITH, as an object.
+    time_zone:text     The time zone stored with its definition.
+    search_path:_text  The schemas in which its SQL resolves names.";
 
 pub(super) fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Dashboard), &|dashboard, _| {
@@ -49,8 +66,16 @@ pub(super) fn dashboards(ctx: &QueryContext, relation: &'static Relation) -> Res
     })
 }
 
-pub(super) const PARAMETERS: &str = "15620\tsys\tdashboard_parameters\tv\tdashboard_id:oid schema_name:name name:name position:int4 \
-     parameter:name type:text default_value:text options:text label:text";
+pub(super) const PARAMETERS: &str = "15620\tsys\tdashboard_parameters\tv
+    dashboard_id:oid    The dashboard's OID.
+    schema_name:name    The dashboard's schema.
+    name:name           The dashboard's name.
+    position:int4       The place in the parameter list, from 1.
+    parameter:name      The parameter's name.
+    type:text           Its SQL type.
+    default_value:text  Its DEFAULT expression, or NULL.
+    options:text        The OPTIONS query that lists its choices, or NULL.
+    label:text          The LABEL of its control, or NULL.";
 
 pub(super) fn build_parameters(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     list_parts(ctx, relation, |dashboard| {
@@ -69,8 +94,18 @@ pub(super) fn build_parameters(ctx: &QueryContext, relation: &'static Relation) 
     })
 }
 
-pub(super) const PANELS: &str = "15621\tsys\tdashboard_panels\tv\tdashboard_id:oid schema_name:name name:name row_number:int4 \
-     position:int4 chart_id:oid chart_schema:name chart:name width:int4 height:int4 on_click:text";
+pub(super) const PANELS: &str = "15621\tsys\tdashboard_panels\tv
+    dashboard_id:oid   The dashboard's OID.
+    schema_name:name   The dashboard's schema.
+    name:name          The dashboard's name.
+    row_number:int4    The panel's row, from 1.
+    position:int4      Its place in the row, from 1.
+    chart_id:oid       The OID of the chart that it shows.
+    chart_schema:name  The chart's schema.
+    chart:name         The chart's name.
+    width:int4         Its WIDTH in twelfths of the row; NULL if it shares the remainder.
+    height:int4        The row's HEIGHT in pixels; NULL for the default.
+    on_click:text      Its ON CLICK clauses as SQL, or NULL.";
 
 pub(super) fn build_panels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     // The stored names may be outdated.

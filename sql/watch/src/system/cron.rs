@@ -14,8 +14,16 @@ use sightline_types::error::Result;
 use super::schedules::{command, number, visible};
 use crate::statement::trigger_shown;
 
-pub(super) const JOB: &str = "15061\tcron\tjob\tv\tjobid:int8 schedule:text command:text nodename:text nodeport:int4 \
-                              database:text username:text active:bool jobname:text";
+pub(super) const JOB: &str = "15061\tcron\tjob\tv
+    jobid:int8     The schedule's OID.
+    schedule:text  The cron expression, or any other trigger as SQL.
+    command:text   The statements that it runs.
+    nodename:text  Always NULL.
+    nodeport:int4  Always NULL.
+    database:text  The current tenant.
+    username:text  The schedule's owner.
+    active:bool    False while it is paused.
+    jobname:text   The schedule's name; NULL if `cron.schedule` was given none.";
 
 pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["jobid", "schedule", "command", "database", "username", "active", "jobname"];
@@ -40,8 +48,17 @@ pub(super) fn job(ctx: &QueryContext, relation: &'static Relation) -> Result<Rec
     rows.finish()
 }
 
-pub(super) const JOB_RUN_DETAILS: &str = "15062\tcron\tjob_run_details\tv\tjobid:int8 runid:int8 job_pid:int4 database:text username:text command:text \
-     status:text return_message:text start_time:timestamptz end_time:timestamptz";
+pub(super) const JOB_RUN_DETAILS: &str = "15062\tcron\tjob_run_details\tv
+    jobid:int8              The schedule's OID.
+    runid:int8              The `run_id` of `sys.job_runs`.
+    job_pid:int4            Always NULL.
+    database:text           The current tenant.
+    username:text           The schedule's owner.
+    command:text            The schedule's current statements.
+    status:text             `starting`, `running`, `succeeded` or `failed`. A skipped run has succeeded.
+    return_message:text     The error message, or NULL.
+    start_time:timestamptz  When the last attempt began.
+    end_time:timestamptz    When the run ended; NULL until then.";
 
 /// Only runs that began, as there.
 pub(super) fn job_run_details(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

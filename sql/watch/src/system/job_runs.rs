@@ -11,10 +11,27 @@ use sightline_types::error::Result;
 use super::objects::{show_message, visible};
 use super::schedules::number;
 
-pub(super) const SHAPE: &str = "15053\tsys\tjob_runs\tv\trun_id:int8 object_kind:text object_id:oid name:name graph_run_id:int8 \
-     scheduled_at:timestamptz trigger:text attempt:int8 status:text reason:text count:int8 lease_epoch:int8 \
-     queued_at:timestamptz start_time:timestamptz end_time:timestamptz rows_affected:int8 sqlstate:text \
-     return_message:text definition_version:int8";
+pub(super) const SHAPE: &str = "15053\tsys\tjob_runs\tv
+    run_id:int8               Identifies the run in all its attempts. `wait_run` takes it.
+    object_kind:text          What runs, such as `schedule`, `alert` or `segment`.
+    object_id:oid             The object's OID.
+    name:name                 The object's name.
+    graph_run_id:int8         The run that began its chain of AFTER triggers, or NULL.
+    scheduled_at:timestamptz  The time that the run stands for.
+    trigger:text              Its cause: `schedule`, `catch_up`, `after`, `change` or `manual`.
+    attempt:int8              The number of the attempt, from 1; 0 before the first.
+    status:text               `queued`, `running`, `succeeded`, `failed`, `timed_out`, `cancelled`, `lost`, `skipped` \
+                              or `missed`.
+    reason:text               Why it did not run or finish, such as `overlap`, `paused`, `dependency` or `condition`.
+    count:int8                How many runs the row stands for: consecutive skips or misses share one.
+    lease_epoch:int8          The epoch of the scheduler lease that ran it; NULL if none has.
+    queued_at:timestamptz     When the run was queued.
+    start_time:timestamptz    When the last attempt began; NULL if none has.
+    end_time:timestamptz      When the run ended; NULL until then.
+    rows_affected:int8        Rows written, or returned by an alert's query; NULL without a result.
+    sqlstate:text             The error code; NULL without an error.
+    return_message:text       The error message, unless policies or masks hide it.
+    definition_version:int8   The version of the definition that it ran with.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

@@ -1,4 +1,4 @@
-//! The relations of `sys` and `cron` about objects. The line beside each builder gives its shape.
+//! The relations of `sys` and `cron` about objects. The constant beside each builder gives its shape.
 
 mod alerts;
 mod channels;

@@ -12,9 +12,23 @@ use super::schedules::number;
 use crate::model::{ModelColumn, ModelState, has_parameters};
 use crate::statement::trigger_shown;
 
-pub(super) const SHAPE: &str = "15460\tsys\tmodels\tv\tmodel_id:oid schema_name:name name:name type:text owner:name features:_text \
-     label:text version:int8 trained_at:timestamptz training_rows:int8 size_bytes:int8 refresh_trigger:text \
-     next_run_at:timestamptz health:text last_error:text comment:text";
+pub(super) const SHAPE: &str = "15460\tsys\tmodels\tv
+    model_id:oid             The model's OID.
+    schema_name:name         The model's schema.
+    name:name                The model's name.
+    type:text                Its [type](models.md), such as `logistic_reg`.
+    owner:name               The role that owns it.
+    features:_text           The names of its input columns.
+    label:text               The column that it predicts; NULL if it has none.
+    version:int8             Counts its trainings; 0 before the first.
+    trained_at:timestamptz   When this version was trained; NULL for version 0.
+    training_rows:int8       The number of rows that training read.
+    size_bytes:int8          The size of its stored parameters.
+    refresh_trigger:text     When it is retrained, as SQL.
+    next_run_at:timestamptz  When the trigger is next due; NULL if paused or not timed.
+    health:text              `ok`, `untrained`, `paused` or `failing`.
+    last_error:text          The last run's error, unless it was trained since or policies or masks hide it.
+    comment:text             Its comment, or NULL.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Model), &|model, job| {

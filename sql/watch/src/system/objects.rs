@@ -63,9 +63,20 @@ pub(super) fn show_message(ctx: &QueryContext, def: &ObjectDef, run: &Run) -> Op
     run.message.as_ref().filter(|_| derived::check_history(ctx, def).is_ok()).cloned()
 }
 
-pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv\tobject_id:oid schema_name:name name:name kind:text owner:name enabled:bool \
-     paused_reason:text consecutive_failures:int8 definition:text definition_version:int8 comment:text \
-     created_at:timestamptz privileges:_text";
+pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv
+    object_id:oid              The object's OID.
+    schema_name:name           The object's schema.
+    name:name                  The object's name.
+    kind:text                  Such as `alert`, `schedule` or `materialized view`.
+    owner:name                 The role that owns it.
+    enabled:bool               False while it is paused.
+    paused_reason:text         Why it is paused, if recorded and not hidden by policies or masks.
+    consecutive_failures:int8  Failed runs since the last success.
+    definition:text            The CREATE statement.
+    definition_version:int8    The version of the definition, from 1.
+    comment:text               Its comment, or NULL.
+    created_at:timestamptz     When the object was created.
+    privileges:_text           The access control list, as in `pg_class.relacl`.";
 
 pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, None, &|Object { def, .. }, job| {
@@ -89,11 +100,17 @@ pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result
     })
 }
 
-pub(super) const OBJECT_DEFINITIONS: &str = "15102\tsys\tobject_definitions\tv\tobject_id:int8 definition_version:int8 definition:text \
-     changed_by:text changed_at:timestamptz";
+pub(super) const OBJECT_DEFINITIONS: &str = "15102\tsys\tobject_definitions\tv
+    object_id:int8           The object's OID.
+    definition_version:int8  The version of the definition, from 1.
+    definition:text          The CREATE statement of this version.
+    changed_by:text          The role that created or altered the object.
+    changed_at:timestamptz   When it did so.";
 
-pub(super) const OBJECT_DEPENDENCIES: &str =
-    "15103\tsys\tobject_dependencies\tv\tobject_id:oid depends_on_id:oid dep_type:text";
+pub(super) const OBJECT_DEPENDENCIES: &str = "15103\tsys\tobject_dependencies\tv
+    object_id:oid      The OID of the dependent object.
+    depends_on_id:oid  The OID of the object or relation that it needs.
+    dep_type:text      `after` for a trigger, `notifies` for a channel, `reads` for a relation, or else `uses`.";
 
 pub(super) fn object_dependencies(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     relation.of(visible(ctx, None).flat_map(|(def, _)| {
@@ -109,8 +126,15 @@ pub(super) fn object_dependencies(ctx: &QueryContext, relation: &'static Relatio
     }))
 }
 
-pub(super) const ENTITIES: &str = "15104\tsys\tentities\tv\tentity_id:oid schema_name:name name:name table_name:text key_columns:_text \
-     contact:jsonb locale_column:name time_zone_column:name";
+pub(super) const ENTITIES: &str = "15104\tsys\tentities\tv
+    entity_id:oid          The entity's OID.
+    schema_name:name       The entity's schema.
+    name:name              The entity's name.
+    table_name:text        The table that it is defined on.
+    key_columns:_text      The columns that identify a row.
+    contact:jsonb          Maps each kind of address, such as `email`, to its column.
+    locale_column:name     The column with each row's locale, or NULL.
+    time_zone_column:name  The column with each row's time zone, or NULL.";
 
 pub(super) fn entities(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Entity), &|Object { clauses: c, .. }, _| {
@@ -125,8 +149,14 @@ pub(super) fn entities(ctx: &QueryContext, relation: &'static Relation) -> Resul
     })
 }
 
-pub(super) const PROBES: &str = "15105\tsys\tprobes\tv\tprobe_id:oid schema_name:name name:name type:text target:text trigger:text \
-     enabled:bool";
+pub(super) const PROBES: &str = "15105\tsys\tprobes\tv
+    probe_id:oid      The probe's OID.
+    schema_name:name  The probe's schema.
+    name:name         The probe's name.
+    type:text         `http`, `tcp` or `postgres`.
+    target:text       The URL, or `host:port`; NULL if the URL is a secret.
+    trigger:text      When it runs, as SQL.
+    enabled:bool      False while it is paused.";
 
 pub(super) fn probes(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Probe), &|probe, _| {
@@ -141,7 +171,17 @@ pub(super) fn probes(ctx: &QueryContext, relation: &'static Relation) -> Result<
     })
 }
 
-pub(super) const PROBE_RESULTS: &str = "15106\tsys\tprobe_results\tv\tprobe_id:int8 probe:text at:timestamptz ok:bool latency_ms:float8 \
-     status:text error:text";
+pub(super) const PROBE_RESULTS: &str = "15106\tsys\tprobe_results\tv
+    probe_id:int8      The probe's OID.
+    probe:text         The probe's name at that time.
+    at:timestamptz     The time of the check.
+    ok:bool            Whether the check passed.
+    latency_ms:float8  How long it took, in milliseconds.
+    status:text        The HTTP status or SQLSTATE of the response, if any.
+    error:text         Why it failed; NULL if it passed.";
 
-pub(super) const METRICS: &str = "15107\tsys\tmetrics\tv\tat:timestamptz name:text labels:jsonb value:float8";
+pub(super) const METRICS: &str = "15107\tsys\tmetrics\tv
+    at:timestamptz  When the sample was taken.
+    name:text       The [metric](monitoring.md), as `/metrics` names it.
+    labels:jsonb    Its labels, as an object.
+    value:float8    Its value, in the metric's own unit.";

@@ -9,8 +9,17 @@ use sightline_types::error::Result;
 
 use super::schedules::{number, visible};
 
-pub(super) const SHAPE: &str = "15052\tsys\tschedule_stats\tv\tschedule_id:oid name:name total_runs:int8 total_successes:int8 total_failures:int8 \
-     total_skipped:int8 total_missed:int8 last_successful_finish:timestamptz avg_duration:interval p95_duration:interval";
+pub(super) const SHAPE: &str = "15052\tsys\tschedule_stats\tv
+    schedule_id:oid                     The schedule's OID.
+    name:name                           The schedule's name.
+    total_runs:int8                     Successes plus failures.
+    total_successes:int8                Runs that succeeded.
+    total_failures:int8                 Runs that failed, timed out, were cancelled or were lost.
+    total_skipped:int8                  Runs skipped for an overlap, pause, dependency or condition.
+    total_missed:int8                   Due times that passed and were not caught up.
+    last_successful_finish:timestamptz  When the last successful run ended; NULL before the first.
+    avg_duration:interval               The mean over `total_runs`; NULL without runs.
+    p95_duration:interval               The 95th percentile over the runs still in `sys.job_runs`.";
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(

@@ -17,10 +17,31 @@ use sightline_types::object_kind::ObjectKind;
 use super::objects::next_run;
 use crate::statement::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP, trigger_shown};
 
-pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv\tschedule_id:oid schema_name:name name:name trigger:text time_zone:text command:text \
-     condition:text owner:name state:text paused_reason:text next_run_at:timestamptz last_run_at:timestamptz \
-     last_status:text consecutive_failures:int8 on_overlap:text catch_up:text catch_up_window:interval jitter:interval \
-     timeout:interval retries:int8 definition_version:int8 created_at:timestamptz comment:text last_error:text";
+pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv
+    schedule_id:oid            The schedule's OID.
+    schema_name:name           The schedule's schema.
+    name:name                  The schedule's name.
+    trigger:text               When it runs, as SQL.
+    time_zone:text             The time zone stored with its definition.
+    command:text               The statements of DO.
+    condition:text             The WHEN condition, or NULL.
+    owner:name                 The role that owns it.
+    state:text                 `active`, `running` or `paused`.
+    paused_reason:text         Why it is paused, if a reason was recorded.
+    next_run_at:timestamptz    When the trigger is next due; NULL if paused or not timed.
+    last_run_at:timestamptz    When the latest run began; NULL before the first.
+    last_status:text           That run's status, as in `sys.job_runs`.
+    consecutive_failures:int8  Failed runs since the last success.
+    on_overlap:text            What a due run does during another: `skip`, `queue`, `allow` or `cancel`.
+    catch_up:text              Which runs are made up after downtime: `latest`, `none` or `all`.
+    catch_up_window:interval   How late a run may start; NULL for the default.
+    jitter:interval            The longest delay added to a start; NULL for the default.
+    timeout:interval           The time limit of a run; NULL for none.
+    retries:int8               How often a failed run is retried.
+    definition_version:int8    The version of the definition, from 1.
+    created_at:timestamptz     When the schedule was created.
+    comment:text               Its comment, or NULL.
+    last_error:text            The error of the latest run with an outcome; NULL after a success.";
 
 /// The schedules that the session may see, and their runs.
 pub(super) fn visible(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<ObjectDef>, Option<&Arc<Job>>)> {

@@ -24,11 +24,28 @@ use crate::refresh::incremental::Shape;
 use crate::refresh::progress::Refreshes;
 use crate::statement::trigger_shown;
 
-pub(super) const SEGMENTS: &str = "15117\tsys\tsegments\tv\tsegment_id:oid schema_name:name name:name entity:text key_columns:_text \
-     definition:text definition_version:int8 version:int8 oldest_version:int8 members:int8 \
-     refresh_trigger:text refresh_mode:text refresh_mode_reason:text last_refresh_mode:text \
-     last_refreshed_at:timestamptz watermark:int8 next_run_at:timestamptz staleness:interval health:text \
-     last_error:text";
+pub(super) const SEGMENTS: &str = "15117\tsys\tsegments\tv
+    segment_id:oid                 The segment's OID.
+    schema_name:name               The segment's schema.
+    name:name                      The segment's name.
+    entity:text                    The entity or table of ON; NULL without one.
+    key_columns:_text              The columns that identify a member.
+    definition:text                Its WHERE, AS or STATIC clause.
+    definition_version:int8        The version of the definition, from 1.
+    version:int8                   The current version of its members; 0 before the first.
+    oldest_version:int8            The oldest version that can still be read.
+    members:int8                   The current number of members.
+    refresh_trigger:text           When it is refreshed, as SQL.
+    refresh_mode:text              How it can be refreshed: `incremental` or `full`.
+    refresh_mode_reason:text       Why it has that mode.
+    last_refresh_mode:text         How it was last refreshed; NULL before the first refresh.
+    last_refreshed_at:timestamptz  The time of the last refresh, or NULL.
+    watermark:int8                 The index of the last log entry that this refresh saw.
+    next_run_at:timestamptz        When the trigger is next due; NULL if paused or not timed.
+    staleness:interval             The time since `last_refreshed_at`.
+    health:text                    `ok`, `failing`, `paused`, `pending_approval`, or `unknown` before the first \
+                                   refresh.
+    last_error:text                The last run's error, unless it was refreshed since or policies or masks hide it.";
 
 pub(super) fn segments(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Segment), &|segment, job| {
@@ -52,9 +69,22 @@ pub(super) fn segments(ctx: &QueryContext, relation: &'static Relation) -> Resul
     })
 }
 
-pub(super) const MATVIEWS_REFRESH: &str = "15118\tsys\tmatviews_refresh\tv\tmv_id:oid schema_name:name name:name trigger:text refresh_mode:text \
-     reason:text last_refresh_mode:text last_refreshed_at:timestamptz watermark:int8 \
-     next_run_at:timestamptz staleness:interval health:text last_error:text frozen_before:timestamptz late_rows:int8";
+pub(super) const MATVIEWS_REFRESH: &str = "15118\tsys\tmatviews_refresh\tv
+    mv_id:oid                      The view's OID.
+    schema_name:name               The view's schema.
+    name:name                      The view's name.
+    trigger:text                   When it is refreshed, as SQL.
+    refresh_mode:text              How it can be refreshed: `incremental` or `full`.
+    reason:text                    Why it has that mode.
+    last_refresh_mode:text         How it was last refreshed; NULL before the first refresh.
+    last_refreshed_at:timestamptz  The time of the last refresh, or NULL.
+    watermark:int8                 The index of the last log entry that this refresh saw.
+    next_run_at:timestamptz        When the trigger is next due; NULL if paused or not timed.
+    staleness:interval             The time since `last_refreshed_at`.
+    health:text                    `ok`, `failing`, `paused`, or `unknown` before the first refresh.
+    last_error:text                The last run's error, unless it was refreshed since or policies or masks hide it.
+    frozen_before:timestamptz      Earlier buckets no longer change; NULL without `freeze_after`.
+    late_rows:int8                 Rows left out because their bucket was frozen.";
 
 pub(super) fn matviews_refresh(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::MaterializedView), &|view, job| {
@@ -97,15 +127,39 @@ fn refreshing(ctx: &QueryContext, object: &Object, job: &Job) -> Result<Vec<Valu
     ])
 }
 
-pub(super) const SEGMENT_HISTORY: &str = "15119\tsys\tsegment_history\tv\tsegment_id:int8 name:text version:int8 definition_version:int8 \
-     run_id:int8 mode:text snapshot_ts:timestamptz committed_at:timestamptz duration:interval \
-     members:int8 entered:int8 exited:int8 updated:int8 reason:text";
+pub(super) const SEGMENT_HISTORY: &str = "15119\tsys\tsegment_history\tv
+    segment_id:int8           The segment's OID.
+    name:text                 The segment's name.
+    version:int8              The version of the members.
+    definition_version:int8   The version of the definition that produced it.
+    run_id:int8               The run in `sys.job_runs`; NULL outside a run.
+    mode:text                 `full`, `incremental` or `manual`.
+    snapshot_ts:timestamptz   When the refresh began.
+    committed_at:timestamptz  When it finished.
+    duration:interval         The time between the two.
+    members:int8              The number of members in this version.
+    entered:int8              Keys that joined.
+    exited:int8               Keys that left.
+    updated:int8              Members whose traits changed.
+    reason:text               `initial`, `definition` for a changed query, `rule` for changed data, or `manual`.";
 
-pub(super) const SEGMENT_OVERRIDES: &str = "15120\tsys\tsegment_overrides\tv\tsegment_id:int8 key:jsonb action:text author:text \
-     created_at:timestamptz";
+pub(super) const SEGMENT_OVERRIDES: &str = "15120\tsys\tsegment_overrides\tv
+    segment_id:int8         The segment's OID.
+    key:jsonb               The key columns and their values, as an object.
+    action:text             `include` or `exclude`.
+    author:text             The role that ran ALTER SEGMENT.
+    created_at:timestamptz  When it did so.";
 
-pub(super) const PROGRESS: &str = "15121\tsys\tprogress\tv\trun_id:int8 pid:int4 object:name phase:text done:int8 total:int8 unit:text \
-     started_at:timestamptz";
+pub(super) const PROGRESS: &str = "15121\tsys\tprogress\tv
+    run_id:int8             The run of a refresh in `sys.job_runs`; otherwise NULL.
+    pid:int4                The session's process ID.
+    object:name             What is being refreshed, backed up or restored.
+    phase:text              For a refresh `finding changes`, `computing`, `comparing` or `writing`; otherwise the \
+                            command and its step.
+    done:int8               The units done in this phase.
+    total:int8              The units expected; NULL if unknown.
+    unit:text               `rows` for a refresh, `bytes` for a backup or restore.
+    started_at:timestamptz  When the operation began.";
 
 pub(super) fn progress(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let refreshes = ctx.database.extension::<Refreshes>().of(ctx.identity.tenant).into_iter().filter_map(|p| {

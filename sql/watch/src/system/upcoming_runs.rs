@@ -8,8 +8,11 @@ use sightline_types::error::Result;
 use super::objects::{next_run, visible};
 use crate::trigger::Times;
 
-pub(super) const SHAPE: &str =
-    "15610\tsys\tupcoming_runs\tv\tobject_id:oid object_kind:text name:name scheduled_at:timestamptz";
+pub(super) const SHAPE: &str = "15610\tsys\tupcoming_runs\tv
+    object_id:oid             The object's OID.
+    object_kind:text          What runs, such as `schedule`, `alert` or `segment`.
+    name:name                 The object's name.
+    scheduled_at:timestamptz  When the trigger is due.";
 
 const RUNS_PER_OBJECT: usize = 5;
 
