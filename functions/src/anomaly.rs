@@ -29,6 +29,29 @@ const MAD_TO_SIGMA: f64 = 1.4826;
 const HOUR_US: i64 = 3_600_000_000;
 const WEEK_HOURS: i64 = 168;
 
+/// The signature and description of each function, for `docs/functions.md`.
+pub const DESCRIPTIONS: &[(&str, &str)] = &[
+    (
+        "anomaly_score_zscore(x) OVER (…)",
+        "How many standard deviations `x` is from the mean of the frame's other rows. NULL with fewer than three \
+         others; infinite if they are all equal and `x` differs.",
+    ),
+    (
+        "anomaly_score_mad(x) OVER (…)",
+        "As `anomaly_score_zscore`, but by the median and the scaled median absolute deviation, which resist \
+         outliers.",
+    ),
+    (
+        "anomaly_score_iqr(x) OVER (…)",
+        "How many interquartile ranges `x` lies outside the quartiles of the frame's other rows; 0 between them. NULL \
+         with fewer than three others.",
+    ),
+    (
+        "anomaly_score_seasonal(x, time) OVER (…)",
+        "As `anomaly_score_mad`, among the rows with the same hour of the week in UTC.",
+    ),
+];
+
 /// The names of the functions.
 pub fn names() -> impl Iterator<Item = &'static str> {
     METHODS.into_iter().map(|(name, _)| name)

@@ -26,6 +26,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(StoredRows { relation: "audit_log", plan: log::plan_rows });
     registry.add(compliance::RELATION);
     registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand_calls });
+    registry.add(macros::DESCRIPTIONS);
     registry.add(LoginObserver(logins::report_login));
     registry.add(NodeState::new(|_| Ok(logins::RecentClients::default())));
     registry.add(FeatureStatements {

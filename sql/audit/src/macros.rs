@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use sightline_context::query::QueryContext;
-use sightline_context::registry::find_macro;
+use sightline_context::registry::{FunctionDescriptions, find_macro};
 use sightline_storage::audit::{Link, TEXT_COLUMNS};
 use sightline_syntax::parser::object::literal;
 use sightline_syntax::{parser, walk};
@@ -15,6 +15,19 @@ use crate::log::may_read;
 use crate::retention::Start;
 
 pub(crate) const NAMES: [&str; 2] = ["verify_audit", "compliance_report"];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    (
+        "verify_audit([seq, hash])",
+        "In FROM: [verifies](audit.md#verification) the audit log, and optionally a link that was saved elsewhere. \
+         Returns `ok`, `seq`, `hash` and `problem`: a row for each problem, or else one for the newest event.",
+    ),
+    (
+        "compliance_report()",
+        "In FROM: the [weak points](audit.md#compliance-report) of the tenant's configuration, with the columns of \
+         `sys.compliance_findings`.",
+    ),
+]);
 
 /// Replaces the calls in FROM. They read no object.
 ///

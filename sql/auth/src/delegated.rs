@@ -7,6 +7,7 @@ use sightline_context::database::Database;
 use sightline_context::duration::parse_duration_us;
 use sightline_context::login::{Claims, Delegation, Login, Method, Scope};
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_context::stored::{decode_value, encode_value};
 use sightline_session::delegation::Delegate;
 use sightline_system::functions::{Arg, Function, returns};
@@ -25,6 +26,12 @@ const LIFETIME_US_MAX: i64 = US_PER_DAY;
 
 pub(crate) const FUNCTIONS: &[Function] =
     &[Function::new("create_token", &[Arg::Text; 4], returns::text, create_token).required(2)];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "create_token(role, claims [, valid_for, scope])",
+    "A [bearer token](authentication.md#tokens-and-urls-for-customers) for a role with these JSON claims. It lasts 15 \
+     minutes by default, and at most 24 hours. The scope is `endpoints` (the default), `read`, `write` or `ingest`.",
+)]);
 
 #[derive(Serialize, Deserialize)]
 struct Contents {

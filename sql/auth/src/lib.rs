@@ -24,6 +24,7 @@ pub fn register(registry: &mut Registry) {
     crypto::install();
     credentials::register(registry);
     sightline_system::functions::register_in_sys(registry, delegated::FUNCTIONS);
+    registry.add(delegated::DESCRIPTIONS);
     metrics::register(registry);
     network::register(registry);
     oidc::register(registry);

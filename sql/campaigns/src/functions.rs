@@ -16,7 +16,7 @@ use sightline_context::database::PendingCommit;
 use sightline_context::error::from_datafusion;
 use sightline_context::object::find;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{FunctionFamily, Registry};
+use sightline_context::registry::{FunctionDescriptions, FunctionFamily, Registry};
 use sightline_functions::error::to_datafusion;
 use sightline_session::session::Session;
 use sightline_syntax::parser::object::literal;
@@ -36,12 +36,25 @@ const SET_CONSENT: &str = "set_consent";
 const RETRY_ACTION: &str = "retry_campaign_action";
 const ARGUMENT_BYTES_MAX: usize = 1024;
 
+const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    (
+        "set_consent(entity, key, purpose, granted)",
+        "Records that [consent](campaigns.md#consent) is given or withdrawn, and returns `granted`. No argument may \
+         be NULL.†",
+    ),
+    (
+        "retry_campaign_action(action_id)",
+        "Requests another attempt at a dead letter. Returns false if no campaign that the role may execute has it.†",
+    ),
+]);
+
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(FunctionFamily {
         in_sys: true,
         argument_type: |name, _| [SET_CONSENT, RETRY_ACTION].contains(&name).then_some(SqlType::Text),
         ..FunctionFamily::new([SET_CONSENT, RETRY_ACTION], bind_function)
     });
+    registry.add(DESCRIPTIONS);
 }
 
 fn bind_function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {

@@ -44,6 +44,7 @@ pub fn register(registry: &mut Registry) {
         import_state: control::import_state,
     });
     registry.add(SqlMacros { names: &[macros::HAS_CONSENT], expand: macros::expand_calls });
+    registry.add(macros::DESCRIPTIONS);
     functions::register(registry);
     views::register(registry);
 }

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use sightline_context::catalog::split_name;
 use sightline_context::object::find_in;
 use sightline_context::query::QueryContext;
-use sightline_context::registry;
+use sightline_context::registry::{self, FunctionDescriptions};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
@@ -16,6 +16,11 @@ use crate::campaign::Entity;
 use crate::consent::{IS_GRANTED, authorize_consent};
 
 pub(crate) const HAS_CONSENT: &str = "has_consent";
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "has_consent('entity', key, purpose)",
+    "Whether the newest entry for the key and purpose grants [consent](campaigns.md#consent); false if there is none.",
+)]);
 
 /// Expands the calls, and returns the OIDs of their entities.
 pub(crate) fn expand_calls(ctx: &QueryContext, path: &[String], query: &mut ast::Query) -> Result<Vec<u32>> {

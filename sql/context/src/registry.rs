@@ -163,6 +163,12 @@ pub type ExpandMacros = fn(&QueryContext, &[String], &mut ast::Query) -> Result<
 
 impl ExtensionPoint for SqlMacros {}
 
+/// The signature and description, for `docs/functions.md`, of [`SqlMacros`] and of the functions of a
+/// [`FunctionFamily`] in `sys`. A description ends with † if the function commits by itself.
+pub struct FunctionDescriptions(pub &'static [(&'static str, &'static str)]);
+
+impl ExtensionPoint for FunctionDescriptions {}
+
 /// Checks the syntax of a message template in an object's option.
 pub struct TemplateCheck(pub fn(&str) -> Result<()>);
 

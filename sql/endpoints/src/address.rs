@@ -3,6 +3,7 @@
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::endpoint::RESERVED_NAMES;
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_session::chart::{Request, full_name, token};
 use sightline_system::functions::{Arg, Function, returns};
 use sightline_types::error::Result;
@@ -13,6 +14,11 @@ use crate::Endpoint;
 
 pub(crate) const FUNCTIONS: &[Function] =
     &[Function::new("endpoint_url", &[Arg::Text; 4], returns::text, sign_address).required(1)];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "endpoint_url(endpoint [, valid_for, role, claims])",
+    "As `chart_url`, for an [endpoint](endpoints.md) given as `name?parameter=value`.",
+)]);
 
 /// What the signature of an address with this last segment and these arguments is bound to. It leaves the page and its form open.
 pub fn build_signed_request(name: &str, arguments: &[(String, String)]) -> Request {

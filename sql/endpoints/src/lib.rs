@@ -25,6 +25,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(idempotency::KeyLocks::default())));
     registry.add(NodeState::new(|_| Ok(task::ActiveTasks::default())));
     sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);
+    registry.add(address::DESCRIPTIONS);
     views::register(registry);
 }
 

@@ -59,6 +59,7 @@ pub fn register(registry: &mut Registry) {
         columns: |_| None,
     });
     registry.add(SqlMacros { names: &[statement_function::NAME], expand: statement_function::expand_calls });
+    registry.add(statement_function::DESCRIPTIONS);
     registry.add(DumpStatements(dump::list_statements));
     key_usage::register(registry);
     views::register(registry);

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
 
 use sightline_context::query::QueryContext;
-use sightline_context::registry::find_macro;
+use sightline_context::registry::{FunctionDescriptions, find_macro};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::privileges::privilege;
@@ -14,6 +14,12 @@ use crate::calendar::is_month;
 use crate::views::may_see_all;
 
 pub(crate) const NAME: &str = "usage_statement";
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "usage_statement(month)",
+    "In FROM: the [statement](quotas.md#prices-and-statements) for a month given as `YYYY-MM`, with `metric`, \
+     `quantity`, `unit`, `unit_price` and `amount`.",
+)]);
 
 /// The columns have other names inside, so that the argument cannot mean one of them.
 const QUERY: &str = "SELECT s._2 AS metric, s._3 AS quantity, s._4 AS unit, s._5 AS unit_price, s._6 AS amount \

@@ -7,6 +7,7 @@ use percent_encoding::percent_decode_str;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_session::answer::Answer;
 use sightline_session::chart::{Request, full_name, token};
 use sightline_session::session::Session;
@@ -28,6 +29,12 @@ pub(crate) const FUNCTIONS: &[Function] =
         Ok(address.sign(ctx, &token::Terms::from_arguments(ctx, &args[1..])?)?.into())
     })
     .required(1)];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "report_url(report [, valid_for, role, claims])",
+    "As `chart_url`, for a [report](reports.md) given as `name.pdf?parameter=value`. Without an extension the format \
+     is HTML.",
+)]);
 
 /// The last segment of an address, and its query string.
 #[derive(Clone, Debug)]

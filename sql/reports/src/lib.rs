@@ -30,6 +30,7 @@ pub fn register(registry: &mut Registry) {
     function::register(registry);
     views::register(registry);
     sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);
+    registry.add(address::DESCRIPTIONS);
     registry.add(CopyEncoder { format: "xlsx", encode: copy::encode_workbook });
     registry.add(ReportMailer {
         store: |session, order| Box::pin(mail::store_reports(session, order)),

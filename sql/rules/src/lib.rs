@@ -16,7 +16,7 @@ mod tree;
 
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::Registry;
+use sightline_context::registry::{FunctionDescriptions, Registry};
 use sightline_system::functions::{Arg, Function, register_in_sys, returns};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -31,11 +31,30 @@ const FUNCTIONS: &[Function] = &[
     Function::new("segment_values", &[Arg::Text, Arg::Text, Arg::Text], returns::texts, call_values).required(2),
 ];
 
+const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    ("segment_query(entity, rule)", "The SQL that a JSON [rule](segments.md#rules) compiles to."),
+    (
+        "segment_preview(entity, rule [, segment])",
+        "[Counts and sample members](segments.md#functions-for-rule-builders) of a rule, as `jsonb`. Given a segment, \
+         it also counts who would enter and leave it.",
+    ),
+    (
+        "segment_fields(entity)",
+        "The columns, related tables and segments that the role can name in a rule, as `jsonb`.",
+    ),
+    (
+        "segment_values(table, column [, search])",
+        "An array of up to 20 frequent values that contain `search`, to suggest in a rule. It offers none of a \
+         personal, confidential or masked column.",
+    ),
+]);
+
 /// Registers the compiler of the option `rule`, the functions for rule builders and `sys.segment_rules`.
 pub fn register(registry: &mut Registry) {
     registry.add(RuleCompiler { check: |rule| tree::parse_rule(rule).map(drop), compile: query::compile_segment });
     registry.add(system::SEGMENT_RULES);
     register_in_sys(registry, FUNCTIONS);
+    registry.add(DESCRIPTIONS);
 }
 
 /// The text of an argument; empty if it was left out.

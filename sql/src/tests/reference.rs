@@ -5,7 +5,7 @@ use std::path::Path;
 
 use sightline_context::catalog::{pg_proc, relation};
 use sightline_context::feature_function::{self, FeatureFunction};
-use sightline_context::registry::{self, FunctionFamily, SqlMacros, SystemRelation};
+use sightline_context::registry::{self, FunctionDescriptions, FunctionFamily, SqlMacros, SystemRelation};
 use sightline_types::ids::FIRST_USER_OID;
 
 const GENERATED: &str = "This page is generated from the code by `./dev docs`.";
@@ -81,16 +81,15 @@ fn functions_page_is_fresh() {
          [its manual](https://www.postgresql.org/docs/15/functions.html)\nand [Compatibility](compatibility.md).\n"
     );
 
-    let in_sys = registry::entries::<FunctionFamily>().iter().filter(|family| family.in_sys);
-    let macros = registry::entries::<SqlMacros>().iter().flat_map(|macros| macros.names);
-    let own = in_sys.flat_map(|family| &family.names).chain(macros).copied();
-    let documented_features = feature_function::list().iter().filter(|function| function.documentation.is_some());
-    listed.extend(documented_features.flat_map(FeatureFunction::list_names));
-    page += "\n## Functions of Sightline's features\n\nThese are described in [Alerts](alerts.md), \
-             [Schedules](schedules.md), [Segments](segments.md), [Dashboards](dashboards.md),\n\
-             [Masks](masking.md), [Quotas](quotas.md), [Authentication](authentication.md) and [Audit log](audit.md).\n\
-             See also [`chart`](charts.md), and [the functions that read files](files.md).\n\n";
-    page += &list_names(own.chain(sightline_functions::anomaly::names()), &mut listed);
+    listed.extend(list_documented_features());
+    page += "\n## Functions of Sightline's features\n\nAn argument in quotes must be a string literal. A function \
+             marked † commits in a transaction of its own, which\nROLLBACK does not undo. See also \
+             [`chart`](charts.md), and [the functions that read files](files.md).\n\n\
+             | Forms | Description |\n|---|---|\n";
+    for (signature, description) in list_descriptions() {
+        listed.insert(extract_name(signature));
+        page += &format!("| `{}` | {} |\n", signature.replace('|', "\\|"), description.replace('|', "\\|"));
+    }
 
     page += &describe_features("Functions that take a query", FeatureFunction::is_relation);
     page += &describe_features("Aggregates for analysis", FeatureFunction::is_aggregate);
@@ -136,6 +135,41 @@ fn functions_page_is_fresh() {
         page += &format!("\n## {heading}\n\n{}", list_names(names, &mut listed));
     }
     check_page("functions.md", &page);
+}
+
+#[test]
+fn functions_of_features_are_described() {
+    crate::install_features();
+    let in_sys = registry::entries::<FunctionFamily>().iter().filter(|family| family.in_sys);
+    let macros = registry::entries::<SqlMacros>().iter().flat_map(|macros| macros.names);
+    let own = in_sys.flat_map(|family| &family.names).chain(macros).copied();
+    let mut missing = BTreeSet::from_iter(own.chain(sightline_functions::anomaly::names()));
+    for name in list_documented_features() {
+        missing.remove(name);
+    }
+    for (signature, description) in list_descriptions() {
+        assert!(missing.remove(extract_name(signature)), "{signature} does not exist, or is described twice");
+        assert!(!description.trim().is_empty(), "{signature} has an empty description");
+    }
+    assert!(missing.is_empty(), "register FunctionDescriptions for {missing:?}");
+}
+
+/// The signatures and descriptions, ordered by name.
+fn list_descriptions() -> Vec<(&'static str, &'static str)> {
+    let registered = registry::entries::<FunctionDescriptions>().iter().flat_map(|descriptions| descriptions.0);
+    let mut all = Vec::from_iter(registered.chain(sightline_functions::anomaly::DESCRIPTIONS).copied());
+    all.sort_unstable();
+    all
+}
+
+fn extract_name(signature: &str) -> &str {
+    signature.split_once('(').expect("a signature has parentheses").0
+}
+
+/// The names that have their entry in a [`FeatureFunction`].
+fn list_documented_features() -> Vec<&'static str> {
+    let documented = feature_function::list().iter().filter(|function| function.documentation.is_some());
+    documented.flat_map(FeatureFunction::list_names).collect()
 }
 
 /// A section with a table of some functions of features, and their examples.

@@ -7,6 +7,7 @@ use sightline_context::catalog::names;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::{LAST_SUCCESS_AT, Object, RUN_ID, SCHEDULED_AT, find_all};
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_session::chart::token;
 use sightline_session::delegation::Delegate;
 use sightline_storage::catalog::ObjectDef;
@@ -49,6 +50,43 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     })
     .required(0),
 ];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    ("scheduled_at()", "The time that the current [run](schedules.md) was scheduled for; NULL outside a run."),
+    (
+        "last_success_at()",
+        "In a run, the time that the last successful run was scheduled for; NULL if there was none, or outside a run.",
+    ),
+    ("current_run_id()", "The current run's `run_id` in `sys.job_runs`; NULL outside a run."),
+    (
+        "object_id(kind, name)",
+        "The OID of an [object](statements.md#object-statements), as in `object_id('alert', 'errors')`. It fails if \
+         there is none.",
+    ),
+    (
+        "object_definition(kind, name)",
+        "The CREATE statement of an object that the role may see; for a template, one for each locale.",
+    ),
+    (
+        "segment_version(segment [, version])",
+        "The current version of a segment, given by name or OID. With `version`, it returns that number if the \
+         version can be read, and fails otherwise.",
+    ),
+    (
+        "chart_url(chart [, valid_for, role, claims])",
+        "The signed URL, without a host, of a [chart](dashboards.md) given as `name.png?parameter=value`. It lasts 7 \
+         days by default, and acts as the caller or [for a \
+         customer](authentication.md#tokens-and-urls-for-customers).",
+    ),
+    (
+        "dashboard_url(dashboard [, valid_for, free, role, claims])",
+        "As `chart_url`, for a dashboard. `free` is an array of the parameters that the viewer may change.",
+    ),
+    (
+        "chart_token([valid_for, role, claims])",
+        "A bearer token for charts and dashboards that is not tied to one URL. The arguments are as for `chart_url`.",
+    ),
+]);
 
 fn sign_dashboard(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let free = match args.get(2) {

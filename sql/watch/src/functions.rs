@@ -2,6 +2,7 @@
 //! and `wait_run`, which waits for the end of a run. Each call is a transaction of its own, as `setval` is.
 
 use sightline_context::database::PendingCommit;
+use sightline_context::registry::FunctionDescriptions;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,6 +63,65 @@ static FUNCTIONS: [Twin; 24] = [
     ("wait_run", "", 1, DataType::Utf8View),
     (segment_bitmap::LOAD, "", 1, DataType::Int64),
 ];
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    ("run_schedule(name [, scheduled_at])", "Queues a run of a [schedule](schedules.md), and returns its `run_id`.†"),
+    ("pause_schedule(name)", "Stops a schedule's trigger from starting runs. Returns true.†"),
+    ("resume_schedule(name)", "Resumes a paused schedule, without catching up. Returns true.†"),
+    ("run_alert(name [, scheduled_at])", "Queues an evaluation of an [alert](alerts.md), and returns its `run_id`.†"),
+    ("pause_alert(name)", "Stops the evaluations of an alert. Returns true.†"),
+    ("resume_alert(name)", "Resumes the evaluations of a paused alert. Returns true.†"),
+    (
+        "ack_alert(name [, labels, comment])",
+        "Acknowledges the firing instances, which stops repeated notifications, and returns their number. `labels` is \
+         a JSON object that selects instances.†",
+    ),
+    (
+        "unack_alert(name [, labels])",
+        "Removes the acknowledgement of all or the matching instances, and returns their number.†",
+    ),
+    (
+        "silence_alert(name, labels, duration [, comment])",
+        "[Silences](alerts.md#acknowledging-and-silencing) the instances that match the JSON object `labels`; `{}` \
+         matches all. Returns true.†",
+    ),
+    (
+        "unsilence_alert(name [, labels])",
+        "Ends all silences of an alert, or those with exactly these labels, and returns their number.†",
+    ),
+    ("run_campaign(name)", "Queues a run of a [campaign](campaigns.md#enrolment), and returns its `run_id`.†"),
+    ("pause_campaign(name)", "Stops a campaign's enrolments and steps. Returns true.†"),
+    ("resume_campaign(name)", "[Resumes](campaigns.md#control) a paused campaign. Returns true.†"),
+    ("run_probe(name)", "Queues a check by a [probe](alerts.md#monitoring-servers), and returns its `run_id`.†"),
+    (
+        "test_channel(name [, message])",
+        "Queues a test message for a [channel](channels.md), and returns true. `sys.notifications` shows whether it \
+         arrives.†",
+    ),
+    ("refresh_segment(name)", "Refreshes a segment, and returns true when that is done.†"),
+    ("approve_refresh(name)", "As `refresh_segment`, but accepts a change beyond the segment's `max_change`.†"),
+    ("refresh_materialized_view(name)", "Refreshes a materialized view, and returns true when that is done.†"),
+    (
+        "install_pack(name [, channel])",
+        "Installs a [pack](packs.md) whose alerts notify the channel, and returns true. [CALL](statements.md#packs) \
+         takes more arguments.†",
+    ),
+    (
+        "cron_schedule([name,] schedule, command)",
+        "`cron.schedule`: creates or replaces a schedule, and returns its `jobid`. `schedule` is a cron expression in \
+         UTC, or an interval such as `30 seconds`.†",
+    ),
+    ("cron_unschedule(job)", "`cron.unschedule`: drops the schedule with this name or `jobid`. Returns true.†"),
+    (
+        "cron_alter_job(job_id [, schedule, command, database, username, active])",
+        "`cron.alter_job`: changes the properties that are not NULL. `database` can only be the current one. Returns \
+         true.†",
+    ),
+    (
+        "wait_run(run_id)",
+        "Waits for a run to end, and returns its `status` in `sys.job_runs`; NULL for an unknown run.",
+    ),
+]);
 
 /// The names of the functions.
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {

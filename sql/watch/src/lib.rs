@@ -66,6 +66,9 @@ pub fn register(registry: &mut Registry) {
     registry.add(FunctionFamily::new([], segment_bitmap::function));
     registry.add(TemplateCheck(template::check));
     registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand });
+    registry.add(catalog_functions::DESCRIPTIONS);
+    registry.add(functions::DESCRIPTIONS);
+    registry.add(macros::DESCRIPTIONS);
     registry.add(NodeState::new(|_| Ok(refresh::progress::Refreshes::default())));
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
     registry.add(NodeState::new(|_| Ok(runner::Lags::default())));

@@ -14,7 +14,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::split_name;
 use sightline_context::object::{Object, find_in};
 use sightline_context::query::QueryContext;
-use sightline_context::registry;
+use sightline_context::registry::{self, FunctionDescriptions};
 use sightline_context::resolve::segment_name;
 use sightline_context::transient_relation::ALERT_ROWS;
 use sightline_syntax::words::{fold, ident};
@@ -30,6 +30,27 @@ use crate::segment_bitmap::{LOAD, Members, TEST};
 pub(crate) const NAMES: [&str; 5] = ["segment", "segment_changes", "alert_rows", "in_segment", "hop"];
 /// What stands for the nth argument in the text of a piece.
 const ARGUMENT: &str = "\u{2}argument ";
+
+pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
+    ("segment('name' [, version])", "In FROM: the members of a [segment](segments.md), now or in an earlier version."),
+    (
+        "segment_changes('name' [, from_version, to_version, raw])",
+        "In FROM: each key's net change after `from_version`, through `to_version`. Returns the key, `change` \
+         (`entered`, `exited` or `updated`), `version`, `changed_at` and `reason`. `raw => true` lists every change.",
+    ),
+    (
+        "alert_rows()",
+        "In FROM, within the DO of an [alert](alerts.md): the rows of the instances that have just begun to fire.",
+    ),
+    (
+        "in_segment('name', key, …)",
+        "Whether a key is a current member of a segment. Give one value for each key column.",
+    ),
+    (
+        "hop(time, slide, size)",
+        "A row with the start of each window that contains `time`. Windows start every `slide` and last for `size`.",
+    ),
+]);
 
 /// Puts the pieces in, and answers the OIDs of the segments, charts and endpoints that they read.
 ///

@@ -13,6 +13,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{names, relation_shown};
 use sightline_context::masking::list_hidden;
 use sightline_context::query::{QueryContext, Relation};
+use sightline_context::registry::FunctionDescriptions;
 use sightline_plan::{plan_query, run};
 use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_syntax::parser;
@@ -44,6 +45,12 @@ pub(super) const FUNCTIONS: &[Set] = &[Set {
     ],
     rows: detect_pii,
 }];
+
+pub(super) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "detect_pii(table)",
+    "A row for each column that seems to hold [personal data](masking.md), judging by its name and up to 1,000 rows: \
+     `column_name`, `pii`, `evidence`, `matched`, `sampled`, and a `statement` that protects it.",
+)]);
 
 /// The results of a statement, by table. The planner calls the function once for each column, and all must see one sample.
 type Results = Mutex<HashMap<u32, Vec<Vec<Value>>>>;

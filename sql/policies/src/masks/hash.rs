@@ -13,6 +13,7 @@ use ring::hmac;
 use ring::rand::{SystemRandom, generate};
 use serde::{Deserialize, Serialize};
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_context::stored::Stored;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::inline_udf::Kernel;
@@ -23,6 +24,12 @@ use sightline_types::secret::Secret;
 use sightline_types::sql_type::SqlType;
 
 pub(super) const NAME: &str = "mask_hash";
+
+pub(super) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "mask_hash(text)",
+    "The first 32 hexadecimal digits of an HMAC-SHA-256 under the tenant's key, so that masked values can be joined. \
+     Outside a [masking policy](masking.md#masking-policies), only superusers and the tenant's owner may call it.",
+)]);
 
 /// The tenant's key. It is created with the first masking policy.
 #[derive(Serialize, Deserialize)]

@@ -41,6 +41,8 @@ pub(crate) fn register(registry: &mut Registry) {
         ..FunctionFamily::new([hash::NAME], hash::bind_function)
     });
     sightline_system::functions::register_sets_in_sys(registry, detect::FUNCTIONS);
+    registry.add(hash::DESCRIPTIONS);
+    registry.add(detect::DESCRIPTIONS);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
 }
 

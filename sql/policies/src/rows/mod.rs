@@ -11,7 +11,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects;
 use sightline_context::protect::policy::{Command, PUBLIC, Policy, RowSecurity, ViewSecurity, store_unless};
 use sightline_context::query::QueryContext;
-use sightline_context::registry::Registry;
+use sightline_context::registry::{FunctionDescriptions, Registry};
 use sightline_context::stored::{Stored, decode_value};
 use sightline_session::answer::Answer;
 use sightline_session::hooks::FeatureStatements;
@@ -30,8 +30,14 @@ const FUNCTIONS: &[Function] = &[Function::new("claim", &[Arg::Text], returns::t
     Ok(args[0].text().and_then(|name| ctx.login().claims.get(name)).into())
 })];
 
+const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "claim(name)",
+    "The text of one of the session's [claims](authentication.md#claims); NULL if it has no such claim.",
+)]);
+
 pub(crate) fn register(registry: &mut Registry) {
     register_in_sys(registry, FUNCTIONS);
+    registry.add(DESCRIPTIONS);
     registry.add(DumpStatements(dump::write_statements));
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<PolicyStatement>().is_some(),

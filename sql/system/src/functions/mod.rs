@@ -228,6 +228,7 @@ pub(crate) fn register(registry: &mut Registry) {
     let names = FAMILIES.iter().copied().flatten().map(|f| f.name).chain([pg_typeof::NAME]).chain(sets::names());
     registry.add(FunctionFamily::new(names, find));
     register_in_sys(registry, relation_definition::FUNCTIONS);
+    registry.add(relation_definition::DESCRIPTIONS);
     registry.add(SetFunctions { columns: sets::columns, relation: sets::relation_of });
 }
 

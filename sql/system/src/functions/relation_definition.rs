@@ -8,6 +8,7 @@ use sightline_context::masking::ColumnRules;
 use sightline_context::partition::{self, Bound, Limit, PartitionKey};
 use sightline_context::protect::policy::ViewSecurity;
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_storage::catalog::{ColumnDef, IndexDef, PartitionExpr, SequenceDef, TableDef, ViewDef};
 use sightline_syntax::parser::object::literal;
 use sightline_types::error::{Error, Result, SqlState};
@@ -22,6 +23,11 @@ use crate::pg_catalog::pg_views::view_definition;
 
 pub(super) const FUNCTIONS: &[Function] =
     &[Function::new("relation_definition", &[Arg::Named], returns::text, define_relation)];
+
+pub(super) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
+    "relation_definition(relation)",
+    "The statements that recreate a table or view, given by name or OID, as SHOW CREATE prints them.",
+)]);
 
 fn define_relation(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let Some(relation) = class(ctx, &args[0])?.and_then(|oid| objects::relation(ctx, oid)) else {
