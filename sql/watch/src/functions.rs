@@ -1,8 +1,6 @@
 //! `run_schedule('nightly')` and its kin: what the statements about objects do, for clients that refuse statements they do not know,
 //! and `wait_run`, which waits for the end of a run. Each call is a transaction of its own, as `setval` is.
 
-use sightline_context::database::PendingCommit;
-use sightline_context::registry::FunctionDescriptions;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,8 +16,10 @@ use datafusion::logical_expr::{
 };
 use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::database::PendingCommit;
 use sightline_context::object::RUN_ID;
 use sightline_context::query::QueryContext;
+use sightline_context::registry::FunctionDescriptions;
 use sightline_context::settings::Settings;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::cast_array;

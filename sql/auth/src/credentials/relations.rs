@@ -38,7 +38,7 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         id:text                   The identifier that DROP SESSION takes.
         role:name                 The role that logged in.
         subject:text              The user at the identity provider; NULL for other logins.
-        device:text               The client's description of itself, if any.
+        device:text               The `device` given at login, or else the `User-Agent` header.
         address:text              The client's IP address, if known.
         created_at:timestamptz    The time of the login.
         refreshed_at:timestamptz  When the newest refresh token was issued.
@@ -70,7 +70,7 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         login:bool               Whether it has LOGIN.
         superuser:bool           Whether it has SUPERUSER.
         create_role:bool         Whether it has CREATEROLE.
-        connection_limit:int4    Its CONNECTION LIMIT.
+        connection_limit:int4    The most connections that it may have; -1 for no limit.
         valid_until:timestamptz  When its password expires; NULL for never.
         roles:_text              The roles that it is a direct member of, sorted.",
         build_users,

@@ -37,7 +37,7 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         schema_name:name     The table's schema.
         table_name:name      The table's name.
         column_name:name     The masked column.
-        using_columns:_text  The further columns that USING passes to the policy.",
+        using_columns:_text  The policy's arguments, beginning with the masked column.",
         list_policy_columns,
         "The columns that have a masking policy.",
     ),

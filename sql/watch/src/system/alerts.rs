@@ -151,7 +151,7 @@ pub(super) const ALERT_HISTORY: &str = "15110\tsys\talert_history\tv
     values:jsonb             The other columns of its row, as an object.
     reason:text              What the states do not show, such as `missing`, `nodata`, `error`, `definition` or \
                              `acknowledged`; otherwise NULL.
-    actor:text               The role whose statement caused it; NULL for an evaluation.";
+    actor:text               The role that acknowledged or unacknowledged it; NULL for an evaluation.";
 
 pub(super) const ALERT_EVALUATIONS: &str = "15111\tsys\talert_evaluations\tv
     eval_id:text              Identifies the evaluation, as in `sys.alert_history`.

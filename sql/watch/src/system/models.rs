@@ -22,7 +22,7 @@ pub(super) const SHAPE: &str = "15460\tsys\tmodels\tv
     label:text               The column that it predicts; NULL if it has none.
     version:int8             Counts its trainings; 0 before the first.
     trained_at:timestamptz   When this version was trained; NULL for version 0.
-    training_rows:int8       The number of rows that training read.
+    training_rows:int8       The number of rows that it was trained on.
     size_bytes:int8          The size of its stored parameters.
     refresh_trigger:text     When it is retrained, as SQL.
     next_run_at:timestamptz  When the trigger is next due; NULL if paused or not timed.
