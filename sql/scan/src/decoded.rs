@@ -177,6 +177,12 @@ impl DecodedPart {
         Ok(Some(Block { columns, rows: place.rows, live }))
     }
 
+    /// A chunk of the column at a position of `need` as a dictionary array, if it is stored as codes.
+    pub(crate) fn find_codes(&self, column: usize, chunk: usize) -> Option<ArrayRef> {
+        let Needed::Stored(column) = self.columns.get(column)? else { return None };
+        column.find_codes(chunk)
+    }
+
     /// Bounds of the column at a position of `need`, for some of the chunks.
     fn zones(&self, column: usize, range: &Range<usize>) -> Option<Zones> {
         let Needed::Stored(column) = self.columns.get(column)? else { return None };

@@ -30,6 +30,7 @@ use sightline_functions::error::to_datafusion;
 use sightline_storage::column_cache::CHUNK_ROWS;
 use sightline_storage::table::memory::Coalescer;
 
+use crate::coded::configure_codes;
 use crate::demand::record_demands;
 use crate::filter::selection::Block;
 use crate::filter::{Expr, RowFilter};
@@ -69,7 +70,7 @@ pub(crate) struct OutputFilter {
 }
 
 #[derive(Debug)]
-struct FusedFilter {
+pub(crate) struct FusedFilter {
     filter: Plan,
     /// The scan with the filter inside.
     scan: FileScanConfig,
@@ -90,6 +91,19 @@ fn fuse(node: &Plan) -> Option<Plan> {
     scan.file_source = Arc::new(source.with_output_filter(output));
     let (is_ranked, metrics) = (source.demand().is_ranked, ExecutionPlanMetricsSet::new());
     Some(Arc::new(FusedFilter { filter: node.clone(), scan, is_ranked, siblings: OnceLock::new(), metrics }))
+}
+
+impl FusedFilter {
+    /// See [`request_codes`](crate::request_codes).
+    pub(crate) fn with_codes(&self, columns: &[usize]) -> Option<FusedFilter> {
+        Some(FusedFilter {
+            scan: configure_codes(&self.scan, columns)?,
+            filter: self.filter.clone(),
+            is_ranked: self.is_ranked,
+            siblings: OnceLock::new(),
+            metrics: self.metrics.clone(),
+        })
+    }
 }
 
 impl DisplayAs for FusedFilter {

@@ -17,6 +17,7 @@
 mod adapter;
 mod bounds;
 mod choice;
+mod coded;
 mod decoded;
 mod demand;
 pub mod direct;
@@ -65,6 +66,7 @@ use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::{LiveMasks, PartStore};
 
 use self::adapter::StoredColumns;
+pub use self::coded::request_codes;
 use self::decoded::DecodedParts;
 pub use self::fused::FuseScans;
 pub use self::late::LateColumns;

@@ -19,7 +19,9 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use parking_lot::Mutex;
 use sightline_storage::column_cache::Values;
+use sightline_storage::table::memory::Coalescer;
 
+use crate::coded::CodedOutput;
 use crate::decoded::{DecodedPart, DecodedZones};
 use crate::demand::Demand;
 use crate::filter::selection::Block;
@@ -91,6 +93,7 @@ pub(crate) struct MemoryScan {
     projected_schema: SchemaRef,
     /// Over `projected_schema`.
     projector: Projector,
+    coded: Option<CodedOutput>,
     demand: Demand,
     /// Decides which chunks to skip.
     pruner: Option<Pruner>,
@@ -157,6 +160,7 @@ impl MemoryScan {
             projected,
             projected_schema,
             projector,
+            coded: None,
             demand,
             first,
             hot_pruned: count("hot_chunks_pruned"),
@@ -164,6 +168,22 @@ impl MemoryScan {
             decoded_rows: count("decoded_rows"),
             meter,
         })
+    }
+
+    /// Lets these output columns be dictionary codes, unless the scan computes columns.
+    pub(crate) fn with_codes(mut self, columns: &[usize], metrics: MetricBuilder<'_>, partition: usize) -> MemoryScan {
+        if !columns.is_empty()
+            && let Some(plain) = find_plain_columns(self.projector.projection())
+        {
+            let positions = plain.into_iter().map(|column| self.projected[column]).collect();
+            self.coded = Some(CodedOutput {
+                positions,
+                wanted: columns.to_vec(),
+                schema: self.projector.output_schema().clone(),
+                rows: metrics.counter("coded_rows", partition),
+            });
+        }
+        self
     }
 
     /// The positions in the table of the columns that it reads.
@@ -190,14 +210,20 @@ impl MemoryScan {
         Box::new(MemoryMorsel { scan: self, rows, range, file_number: file.partition_values.first().cloned() })
     }
 
-    /// The rows of a block that pass, in the scan's projection; none if there are none.
-    fn read_block(&self, block: &Block) -> Result<Option<RecordBatch>> {
+    /// The rows of a chunk's block that pass, in the scan's projection; none if there are none.
+    fn read_block(&self, block: &Block, rows: &Rows, chunk: usize) -> Result<Option<RecordBatch>> {
         if let Some(meter) = &self.meter {
             meter.charge_read(block.columns.iter().map(estimate_values_bytes).sum()).map_err(to_datafusion)?;
         }
         let selection = self.filter.lock().select(block)?;
         if selection.count() == 0 {
             return Ok(None);
+        }
+        // Smaller batches are merged, which would copy their dictionaries.
+        if let (Some(coded), Rows::Part(part)) = (&self.coded, rows)
+            && selection.count() >= Coalescer::LARGE_ROWS
+        {
+            return coded.build_batch(block, &selection, |column| part.find_codes(column, chunk)).map(Some);
         }
         let columns = selection.output(block, &self.projected, self.demand.is_aggregated)?;
         let options = RecordBatchOptions::new().with_row_count(Some(selection.count()));
@@ -238,6 +264,7 @@ impl Morsel for MemoryMorsel {
 /// Walks the chunks of a morsel.
 struct Cursor {
     morsel: MemoryMorsel,
+    chunk: usize,
     /// Blocks of the current chunk, last one first.
     pending: Vec<Block>,
     /// Made when it is first needed.
@@ -255,7 +282,8 @@ impl Cursor {
     fn new(morsel: MemoryMorsel) -> Cursor {
         let tracking = morsel.scan.pruner.as_ref().map(|p| DynamicFilterTracking::classify(p.predicate()));
         let order = morsel.order();
-        let mut cursor = Cursor { morsel, pending: Vec::new(), empty: None, tracking, keep: None, order, done: 0 };
+        let mut cursor =
+            Cursor { morsel, chunk: 0, pending: Vec::new(), empty: None, tracking, keep: None, order, done: 0 };
         cursor.prune();
         cursor
     }
@@ -265,7 +293,7 @@ impl Cursor {
         let mut chunks = 0;
         loop {
             while let Some(block) = self.pending.pop() {
-                if let Some(batch) = self.morsel.scan.read_block(&block)? {
+                if let Some(batch) = self.morsel.scan.read_block(&block, &self.morsel.rows, self.chunk)? {
                     return Ok(Some(batch));
                 }
             }
@@ -275,6 +303,7 @@ impl Cursor {
             }
             chunks += 1;
             let Some(chunk) = self.next_chunk() else { return Ok(None) };
+            self.chunk = chunk;
             self.pending = self.morsel.blocks(chunk)?;
             self.pending.reverse();
         }

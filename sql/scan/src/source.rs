@@ -48,6 +48,8 @@ pub(crate) struct HybridSource {
     /// Set once the plan is final. Clones share it, so that no plan has to be rebuilt for it.
     demand: Arc<Mutex<Demand>>,
     output_filter: Option<Arc<OutputFilter>>,
+    /// The output columns that may be dictionary codes.
+    coded: Vec<usize>,
     batch_size: usize,
     meter: Option<Arc<dyn ReadMeter>>,
     searches: Option<Arc<TextConditions>>,
@@ -76,6 +78,7 @@ impl HybridSource {
             first: None,
             demand: Arc::default(),
             output_filter: None,
+            coded: Vec::new(),
             batch_size: 0,
             meter,
             searches: None,
@@ -112,6 +115,12 @@ impl HybridSource {
     pub(crate) fn with_output_filter(&self, filter: OutputFilter) -> HybridSource {
         let decoded = self.decoded.as_ref().map(DecodedParts::undecided);
         HybridSource { output_filter: Some(Arc::new(filter)), decoded, ..self.clone() }
+    }
+
+    /// See [`request_codes`](crate::request_codes). None if there can be no codes.
+    pub(crate) fn with_codes(&self, columns: &[usize]) -> Option<HybridSource> {
+        let may_have_codes = self.decoded.is_some() && self.contents.parts > 0 && !columns.is_empty();
+        may_have_codes.then(|| HybridSource { coded: columns.to_vec(), ..self.clone() })
     }
 
     /// Whether the table's columns are followed by the two of a [`Place`].
@@ -188,7 +197,8 @@ impl FileSource for HybridSource {
         let parquet = self.inner.create_morselizer(object_store, config, partition)?;
         let filter = self.output_filter.as_deref();
         let (first, meter) = (self.first.clone(), self.meter.clone());
-        let memory = Arc::new(MemoryScan::new(&self.inner, filter, first, self.demand(), partition, meter.clone())?);
+        let memory = MemoryScan::new(&self.inner, filter, first, self.demand(), partition, meter.clone())?;
+        let memory = Arc::new(memory.with_codes(&self.coded, MetricBuilder::new(self.metrics()), partition));
         let batch_filter = self.output_filter.clone().map(|filter| BatchFilter::new(filter) as _);
         let renewal = meter.clone().filter(|meter| meter.is_leased()).map(|meter| Arc::new(LeaseRenewal(meter)) as _);
         let meter = meter.map(|meter| Arc::new(ParquetMeter::new(meter, &self.inner, memory.need(), partition)) as _);

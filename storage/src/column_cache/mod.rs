@@ -24,10 +24,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::num::NonZero;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
-use arrow::array::ArrayRef;
+use arrow::array::{ArrayRef, DictionaryArray};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
@@ -99,6 +99,8 @@ pub struct EncodedColumn {
     pub nulls: Vec<u64>,
     /// Bounds of the chunks, if the type has an order.
     pub zones: Option<Zones>,
+    /// Arrow checks each code when it builds a dictionary array, so that is done once for a chunk.
+    coded: Vec<OnceLock<Option<ArrayRef>>>,
     /// [`ColumnDef::missing`] when it was decoded.
     missing: Option<Vec<u8>>,
     held: Vec<Hold>,
@@ -112,6 +114,13 @@ impl fmt::Debug for EncodedColumn {
 }
 
 impl EncodedColumn {
+    /// A chunk as a dictionary array that shares its buffers, if it is [`Values::Coded`].
+    pub fn find_codes(&self, chunk: usize) -> Option<ArrayRef> {
+        let Values::Coded { codes, dictionary } = &self.chunks[chunk] else { return None };
+        let build = || Some(Arc::new(DictionaryArray::try_new(codes.clone(), dictionary.clone()).ok()?) as ArrayRef);
+        self.coded[chunk].get_or_init(build).clone()
+    }
+
     fn bytes(&self) -> u64 {
         self.held.iter().map(Hold::bytes).sum()
     }
@@ -267,8 +276,8 @@ impl ColumnCache {
                 part.columns.remember(column.id, asked);
                 return Ok(false);
             };
-            let missing = column.missing.clone();
-            part.columns.keep(column.id, Arc::new(EncodedColumn { chunks, nulls, zones, missing, held }));
+            let (missing, coded) = (column.missing.clone(), vec![OnceLock::new(); chunks.len()]);
+            part.columns.keep(column.id, Arc::new(EncodedColumn { chunks, nulls, zones, coded, missing, held }));
             self.list(&part.columns);
         }
         Ok(true)

@@ -28,7 +28,7 @@ pub struct Coalescer {
 
 impl Coalescer {
     /// A batch with this many rows or bytes is passed on without a copy.
-    const LARGE_ROWS: usize = 512;
+    pub const LARGE_ROWS: usize = 512;
     const LARGE_BYTES: u64 = 256 << 10;
     /// Small batches are merged when they reach one of these limits.
     const BATCHES_MAX: usize = 256;

@@ -15,6 +15,7 @@ use super::exec::Run;
 use super::grouping::Input;
 use super::table::Table;
 use crate::build_batch;
+use crate::keys::coded::Keys;
 use crate::keys::column::Column;
 use crate::keys::hashed::hash_rows;
 use crate::keys::rows::KeyRows;
@@ -116,14 +117,14 @@ impl Collector {
     }
 
     fn add(&mut self, keys: &[ArrayRef], inputs: &[Input], rows: usize) -> Result<()> {
-        let columns = Column::from_arrays(keys)?;
+        let keys = Keys::new(keys)?;
         if self.bypass_rows > 0 {
-            self.bypass(&columns, inputs, rows)?;
+            self.bypass(&keys.expand(None)?, inputs, rows)?;
             return self.reserve();
         }
-        if !self.table.add(&columns, inputs, rows, self.groups_max / 4)? {
+        if !self.table.add(&keys, inputs, rows, self.groups_max / 4)? {
             self.flush_table()?;
-            self.table.add(&columns, inputs, rows, usize::MAX)?;
+            self.table.add(&keys, inputs, rows, usize::MAX)?;
         }
         let groups = self.table.group_count();
         let rows_read = self.table.rows_read();

@@ -15,6 +15,7 @@ use futures::future::{BoxFuture, Shared, try_join_all};
 use futures::stream::{once, try_unfold};
 use futures::{FutureExt, TryFutureExt, TryStreamExt};
 use parking_lot::Mutex;
+use sightline_scan::request_codes;
 
 use super::collect::Collector;
 use super::grouping::{Grouping, Source};
@@ -83,7 +84,9 @@ impl GroupsExec {
             context,
         });
         let time = MetricBuilder::new(&self.metrics).elapsed_compute(0);
-        let jobs = collect_all(run.clone(), self.input.clone(), time).map_err(Arc::new).boxed().shared();
+        let texts = self.grouping.list_text_keys(&self.input.schema());
+        let input = request_codes(&self.input, &texts).unwrap_or_else(|| self.input.clone());
+        let jobs = collect_all(run.clone(), input, time).map_err(Arc::new).boxed().shared();
         Execution { run, jobs, has_joined: vec![false; outputs] }
     }
 }

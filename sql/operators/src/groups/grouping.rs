@@ -5,12 +5,13 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, BooleanArray, RecordBatch, new_null_array};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{not, nullif};
-use arrow::datatypes::{FieldRef, Schema, SchemaRef};
+use arrow::datatypes::{DataType, FieldRef, Schema, SchemaRef};
 use datafusion::common::Result;
 use datafusion::logical_expr::GroupsAccumulator;
 use datafusion::physical_expr::GroupsAccumulatorAdapter;
 use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
 use datafusion::physical_expr::expressions::Column;
+use datafusion::physical_expr::utils::collect_columns;
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::aggregates::{PhysicalGroupBy, evaluate_group_by};
 
@@ -170,6 +171,21 @@ impl Grouping {
         self.aggregates.iter().map(split).collect()
     }
 
+    /// The text columns of the input that are keys and nothing else, so that their dictionary codes will do.
+    pub(crate) fn list_text_keys(&self, input: &Schema) -> Vec<usize> {
+        let (mut keys, mut others) = (Vec::new(), Vec::new());
+        for (position, expression) in self.expressions().into_iter().enumerate() {
+            match expression.downcast_ref::<Column>().filter(|_| position < self.group_by.expr().len()) {
+                Some(key) => keys.push(key.index()),
+                None => others.push(expression),
+            }
+        }
+        let is_read = |key: usize| others.iter().flat_map(collect_columns).any(|column| column.index() == key);
+        keys.retain(|key| *input.field(*key).data_type() == DataType::Utf8View && !is_read(*key));
+        keys
+    }
+
+    /// The keys come first.
     pub(crate) fn expressions(&self) -> Vec<Expression> {
         let mut all = self.group_by.input_exprs();
         for key in &self.distinct {

@@ -17,5 +17,6 @@ mod merge;
 mod runs;
 pub(crate) mod sorted;
 pub(crate) mod stages;
+mod subtotals;
 mod table;
 pub(crate) mod top;

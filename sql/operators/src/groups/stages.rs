@@ -67,13 +67,12 @@ pub(crate) fn plan_stages(
     Ok(Some(stages))
 }
 
-/// The keys without casts from views to plain text. Tables read both alike, and emit the type of the key's field.
+/// The keys without casts from views or their codes to text. Tables read all alike, and emit the type of the key's field.
 fn read_views(keys: &PhysicalGroupBy, input: &Schema) -> PhysicalGroupBy {
-    let is_view = |value: &Expression| value.data_type(input).is_ok_and(|ty| ty == DataType::Utf8View);
+    let forms = [DataType::Utf8View, DataType::Dictionary(DataType::UInt16.into(), DataType::Utf8View.into())];
+    let is_view = |value: &Expression| value.data_type(input).is_ok_and(|ty| forms.contains(&ty));
     let uncast = |(key, name): &(Expression, String)| match key.downcast_ref::<CastExpr>() {
-        Some(cast) if *cast.cast_type() == DataType::Utf8 && is_view(cast.expr()) => {
-            (cast.expr().clone(), name.clone())
-        }
+        Some(cast) if cast.cast_type().is_string() && is_view(cast.expr()) => (cast.expr().clone(), name.clone()),
         _ => (key.clone(), name.clone()),
     };
     PhysicalGroupBy::new_single(keys.expr().iter().map(uncast).collect())

@@ -10,7 +10,9 @@ use datafusion::logical_expr::{EmitTo, GroupsAccumulator};
 use super::chunk::Chunk;
 use super::grouping::{Aggregate, Grouping, Input};
 use super::runs::Runs;
-use crate::keys::column::{Column, take_rows};
+use super::subtotals::Subtotals;
+use crate::keys::coded::Keys;
+use crate::keys::column::Column;
 use crate::keys::rows::KeyRows;
 use crate::keys::{Backoff, KeyTable};
 
@@ -18,7 +20,8 @@ use crate::keys::{Backoff, KeyTable};
 const RUN_ROWS_MIN: usize = 6;
 /// Shorter runs are not worth reducing.
 const REDUCED_ROWS_MIN: usize = 16;
-/// Runs are reduced after this many rows. Until then floats are added in PostgreSQL's order, which decides their last digits.
+/// Runs and subtotals are summed after this many rows. Until then floats are added in PostgreSQL's order, which decides their
+/// last digits.
 const ORDERED_ROWS: usize = 100_000;
 
 pub(crate) struct Table {
@@ -29,6 +32,7 @@ pub(crate) struct Table {
     groups: Vec<usize>,
     rows_read: usize,
     runs: Backoff,
+    subtotals: Option<Subtotals>,
 }
 
 impl Table {
@@ -40,6 +44,7 @@ impl Table {
             groups: Vec::new(),
             rows_read: 0,
             runs: Backoff::default(),
+            subtotals: None,
         })
     }
 
@@ -56,23 +61,28 @@ impl Table {
     }
 
     pub(crate) fn size(&self) -> usize {
-        self.keys.size() + self.accumulators.iter().map(|accumulator| accumulator.size()).sum::<usize>()
+        let accumulators: usize = self.accumulators.iter().map(|accumulator| accumulator.size()).sum();
+        self.keys.size() + accumulators + self.subtotals.as_ref().map_or(0, Subtotals::size)
     }
 
     /// Adds rows. Returns false instead as [`KeyTable::intern`] does.
-    pub(crate) fn add(&mut self, columns: &[Column], inputs: &[Input], rows: usize, flush_from: usize) -> Result<bool> {
-        let runs = self.find_runs(columns, rows);
+    pub(crate) fn add(&mut self, keys: &Keys, inputs: &[Input], rows: usize, flush_from: usize) -> Result<bool> {
+        let runs = self.find_runs(&keys.columns, rows);
         let is_added = match runs.as_ref().map(Runs::first_rows) {
-            Some(first) => self.keys.intern(&take_rows(columns, first)?, first.len(), flush_from, &mut self.groups)?,
-            None => self.keys.intern(columns, rows, flush_from, &mut self.groups)?,
+            Some(first) => self.keys.intern(&keys.expand(Some(first))?, first.len(), flush_from, &mut self.groups)?,
+            None => self.keys.intern_coded(keys, rows, flush_from, &mut self.groups)?,
         };
         if !is_added {
             return Ok(false);
         }
         let (count, mut expanded) = (self.keys.len(), None);
         let may_reduce = self.rows_read >= ORDERED_ROWS && self.groups.len() * REDUCED_ROWS_MIN <= rows;
-        for ((accumulator, aggregate), input) in self.accumulators.iter_mut().zip(&self.grouping.aggregates).zip(inputs)
-        {
+        let is_summed = runs.is_none() && self.add_subtotals(inputs);
+        for (position, (accumulator, input)) in self.accumulators.iter_mut().zip(inputs).enumerate() {
+            if is_summed && self.subtotals.as_ref().is_some_and(|subtotals| subtotals.covers(position)) {
+                continue;
+            }
+            let aggregate = &self.grouping.aggregates[position];
             if let (true, Some(runs), Input::Rows(arguments, None)) = (may_reduce, &runs, input)
                 && let Some(states) = runs.reduce(aggregate.function.fun().name(), &aggregate.states, arguments)?
             {
@@ -92,6 +102,14 @@ impl Table {
         }
         self.rows_read += rows;
         Ok(true)
+    }
+
+    /// Returns whether the subtotals have taken the batch.
+    fn add_subtotals(&mut self, inputs: &[Input]) -> bool {
+        if self.subtotals.is_none() && self.rows_read >= ORDERED_ROWS {
+            self.subtotals = Subtotals::new(&self.grouping.aggregates, inputs);
+        }
+        self.subtotals.as_mut().is_some_and(|subtotals| subtotals.add(inputs, &self.groups, self.keys.len()))
     }
 
     fn find_runs(&mut self, columns: &[Column], rows: usize) -> Option<Runs> {
@@ -134,7 +152,10 @@ impl Table {
     }
 
     /// The keys, and either the states or the results. There must be a group.
-    pub(crate) fn finish(self, as_states: bool) -> Result<(KeyRows, Vec<ArrayRef>)> {
+    pub(crate) fn finish(mut self, as_states: bool) -> Result<(KeyRows, Vec<ArrayRef>)> {
+        if let Some(subtotals) = self.subtotals {
+            subtotals.merge_into(&mut self.accumulators, &self.grouping.aggregates, self.keys.len())?;
+        }
         let (keys, mut columns) = (self.keys.into_rows(), Vec::new());
         for mut accumulator in self.accumulators {
             match as_states {

@@ -3,11 +3,14 @@
 use arrow::buffer::NullBuffer;
 use sightline_functions::simd::vectorized;
 
-use super::column::{Column, find_range, with_integers};
+use super::column::{Column, Values, find_range, with_integers};
 
 /// The array has at most 2 to the power of this many slots.
 const BITS_MAX: u32 = 21;
-const EMPTY: u32 = 0;
+/// No group has all these bits, and no union of groups has.
+const EMPTY: u32 = u32::MAX;
+/// Rows are looked up in blocks, with one test for new groups.
+const BLOCK_ROWS: usize = 16;
 
 /// The values of one key that have a slot. The code of a value is its distance from `base`.
 #[derive(Clone, Copy, Debug, Default)]
@@ -21,7 +24,7 @@ struct KeyRange {
 #[derive(Default)]
 pub(crate) struct DenseIndex {
     ranges: Vec<KeyRange>,
-    /// A group's number plus one.
+    /// The numbers of groups. Its length is a power of two.
     slots: Vec<u32>,
     /// The slot of each row of the last batch.
     codes: Vec<u32>,
@@ -30,6 +33,22 @@ pub(crate) struct DenseIndex {
 impl DenseIndex {
     pub(crate) fn size(&self) -> usize {
         (self.slots.capacity() + self.codes.capacity()) * size_of::<u32>()
+    }
+
+    pub(super) fn count_slots(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// For each key, the least and the greatest value that has a slot.
+    pub(super) fn list_bounds(&self) -> Vec<Column> {
+        let find_bounds = |range: &KeyRange| {
+            let ends = [i64::from(range.has_nulls), (1 << range.bits) - 1].map(|code| range.base.saturating_add(code));
+            Column {
+                values: Values::I64(ends.to_vec().into()),
+                nulls: range.has_nulls.then(|| NullBuffer::new_valid(2)),
+            }
+        };
+        self.ranges.iter().map(find_bounds).collect()
     }
 
     /// Chooses ranges that cover the stored groups and a batch. Returns false if they would need more than `slots_max` slots.
@@ -68,7 +87,7 @@ impl DenseIndex {
             return false;
         }
         for (group, code) in self.codes.iter().enumerate() {
-            self.slots[*code as usize] = group as u32 + 1;
+            self.slots[*code as usize] = group as u32;
         }
         true
     }
@@ -81,20 +100,50 @@ impl DenseIndex {
         group_count: usize,
         groups: &mut Vec<usize>,
     ) -> Option<Vec<u32>> {
+        let mut new_rows = Vec::new();
+        let add_group = |slot: &mut u32, row| {
+            *slot = (group_count + new_rows.len()) as u32;
+            new_rows.push(row);
+        };
+        self.look_up(columns, rows, groups, add_group).then_some(new_rows)
+    }
+
+    fn look_up(
+        &mut self,
+        columns: &[Column],
+        rows: usize,
+        groups: &mut Vec<usize>,
+        mut handle_empty: impl FnMut(&mut u32, u32),
+    ) -> bool {
         if self.slots.is_empty() || !self.compute_codes(columns, rows) {
-            return None;
+            return false;
         }
         groups.resize(rows, 0);
-        let (mut new_rows, slots) = (Vec::new(), self.slots.as_mut_slice());
-        for (row, (group, code)) in groups.iter_mut().zip(&self.codes).enumerate() {
-            let slot = &mut slots[*code as usize];
-            if *slot == EMPTY {
-                new_rows.push(row as u32);
-                *slot = (group_count + new_rows.len()) as u32;
+        let mut start = 0;
+        while start < rows {
+            start += find_groups(&self.slots, &self.codes[start..], &mut groups[start..]);
+            let end = rows.min(start + BLOCK_ROWS);
+            for ((group, code), row) in groups[start..end].iter_mut().zip(&self.codes[start..end]).zip(start as u32..) {
+                let slot = &mut self.slots[*code as usize];
+                if *slot == EMPTY {
+                    handle_empty(slot, row);
+                }
+                *group = *slot as usize;
             }
-            *group = *slot as usize - 1;
+            start = end;
         }
-        Some(new_rows)
+        true
+    }
+
+    /// Sets `groups` for the rows that have a slot with a group, and returns the other rows. None if a key is out of range.
+    pub(super) fn find(&mut self, columns: &[Column], rows: usize, groups: &mut Vec<usize>) -> Option<Vec<u32>> {
+        let mut missing = Vec::new();
+        self.look_up(columns, rows, groups, |_, row| missing.push(row)).then_some(missing)
+    }
+
+    /// Stores the group of a row of the last batch.
+    pub(super) fn insert(&mut self, row: usize, group: usize) {
+        self.slots[self.codes[row] as usize] = group as u32;
     }
 
     fn compute_codes(&mut self, columns: &[Column], rows: usize) -> bool {
@@ -108,6 +157,25 @@ impl DenseIndex {
             fits
         })
     }
+}
+
+/// Sets the groups up to the first block that has an empty slot or is incomplete, and returns its position.
+fn find_groups(slots: &[u32], codes: &[u32], groups: &mut [usize]) -> usize {
+    let Some(mask) = slots.len().checked_sub(1) else { return 0 };
+    let mut found = 0;
+    for (groups, codes) in groups.as_chunks_mut::<BLOCK_ROWS>().0.iter_mut().zip(codes.as_chunks::<BLOCK_ROWS>().0) {
+        let mut union = 0;
+        for (group, code) in groups.iter_mut().zip(codes) {
+            let slot = slots[*code as usize & mask];
+            union |= slot;
+            *group = slot as usize;
+        }
+        if union == EMPTY {
+            break;
+        }
+        found += BLOCK_ROWS;
+    }
+    found
 }
 
 fn add_codes<T: Copy + Into<i64>>(

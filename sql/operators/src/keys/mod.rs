@@ -1,5 +1,6 @@
 //! Numbers the distinct keys of batches, in the order of their first rows.
 
+pub(crate) mod coded;
 pub(crate) mod column;
 mod dense;
 pub(crate) mod hashed;
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use arrow::array::MAX_INLINE_VIEW_LEN;
 use datafusion::common::Result;
 
+use self::coded::{CodeIndex, Keys};
 use self::column::{Column, take_rows};
 use self::dense::DenseIndex;
 use self::hashed::HashIndex;
@@ -51,6 +53,7 @@ pub(crate) struct KeyTable {
     dense: Option<DenseIndex>,
     /// For each key, the integers that stand for its texts in the array.
     texts: Vec<TextCodes>,
+    codes: CodeIndex,
     rebuilds: usize,
     rows_read: usize,
     index: HashIndex,
@@ -65,6 +68,7 @@ impl KeyTable {
             stored: KeyRows::with_capacity(layout.width(), 0),
             dense: (!layout.has_wide_numbers()).then(DenseIndex::default),
             texts: Vec::new(),
+            codes: CodeIndex::default(),
             rebuilds: 0,
             rows_read: 0,
             index: HashIndex::new(seed),
@@ -85,7 +89,7 @@ impl KeyTable {
     pub(crate) fn size(&self) -> usize {
         let dense =
             self.dense.as_ref().map_or(0, DenseIndex::size) + self.texts.iter().map(TextCodes::size).sum::<usize>();
-        self.stored.size() + self.index.size() + self.batch.size() + dense
+        self.stored.size() + self.index.size() + self.batch.size() + self.codes.array.size() + dense
     }
 
     pub(crate) fn into_rows(self) -> KeyRows {
@@ -113,6 +117,29 @@ impl KeyTable {
             self.intern_repeated(columns, rows, groups)?;
         } else {
             self.intern_hashed(columns, rows, groups)?;
+        }
+        Ok(true)
+    }
+
+    /// As [`intern`](KeyTable::intern), for keys that may be dictionary codes.
+    pub(crate) fn intern_coded(
+        &mut self,
+        keys: &Keys,
+        rows: usize,
+        flush_from: usize,
+        groups: &mut Vec<usize>,
+    ) -> Result<bool> {
+        let Some(missing) = self.codes.find(keys, rows, groups) else {
+            return self.intern(&keys.expand(None)?, rows, flush_from, groups);
+        };
+        self.rows_read += rows - missing.len();
+        let mut found = Vec::new();
+        if !missing.is_empty() && !self.intern(&keys.expand(Some(&missing))?, missing.len(), flush_from, &mut found)? {
+            return Ok(false);
+        }
+        for (row, group) in missing.into_iter().zip(found) {
+            self.codes.array.insert(row as usize, group);
+            groups[row as usize] = group;
         }
         Ok(true)
     }

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, ArrowPrimitiveType, AsArray, BooleanArray, PrimitiveArray, UInt8Array, downcast_primitive_array,
+    Array, ArrayRef, ArrowPrimitiveType, AsArray, BooleanArray, DictionaryArray, PrimitiveArray, UInt8Array,
+    UInt16Array, downcast_primitive_array,
 };
 use arrow::buffer::{BooleanBuffer, NullBuffer};
 use arrow::compute::{cast, take};
@@ -12,7 +13,7 @@ use arrow::datatypes::{DataType, Field, Float64Type};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result, ScalarValue, internal_err};
 use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Operator};
-use sightline_functions::simd::vectorized;
+use sightline_functions::simd::{map_values, vectorized};
 
 use crate::datatype::datetime_operators::compares;
 use crate::inline_udf::{Body, Kernel};
@@ -60,21 +61,26 @@ fn choose_constant(case: &Case, field: &Field, schema: &DFSchema) -> Option<Expr
     if !(field.data_type().is_numeric() || field.data_type().is_string()) {
         return None;
     }
-    // Views are cheaper to pick than bytes, and GROUP BY reads them without the cast back.
-    let is_text = *field.data_type() == DataType::Utf8 && field.metadata().is_empty();
+    // GROUP BY reads the numbers of the branches as dictionary codes, without the cast to text.
+    let is_text = field.data_type().is_string() && field.metadata().is_empty();
     let results = if is_text { cast(&results, &DataType::Utf8View).ok()? } else { results };
-    let picked = Arc::new(field.clone().with_data_type(results.data_type().clone()));
+    let coded = DataType::Dictionary(DataType::UInt16.into(), DataType::Utf8View.into());
+    let picked = Arc::new(if is_text { field.clone().with_data_type(coded) } else { field.clone() });
     let body: Body = Arc::new(move |conditions| {
         let mut branches = vec![conditions.len() as u8; conditions[0].len()];
         for (branch, condition) in conditions.iter().enumerate().rev() {
             overwrite_bytes(&mut branches, &find_true(condition), branch as u8);
+        }
+        if is_text {
+            let codes = UInt16Array::from(map_values(&branches, u16::from));
+            return Ok(Arc::new(DictionaryArray::try_new(codes, results.clone())?));
         }
         Ok(take(&results, &UInt8Array::from(branches), None)?)
     });
     let conditions = case.when_then_expr.iter().map(|(condition, _)| compare_doubles(condition, schema)).collect();
     let printed = constants.iter().map(|value| (!value.is_null()).then(|| value.to_string())).collect::<Vec<_>>();
     let call = Kernel::call(&format!("case {printed:?}"), picked, conditions, body);
-    Some(if is_text { datafusion::logical_expr::cast(call, DataType::Utf8) } else { call })
+    Some(if is_text { datafusion::logical_expr::cast(call, field.data_type().clone()) } else { call })
 }
 
 /// The condition, as a kernel if it compares a double with a constant. DataFusion copies the column for each comparison.
