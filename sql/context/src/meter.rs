@@ -232,10 +232,14 @@ impl Meter {
         self.is_overtime.store(false, Ordering::Relaxed);
     }
 
+    pub(crate) fn is_timed(&self) -> bool {
+        self.is_timed.load(Ordering::Relaxed)
+    }
+
     /// As [`wait_for_overtime`](Meter::wait_for_overtime), for work that computes without yielding. It cannot renew a lease.
     pub(crate) fn check_time(&self) -> Result<()> {
         let since = self.timed_until.load(Ordering::Relaxed);
-        let Some(account) = self.account().filter(|_| since != 0 && self.is_timed.load(Ordering::Relaxed)) else {
+        let Some(account) = self.account().filter(|_| since != 0 && self.is_timed()) else {
             return Ok(());
         };
         let is_due = Duration::from_micros(self.read_clock().saturating_sub(since)) >= TIME_CHECK_INTERVAL;
@@ -256,7 +260,7 @@ impl Meter {
 
     /// Returns when the running statement has run out of time, which may be never.
     pub(crate) async fn wait_for_overtime(&self) -> Error {
-        match self.account().filter(|_| self.is_timed.load(Ordering::Relaxed)) {
+        match self.account().filter(|_| self.is_timed()) {
             Some(account) => Box::pin(self.watch_time(account)).await,
             None => std::future::pending().await,
         }

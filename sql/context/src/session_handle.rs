@@ -2,14 +2,17 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
 use sightline_storage::cluster::{Tenure, home_moved, outcome_unknown};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
 use crate::answer::Notice;
 use crate::database::{PendingCommit, Registered};
@@ -111,6 +114,29 @@ impl SessionHandle {
             let running = self.0.running.lock();
             (running.cancel.clone(), running.deadline)
         };
+        let (mut work, mut interrupt) = (pin!(work), None);
+        // Most work is done at once, and then nothing has to be watched.
+        let mut is_work_first = !self.0.meter.is_timed();
+        poll_fn(|context| {
+            let was_polled = std::mem::take(&mut is_work_first);
+            if was_polled && let Poll::Ready(done) = work.as_mut().poll(context) {
+                return Poll::Ready(Ok(done));
+            }
+            match interrupt
+                .get_or_insert_with(|| Box::pin(self.wait_for_interrupt(&cancel, deadline)))
+                .as_mut()
+                .poll(context)
+            {
+                Poll::Ready(error) => Poll::Ready(Err(error)),
+                Poll::Pending if was_polled => Poll::Pending,
+                // From now on the work is last: once it has used up the task's budget, no timer would fire after it.
+                Poll::Pending => work.as_mut().poll(context).map(Ok),
+            }
+        })
+        .await
+    }
+
+    async fn wait_for_interrupt(&self, cancel: &CancellationToken, deadline: Option<Instant>) -> Error {
         let late = async {
             match deadline {
                 Some(deadline) => tokio::time::sleep_until(deadline).await,
@@ -118,12 +144,10 @@ impl SessionHandle {
             }
         };
         tokio::select! {
-            // The work last: when it gives way it has used up the task's budget, and nothing after it would be polled.
             biased;
-            () = cancel.cancelled() => Err(self.stopped()),
-            () = late => Err(self.timed_out()),
-            error = self.0.meter.wait_for_overtime() => Err(self.report_pending_commit(error)),
-            done = work => Ok(done),
+            () = cancel.cancelled() => self.stopped(),
+            () = late => self.timed_out(),
+            error = self.0.meter.wait_for_overtime() => self.report_pending_commit(error),
         }
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::compute::{CastOptions, cast, cast_with_options};
@@ -30,6 +29,7 @@ use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 use crate::audit::report_scans;
+use crate::cache::results::list_tables;
 use crate::distribute::{Source, plan_distributed};
 use crate::interrupt::{await_planning, build_check, run_planning};
 use crate::relation::as_of::PastTable;
@@ -48,11 +48,9 @@ pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<Scal
     if kept && may_need_event(ctx) {
         Box::pin(report_scans(ctx, &planned.plan)).await?;
     }
-    let known = planned.optimized.map(|number| results.find(number, &planned.plan, &parameters));
-    let gathering = match known {
-        Some(Ok(rows)) => return Ok(rows),
-        Some(Err(gathering)) => gathering,
-        None => None,
+    let gathering = match results.find(planned.optimized, || list_tables(&planned.plan), &parameters) {
+        Ok(rows) => return Ok(rows),
+        Err(gathering) => gathering,
     };
     let rows = match ctx.limits.race(run_direct(ctx, &planned, &parameters)).await? {
         Some(rows) => rows,
@@ -60,30 +58,16 @@ pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<Scal
             let running = physical(ctx, planned.plan, &planned.columns, kept, parameters, planned.source.as_deref());
             let (physical, task, parallelism) = Box::pin(ctx.limits.race(running)).await??;
             let queue = &PlannerRuntime::of(&ctx.database).queue;
-            queue.enqueue(ctx, physical, task, parallelism)
+            stream(queue.enqueue(ctx, physical, task, parallelism), planned.columns, ctx.limits.clone())
         }
     };
-    let rows = stream(rows, planned.columns, ctx.limits.clone());
-    Ok(match gathering {
-        Some(gathering) => results.gathered(gathering, rows),
-        None => rows,
-    })
+    Ok(results.gathered(gathering, rows))
 }
 
 /// The rows of the plan's pipeline, if it has one and the query is small.
-async fn run_direct(
-    ctx: &QueryContext,
-    planned: &Planned,
-    parameters: &[ScalarValue],
-) -> Option<SendableRecordBatchStream> {
-    let pipeline = planned.generic.as_ref()?.pipeline.as_ref()?;
+async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarValue]) -> Option<RowStream> {
     let is_forced = planned.source.as_ref().is_some_and(|source| source.is_forced);
-    if is_forced || matches!(ctx.settings.get("force_parallel_mode"), Some("on" | "regress")) {
-        return None;
-    }
-    let rows = pipeline.run(ctx, parameters).await?;
-    PlannerRuntime::of(&ctx.database).direct_queries.fetch_add(1, Ordering::Relaxed);
-    Some(rows)
+    planned.generic.as_ref()?.pipeline.as_ref().filter(|_| !is_forced)?.run(ctx, parameters).await
 }
 
 /// The optimised plan, and the physical one as DataFusion displays it, for EXPLAIN; with `analyze` it has been run, and

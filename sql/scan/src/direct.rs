@@ -23,6 +23,9 @@ use crate::bounds::{Bounds, compare_bound};
 use crate::index::{SCAN_ROWS_MAX, choose_lookups, count_rows_worth};
 use crate::table::TableOptions;
 
+/// If an index leaves some conditions to the filter, twice the wanted rows are read, but at most so many more.
+const SPARE_ROWS_MAX: usize = 64;
+
 /// A read of the rows that zone maps or an index leave.
 #[derive(Debug)]
 pub struct DirectScan<'a> {
@@ -40,8 +43,9 @@ pub struct DirectScan<'a> {
 /// What a direct scan has read.
 #[derive(Debug)]
 pub struct DirectRows {
-    /// In the order of a scan with one partition.
     pub batches: Vec<RecordBatch>,
+    /// They are in the order that was asked for, without ties. Otherwise they are in that of a scan with one partition.
+    pub is_sorted: bool,
     /// False if these are only the first rows that were asked for, and more exist.
     pub is_complete: bool,
     pub is_from_index: bool,
@@ -85,12 +89,13 @@ impl DirectScan<'_> {
             let batches = self.gather(&parts, &hot, &hits)?;
             return Ok(batches.map(|batches| DirectRows {
                 batches,
+                is_sorted: hits.is_sorted,
                 is_complete: hits.is_complete,
                 is_from_index: true,
             }));
         }
         let batches = selection.map_or(Ok(None), |selection| self.read_chunks(selection))?;
-        Ok(batches.map(|batches| DirectRows { batches, is_complete: true, is_from_index: false }))
+        Ok(batches.map(|batches| DirectRows { batches, is_sorted: false, is_complete: true, is_from_index: false }))
     }
 
     /// `left` are the rows that zone maps leave, if they are few enough to be read.
@@ -110,7 +115,10 @@ impl DirectScan<'_> {
             if lookup.is_only_range() && left.is_some_and(|left| left < all / 2) {
                 continue;
             }
-            let first = order.map(|(_, first)| first).filter(|_| lookup.is_sorted);
+            let mut first = order.map(|(_, first)| first).filter(|_| lookup.is_sorted);
+            if let Some(first) = first.as_mut().filter(|_| self.conditions.len() > lookup.count_conditions()) {
+                first.count = first.count.saturating_add(first.count.min(SPARE_ROWS_MAX));
+            }
             let probe = lookup.build_probe(def)?;
             let search = engine.indexes().search_table(self.snapshot, parts, &probe, first, rows_max);
             match search.await.map_err(to_datafusion)? {
@@ -124,33 +132,33 @@ impl DirectScan<'_> {
 
     /// The rows that an index has found; none if a column is not in memory.
     fn gather(&self, parts: &[&Arc<Part>], hot: &[RecordBatch], hits: &Hits) -> Result<Option<Vec<RecordBatch>>> {
-        // The chunks that have such rows, each as a source and a number in it. The source after the parts is the hot rows.
-        let (mut sources, mut touched, mut places) = (Vec::new(), Vec::new(), Vec::new());
-        let mut add_row = |chunk: (usize, usize), row: usize| {
-            if touched.last() != Some(&chunk) {
-                touched.push(chunk);
-            }
-            places.push((touched.len() - 1, row));
-        };
-        for (part, positions) in parts.iter().zip(&hits.parts).filter(|(_, positions)| !positions.is_empty()) {
-            let Some(columns) = self.find_columns(part) else { return Ok(None) };
-            for position in positions {
-                let found = place(&part.meta.row_groups, (*position).into());
-                let (chunk, row) = found.ok_or_else(|| internal_datafusion_err!("a row beyond its part"))?;
-                add_row((sources.len(), chunk), row);
-            }
-            sources.push(columns);
-        }
-        for (chunk, positions) in hits.hot.iter().enumerate() {
-            positions.iter().for_each(|position| add_row((sources.len(), chunk), *position as usize));
-        }
-        if places.is_empty() {
+        if hits.rows.is_empty() {
             return Ok(Some(Vec::new()));
         }
+        // The chunks that have such rows, each as a source and a number in it.
+        let (mut touched, mut places) = (Vec::with_capacity(hits.rows.len()), Vec::with_capacity(hits.rows.len()));
+        let mut cached: Vec<Option<Vec<Arc<EncodedColumn>>>> = vec![None; parts.len()];
+        for (source, position) in hits.rows.iter().map(|(source, position)| (*source as usize, *position)) {
+            let (chunk, row) = match parts.get(source) {
+                Some(part) => {
+                    if cached[source].is_none() {
+                        let Some(columns) = self.find_columns(part) else { return Ok(None) };
+                        cached[source] = Some(columns);
+                    }
+                    let found = place(&part.meta.row_groups, position.into());
+                    found.ok_or_else(|| internal_datafusion_err!("a row beyond its part"))?
+                }
+                None => (source - parts.len(), position as usize),
+            };
+            if touched.last() != Some(&(source, chunk)) {
+                touched.push((source, chunk));
+            }
+            places.push((touched.len() - 1, row));
+        }
         let gather_column = |(column, position): (usize, &usize)| {
-            let values = |&(source, chunk): &(usize, usize)| match sources.get(source) {
-                Some(columns) => Cow::Borrowed(&columns[column].chunks[chunk]),
-                None => Cow::Owned(Values::Plain(hot[chunk].column(*position).clone())),
+            let values = |&(source, chunk): &(usize, usize)| match cached.get(source) {
+                Some(Some(columns)) => Cow::Borrowed(&columns[column].chunks[chunk]),
+                _ => Cow::Owned(Values::Plain(hot[chunk].column(*position).clone())),
             };
             Values::gather(&touched.iter().map(values).collect::<Vec<_>>(), &places)
         };

@@ -150,11 +150,16 @@ impl<'a> Lookup<'a> {
         let last = last?;
         let is_unique = index.unique && positions.len() == index.columns.len() && last.values.is_some();
         let lookup = Lookup { is_sorted: positions.last().copied() == sorted, positions, leading, last, is_unique };
-        (lookup.is_sorted || lookup.count_equalities() + lookup.last.count_bounds() > 0).then_some(lookup)
+        (lookup.is_sorted || lookup.count_conditions() > 0).then_some(lookup)
     }
 
     fn count_equalities(&self) -> usize {
         self.leading.len() + usize::from(self.last.values.is_some())
+    }
+
+    /// How many conditions it answers.
+    pub(crate) fn count_conditions(&self) -> usize {
+        self.count_equalities() + self.last.count_bounds()
     }
 
     pub(crate) fn is_only_range(&self) -> bool {

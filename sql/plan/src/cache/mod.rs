@@ -3,3 +3,4 @@
 pub mod generic;
 pub mod plans;
 pub(crate) mod results;
+pub mod small;

@@ -78,11 +78,11 @@ struct Key {
 pub(crate) struct CachedPlan {
     key: Key,
     /// None if the plan cannot be kept.
-    made: Option<Made>,
+    pub(super) made: Option<Made>,
 }
 
 #[derive(Debug)]
-struct Made {
+pub(super) struct Made {
     /// Tables are [`Absent`].
     plan: LogicalPlan,
     number: u64,
@@ -90,9 +90,9 @@ struct Made {
     timed: bool,
     /// Such functions in conditions and series, which have become parameters.
     hidden: Vec<Hidden>,
-    pipeline: Option<Arc<Pipeline>>,
-    columns: Arc<[Column]>,
-    parameters: Vec<SqlType>,
+    pub(super) pipeline: Option<Arc<Pipeline>>,
+    pub(super) columns: Arc<[Column]>,
+    pub(super) parameters: Vec<SqlType>,
 }
 
 /// Stands for a table in a plan that is kept, as the table would pin its snapshot.
@@ -140,13 +140,10 @@ impl PlanCache {
         declared: &[Option<SqlType>],
         plan: impl FnOnce() -> error::Result<Planned>,
     ) -> error::Result<Planned> {
-        // Temporary relations are the session's own, and rows at hand the statement's.
-        let own = ctx.snapshot.catalog.schemas.contains_key(&ctx.temporary_name());
-        if own || ctx.written.is_some() || !ctx.given.is_empty() || ctx.done.is_some() {
+        if !PlanCache::may_share(ctx) {
             return plan();
         }
-        let found = self.plans.lock().iter().find(|kept| kept.key.is_of(ctx, declared)).cloned();
-        if let Some(kept) = found {
+        if let Some(kept) = self.find(ctx, declared) {
             return kept.bind(ctx).unwrap_or_else(plan);
         }
         let holders = Arc::strong_count(ctx);
@@ -169,14 +166,23 @@ impl PlanCache {
         drop(plans);
         kept.bind(ctx).unwrap_or(Ok(planned))
     }
+
+    /// Temporary relations are the session's own, and rows at hand the statement's.
+    pub(super) fn may_share(ctx: &QueryContext) -> bool {
+        let has_temporary = ctx.snapshot.catalog.schemas.contains_key(&ctx.temporary_name());
+        !has_temporary && ctx.written.is_none() && ctx.given.is_empty() && ctx.done.is_none()
+    }
+
+    pub(super) fn find(&self, ctx: &QueryContext, declared: &[Option<SqlType>]) -> Option<Arc<CachedPlan>> {
+        self.plans.lock().iter().find(|kept| kept.key.is_of(ctx, declared)).cloned()
+    }
 }
 
 impl CachedPlan {
     /// The plan for a statement; none if it has to be planned by itself.
     fn bind(&self, ctx: &Arc<QueryContext>) -> Option<error::Result<Planned>> {
         let made = self.made.as_ref()?;
-        let hidden = made.hidden.iter().map(|call| call.evaluate(ctx)).collect::<Option<_>>()?;
-        Some(made.planned(ctx, hidden))
+        Some(made.planned(ctx, made.evaluate_hidden(ctx)?))
     }
 }
 
@@ -249,7 +255,7 @@ impl Made {
         let plan = plan.ok()?;
         let find_table =
             |scan: &TableScan| scan.source.downcast_ref::<Absent>().map(|absent| (absent.table, absent.is_protected));
-        let compile = || Pipeline::compile(&plan, &find_table, ready.state.execution_props());
+        let compile = || Pipeline::compile(&plan, &planned.columns, &find_table, ready.state.execution_props());
         Some(Made {
             pipeline: (has_table && !timed && !has_shared).then(compile).flatten().map(Arc::new),
             plan,
@@ -259,6 +265,17 @@ impl Made {
             columns: planned.columns.clone(),
             parameters: planned.parameters.clone(),
         })
+    }
+
+    /// None if one of the calls fails in this statement.
+    pub(super) fn evaluate_hidden(&self, ctx: &QueryContext) -> Option<Vec<ScalarValue>> {
+        self.hidden.iter().map(|call| call.evaluate(ctx)).collect()
+    }
+
+    /// Its number in the result cache; none if its rows depend on the time.
+    pub(super) fn find_result_key(&self) -> Option<u64> {
+        let reads_time = self.hidden.iter().any(|call| matches!(call, Hidden::Time(_)));
+        (!self.timed && !reads_time).then_some(self.number)
     }
 
     /// The plan with the tables that the statement sees.
@@ -275,13 +292,12 @@ impl Made {
             true => plan.and_then(|plan| session_values::rebind(transaction_time::with_time(plan, ctx)?, ctx)),
             false => plan,
         };
-        let reads_time = self.hidden.iter().any(|call| matches!(call, Hidden::Time(_)));
         Ok(Planned {
             plan: plan.map_err(from_datafusion)?,
             columns: self.columns.clone(),
             parameters: self.parameters.clone(),
             allowed: authorize(&ctx.identity, Action::OwnSession)?,
-            optimized: (!self.timed && !reads_time).then_some(self.number),
+            optimized: self.find_result_key(),
             generic: (!self.timed).then(|| Generic { hidden, pipeline: self.pipeline.clone() }),
             source: None,
         })

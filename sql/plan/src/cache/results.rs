@@ -79,14 +79,12 @@ impl Results {
     /// The rows of a plan that is kept under a number, if they are known, or what is needed to keep them.
     pub(crate) fn find(
         &self,
-        number: u64,
-        plan: &LogicalPlan,
+        number: Option<u64>,
+        list_tables: impl FnOnce() -> Option<Vec<Weak<TableSnapshot>>>,
         parameters: &[ScalarValue],
     ) -> Result<RowStream, Option<Gathering>> {
-        if self.limit == 0 {
-            return Err(None);
-        }
-        let Some(tables) = tables(plan) else { return Err(None) };
+        let Some(number) = number.filter(|_| self.limit > 0) else { return Err(None) };
+        let Some(tables) = list_tables() else { return Err(None) };
         let question = (number, parameters.to_vec());
         match self.known.lock().find(&question, &tables) {
             Some(rows) => {
@@ -108,9 +106,12 @@ impl Results {
     }
 
     /// The same rows, kept when the last of them has been read.
-    pub(crate) fn gathered(self: &Arc<Self>, gathering: Gathering, rows: RowStream) -> RowStream {
+    pub(crate) fn gathered(self: &Arc<Self>, gathering: Option<Gathering>, rows: RowStream) -> RowStream {
+        if gathering.is_none() {
+            return rows;
+        }
         let results = self.clone();
-        let state = (rows, Some(gathering));
+        let state = (rows, gathering);
         Box::pin(stream::unfold(state, move |(mut rows, mut gathering)| {
             let results = results.clone();
             async move {
@@ -194,14 +195,14 @@ impl crate::Planned {
     /// How often each table that it reads has changed, and a hash of the session values that its policies read. None if its rows
     /// depend on more than those and the catalog.
     pub fn data_version(&self) -> Option<Vec<u64>> {
-        let (tables, hidden) = (self.optimized.and(tables(&self.plan))?, self.with_hidden(Vec::new()));
+        let (tables, hidden) = (self.optimized.and(list_tables(&self.plan))?, self.with_hidden(Vec::new()));
         let session = (!hidden.is_empty()).then(|| Some(BuildHasherDefault::<DefaultHasher>::new().hash_one(&hidden)));
         tables.iter().map(|table| Some(table.upgrade()?.changes())).chain(session).collect()
     }
 }
 
 /// The tables that a plan reads, in its order; none if it reads something else as well.
-fn tables(plan: &LogicalPlan) -> Option<Vec<Weak<TableSnapshot>>> {
+pub(crate) fn list_tables(plan: &LogicalPlan) -> Option<Vec<Weak<TableSnapshot>>> {
     let (mut tables, mut others) = (Vec::new(), false);
     let looked = plan.apply_nested(|node| {
         if let LogicalPlan::TableScan(scan) = node {

@@ -44,7 +44,7 @@ pub(super) fn apply(conditions: &[Expression], mut batch: RecordBatch) -> Result
     let mut passed: Option<BooleanBuffer> = None;
     for condition in conditions {
         if let Some(mask) = passed.take_if(|_| !is_cheap(condition)) {
-            batch = select(&batch, mask)?;
+            batch = select(batch, mask)?;
         }
         if batch.num_rows() == 0 {
             return Ok(batch);
@@ -58,7 +58,7 @@ pub(super) fn apply(conditions: &[Expression], mut batch: RecordBatch) -> Result
         });
     }
     match passed {
-        Some(mask) => select(&batch, mask),
+        Some(mask) => select(batch, mask),
         None => Ok(batch),
     }
 }
@@ -71,11 +71,14 @@ fn is_cheap(condition: &Expression) -> bool {
     })
 }
 
-fn select(batch: &RecordBatch, mask: BooleanBuffer) -> Result<RecordBatch> {
+fn select(batch: RecordBatch, mask: BooleanBuffer) -> Result<RecordBatch> {
     let (from, to) = mask.set_slices().next().unwrap_or_default();
+    if to - from == batch.num_rows() {
+        return Ok(batch);
+    }
     // A window of time is usually one run of rows, which needs no copy.
     if to - from == mask.count_set_bits() {
         return Ok(batch.slice(from, to - from));
     }
-    Ok(filter_record_batch(batch, &BooleanArray::new(mask, None))?)
+    Ok(filter_record_batch(&batch, &BooleanArray::new(mask, None))?)
 }

@@ -21,23 +21,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
-use arrow::datatypes::{FieldRef, Schema, SchemaRef};
+use arrow::datatypes::{DataType, FieldRef, Schema, SchemaRef};
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DFSchema, Result, ScalarValue};
-use datafusion::execution::SendableRecordBatchStream;
 use datafusion::execution::context::ExecutionProps;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
 use datafusion::logical_expr::{Expr, LogicalPlan, TableScan};
 use datafusion::physical_expr::{PhysicalExpr, create_physical_expr};
-use datafusion::physical_plan::stream::RecordBatchStreamAdapter;
 use futures::StreamExt;
+use sightline_context::answer::RowStream;
 use sightline_context::meter::{Metric, estimate_batch_bytes};
 use sightline_context::query::QueryContext;
 use sightline_passes::walk::WalkNested;
+use sightline_types::column::Column;
 use sightline_types::ids::TableId;
 
 use self::chain::Chain;
 use self::run::{Run, count_used_bytes};
+use crate::PlannerRuntime;
+use crate::execute::conform;
 use crate::protect::barrier::Barrier;
 
 /// With more joins their order matters, which only the ordinary plan optimises.
@@ -55,6 +57,11 @@ type Expression = Arc<dyn PhysicalExpr>;
 #[derive(Debug)]
 pub(crate) struct Pipeline {
     root: Chain,
+    /// What each scan reads, in the order of the plan; none for a series.
+    pub(crate) tables: Vec<Option<TableId>>,
+    columns: Arc<[Column]>,
+    /// That of the result, if no column needs a cast.
+    schema: Option<SchemaRef>,
     skips: AtomicU32,
 }
 
@@ -69,14 +76,19 @@ impl Pipeline {
     /// Compiles an optimised plan. None if it has other nodes, or parameters in other places than conditions, limits and series.
     pub(crate) fn compile(
         plan: &LogicalPlan,
+        columns: &Arc<[Column]>,
         find_table: &dyn Fn(&TableScan) -> Option<(TableId, bool)>,
         props: &ExecutionProps,
     ) -> Option<Pipeline> {
         let (mut is_supported, mut joins, mut hides_rows) = (true, 0, false);
+        let mut tables = Vec::new();
         let visited = plan.apply_nested(|node| {
             use LogicalPlan::{
                 Aggregate, EmptyRelation, Filter, Join, Limit, Projection, Sort, SubqueryAlias, TableScan, Unnest,
             };
+            if let TableScan(scan) = node {
+                tables.push(find_table(scan).map(|(table, _)| table));
+            }
             joins += usize::from(matches!(node, Join(_)));
             hides_rows |= Barrier::of(node).is_some_and(Barrier::is_opaque);
             is_supported &= matches!(node, Aggregate(_) | Filter(_) | Join(_) | Limit(_) | Projection(_) | Sort(_))
@@ -89,15 +101,17 @@ impl Pipeline {
         visited.ok().filter(|_| is_supported && joins <= joins_max)?;
         let plan = sightline_passes::workaround::finished(plan.clone()).ok()?;
         let root = Chain::compile(&plan, &Compiler { props, find_table }).ok()?;
-        Some(Pipeline { root, skips: AtomicU32::new(0) })
+        let has_same_types = |schema: &SchemaRef| list_types(schema).eq(list_types(&root.output));
+        let empty = conform(&RecordBatch::new_empty(root.output.clone()), columns);
+        let schema = empty.ok().map(|batch| batch.schema()).filter(has_same_types);
+        Some(Pipeline { root, tables, columns: columns.clone(), schema, skips: AtomicU32::new(0) })
     }
 
     /// The rows, or none if the ordinary plan has to run.
-    pub(crate) async fn run(
-        &self,
-        ctx: &QueryContext,
-        parameters: &[ScalarValue],
-    ) -> Option<SendableRecordBatchStream> {
+    pub(crate) async fn run(&self, ctx: &QueryContext, parameters: &[ScalarValue]) -> Option<RowStream> {
+        if matches!(ctx.settings.get("force_parallel_mode"), Some("on" | "regress")) {
+            return None;
+        }
         if self.skips.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |skips| skips.checked_sub(1)).is_ok() {
             return None;
         }
@@ -108,16 +122,27 @@ impl Pipeline {
             }
             return None;
         };
-        let memory = run.memory;
-        memory.try_resize(batches.iter().map(count_used_bytes).sum()).ok()?;
         let returned = if run.has_unmetered_rows { batches.iter().map(estimate_batch_bytes).sum() } else { 0 };
-        ctx.limits.meter().charge(Metric::ReadBytes, run.read_bytes + returned).ok()?;
-        let rows = futures::stream::iter(batches).map(move |batch| {
+        let batches = batches.into_iter().map(|batch| self.conform_batch(batch)).collect::<Option<Vec<_>>>()?;
+        let (memory, limits) = (run.memory, ctx.limits.clone());
+        memory.try_resize(batches.iter().map(count_used_bytes).sum()).ok()?;
+        limits.meter().charge(Metric::ReadBytes, run.read_bytes + returned).ok()?;
+        PlannerRuntime::of(&ctx.database).direct_queries.fetch_add(1, Ordering::Relaxed);
+        Some(Box::pin(futures::stream::iter(batches).map(move |batch| {
             let _held = &memory;
-            Ok(batch)
-        });
-        Some(Box::pin(RecordBatchStreamAdapter::new(self.root.output.clone(), rows)))
+            limits.check().map(|()| batch)
+        })))
     }
+
+    fn conform_batch(&self, batch: RecordBatch) -> Option<RecordBatch> {
+        let Some(schema) = &self.schema else { return conform(&batch, &self.columns).ok() };
+        let (_, columns, rows) = batch.into_parts();
+        build_batch(schema, columns, rows).ok()
+    }
+}
+
+fn list_types(schema: &Schema) -> impl Iterator<Item = &DataType> {
+    schema.fields().iter().map(|field| field.data_type())
 }
 
 fn compile_expression(expr: &Expr, schema: &DFSchema, props: &ExecutionProps) -> Result<Expression> {

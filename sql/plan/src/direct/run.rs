@@ -10,14 +10,17 @@ use sightline_storage::column_cache::CHUNK_ROWS;
 
 /// A run that has made more bytes gives up: the ordinary plan streams and spills.
 const BYTES_MAX: usize = 32 << 20;
+/// Memory is reserved in steps of so many bytes, since all sessions update the same counters.
+const STEP_BYTES: usize = 16 << 10;
 /// After so many rows a run yields, so that it can be cancelled and other sessions go on.
 const YIELD_ROWS: usize = 4 * CHUNK_ROWS;
 
 pub(super) struct Run<'a> {
     pub(super) ctx: &'a QueryContext,
     pub(super) parameters: &'a [ScalarValue],
-    /// Everything that it has made, including what is freed again.
     pub(super) memory: MemoryReservation,
+    /// Everything that it has made, including what is freed again.
+    bytes: usize,
     /// Rows since it last yielded.
     rows: usize,
     /// Attempts to read a table.
@@ -31,14 +34,25 @@ pub(super) struct Run<'a> {
 impl<'a> Run<'a> {
     pub(super) fn new(ctx: &'a QueryContext, parameters: &'a [ScalarValue]) -> Run<'a> {
         let memory = MemoryConsumer::new("small query").register(&ctx.memory.pool());
-        Run { ctx, parameters, memory, rows: 0, scans: 0, read_rows: 0, read_bytes: 0, has_unmetered_rows: false }
+        Run {
+            ctx,
+            parameters,
+            memory,
+            bytes: 0,
+            rows: 0,
+            scans: 0,
+            read_rows: 0,
+            read_bytes: 0,
+            has_unmetered_rows: false,
+        }
     }
 
     pub(super) fn reserve(&mut self, bytes: usize) -> Result<()> {
-        if self.memory.size() + bytes > BYTES_MAX {
+        self.bytes = self.bytes.saturating_add(bytes);
+        if self.bytes > BYTES_MAX {
             return resources_err!("not a small query");
         }
-        self.memory.try_grow(bytes)
+        self.memory.try_resize(self.bytes / STEP_BYTES * STEP_BYTES)
     }
 
     pub(super) async fn count_rows(&mut self, rows: usize) {

@@ -17,7 +17,7 @@ use super::chain::Size;
 use super::filter::{self, Filter};
 use super::join::hint::Hint;
 use super::run::Run;
-use super::stage::{Stage, count_wanted_rows, run_stages, trace_column};
+use super::stage::{Stage, count_wanted_rows, run_stages, slice_rows, trace_column};
 use super::{Expression, VALUES_MAX, count_rows};
 use crate::runtime::SMALL_ROWS;
 
@@ -85,7 +85,9 @@ impl Scan {
         let mut order = top.map(|(_, column, first)| (column, first));
         let wanted = count_wanted_rows(stages, run.parameters)?.unwrap_or(usize::MAX);
         loop {
-            let Some(DirectRows { mut batches, is_complete, .. }) = self.read(&conditions, order, run).await? else {
+            let Some(DirectRows { mut batches, is_complete, is_sorted, .. }) =
+                self.read(&conditions, order, run).await?
+            else {
                 return Ok(None);
             };
             if applied > 0 {
@@ -95,6 +97,10 @@ impl Scan {
             match (&mut order, top) {
                 (Some((_, first)), Some((.., needed))) if !is_complete && count_rows(&batches) < needed.count => {
                     first.count = first.count.saturating_mul(GROWTH);
+                }
+                (_, Some((.., needed))) if is_sorted && cannot_fail(&after[0]) => {
+                    let batches = slice_rows(batches, 0, Some(needed.count));
+                    return run_stages(&after[1..], batches, self.is_filtered, run).await.map(Some);
                 }
                 _ => return run_stages(after, batches, self.is_filtered, run).await.map(Some),
             }
@@ -129,6 +135,11 @@ impl Scan {
         run.reserve(rows.batches.iter().flat_map(RecordBatch::columns).map(|column| copied_bytes(column)).sum())?;
         Ok(Some(rows))
     }
+}
+
+/// Whether a sort may be skipped without hiding an error of one of its later keys.
+fn cannot_fail(sort: &Stage) -> bool {
+    matches!(sort, Stage::Sort { order, .. } if order.iter().skip(1).all(|key| key.expr.is::<Column>()))
 }
 
 /// If the stages want only the first rows by a scanned column: the position of their sort, that column, and which rows.

@@ -129,13 +129,13 @@ pub(super) fn trace_column(stages: &[Stage], column: usize) -> Option<usize> {
     })
 }
 
-fn slice_rows(batches: Vec<RecordBatch>, mut skip: usize, fetch: Option<usize>) -> Vec<RecordBatch> {
+pub(super) fn slice_rows(batches: Vec<RecordBatch>, mut skip: usize, fetch: Option<usize>) -> Vec<RecordBatch> {
     let mut wanted = fetch.unwrap_or(usize::MAX);
     let slice = |batch: RecordBatch| {
         let from = skip.min(batch.num_rows());
         let rows = wanted.min(batch.num_rows() - from);
         (skip, wanted) = (skip - from, wanted - rows);
-        (rows > 0).then(|| batch.slice(from, rows))
+        (rows > 0).then(|| if rows == batch.num_rows() { batch } else { batch.slice(from, rows) })
     };
     batches.into_iter().filter_map(slice).collect()
 }

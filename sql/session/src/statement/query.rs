@@ -5,6 +5,7 @@ use std::sync::Arc;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
 use sightline_context::query::QueryContext;
+use sightline_plan::cache::small::SmallRun;
 use sightline_plan::distribute::Source;
 use sightline_plan::{PlanCache, Planned, plan_query, run as run_plan};
 use sightline_system::reads_only_catalog;
@@ -42,14 +43,22 @@ pub(crate) async fn run(
         };
     }
     prepared.point.renew(session, &ctx, query, &prepared.parameters);
-    let planned = match session.first_plan(prepared, &ctx) {
-        Some(planned) => planned,
-        None => {
-            let declared = prepared.parameters.iter().cloned().map(Some).collect::<Vec<_>>();
-            PlanCache::of(&prepared.statement).planned(&ctx, query, &declared, || plan_query(&ctx, query, &declared))?
-        }
-    };
     let source = Source::new(&ctx, &prepared.statement, &prepared.parameters, &parameters);
+    if let Some(planned) = session.first_plan(prepared, &ctx) {
+        return Box::pin(rows(&ctx, Planned { source, ..planned }, parameters)).await;
+    }
+    let plans = PlanCache::of(&prepared.statement);
+    let declared = prepared.parameters.iter().cloned().map(Some).collect::<Vec<_>>();
+    let small = match source.as_ref().is_some_and(|source| source.is_forced) {
+        true => SmallRun::NotTried,
+        false => Box::pin(plans.run_small(&ctx, &declared, &parameters)).await?,
+    };
+    let bind_plan = || plans.planned(&ctx, query, &declared, || plan_query(&ctx, query, &declared));
+    let planned = match small {
+        SmallRun::Rows(columns, rows) => return Ok(Answer::Rows { columns, rows, tag: RowsTag::Counted("SELECT") }),
+        SmallRun::GaveUp => bind_plan()?.without_pipeline(),
+        SmallRun::NotTried => bind_plan()?,
+    };
     Box::pin(rows(&ctx, Planned { source, ..planned }, parameters)).await
 }
 

@@ -20,8 +20,8 @@ use tokio::sync::Semaphore;
 
 use self::probe::KeyColumns;
 pub use self::probe::{Condition, Probe};
-pub use self::search::FirstRows;
 use self::search::{Deleted, Source, find_rows};
+pub use self::search::{FirstRows, Hits};
 use self::sorted::KeyList;
 pub(crate) use self::sorted::SortedKeys;
 use super::kept::{Keeper, Thing, What};
@@ -53,17 +53,6 @@ pub enum Search<T> {
     TooManyRows,
     /// An index is not in memory.
     Unavailable,
-}
-
-/// The positions of rows, in ascending order.
-#[derive(Debug)]
-pub struct Hits {
-    /// For each part that was searched.
-    pub parts: Vec<Vec<u32>>,
-    /// For each batch of [`TableSnapshot::hot`].
-    pub hot: Vec<Vec<u32>>,
-    /// False if more rows match than the first ones that were asked for.
-    pub is_complete: bool,
 }
 
 impl Indexes {
@@ -109,24 +98,23 @@ impl Indexes {
             };
             sources.push(Source { keys, deleted: Deleted::Chunk(deleted) });
         }
-        let Some(mut rows) = find_rows(&sources, probe, first, rows_max) else { return Ok(Search::TooManyRows) };
-        let mut hot = rows.positions.split_off(parts.len());
-        for (positions, source) in hot.iter_mut().zip(&sources[parts.len()..]) {
+        let Some(mut hits) = find_rows(&sources, probe, first, rows_max) else { return Ok(Search::TooManyRows) };
+        for (source, position) in &mut hits.rows {
             // Readers get hot chunks without their deleted rows.
-            if let Deleted::Chunk(deleted) = source.deleted {
-                positions.iter_mut().for_each(|position| *position -= deleted.rank(*position) as u32);
+            if let Deleted::Chunk(deleted) = sources[*source as usize].deleted {
+                *position -= deleted.rank(*position) as u32;
             }
         }
         self.searches.fetch_add(1, Ordering::Relaxed);
-        Ok(Search::Found(Hits { parts: rows.positions, hot, is_complete: rows.is_complete }))
+        Ok(Search::Found(hits))
     }
 
     /// The ascending positions of at most `rows_max` rows of one part.
     pub fn search_part(&self, part: &Part, probe: &Probe, rows_max: usize) -> Search<Vec<u32>> {
         let Some(source) = open_part(part, probe) else { return Search::Unavailable };
-        let Some(mut rows) = find_rows(&[source], probe, None, rows_max) else { return Search::TooManyRows };
+        let Some(hits) = find_rows(&[source], probe, None, rows_max) else { return Search::TooManyRows };
         self.searches.fetch_add(1, Ordering::Relaxed);
-        Search::Found(rows.positions.swap_remove(0))
+        Search::Found(hits.rows.into_iter().map(|(_, position)| position).collect())
     }
 
     /// Starts to build the indexes that a probe needs of these parts, newest first and as many as fit. It does nothing while

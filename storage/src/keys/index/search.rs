@@ -14,6 +14,8 @@ use crate::table::Deletion;
 
 /// With more binary searches, a scan is likely to be faster.
 const SEARCHES_MAX: usize = 16_384;
+/// More rows are faster to read in their stored order and to sort afterwards.
+const SORTED_ROWS_MAX: usize = 512;
 
 /// The first rows in the order of a probe's last column. Rows that tie with the last of them are found too.
 #[derive(Clone, Copy, Debug)]
@@ -47,11 +49,15 @@ impl Source<'_> {
 }
 
 /// The rows that a search has found.
-pub(super) struct Rows {
-    /// Ascending, for each source.
-    pub(super) positions: Vec<Vec<u32>>,
-    /// No further row matches the probe.
-    pub(super) is_complete: bool,
+#[derive(Debug)]
+pub struct Hits {
+    /// Each is the number of a source and a position in it. The parts that were searched come first, and then the batches of
+    /// [`TableSnapshot::hot`](crate::snapshot::TableSnapshot::hot).
+    pub rows: Vec<(u32, u32)>,
+    /// They are the first rows in order, and none ties with another. Otherwise they ascend.
+    pub is_sorted: bool,
+    /// False if more rows match than the first ones that were asked for.
+    pub is_complete: bool,
 }
 
 /// The matching entries of one source in one range that are not read yet. It is never empty.
@@ -121,44 +127,51 @@ pub(super) fn find_rows(
     probe: &Probe,
     first: Option<FirstRows>,
     entries_max: usize,
-) -> Option<Rows> {
+) -> Option<Hits> {
     if sources.len() * probe.values.len() > SEARCHES_MAX {
         return None;
     }
-    let mut rows = Rows { positions: vec![Vec::new(); sources.len()], is_complete: true };
+    let mut hits = Hits { rows: Vec::new(), is_sorted: first.is_some(), is_complete: true };
     match first {
-        Some(first) => rows.add_first(sources, probe, first, entries_max)?,
-        None => rows.add_all(sources, probe, entries_max)?,
+        Some(first) => hits.add_first(sources, probe, first, entries_max)?,
+        None => hits.add_all(sources, probe, entries_max)?,
     }
-    rows.positions.iter_mut().for_each(|positions| positions.sort_unstable());
-    Some(rows)
+    hits.is_sorted &= hits.rows.len() <= SORTED_ROWS_MAX;
+    if !hits.is_sorted {
+        hits.rows.sort_unstable_by_key(|(source, position)| u64::from(*source) << 32 | u64::from(*position));
+    }
+    Some(hits)
 }
 
-impl Rows {
+impl Hits {
     fn add_all(&mut self, sources: &[Source<'_>], probe: &Probe, entries_max: usize) -> Option<()> {
         let mut cursors = open_cursors(sources, &probe.values, false);
         cursors.extend(open_cursors(sources, &probe.nulls, false));
         entries_max.checked_sub(cursors.iter().map(|cursor| cursor.entries.len()).sum())?;
         for Cursor { source, entries, .. } in cursors {
-            self.positions[source].extend(entries.filter_map(|entry| sources[source].find_live(entry)));
+            self.rows.reserve(entries.len());
+            self.rows.extend(entries.filter_map(|entry| Some((source as u32, sources[source].find_live(entry)?))));
         }
         Some(())
     }
 
     fn add_first(&mut self, sources: &[Source<'_>], probe: &Probe, first: FirstRows, mut budget: usize) -> Option<()> {
-        let (mut count, mut last) = (0, None);
+        self.rows.reserve(first.count.min(budget));
+        let mut last = None;
         let phases = if first.nulls_first { [&probe.nulls, &probe.values] } else { [&probe.values, &probe.nulls] };
         for ranges in phases {
             let mut heap = BinaryHeap::from(open_cursors(sources, ranges, first.descending));
             while let Some(mut cursor) = heap.peek_mut() {
-                if count >= first.count && last != Some(cursor.value()) {
+                let is_tie = last == Some(cursor.value());
+                if self.rows.len() >= first.count && !is_tie {
                     self.is_complete = false;
                     return Some(());
                 }
                 budget = budget.checked_sub(1)?;
                 if let Some(position) = sources[cursor.source].find_live(cursor.entry()) {
-                    self.positions[cursor.source].push(position);
-                    (count, last) = (count + 1, Some(cursor.value()));
+                    self.rows.push((cursor.source as u32, position));
+                    self.is_sorted &= !is_tie;
+                    last = Some(cursor.value());
                 }
                 if !cursor.advance() {
                     PeekMut::pop(cursor);
