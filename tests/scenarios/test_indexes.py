@@ -29,6 +29,8 @@ QUERIES = [
     ("who", "WHERE who = $1 ORDER BY at DESC NULLS LAST, id LIMIT 3 OFFSET 2"),
     ("who", "WHERE who IN ($1, 7, 7, 8) ORDER BY at NULLS FIRST, id DESC LIMIT 9"),
     ("who", "WHERE who = $1::bigint AND id % 7 = 0 ORDER BY at, id LIMIT 4"),
+    ("who", "WHERE who IN ($1, 7) AND at IS NOT NULL AND v > 500 ORDER BY at DESC, -id LIMIT 6 OFFSET 1"),
+    ("who at", "WHERE who = $1 AND at < $2 ORDER BY at DESC LIMIT 4"),
     ("who at", "WHERE who = $1 AND at > $2 ORDER BY at, id LIMIT 5"),
     ("who at", "WHERE who = $1 AND at <= $2 AND at < '2026-06-01 03:00' ORDER BY id"),
     ("who at id", "WHERE who = $1 AND at IN ($2, '2026-06-01 00:05', '2026-06-01 01:00') AND id <= $3 ORDER BY id"),
@@ -96,6 +98,13 @@ class Indexes(ServerTest):
                 wait_for(lambda execute=execute: self.is_searched_directly(execute("e", rows[0])), 10)
                 for row in rows:
                     self.assertEqual(self.db.rows(execute("e", row)), self.db.rows(execute("twin", row)), row)
+
+    def test_a_condition_beside_the_index_needs_one_search(self):
+        execute = self.prepare(["who"], "SELECT id FROM @ WHERE who = $1 AND id % 3 > 0 ORDER BY at LIMIT 5")
+        wait_for(lambda: self.is_searched_directly(execute("e", {"who": "5"})))
+        before = self.count("index_searches")
+        self.assertEqual(self.db.rows(execute("e", {"who": "5"})), self.db.rows(execute("twin", {"who": "5"})))
+        self.assertEqual(self.count("index_searches"), before + 1)
 
     def test_ordinary_plans_and_writes(self):
         explain = "EXPLAIN (ANALYZE, VERBOSE) SELECT * FROM e WHERE who = 5"
