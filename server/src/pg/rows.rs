@@ -82,9 +82,9 @@ fn cells(batch: &arrow::array::RecordBatch, columns: &[Column], formats: &[bool]
         return Err(Error::internal(message));
     }
     let cells = |((array, column), binary): ((&ArrayRef, &Column), &bool)| {
-        let told = column.reported_type().0;
-        if *binary && is_text(&column.ty) && told != column.ty.oid() && column.table != 0 {
-            return Cells::new(&binary_form(array, told)?, &SqlType::Bytea);
+        let find_oid = || column.reported_type().0;
+        if *binary && is_text(&column.ty) && column.table != 0 && find_oid() != column.ty.oid() {
+            return Cells::new(&binary_form(array, find_oid())?, &SqlType::Bytea);
         }
         Cells::new(array, &column.ty)
     };

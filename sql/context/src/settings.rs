@@ -9,10 +9,11 @@ pub mod system;
 mod table;
 mod value;
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use datafusion::common::HashMap;
 use sightline_types::codec::{DEFAULT_TEXT_SEARCH_CONFIG, Format, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;

@@ -4,10 +4,10 @@
 //! A statement counts when all that it answers has been written; one that fails does not. There is room for so many: when it is
 //! used up, those that ran least go, as in PostgreSQL.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use datafusion::common::HashMap;
 use parking_lot::Mutex;
 use sightline_syntax::fingerprint::Shape;
 use sightline_syntax::parser::Statement;

@@ -2,12 +2,13 @@
 //! indexes, decoded pieces of columns. All of it is made again when it is missing. It has an eighth of the node's memory as long as
 //! nobody else needs it, and who was not asked for since the hand of the clock last passed makes way.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::future::Future;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use arrow::array::ArrayRef;
+use hashbrown::HashMap;
 use parking_lot::{Mutex, RwLock};
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
 
