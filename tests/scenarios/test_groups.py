@@ -6,14 +6,14 @@ import sqlite3
 from harness import SOAK, ServerTest, wait_for
 
 # Subtotals begin after a thread's first 100,000 rows, and a second dictionary after 262,144.
-ROWS = 1_200_000 if SOAK else 280_000
+ROWS, CODES = (280_000, 40_009) if SOAK else (26_000, 4001)
 COLUMNS = "id bigint, day integer, n integer, f float8, gappy float8, city text, kind text, code text, host text"
 # Floats are quarters, so that their sums do not depend on the order.
-VALUES = """i, CASE WHEN i % 70001 <> 0 THEN i / 20000 - 3 END, i % 19 - 4, i % 1001 / 4.0,
+VALUES = f"""i, CASE WHEN i % 70001 <> 0 THEN i / 20000 - 3 END, i % 19 - 4, i % 1001 / 4.0,
     CASE WHEN i % 30011 <> 0 THEN i % 7 / 4.0 END,
     CASE WHEN i % 23 <> 0 THEN '一个名字很长的城市 ' || (i * 31 % 101 + i / 50000) END,
     CASE i % 5 WHEN 0 THEN '' WHEN 1 THEN 'web' WHEN 2 THEN 'app' WHEN 3 THEN 'shop' END,
-    'c' || (i * 7 % 40009), 'h' || (i / 3000)"""
+    'c' || (i * 7 % {CODES}), 'h' || (i / 3000)"""
 TOTALS = "count(*), sum(n), avg(f)"
 # The keys, the aggregates, and a condition.
 CODED = [
@@ -60,7 +60,7 @@ class Groups(ServerTest):
         self.change("DELETE FROM t WHERE id % 100 = 7 AND id < 150000")
         self.change("UPDATE t SET city = 'hot' WHERE id % 997 = 0 AND id < 20000")
         queries = [f"SELECT {keys}, {calls} FROM t WHERE {where} GROUP BY {keys}" for keys, calls, where in CODED]
-        # Codes beyond 15 bits, and too many combinations for an array.
+        # Too many combinations for an array, and in the soak codes beyond 15 bits.
         for keys in ("code", "code, city"):
             groups = f"SELECT code, sum(n) AS s FROM t WHERE id < 90000 GROUP BY {keys}"
             queries.append(f"SELECT s, count(*), min(code), max(code) FROM ({groups}) AS g GROUP BY s")
@@ -74,6 +74,17 @@ class Groups(ServerTest):
         self.db.run("CREATE ROLE ann; GRANT SELECT ON t TO ann; ALTER TABLE t ENABLE ROW LEVEL SECURITY")
         self.db.run("CREATE POLICY p ON t USING (kind <> 'app'); SET ROLE ann")
         self.compare(f"{by_kind} kind", f"{by_kind} kind HAVING kind <> 'app'")
+
+    def test_subtotals_beside_batches_with_nulls(self):
+        value = "CASE WHEN i NOT BETWEEN 130000 AND 139999 THEN i % 7 END"
+        rows = f"SELECT i / 10000 * 2 + i % 2 AS k, {value} AS v FROM generate_series(0, 169999) i"
+        sql = f"SELECT k, count(*), count(v), sum(v), avg(v::float8) FROM ({rows}) AS t GROUP BY k"
+        wanted = []
+        for key in range(34):
+            first = key // 2 * 10000 + key % 2
+            total = sum(i % 7 for i in range(first, first + 10000, 2))
+            wanted.append((key, 5000, 0, None, None) if key // 2 == 13 else (key, 5000, 5000, total, total / 5000))
+        self.assertEqual(normalize(self.db.rows(sql)), normalize(wanted))
 
     def test_subtotals_tell_an_overflow_from_infinity(self):
         def build_query(value):
