@@ -26,6 +26,8 @@ HOT_SHARE, HOT_ROWS = 0.1, 4096
 HOT_SETTINGS = {"FLUSH_BYTES": "3GiB", "HOT_BYTES_MAX": "3GiB"}
 # The limit under which `limited` tries the queries.
 SMALL_MEMORY = "1GiB"
+# A single run needs no warm-up, because comparing the answers was one.
+time_query = seconds if os.environ.get("SIGHTLINE_BENCH_ONCE") else best
 
 
 class Sightline:
@@ -104,7 +106,7 @@ class Sightline:
 
     def best(self, sql):
         # Each time another text, as with other literals: no plan is used again.
-        return best(lambda: self.rows(f"/* {next(self.asked)} */ {sql}"))
+        return time_query(lambda: self.rows(f"/* {next(self.asked)} */ {sql}"))
 
     def stop(self):
         self.connection.close()
@@ -246,7 +248,7 @@ class Peer:
         while True:
             call, *arguments = pipe.recv()
             try:
-                pipe.send(rows(*arguments) if call == "rows" else best(lambda: rows(*arguments)))
+                pipe.send(rows(*arguments) if call == "rows" else time_query(lambda: rows(*arguments)))
             except Exception as error:
                 pipe.send(RuntimeError(str(error)))
 
