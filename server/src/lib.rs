@@ -18,6 +18,7 @@ mod flight;
 mod graphql;
 pub mod http;
 mod initial_password;
+mod io_watchdog;
 pub mod jobs;
 pub mod live;
 pub mod metrics;

@@ -455,6 +455,7 @@ async fn open(config: &Config) -> Result<Opened> {
         Box::pin(crate::initial_password::apply(config, &engine)).await?;
     }
     crate::allocator::start_purging(Arc::downgrade(&engine), config.memory_limit)?;
+    crate::io_watchdog::start_watchdog(Arc::downgrade(&engine))?;
     let options = DatabaseOptions {
         threads: config.threads,
         max_connections,
