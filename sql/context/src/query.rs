@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
 use serde::de::DeserializeOwned;
+pub use sightline_passes::interrupt::run_blocking;
 use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, TenantDef, ViewDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
@@ -325,11 +326,4 @@ fn block_on<T>(mut work: Pin<Box<impl Future<Output = T>>>) -> T {
             thread::park();
         }
     }
-}
-
-/// Does work that takes a while, and that nothing can interrupt, so that the other tasks of this thread go on elsewhere.
-pub fn run_blocking<T>(long: bool, work: impl FnOnce() -> T) -> T {
-    use tokio::runtime::{Handle, RuntimeFlavor};
-    let moves = || Handle::try_current().is_ok_and(|h| h.runtime_flavor() == RuntimeFlavor::MultiThread);
-    if long && moves() { tokio::task::block_in_place(work) } else { work() }
 }

@@ -19,7 +19,7 @@ use prost::Message;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
-use sightline_passes::optimize::cooperative::add_yield_points;
+use sightline_plan::interrupt::make_interruptible;
 use sightline_plan::runtime::CachedSessionState;
 use sightline_storage::cluster::NodeId;
 use sightline_storage::snapshot::TableSnapshot;
@@ -157,7 +157,10 @@ impl Remote {
         let share = assemble_table(self.job.split_table(), self.share.parts.clone(), self.share.hot.clone())?;
         let run = async {
             let plan = fragment.replace_tables(list_tables(fragment, *split, share))?;
-            execute_stream(add_yield_points(plan_share(ctx, fragment.kind, plan, &state.state).await?.plan)?, context)
+            execute_stream(
+                make_interruptible(ctx, plan_share(ctx, fragment.kind, plan, &state.state).await?.plan)?,
+                context,
+            )
         };
         Ok(Box::pin(run).await.map_err(from_datafusion)?.boxed())
     }

@@ -15,9 +15,9 @@ use prost::Message;
 use sightline_context::database::Database;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
-use sightline_passes::optimize::cooperative::add_yield_points;
 use sightline_passes::walk::Walk;
 use sightline_plan::distribute::{choose_state, create_task};
+use sightline_plan::interrupt::make_interruptible;
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
@@ -109,7 +109,7 @@ async fn start_fragment(database: &Arc<Database>, encoded: &[u8]) -> Result<Opti
         return Err(plan_differs());
     }
     let task = create_task(&ctx, &state)?;
-    let rows = add_yield_points(plan).and_then(|plan| execute_stream(plan, task)).map_err(from_datafusion)?;
+    let rows = make_interruptible(&ctx, plan).and_then(|plan| execute_stream(plan, task)).map_err(from_datafusion)?;
     let schema = rows.schema();
     let rows = rows.inspect_ok(move |_| {
         let _held = &reservation;

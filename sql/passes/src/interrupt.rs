@@ -57,6 +57,13 @@ fn check_now() -> Result<()> {
     CURRENT.with_borrow(|current| current.as_ref().map_or(Ok(()), |check| check().map_err(to_datafusion)))
 }
 
+/// Does work that takes a while, and that nothing can interrupt, so that the other tasks of this thread go on elsewhere.
+pub fn run_blocking<T>(long: bool, work: impl FnOnce() -> T) -> T {
+    use tokio::runtime::{Handle, RuntimeFlavor};
+    let moves = || Handle::try_current().is_ok_and(|h| h.runtime_flavor() == RuntimeFlavor::MultiThread);
+    if long && moves() { tokio::task::block_in_place(work) } else { work() }
+}
+
 /// A rule that checks for an interrupt before it runs.
 #[derive(Debug)]
 struct Interruptible<R>(R);

@@ -21,7 +21,6 @@ use sightline_context::audit::reads::may_need_event;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::session_handle::SessionHandle;
-use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_passes::walk::WalkNested;
 use sightline_scan::table::Table;
 use sightline_types::column::Column;
@@ -31,7 +30,7 @@ use sightline_types::sql_type::SqlType;
 use crate::audit::report_scans;
 use crate::cache::results::list_tables;
 use crate::distribute::{Source, plan_distributed};
-use crate::interrupt::{await_planning, build_check, run_planning};
+use crate::interrupt::{await_planning, make_interruptible, run_planning};
 use crate::relation::as_of::PastTable;
 use crate::runtime::{self, CachedSessionState, Parallelism};
 use crate::{Planned, PlannerRuntime};
@@ -86,7 +85,7 @@ pub async fn explain(
     let (optimized, mut physical, task, parallelism) = ctx.limits.race(running).await??;
     if analyze {
         // This rebuilds operators, and only those that run have metrics.
-        physical = add_interrupt_points(physical, || build_check(ctx)).map_err(from_datafusion)?;
+        physical = make_interruptible(ctx, physical).map_err(from_datafusion)?;
         let queue = &PlannerRuntime::of(&ctx.database).queue;
         let mut rows = queue.enqueue(ctx, physical.clone(), task, parallelism);
         while ctx.limits.race(rows.try_next()).await?.map_err(from_datafusion)?.is_some() {}
@@ -174,7 +173,7 @@ async fn physical(
 ) -> Result<(Arc<dyn ExecutionPlan>, Arc<datafusion::execution::TaskContext>, Parallelism)> {
     let (_, physical, task, parallelism) =
         Box::pin(optimized(ctx, plan, columns, kept, parameters, source, true)).await?;
-    Ok((add_interrupt_points(physical, || build_check(ctx)).map_err(from_datafusion)?, task, parallelism))
+    Ok((make_interruptible(ctx, physical).map_err(from_datafusion)?, task, parallelism))
 }
 
 fn with_parameters(plan: LogicalPlan, parameters: Vec<ScalarValue>) -> Result<LogicalPlan> {

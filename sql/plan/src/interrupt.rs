@@ -1,15 +1,31 @@
-//! Runs planning work so that a cancel request or `statement_timeout` stops it.
+//! Lets a cancel request or `statement_timeout` stop planning and running plans.
 
 use std::pin::pin;
 use std::sync::Arc;
 
+use datafusion::physical_plan::ExecutionPlan;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_passes::interrupt::{Check, run_with_check};
+use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_types::error::Result;
 
-pub(crate) fn build_check(ctx: &QueryContext) -> Check {
+use crate::subquery::materialized_cte::bind_checks;
+
+fn build_check(ctx: &QueryContext) -> Check {
     let limits = ctx.limits.clone();
     Arc::new(move || limits.check())
+}
+
+/// Prepares a plan to be stopped while it runs, by a cancel request or a limit of the statement.
+///
+/// # Errors
+/// Those of rebuilding the plan.
+pub fn make_interruptible(
+    ctx: &QueryContext,
+    plan: Arc<dyn ExecutionPlan>,
+) -> datafusion::common::Result<Arc<dyn ExecutionPlan>> {
+    bind_checks(&plan, || build_check(ctx));
+    add_interrupt_points(plan, || build_check(ctx))
 }
 
 /// Runs synchronous work. Some steps take an error for "unknown", so the result of interrupted work is never used.

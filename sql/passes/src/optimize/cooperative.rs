@@ -5,9 +5,11 @@
 //! input never gets there: without the wrappers made here `SELECT count(*)` over a large join holds a thread until it is
 //! done, deaf to CancelRequest and `statement_timeout`, and a few of them hold the server.
 
+use std::cell::Cell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{FieldRef, Schema};
@@ -18,12 +20,23 @@ use datafusion::physical_plan::coop::CooperativeExec;
 use datafusion::physical_plan::joins::utils::JoinFilter;
 use datafusion::physical_plan::joins::{NestedLoopJoinExec, NestedLoopJoinExecBuilder};
 use datafusion::physical_plan::{ExecutionPlan, PhysicalExpr};
+use futures::FutureExt;
 use sightline_functions::error::to_datafusion;
 
-use crate::interrupt::Check;
+use crate::interrupt::{Check, run_blocking};
 use crate::walk::Walk;
 
 type Plan = Arc<dyn ExecutionPlan>;
+
+/// How long join conditions may occupy a thread before its other tasks move to another one.
+const TIME_SLICE: Duration = Duration::from_millis(50);
+/// The number of operations after which tokio makes a task yield.
+const TASK_BUDGET: usize = 128;
+
+thread_local! {
+    /// How much of the time slice this thread has used.
+    static BUSY: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
 
 /// A state for `with_new_state`: the operator that a wrapper is to run from now on.
 ///
@@ -39,7 +52,8 @@ pub fn add_yield_points(plan: Plan) -> Result<Plan> {
     Ok(plan.transform_up(|node| Ok(add_yield_point(node)))?.data)
 }
 
-/// As [`add_yield_points`]. A nested loop join yields only after it has matched rows, so its filter also runs the check.
+/// As [`add_yield_points`]. A nested loop join yields only after it has matched rows, so its filter also runs the check
+/// and keeps the runtime responsive.
 ///
 /// # Errors
 /// As for [`add_yield_points`].
@@ -68,6 +82,22 @@ fn multiplies_rows(operator: &str) -> bool {
     operator.contains("Join") || operator == "UnnestExec"
 }
 
+/// Runs one step of a loop that cannot yield. After each time slice, another thread takes over this worker's tasks, and the
+/// task's budget is used up, so that it yields at its next input batch.
+fn run_in_time_slice<T>(step: impl FnOnce() -> T) -> T {
+    let started = Instant::now();
+    let is_overdue = BUSY.get() >= TIME_SLICE;
+    let output = run_blocking(is_overdue, step);
+    if is_overdue {
+        BUSY.set(Duration::ZERO);
+        for _ in 0..TASK_BUDGET {
+            tokio::task::consume_budget().now_or_never();
+        }
+    }
+    BUSY.set(BUSY.get() + started.elapsed());
+    output
+}
+
 /// A condition that fails once its statement has been stopped.
 struct CheckedFilter {
     condition: Arc<dyn PhysicalExpr>,
@@ -81,7 +111,7 @@ impl PhysicalExpr for CheckedFilter {
 
     fn evaluate(&self, batch: &RecordBatch) -> Result<ColumnarValue> {
         (self.check)().map_err(to_datafusion)?;
-        self.condition.evaluate(batch)
+        run_in_time_slice(|| self.condition.evaluate(batch))
     }
 
     fn children(&self) -> Vec<&Arc<dyn PhysicalExpr>> {

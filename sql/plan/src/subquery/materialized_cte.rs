@@ -8,8 +8,8 @@
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{Schema, SchemaRef};
@@ -37,7 +37,8 @@ use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
-use sightline_passes::optimize::cooperative::add_yield_points;
+use sightline_passes::interrupt::Check;
+use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_passes::walk::WalkNested;
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
@@ -406,8 +407,18 @@ impl TableProvider for Shared {
                 }
                 None => (state.create_physical_plan(&self.plan).await?, self.schema.clone()),
             };
-            let input = add_yield_points(input)?;
-            Ok::<_, DataFusionError>(Arc::new(Rows { number: self.number, input, schema, filled: Mutex::new(None) }))
+            let check = Arc::new(OnceLock::<Check>::new());
+            let input = add_interrupt_points(input, || {
+                let check = check.clone();
+                Arc::new(move || check.get().map_or(Ok(()), |check| check()))
+            })?;
+            Ok::<_, DataFusionError>(Arc::new(Rows {
+                number: self.number,
+                input,
+                schema,
+                check,
+                filled: Mutex::new(None),
+            }))
         });
         let rows = made.await?.clone();
         let all = || (0..self.schema.fields().len()).collect();
@@ -428,6 +439,8 @@ struct Rows {
     number: usize,
     input: Arc<dyn ExecutionPlan>,
     schema: SchemaRef,
+    /// Set by [`bind_checks`], because a cached plan does not know its statement.
+    check: Arc<OnceLock<Check>>,
     filled: Mutex<Option<Filled>>,
 }
 
@@ -587,6 +600,17 @@ impl ExecutionPlan for SharedScan {
 
     fn metrics(&self) -> Option<MetricsSet> {
         None
+    }
+}
+
+/// Lets the statement's check stop the WITH queries that a plan reads.
+pub(crate) fn bind_checks(plan: &Arc<dyn ExecutionPlan>, build_check: impl Fn() -> Check) {
+    let mut plans = vec![plan];
+    while let Some(plan) = plans.pop() {
+        match plan.downcast_ref::<SharedScan>() {
+            Some(scan) if scan.rows.check.set(build_check()).is_ok() => plans.push(&scan.rows.input),
+            _ => plans.extend(plan.children()),
+        }
     }
 }
 
