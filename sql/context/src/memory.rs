@@ -42,6 +42,8 @@ const SORT_RESERVE_FRACTION: u64 = 64;
 const SORT_RESERVE_MAX: usize = 10 << 20;
 /// An operator that holds less spills only if what is counted leaves no room.
 const SPILLED_MIN: usize = 4 << 20;
+/// Up to this fraction of the limit, an operator that can spill may use the memory that is left for those that cannot.
+const STARTING_FRACTION: u64 = 128;
 /// Operators spill once the process exceeds the limit by this fraction of it, because spilling takes memory too.
 const EXCESS_FRACTION: u64 = 10;
 /// That does not apply to a smaller process: under a very low limit, much of it is what an idle server has.
@@ -383,7 +385,10 @@ impl MemoryPool for Pool {
         let budget = &self.memory.budget;
         let can_spill = reservation.consumer().can_spill();
         let charged = charge(reservation, bytes);
-        let most = if can_spill { self.memory.most_for_spilling(charge(reservation, held)) } else { u64::MAX };
+        // A sort that starts beside a full one has nothing to spill yet, so a refusal would fail its statement.
+        let is_starting = (reservation.size() as u64).saturating_add(bytes) <= budget.limit() / STARTING_FRACTION;
+        let must_leave_room = can_spill && !is_starting;
+        let most = if must_leave_room { self.memory.most_for_spilling(charge(reservation, held)) } else { u64::MAX };
         let taken = match self.asks {
             // What it holds beside what is counted is let go with it.
             true if can_spill && reservation.size() >= SPILLED_MIN && budget.is_crowded() => Err(0),

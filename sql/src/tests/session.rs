@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use crate::database::Database;
 use arrow::util::display::{ArrayFormatter, FormatOptions};
+use datafusion::execution::memory_pool::MemoryConsumer;
 use futures::TryStreamExt;
 use sightline_context::database::{DatabaseOptions, QueueOptions};
 use sightline_context::identity::Startup;
+use sightline_context::memory::Owner;
 use sightline_plan::PlanCache;
 use sightline_session::answer::{Answer, RowsTag};
 use sightline_session::session::Session;
@@ -274,4 +276,16 @@ async fn copy_loads() {
     }
     assert_eq!(Box::pin(copy.finish()).await.expect("commits").rows, 300_000);
     assert_eq!(run(&mut s, "SELECT count(*), min(a), max(a) FROM t").await, "300000,0,2|SELECT 1");
+}
+
+#[tokio::test]
+async fn a_sort_can_start_beside_a_full_one() {
+    let node = node().await;
+    let pool = node.database.memory.statement(Owner::node()).pool();
+    let start_sort = || MemoryConsumer::new("ExternalSorter[0]").with_can_spill(true).register(&pool);
+    let limit = node.database.memory.budget().limit() as usize;
+    let (full, new) = (start_sort(), start_sort());
+    while full.try_grow(limit / 1024).is_ok() {}
+    new.try_grow(limit / 512).expect("its first batch fits");
+    assert!(new.try_grow(limit / 64).is_err(), "then it must spill");
 }
