@@ -174,6 +174,7 @@ impl Writer {
             let index = Index(self.store.group(group).applied.0 + 1);
             match builder.finish(group, index) {
                 Ok(entry) => {
+                    debug_assert_eq!(entry.commands.len(), waiting.len(), "each command has one waiter");
                     entries.push(entry);
                     waiters.push(waiting);
                 }
@@ -220,6 +221,10 @@ impl Writer {
             mirror.follow(entry);
         }
         self.published.publish(self.store.group(entry.group), &applied);
+        debug_assert!(
+            self.published.applied(entry.group).is_ok_and(|shown| *shown.borrow() == entry.index),
+            "readers see a command before it is acknowledged"
+        );
         if applied.largest >= self.flush_bytes || self.published.needs_flush(self.hot_bytes_max) {
             self.published.flush_wanted.notify_one();
         }

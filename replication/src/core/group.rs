@@ -11,6 +11,7 @@ use sightline_storage::error::{Error, Result};
 use sightline_storage::ids::{GroupId, Index};
 
 use super::election::{Candidacy, Election, Random};
+use super::invariants::Position;
 use super::leader::Leadership;
 use super::log::Log;
 use super::members::{is_well_formed, to_conf_state};
@@ -60,6 +61,9 @@ pub(super) struct Group {
     /// An accepted snapshot, until the next poll.
     pub(super) snapshot: Option<(SnapshotMeta, PathBuf)>,
     pub(super) wants_snapshot: bool,
+
+    /// As of the last check of the invariants.
+    pub(super) checked: Position,
 }
 
 impl Group {
@@ -111,6 +115,7 @@ impl Group {
             fetches: BTreeSet::new(),
             snapshot: None,
             wants_snapshot: false,
+            checked: Position::default(),
         };
         if group.is_only_voter() {
             group.campaign();

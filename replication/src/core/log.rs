@@ -70,6 +70,8 @@ impl Log {
     /// Replaces all entries from the first one's index on.
     pub(super) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else { return };
+        debug_assert!(first.index > self.applied, "an applied entry is never replaced");
+        debug_assert!(first.index <= self.last() + 1, "the log has no gaps");
         self.tail.truncate((first.index - self.offset) as usize);
         self.terms.truncate(self.terms.partition_point(|(index, _)| *index < first.index));
         for entry in entries {

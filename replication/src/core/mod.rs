@@ -5,6 +5,7 @@
 
 mod election;
 mod group;
+mod invariants;
 mod leader;
 mod log;
 mod members;

@@ -80,6 +80,9 @@ impl Group {
         if let Some(ticket) = self.reads.take_passed(self.raw.raft.raft_log.applied) {
             batch.outputs.push(Output::Read { group, ticket });
         }
+        if cfg!(debug_assertions) {
+            self.assert_invariants(&batch.outputs);
+        }
     }
 
     fn announce_role(&mut self, batch: &mut Batch) {

@@ -13,6 +13,7 @@ mod cluster;
 mod definitions;
 mod deleted;
 mod indexes;
+mod invariants;
 mod jobs;
 mod keys;
 mod meta;
@@ -117,6 +118,10 @@ impl GroupState {
             run.command(command)?;
         }
         let mut finished = run.finish()?;
+        self.measure(&mut finished.applied, &finished.tenants, &finished.touched);
+        if cfg!(debug_assertions) {
+            invariants::assert_entry(self, entry, &finished);
+        }
         self.applied_term = entry.term;
         if let Some(members) = &entry.members {
             self.members = members.clone();
@@ -130,8 +135,7 @@ impl GroupState {
     }
 
     fn commit(&mut self, index: Index, finished: Finished) -> EntryApplied {
-        let Finished { mut applied, last_at, meta, tenants, touched, removed, seen, keys } = finished;
-        self.measure(&mut applied, &tenants, &touched);
+        let Finished { mut applied, last_at, meta, tenants, touched: _, removed, seen, keys } = finished;
         self.applied = index;
         self.last_at = last_at;
         applied.meta_changed = meta.is_some();

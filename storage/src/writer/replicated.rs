@@ -61,6 +61,17 @@ impl Queue {
         }
     }
 
+    fn assert_invariants(&self) {
+        let open = self.flights.iter().filter(|flight| !flight.tenure.closed.is_cancelled());
+        assert!(open.count() <= 2, "a leader has at most two entries in flight");
+        assert!(self.flights.is_sorted_by(|a, b| a.ticket < b.ticket), "entries stay in the order of their proposal");
+        for flight in &self.flights {
+            // These lists are zipped, which would silently drop the end of a longer one.
+            assert_eq!(flight.waiters.len(), flight.entry.commands.len(), "each command has one waiter");
+            assert_eq!(flight.waiters.len(), flight.retries.len(), "each waiter has one place for a retry");
+        }
+    }
+
     fn may_launch(&self, agreement: Option<&dyn Agreement>) -> bool {
         let Threshold { commands, bytes } = self.find_shortfall(agreement);
         commands == 0 || bytes == 0
@@ -108,6 +119,12 @@ impl Pipeline {
     pub(crate) fn is_idle(&mut self, group: GroupId) -> bool {
         let queue = self.queue(group);
         queue.waiting.is_empty() && queue.flights.is_empty()
+    }
+
+    /// Whether no write of this entry, or of an earlier one, waits for the next sync.
+    fn is_synced(&self, group: GroupId, index: Index) -> bool {
+        let writes = self.unsynced.iter().flat_map(|(_, writes)| writes).filter(|write| write.group == group);
+        writes.filter_map(|write| write.entries.first()).all(|first| index < first.index)
     }
 
     fn queue(&mut self, group: GroupId) -> &mut Queue {
@@ -161,6 +178,9 @@ impl Writer {
             // Before the sync, so that followers work on the new entries meanwhile.
             all_groups().for_each(|group| self.launch(group));
             self.sync();
+            if cfg!(debug_assertions) {
+                self.pipeline.groups.iter().for_each(Queue::assert_invariants);
+            }
         }
     }
 
@@ -285,6 +305,7 @@ impl Writer {
             _ if self.pipeline.paused => Ok(()),
             Task::Persist { sequence, mut writes } => {
                 let unsynced = self.pipeline.unsynced.get_or_insert_default();
+                debug_assert!(unsynced.0 < sequence, "one report acknowledges all earlier writes");
                 unsynced.0 = sequence;
                 unsynced.1.append(&mut writes);
                 Ok(())
@@ -353,6 +374,8 @@ impl Writer {
 
     fn apply_committed(&mut self, group: GroupId, entries: &[LogEntry]) -> Result<()> {
         for logged in entries {
+            debug_assert!(self.pipeline.is_synced(group, logged.index), "an entry is durable before it is applied");
+            debug_assert!(self.store.group(group).applied_term <= logged.term, "the terms of a log never fall");
             let own = |flight: &Flight| flight.tenure.term == logged.term && flight.data == logged.data;
             match self.pipeline.take_flight(group, own) {
                 Some(Flight { entry, waiters, .. }) => {
