@@ -24,5 +24,6 @@ pub mod privileges;
 pub mod random;
 pub mod routine;
 pub mod secret;
+pub mod size;
 pub mod sql_type;
 pub mod zone;

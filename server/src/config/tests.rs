@@ -78,7 +78,8 @@ fn sizes_and_times() {
     assert_eq!(size("4GiB"), Some(4 << 30));
     assert_eq!(size("512 kB"), Some(512 << 10));
     assert_eq!(size("123"), Some(123));
-    assert_eq!((size("0"), size("-1"), size("1.5GiB"), size("")), (None, None, None, None));
+    assert_eq!(size("1.5GiB"), Some(3 << 29));
+    assert_eq!((size("0"), size("-1"), size("")), (None, None, None));
     assert_eq!(size("99999999999TiB"), None);
     assert_eq!(duration("30s"), Some(Duration::from_secs(30)));
     assert_eq!(duration("250"), Some(Duration::from_millis(250)));

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ipnet::IpNet;
+use sightline_types::size::parse_size;
 
 use super::LogFormat;
 use crate::tls::TlsVersion;
@@ -60,24 +61,15 @@ pub(super) fn number(s: &str) -> Option<usize> {
     s.parse().ok()
 }
 
-/// Splits `64MiB` into 64 and `MiB`.
+/// Splits `5min` into 5 and `min`.
 fn with_unit(s: &str) -> Option<(u64, &str)> {
     let digits = s.find(|c: char| !c.is_ascii_digit()).unwrap_or(s.len());
     Some((s[..digits].parse().ok()?, s[digits..].trim()))
 }
 
-/// A size in bytes; kB, MB and GB are powers of 1024, as PostgreSQL reads them.
+/// A size above zero.
 pub(super) fn size(s: &str) -> Option<u64> {
-    let (n, unit) = with_unit(s)?;
-    let shift = match unit.to_lowercase().as_str() {
-        "" | "b" => 0,
-        "kb" | "kib" => 10,
-        "mb" | "mib" => 20,
-        "gb" | "gib" => 30,
-        "tb" | "tib" => 40,
-        _ => return None,
-    };
-    n.checked_mul(1 << shift).filter(|n| *n > 0)
+    parse_size(s).filter(|bytes| *bytes > 0)
 }
 
 /// A time; a bare number is milliseconds, as in PostgreSQL.

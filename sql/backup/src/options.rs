@@ -16,6 +16,7 @@ use sightline_types::codec::datetime::US_PER_DAY;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::secret::Secret;
+use sightline_types::size::parse_size;
 use sightline_types::sql_type::SqlType;
 
 const ARCHIVE_US_MIN: i64 = 100_000;
@@ -87,7 +88,7 @@ pub(crate) fn parse_options(ctx: &Arc<QueryContext>, statement: &BackupStatement
                     Some(keep.ok_or_else(|| wrong("Use an interval such as '30 days', or forever."))?);
             }
             "backlog_limit" => {
-                let limit = parse_bytes(value).filter(|bytes| (BACKLOG_BYTES_MIN..=BACKLOG_BYTES_MAX).contains(bytes));
+                let limit = parse_size(value).filter(|bytes| (BACKLOG_BYTES_MIN..=BACKLOG_BYTES_MAX).contains(bytes));
                 options.backup.backlog_limit = Some(limit.ok_or_else(|| wrong("Use a size from 1 kB to 1 GB."))?);
             }
             "full" => options.backup.full = parse_flag()?,
@@ -116,12 +117,6 @@ fn read_key(ctx: &QueryContext, name: &[String]) -> Result<Secret> {
         return Err(invalid(format!("secret \"{}\" is empty, so it cannot be the key of a backup", secret.name)));
     }
     Ok(key)
-}
-
-fn parse_bytes(text: &str) -> Option<u64> {
-    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
-    let power = ["", "kb", "mb", "gb"].iter().position(|known| unit.trim().eq_ignore_ascii_case(known))?;
-    number.parse::<u64>().ok()?.checked_mul(1 << (10 * power))
 }
 
 fn invalid(message: String) -> Error {

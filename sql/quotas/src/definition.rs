@@ -10,6 +10,7 @@ use sightline_context::stored::Stored;
 use sightline_syntax::parser::object::literal;
 use sightline_types::codec::datetime::{US_PER_DAY, US_PER_SECOND};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::size::{SIZE_UNITS, parse_size};
 
 use crate::calendar::{find_month, find_month_start};
 
@@ -32,7 +33,6 @@ const BUCKET_SECONDS_MAX: u32 = 60;
 const MONTHS_MAX: u32 = 120;
 /// Counters are floats, which are exact up to here.
 const AMOUNT_MAX: f64 = (1_u64 << 53) as f64;
-const SIZE_UNITS: [&str; 6] = ["bytes", "kB", "MB", "GB", "TB", "PB"];
 
 /// In the meta catalog it applies to tenants, in a tenant's catalog to roles.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -157,7 +157,7 @@ impl Unit {
     pub(crate) fn parse(self, name: &str, text: &str) -> Result<u64> {
         let (amount, example) = match self {
             Unit::Count => (text.trim().parse::<u64>().ok().map(|count| count as f64), "a whole number"),
-            Unit::Bytes => (parse_size(text), "a size such as '10 MB'"),
+            Unit::Bytes => (parse_size(text).map(|bytes| bytes as f64), "a size such as '10 MB'"),
             Unit::Microseconds => {
                 let us = sightline_context::duration::parse_duration_us(text).ok();
                 (us.map(|us| us as f64), "a duration such as '10 minutes'")
@@ -187,16 +187,6 @@ impl Unit {
     pub(crate) fn to_view(self, amount: f64) -> f64 {
         if self == Unit::Microseconds { amount.ceil() / 1e6 } else { amount.ceil() }
     }
-}
-
-fn parse_size(text: &str) -> Option<f64> {
-    let text = text.trim().to_ascii_lowercase();
-    let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
-    let power = match text[number.len()..].replace("ib", "b").as_str() {
-        "" | "b" => 0,
-        unit => SIZE_UNITS.iter().position(|known| known.eq_ignore_ascii_case(unit))?,
-    };
-    Some(number.trim().parse::<f64>().ok()? * 1024_f64.powi(power as i32))
 }
 
 /// The length of a window.
