@@ -11,7 +11,7 @@ pub use sightline_storage::audit::AuditEvent;
 use sightline_storage::cluster::DEFINITIONS_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::fingerprint::strip_values;
-use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, TableId, TenantId};
 
 pub use self::objects::describe_ops;
@@ -63,20 +63,9 @@ pub fn is_enabled(database: &Database) -> bool {
     database.engine.meta().supports(DEFINITIONS_LEVEL)
 }
 
-/// An event that happens now. Only the SQLSTATE of an error is stored, because its message may quote values.
+/// An event that happens now.
 pub fn new_event(database: &Database, event_type: &str, error: Option<&Error>) -> AuditEvent {
-    let result = match error.map(Error::code) {
-        None => "success",
-        Some(code) if code == SqlState::INSUFFICIENT_PRIVILEGE => "denied",
-        Some(_) => "failure",
-    };
-    AuditEvent {
-        at: database.engine.clock().now_us(),
-        event_type: event_type.to_owned(),
-        result: result.to_owned(),
-        sqlstate: error.map(|error| error.code().to_string()).unwrap_or_default(),
-        ..AuditEvent::default()
-    }
+    sightline_activity::audit::new_event(&database.engine, event_type, error)
 }
 
 /// Adds what a credential says about the client.

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+pub use sightline_activity::session::SessionInfo;
 use sightline_scan::table::{Table, TableOptions};
 use sightline_storage::catalog::access::Acl;
 use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog, TenantDef};
@@ -38,7 +39,7 @@ use crate::conflict_queue::ConflictQueue;
 use crate::identity::{Identity, Startup};
 use crate::latency::Latencies;
 use crate::live::InputRecorder;
-use crate::login::{Login, Scope, UserKey};
+use crate::login::{Login, Scope};
 use crate::memory::{Memory, StatementMemory};
 use crate::meter::Meter;
 use crate::notify::{Notifier, NotifyState};
@@ -88,7 +89,7 @@ pub struct QueueOptions {
     pub timeout: Duration,
 }
 
-/// A node's SQL.
+/// A node's SQL. A feature adds no field here: it registers a [`NodeState`].
 pub struct Database {
     pub engine: Arc<Engine>,
     pub options: DatabaseOptions,
@@ -242,27 +243,6 @@ pub enum PendingCommit {
     Own,
 }
 
-/// What `pg_stat_activity` shows of a session.
-#[derive(Clone, Debug)]
-pub struct SessionInfo {
-    pub tenant: TenantId,
-    pub tenant_name: String,
-    pub role: RoleId,
-    pub role_name: String,
-    pub user: UserKey,
-    pub superuser: bool,
-    pub peer: Option<std::net::SocketAddr>,
-    /// Microseconds since 1970.
-    pub connected_us: i64,
-}
-
-impl SessionInfo {
-    /// True if it is of that role of that tenant, or of that operator.
-    pub fn is(&self, tenant: TenantId, role: RoleId) -> bool {
-        self.role == role && (role.is_operator() || self.tenant == tenant)
-    }
-}
-
 /// A session and what it does, for `pg_stat_activity`.
 #[derive(Clone, Debug)]
 pub struct Activity {
@@ -324,6 +304,11 @@ impl Database {
         let create = |state: &NodeState| Ok((state.type_id, (state.create)(&database)?));
         database.extensions = registry::entries().iter().map(create).collect::<Result<_>>()?;
         Ok(Arc::new(database))
+    }
+
+    /// How many statements of clients have ended since the start, and how long they took together.
+    pub fn statements_ended(&self) -> (u64, Duration) {
+        self.tally.read_totals()
     }
 
     /// The node's state of type `T`.

@@ -1,6 +1,7 @@
 //! SQL text to syntax trees: our own statements, PostgreSQL's grammar where sqlparser differs, and helpers that only
 //! inspect trees. It knows no catalog and no DataFusion.
 
+pub mod chart_call;
 pub mod column_names;
 pub mod file_call;
 pub mod fingerprint;

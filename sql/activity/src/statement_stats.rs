@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use datafusion::common::HashMap;
+use hashbrown::HashMap;
 use parking_lot::Mutex;
 use sightline_syntax::fingerprint::Shape;
 use sightline_syntax::parser::Statement;
@@ -98,6 +98,11 @@ impl StatementStats {
         *state.by_tenant.entry(tenant).or_default() += 1;
     }
 
+    /// How many statements have ended since the start, and how long they took together.
+    pub fn read_totals(&self) -> (u64, Duration) {
+        self.0.lock().ended
+    }
+
     /// The statements that `shown` is true of.
     pub fn costs(&self, shown: impl Fn(TenantId) -> bool) -> Vec<(Key, Cost)> {
         let state = self.0.lock();
@@ -118,13 +123,6 @@ impl StatementStats {
         if all {
             (state.full, state.reset_us) = (0, now_us);
         }
-    }
-}
-
-impl crate::database::Database {
-    /// How many statements of clients have ended since the start, and how long they took together.
-    pub fn statements_ended(&self) -> (u64, Duration) {
-        self.tally.0.lock().ended
     }
 }
 

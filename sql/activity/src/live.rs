@@ -9,7 +9,7 @@ use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::ids::TableId;
 
-use crate::database::SessionInfo;
+use crate::session::SessionInfo;
 
 /// Collects what a session's statements read. The planner reports to it, so views, policies and subqueries are covered.
 #[derive(Debug, Default)]

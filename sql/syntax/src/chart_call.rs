@@ -1,11 +1,12 @@
 //! A call of `chart` or of one of its short forms, as syntax.
 
-use sightline_syntax::parser;
-use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{
     self, Expr, FunctionArg, FunctionArgExpr, FunctionArgOperator, Ident, Query, SetExpr, TableFactor, Value,
 };
+
+use crate::parser;
+use crate::words::fold;
 
 /// The functions, and the marks that they stand for.
 const FUNCTIONS: [(&str, Option<&str>); 10] = [
@@ -146,7 +147,7 @@ pub fn drawn(query: &Query, columns: &str, lines: bool, more: Vec<(String, Expr)
     Ok(Query { with, ..Call { source, arguments, lines, alias: alias("chart") }.selected(columns)? })
 }
 
-pub(crate) fn argument(given: &FunctionArg) -> Option<(String, Expr)> {
+pub fn argument(given: &FunctionArg) -> Option<(String, Expr)> {
     match given {
         FunctionArg::Named { name, arg: FunctionArgExpr::Expr(value), .. }
         | FunctionArg::ExprNamed { name: Expr::Identifier(name), arg: FunctionArgExpr::Expr(value), .. } => {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use sightline_credentials::login::UserKey;
 use sightline_types::error::SqlState;
 use sightline_types::ids::{RoleId, TenantId};
 
-use crate::login::UserKey;
 use crate::trace::Origin;
 
 /// The most entries of one tenant.
