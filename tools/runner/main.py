@@ -95,6 +95,9 @@ def choose_tests(run: Run, arguments: argparse.Namespace, pinned: Path) -> list[
 
 def run_tests(run: Run, tests: list[Test], arguments: argparse.Namespace) -> None:
     os.environ["SIGHTLINE_TEST_SEED"] = run.seed
+    os.environ["PROPTEST_RNG_SEED"] = run.seed
+    # The seed repeats a failure, so no file needs to record it.
+    os.environ["PROPTEST_DISABLE_FAILURE_PERSISTENCE"] = "1"
     random.seed(run.seed)
     # Many tests mostly wait for a timer or a process, which would leave a core idle.
     threads = 1 if arguments.command == "soak" else len(os.sched_getaffinity(0)) + 1

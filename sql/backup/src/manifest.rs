@@ -139,7 +139,10 @@ pub(crate) struct Contents {
 
 impl Contents {
     pub(crate) async fn list(repository: &Repository) -> Result<Contents> {
-        let files = repository.location.list().await?;
+        Ok(Contents::new(repository.location.list().await?))
+    }
+
+    pub(crate) fn new(files: Listing) -> Contents {
         let pairs = |prefix| files.keys().filter_map(move |file| file.strip_prefix(prefix)?.split_once('-'));
         let bases =
             pairs("base-").filter_map(|(at, index)| Some(Point { at: parse_time(at)?, index: index.parse().ok()? }));
@@ -147,7 +150,7 @@ impl Contents {
             pairs("log-").filter_map(|(a, b)| Some(Range { after: a.parse().ok()?, through: b.parse().ok()? }));
         let clusters = files.keys().filter_map(|file| parse_time(file.strip_prefix("cluster-")?));
         let (bases, segments, clusters) = (bases.collect(), segments.collect(), clusters.collect());
-        Ok(Contents { files, bases, segments, clusters })
+        Contents { files, bases, segments, clusters }
     }
 
     /// The segments that continue from an index without a hole. They may overlap after a failover.

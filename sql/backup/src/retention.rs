@@ -48,3 +48,6 @@ pub(crate) async fn remove_files(repository: &Repository, files: Vec<String>) ->
     let removals = stream::iter(files).map(|file| repository.location.remove(file));
     removals.buffer_unordered(REQUESTS_IN_FLIGHT).try_collect().await
 }
+
+#[cfg(test)]
+mod tests;

@@ -89,3 +89,6 @@ fn build_batch(schema: &SchemaRef, columns: Vec<ArrayRef>, rows: usize) -> Resul
         &RecordBatchOptions::new().with_row_count(Some(rows)),
     )?)
 }
+
+#[cfg(test)]
+mod strategies;

@@ -224,3 +224,6 @@ impl Counters {
         self.counters.retain(|_, counter| counter.end_us.max(counter.start_us + LEASE_REPORTED_US) > now_us);
     }
 }
+
+#[cfg(test)]
+mod tests;

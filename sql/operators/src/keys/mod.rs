@@ -216,3 +216,6 @@ impl KeyTable {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests;

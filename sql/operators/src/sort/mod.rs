@@ -13,3 +13,6 @@ mod sample;
 mod splitters;
 
 pub(crate) use self::chunk::measure_rows;
+
+#[cfg(test)]
+mod tests;

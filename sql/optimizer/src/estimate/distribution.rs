@@ -111,3 +111,6 @@ pub(crate) fn combine_equalities(selectivities: &[f64], left_rows: f64, right_ro
     let lowest = selectivities.iter().copied().fold(1.0, f64::min);
     selectivities.iter().product::<f64>().max(lowest.min(1.0 / (left_rows * right_rows).sqrt()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -92,3 +92,6 @@ fn assemble_tree(best: &[Option<Choice>], inputs: &[Rc<Tree>], subset: usize) ->
     let sides = (assemble_tree(best, inputs, subset ^ side)?, assemble_tree(best, inputs, side)?);
     Some(Rc::new(Tree { set, size, inputs: Some(sides) }))
 }
+
+#[cfg(test)]
+mod tests;
