@@ -8,7 +8,7 @@ use sightline_sql::settings::system::{Parameter, Source};
 use sightline_storage::error::{Error, Result, SqlState};
 
 use super::rules::find_rule;
-use super::{Config, DEFAULT, Layers, Origin, expected};
+use super::{Config, DEFAULT, Layers, Origin};
 
 /// The defaults with one key changed.
 fn parse_key(key: &str, text: &str) -> Result<Config> {
@@ -34,16 +34,12 @@ pub(super) fn check_value(key: &str, value: Option<&str>) -> Result<bool> {
     };
     let Some(text) = value else { return Ok(true) };
     let hint = match (parse_key(key, text), &rule.bound) {
-        (Ok(parsed), Some(bound)) if !(bound.holds)(&parsed) => Some(bound.hint),
+        (Ok(parsed), Some(bound)) if !(bound.holds)(&parsed) => bound.hint,
         (Ok(_), _) => return Ok(true),
-        (Err(_), bound) => bound.as_ref().map(|bound| bound.hint).or(expected(key)),
+        (Err(_), bound) => bound.as_ref().map_or(rule.hint, |bound| bound.hint),
     };
     let message = format!("invalid value for parameter \"{key}\": \"{}\"", redact_value(key, text));
-    let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
-    Err(match hint {
-        Some(hint) => error.hint(hint),
-        None => error,
-    })
+    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).hint(hint))
 }
 
 fn redact_value(key: &str, text: &str) -> String {

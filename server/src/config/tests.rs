@@ -1,9 +1,11 @@
 //! Layers, values and the errors they give.
 
+use std::time::Duration;
+
 use sightline_sql::settings::system::Parameter;
 
 use super::rules::find_rule;
-use super::value::memory_total;
+use super::value::{duration, memory_total, size};
 use super::*;
 
 fn load(file: &str, environment: &[(&str, &str)], flags: &[(&str, &str)]) -> Result<Config> {
@@ -28,6 +30,14 @@ fn embedded_file_is_the_default() {
     assert_eq!(config.flush_bytes, 64 << 20);
     assert_eq!(config.statement_timeout, None);
     assert!(config.memory_limit > 0 && !config.unsafe_no_sync);
+}
+
+#[test]
+fn every_key_of_the_file_is_read() {
+    for key in Layers::defaults().0.keys() {
+        let changed = Config::load(None, [], &[(key, "?".to_owned())]);
+        assert!(changed.ok() != Some(Config::defaults()), "{key} has no row in table.rs");
+    }
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Parses the text of a setting. Each parser returns none for a text that it does not accept.
 
 use std::net::{SocketAddr, ToSocketAddrs};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ipnet::IpNet;
+use sightline_types::secret::Secret;
 use sightline_types::size::parse_size;
 
 use super::LogFormat;
@@ -15,13 +16,40 @@ use crate::tls::TlsVersion;
 const AUTO_MEMORY_PERCENT: u64 = 60;
 
 /// With less a node could not even start to work.
-pub(super) const MEMORY_MIN: u64 = 64 << 20;
+const MEMORY_MIN: u64 = 64 << 20;
 
 /// Memory assumed where the machine does not tell (8 GiB).
 const UNKNOWN_MEMORY: u64 = 8 << 30;
 
 pub(super) fn non_empty(s: &str) -> Option<&str> {
     Some(s).filter(|s| !s.is_empty())
+}
+
+/// An empty text leaves the setting unset.
+pub(super) fn parse_optional<T>(s: &str, parse: fn(&str) -> Option<T>) -> Option<Option<T>> {
+    if s.is_empty() { Some(None) } else { parse(s).map(Some) }
+}
+
+/// Items with commas between them.
+pub(super) fn parse_list<T>(s: &str, parse: impl Fn(&str) -> Option<T>) -> Option<Vec<T>> {
+    s.split(',').map(str::trim).filter(|item| !item.is_empty()).map(parse).collect()
+}
+
+pub(super) fn parse_path(s: &str) -> Option<Option<PathBuf>> {
+    Some(non_empty(s).map(PathBuf::from))
+}
+
+pub(super) fn parse_secret(s: &str) -> Option<Option<Secret>> {
+    Some(non_empty(s).map(Secret::new))
+}
+
+/// A time, where zero is off.
+pub(super) fn parse_interval(s: &str) -> Option<Option<Duration>> {
+    duration(s).map(|time| (!time.is_zero()).then_some(time))
+}
+
+pub(super) fn parse_memory_limit(s: &str) -> Option<u64> {
+    if s == "auto" { Some(auto_memory()) } else { size(s).filter(|bytes| *bytes >= MEMORY_MIN) }
 }
 
 /// `host:port`; a name is looked up.
@@ -40,13 +68,13 @@ pub(super) fn peer_address(s: &str) -> Option<String> {
 /// Addresses and ranges with commas between them.
 pub(super) fn parse_ranges(s: &str) -> Option<Vec<IpNet>> {
     let range = |text: &str| text.parse().ok().or_else(|| text.parse::<std::net::IpAddr>().ok().map(IpNet::from));
-    s.split(',').map(str::trim).filter(|text| !text.is_empty()).map(range).collect()
+    parse_list(s, range)
 }
 
 pub(super) fn parse_origins(s: &str) -> Option<Vec<url::Origin>> {
     let is_origin = |url: &url::Url| matches!(url.scheme(), "http" | "https") && url.path() == "/";
     let origin = |text: &str| Some(url::Url::parse(text).ok().filter(is_origin)?.origin());
-    s.split(',').map(str::trim).filter(|text| !text.is_empty()).map(origin).collect()
+    parse_list(s, origin)
 }
 
 pub(super) fn boolean(s: &str) -> Option<bool> {
@@ -132,7 +160,7 @@ pub(super) fn log_format(s: &str) -> Option<LogFormat> {
 }
 
 /// The share of this machine's memory that `auto` means, in bytes.
-pub(super) fn auto_memory() -> u64 {
+fn auto_memory() -> u64 {
     let read = |path: &str| std::fs::read_to_string(path).ok();
     let machine = read("/proc/meminfo").and_then(|text| memory_total(&text));
     // Ours and those around it; "max" is no limit. A container sees its own as the root.
