@@ -1,4 +1,4 @@
-//! The envelope of JSON responses, and the status of an error.
+//! The envelope of JSON responses.
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -9,6 +9,7 @@ use sightline_storage::clock::{Clock, SystemClock};
 use sightline_storage::error::{Error, SqlState};
 use tracing::error;
 
+use crate::http::status::{find_quota_status, map_status};
 use crate::telemetry::request::RequestId;
 
 pub(crate) const JSON: &str = "application/json";
@@ -53,12 +54,7 @@ impl Failure {
     }
 
     pub(crate) fn status(&self) -> StatusCode {
-        self.status.unwrap_or_else(|| match classify_error(&self.error) {
-            Some(Exceeded::Rate { .. }) => StatusCode::TOO_MANY_REQUESTS,
-            Some(Exceeded::Storage) => StatusCode::INSUFFICIENT_STORAGE,
-            Some(Exceeded::RequestSize) => StatusCode::PAYLOAD_TOO_LARGE,
-            None => map_status(self.error.code()),
-        })
+        self.status.or_else(|| find_quota_status(&self.error)).unwrap_or_else(|| map_status(self.error.code()))
     }
 
     /// The seconds after which the same request may succeed.
@@ -117,26 +113,6 @@ impl IntoResponse for Failure {
         }
         response.extensions_mut().insert(self.error.code());
         response
-    }
-}
-
-/// A statement can raise any SQLSTATE, so only those that are known to be the server's fault are 5xx.
-pub(crate) fn map_status(code: SqlState) -> StatusCode {
-    match code.as_str() {
-        "42501" => StatusCode::FORBIDDEN,
-        "3D000" | "3F000" | "42P01" | "42704" | "58P01" => StatusCode::NOT_FOUND,
-        "23503" | "23505" | "42710" | "42723" | "42P04" | "42P06" | "42P07" => StatusCode::CONFLICT,
-        "57014" => StatusCode::REQUEST_TIMEOUT,
-        "53100" => StatusCode::INSUFFICIENT_STORAGE,
-        "08P01" | "53400" => StatusCode::BAD_REQUEST,
-        other => match other.get(..2).unwrap_or_default() {
-            "28" => StatusCode::UNAUTHORIZED,
-            "2B" | "40" | "55" => StatusCode::CONFLICT,
-            "08" => StatusCode::BAD_GATEWAY,
-            "53" | "57" => StatusCode::SERVICE_UNAVAILABLE,
-            "58" | "XX" => StatusCode::INTERNAL_SERVER_ERROR,
-            _ => StatusCode::BAD_REQUEST,
-        },
     }
 }
 

@@ -5,7 +5,8 @@ use axum::response::Response;
 use sightline_storage::error::{Error, SqlState};
 use tonic::{Code, Status};
 
-use crate::api::envelope::{Failure, map_status};
+use crate::api::envelope::Failure;
+use crate::http::status::map_status;
 
 const SQLSTATE: &str = "sqlstate";
 /// The message is percent-encoded into a header, and clients accept 8 KiB of those.

@@ -1,4 +1,4 @@
-//! Errors as HTTP tells them: a status by the SQLSTATE, and JSON.
+//! The errors of routes without an envelope.
 
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -6,18 +6,14 @@ use serde_json::Value as Json;
 use sightline_quotas::{Exceeded, classify_error};
 use sightline_storage::error::{Error, SqlState};
 
+use super::status::{find_quota_status, map_plain_status};
+
 pub(crate) fn refused(e: &Error) -> Response {
     let more = [e.get_detail(), e.get_context(), e.get_hint()].into_iter().flatten().collect::<Vec<_>>();
     let more = (!more.is_empty()).then(|| more.join(" "));
-    let exceeded = classify_error(e);
-    let status = match exceeded {
-        Some(Exceeded::Rate { .. }) => StatusCode::TOO_MANY_REQUESTS,
-        Some(Exceeded::Storage) => StatusCode::INSUFFICIENT_STORAGE,
-        Some(Exceeded::RequestSize) => StatusCode::PAYLOAD_TOO_LARGE,
-        None => status(e.code()),
-    };
+    let status = find_quota_status(e).unwrap_or_else(|| map_plain_status(e.code()));
     let mut response = answer(status, e.code().as_str(), e.message(), more.as_deref());
-    if let Some(Exceeded::Rate { retry_seconds }) = exceeded {
+    if let Some(Exceeded::Rate { retry_seconds }) = classify_error(e) {
         response.headers_mut().insert(header::RETRY_AFTER, retry_seconds.into());
     }
     if response.status() == StatusCode::UNAUTHORIZED {
@@ -29,24 +25,6 @@ pub(crate) fn refused(e: &Error) -> Response {
     }
     response.extensions_mut().insert(e.code());
     response
-}
-
-/// What HTTP calls an error.
-fn status(code: SqlState) -> StatusCode {
-    match code.as_str() {
-        "28000" | "28P01" => StatusCode::UNAUTHORIZED,
-        "42501" => StatusCode::FORBIDDEN,
-        "3D000" | "3F000" | "42P01" | "42704" => StatusCode::NOT_FOUND,
-        "08001" => StatusCode::BAD_GATEWAY,
-        "40001" => StatusCode::CONFLICT,
-        "57014" => StatusCode::REQUEST_TIMEOUT,
-        "53100" => StatusCode::INSUFFICIENT_STORAGE,
-        other => match &other[..2] {
-            "0A" | "21" | "22" | "23" | "25" | "42" | "54" => StatusCode::BAD_REQUEST,
-            "53" | "57" => StatusCode::SERVICE_UNAVAILABLE,
-            _ => StatusCode::INTERNAL_SERVER_ERROR,
-        },
-    }
 }
 
 /// An error as JSON.

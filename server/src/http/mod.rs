@@ -15,6 +15,7 @@ pub(crate) mod relay;
 mod report;
 pub mod router;
 pub(crate) mod routes;
+pub(crate) mod status;
 mod unsubscribe;
 pub mod upload;
 
