@@ -1,41 +1,19 @@
 //! The command line. It is in the library so that the test binary can run it too.
 
+mod arguments;
+
 use std::ffi::OsString;
 use std::io::Write;
-use std::path::PathBuf;
 use std::process::ExitCode;
 
+use clap::{CommandFactory, Parser};
 use sightline_storage::cluster::RecoveryOptions;
 use sightline_storage::error::{Error, Result};
 
+use self::arguments::{AddressFlags, Arguments, ClusterCommand, Command, NodeFlags, list_settings};
 use crate::cluster::commands;
 use crate::config::{self, Config};
 use crate::{demo, logging, node, parquet_to_csv, test_overrides};
-
-const HELP: &str = "\
-sightline: a SQL analytics database that speaks PostgreSQL's protocol
-
-  sightline serve     runs a server until SIGTERM or Ctrl-C
-      --data-dir DIR         where all data is stored (./sightline-data)
-      --pg-listen ADDR       where PostgreSQL clients connect (127.0.0.1:5433)
-      --http-listen ADDR     the HTTP API, /health, /ready, /metrics (127.0.0.1:8080)
-      --flight-listen ADDR   where Arrow Flight SQL clients connect (off)
-      --peer-listen ADDR     in a cluster: where other nodes connect
-      --peer-advertise ADDR  the address that they use, if it differs
-      --join ADDR[,ADDR]     nodes of the cluster that a new node joins
-      --config FILE          settings, as `sightline config` prints them
-  sightline cluster init    makes a stopped node, new or existing, the first of a cluster
-  sightline cluster alone   makes a stopped node the only one, after the majority is lost; commits may be lost
-      --data-dir DIR, --config FILE
-      --merge DIR            alone: also takes the databases in another stopped node's directory; repeatable
-      --drop-missing         alone: gives up the databases that are in none of the directories
-  sightline demo      shows a load, a query, a segment, an alert and a chart on a temporary server
-  sightline config    prints the default settings, each explained
-  sightline --version
-  sightline help
-
-Every setting is also an environment variable, SIGHTLINE_ and its name in capitals.
-";
 
 /// Arguments that cannot be understood.
 const EXIT_USAGE: u8 = 2;
@@ -44,131 +22,40 @@ const EXIT_USAGE: u8 = 2;
 /// Only what is touched takes memory.
 const STACK_BYTES: usize = 64 << 20;
 
-/// Flags of `serve` that are settings: the flag without its dashes is the key with `_` for `-`.
-const SERVE_FLAGS: &[&str] =
-    &["data_dir", "pg_listen", "http_listen", "flight_listen", "peer_listen", "peer_advertise", "join"];
-/// The same for `cluster`.
-const CLUSTER_FLAGS: &[&str] = &["data_dir"];
-
-/// A command that reads settings.
-enum Action {
-    Serve,
-    ClusterInit,
-    ClusterAlone(RecoveryOptions),
-}
-
-/// What the arguments ask for.
-enum Command {
-    Configured {
-        action: Action,
-        config: Option<PathBuf>,
-        flags: Vec<(&'static str, String)>,
-    },
-    Demo,
-    Print(String),
-    /// Hidden: the demo and benches feed `COPY … FROM STDIN` with it.
-    ParquetToCsv(PathBuf),
-}
-
 /// Runs the command that the arguments name. They do not include the program's name.
 pub fn run(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     test_overrides::set_failpoint();
-    match parse(arguments) {
-        Ok(command) => execute(command),
-        Err(message) => fail(&format!("{message}\nSee `sightline help`."), EXIT_USAGE),
+    match Arguments::try_parse_from(arguments) {
+        Ok(Arguments { command: Some(command) }) => execute(command),
+        Ok(Arguments { command: None }) => exit_code(Arguments::command().print_help().map_err(Error::from)),
+        // Also the help and the version.
+        Err(report) => {
+            let printed = report.print().map_err(Error::from);
+            if report.use_stderr() { ExitCode::from(EXIT_USAGE) } else { exit_code(printed) }
+        }
     }
 }
 
 // Not generic, or each binary would compile the server's futures again.
 fn execute(command: Command) -> ExitCode {
     match command {
-        Command::Configured { action, config, flags } => run_configured(action, config, &flags),
+        Command::Serve { node, addresses } => run_configured(&node, addresses, |config| run_async(node::run(config))),
+        Command::Cluster(ClusterCommand::Init(node)) => {
+            run_configured(&node, AddressFlags::default(), |config| run_offline(&config, commands::initialize(&config)))
+        }
+        Command::Cluster(ClusterCommand::Alone { node, merge, drop_missing }) => {
+            run_configured(&node, AddressFlags::default(), |config| {
+                run_offline(&config, commands::recover_alone(&config, RecoveryOptions { merge, drop_missing }))
+            })
+        }
         Command::Demo => run_async(demo::run()),
-        Command::Print(text) => exit_code(print(&text)),
-        Command::ParquetToCsv(path) => exit_code(parquet_to_csv::convert(&path, std::io::stdout().lock())),
+        Command::Config => exit_code(print(config::DEFAULT)),
+        Command::Version => exit_code(print(&Arguments::command().render_version())),
+        Command::ParquetToCsv { file } => exit_code(parquet_to_csv::convert(&file, std::io::stdout().lock())),
     }
 }
 
-fn parse(arguments: impl Iterator<Item = OsString>) -> Result<Command, String> {
-    let mut arguments = arguments.map(|a| a.into_string().map_err(|a| format!("argument {a:?} is not UTF-8")));
-    let word = arguments.next().transpose()?;
-    let command = match word.as_deref() {
-        Some("serve") => return parse_flags(Action::Serve, arguments),
-        Some("cluster") => match arguments.next().transpose()?.as_deref() {
-            Some("init") => return parse_flags(Action::ClusterInit, arguments),
-            Some("alone") => return parse_flags(Action::ClusterAlone(RecoveryOptions::default()), arguments),
-            Some("--help" | "-h") => Command::Print(HELP.to_owned()),
-            Some(word) => return Err(format!("unknown command \"cluster {word}\"")),
-            None => return Err("cluster takes init or alone".to_owned()),
-        },
-        Some("parquet-to-csv") => {
-            Command::ParquetToCsv(arguments.next().transpose()?.ok_or("parquet-to-csv takes a file")?.into())
-        }
-        Some("demo") => Command::Demo,
-        Some("config") => Command::Print(config::DEFAULT.to_owned()),
-        Some("--version" | "-V" | "version") => Command::Print(format!("sightline {}\n", node::VERSION)),
-        None | Some("help" | "--help" | "-h") => Command::Print(HELP.to_owned()),
-        Some(word) => return Err(format!("unknown command \"{word}\"")),
-    };
-    match arguments.next().transpose()? {
-        None => Ok(command),
-        Some(extra) if matches!(extra.as_str(), "--help" | "-h") => Ok(Command::Print(HELP.to_owned())),
-        Some(extra) => Err(format!("unexpected argument \"{extra}\"")),
-    }
-}
-
-fn parse_flags(
-    mut action: Action,
-    mut arguments: impl Iterator<Item = Result<String, String>>,
-) -> Result<Command, String> {
-    let (command, known_flags) = match action {
-        Action::Serve => ("serve", SERVE_FLAGS),
-        Action::ClusterInit => ("cluster init", CLUSTER_FLAGS),
-        Action::ClusterAlone(_) => ("cluster alone", CLUSTER_FLAGS),
-    };
-    let (mut config, mut flags) = (None, Vec::new());
-    while let Some(argument) = arguments.next().transpose()? {
-        let (flag, inline) = match argument.split_once('=') {
-            Some((flag, value)) => (flag.to_owned(), Some(value.to_owned())),
-            None => (argument, None),
-        };
-        if matches!(flag.as_str(), "--help" | "-h") {
-            return Ok(Command::Print(HELP.to_owned()));
-        }
-        if let Action::ClusterAlone(recovery) = &mut action {
-            if flag == "--drop-missing" && inline.is_none() {
-                recovery.drop_missing = true;
-                continue;
-            }
-            if flag == "--merge" {
-                recovery.merge.push(take_value(&flag, inline, &mut arguments)?.into());
-                continue;
-            }
-        }
-        let key = flag.strip_prefix("--").map(|name| name.replace('-', "_")).unwrap_or_default();
-        let setting = known_flags.iter().copied().find(|known| *known == key);
-        if setting.is_none() && key != "config" {
-            return Err(format!("unknown argument \"{flag}\" of {command}"));
-        }
-        let value = take_value(&flag, inline, &mut arguments)?;
-        match setting {
-            Some(key) => flags.push((key, value)),
-            None => config = Some(PathBuf::from(value)),
-        }
-    }
-    Ok(Command::Configured { action, config, flags })
-}
-
-/// The value after a flag's `=`, or else the next argument.
-fn take_value(
-    flag: &str,
-    inline: Option<String>,
-    arguments: &mut impl Iterator<Item = Result<String, String>>,
-) -> Result<String, String> {
-    inline.map(Ok).or_else(|| arguments.next()).unwrap_or_else(|| Err(format!("{flag} takes a value")))
-}
-
-fn run_configured(action: Action, config: Option<PathBuf>, flags: &[(&str, String)]) -> ExitCode {
+fn run_configured(node: &NodeFlags, addresses: AddressFlags, action: impl FnOnce(Config) -> ExitCode) -> ExitCode {
     let mut environment = Vec::new();
     for (name, value) in std::env::vars_os().filter_map(|(k, v)| Some((k.into_string().ok()?, v))) {
         match value.into_string() {
@@ -179,14 +66,9 @@ fn run_configured(action: Action, config: Option<PathBuf>, flags: &[(&str, Strin
             Err(_) => {}
         }
     }
-    let config = match Config::load(config.as_deref(), environment, flags) {
-        Ok(config) => config,
-        Err(error) => return fail(&explain(&error), EXIT_USAGE),
-    };
-    match action {
-        Action::Serve => run_async(node::run(config)),
-        Action::ClusterInit => run_offline(&config, commands::initialize(&config)),
-        Action::ClusterAlone(recovery) => run_offline(&config, commands::recover_alone(&config, recovery)),
+    match Config::load(node.config.as_deref(), environment, &list_settings(node, addresses)) {
+        Ok(config) => action(config),
+        Err(error) => fail(&explain(&error), EXIT_USAGE),
     }
 }
 
