@@ -33,7 +33,7 @@ if [[ ${1:-} == --packages ]]; then
 fi
 
 # The Dashboards page imports the script of the server's own pages.
-shared=(../../server/src/http/dashboard ../../functions/chart/src/write/page.js)
+shared=(../../server/api/src/dashboard ../../functions/chart/src/write/page.js)
 built=$cache/$(digest src bundle.mjs tsconfig.json package-lock.json "${shared[@]}")
 if [[ ! -d $built ]]; then
     rm -rf "$cache/partial"

@@ -7,13 +7,14 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser};
+use sightline_server_core::config::Config;
+use sightline_server_core::{config, logging};
 use sightline_storage::cluster::RecoveryOptions;
 use sightline_storage::error::{Error, Result};
 
 use self::arguments::{AddressFlags, Arguments, ClusterCommand, Command, NodeFlags, list_settings};
 use crate::cluster::commands;
-use crate::config::{self, Config};
-use crate::{demo, logging, node, parquet_to_csv, test_overrides};
+use crate::{demo, node, parquet_to_csv, test_overrides};
 
 /// Arguments that cannot be understood.
 const EXIT_USAGE: u8 = 2;

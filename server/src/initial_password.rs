@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use sightline_server_core::config::Config;
 use sightline_sql::password;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::cluster::run_blocking;
@@ -10,8 +11,6 @@ use sightline_storage::engine::Engine;
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::SUPERUSER;
 use sightline_storage::secret::Secret;
-
-use crate::config::Config;
 
 /// Sets the password, unless a superuser has one. The engine must not be in a cluster yet.
 ///

@@ -3,35 +3,24 @@
 // That a delivery is `Send` is proved through all futures of the query that draws its chart.
 #![recursion_limit = "256"]
 
-pub mod cli;
-pub mod node;
-
-pub mod config;
-pub mod logging;
-
 mod allocator;
-mod api;
-pub mod authenticate;
+pub mod cli;
 pub mod cluster;
-mod console;
-mod flight;
-mod graphql;
-pub mod http;
+pub mod demo;
+mod exports;
 mod initial_password;
+mod interfaces;
 mod io_watchdog;
 pub mod jobs;
-pub mod live;
-pub mod metrics;
+pub mod node;
 pub mod outbound;
+pub mod parquet_to_csv;
 pub mod pg;
-mod push;
-mod secret_key;
+mod running_config;
 pub mod telemetry;
 mod test_overrides;
-pub mod tls;
 
-pub mod demo;
-pub mod parquet_to_csv;
+pub use self::exports::*;
 
 /// The allocator of every binary that links the server. glibc keeps what many threads freed in their arenas.
 #[global_allocator]

@@ -21,6 +21,20 @@ use futures::TryFutureExt;
 use sightline_auth::network::NetworkOptions;
 use sightline_auth::sessions::Lifetimes;
 use sightline_replication::Cluster;
+pub use sightline_server_core::VERSION;
+use sightline_server_core::authenticate::Door;
+use sightline_server_core::config::Config;
+use sightline_server_core::readiness::Phase;
+use sightline_server_core::relay::Relay;
+use sightline_server_core::{authenticate, config, logging, metrics, secret_key, tls};
+use sightline_server_flight as flight;
+use sightline_server_http::caller::Open;
+use sightline_server_http::edge::Edge;
+use sightline_server_http::listener::{HttpListener, Remote};
+use sightline_server_http::router::Shared;
+use sightline_server_http::stop::end_requests;
+use sightline_server_http::upload::Uploads;
+use sightline_server_live as live;
 use sightline_sql::database::{Database, DatabaseOptions, QueueOptions};
 use sightline_sql::files::S3Files;
 use sightline_sql::watch::secret::SecretKey;
@@ -33,28 +47,12 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::authenticate::{self, Door};
-use crate::cluster::relay::Relay;
 use crate::cluster::startup::Membership;
-use crate::config::running::{Consumers, RunningConfig, update_log_level};
-use crate::config::{self, Config};
-use crate::http;
-use crate::http::caller::Open;
-use crate::http::edge::Edge;
-use crate::http::health::Phase;
-use crate::http::listener::{HttpListener, Remote};
-use crate::http::router::{Shared, router};
-use crate::http::upload::Uploads;
-use crate::jobs;
-use crate::live;
-use crate::logging;
-use crate::metrics;
+use crate::interfaces::{build_router, start_relays};
 use crate::outbound::Outbound;
 use crate::pg::listen::{LoginOptions, PgOptions, serve_with};
-use crate::{flight, secret_key, telemetry, test_overrides, tls};
-
-/// The version this binary says it is.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
+use crate::running_config::{Consumers, RunningConfig, update_log_level};
+use crate::{jobs, telemetry, test_overrides};
 
 /// How long a stop waits for connections to end their statements before it leaves them. They are cancelled at once, so
 /// this is only for one that does not listen.
@@ -153,7 +151,7 @@ pub async fn start(config: Config) -> Result<Node> {
         |socket| HttpListener::new(socket, config.tls.then(|| pending_tls.clone()), config.authentication_timeout);
     let edge = watch::Sender::new(Arc::new(Edge::new(&config)));
     let flight = flight_socket.map(|socket| (wrap(socket).for_grpc(), flight::build_router(&shared)));
-    let listeners = std::iter::once((wrap(http_listener), router(Arc::clone(&shared)))).chain(flight);
+    let listeners = std::iter::once((wrap(http_listener), build_router(Arc::clone(&shared)))).chain(flight);
     let http = Service::start(|stop| {
         let serve =
             |(listener, routes)| serve_http(listener, routes, edge.subscribe(), Arc::clone(&shared), stop.clone());
@@ -198,7 +196,7 @@ pub async fn start(config: Config) -> Result<Node> {
     let (require_tls, timeout) = (config.require_tls, config.authentication_timeout);
     let (logins, login_options) = watch::channel(LoginOptions { tls: tls.clone(), require_tls, timeout });
     let consumers = Consumers { shared: Arc::downgrade(&shared), edge, http_tls, logins };
-    shared.live.configure(&config);
+    live::configure(&shared, &config);
     let running = RunningConfig::new(own_config, config.clone(), consumers);
     sightline_config::attach_node(&database, Arc::<RunningConfig>::clone(&running));
     let options = PgOptions {
@@ -213,8 +211,7 @@ pub async fn start(config: Config) -> Result<Node> {
     let exporter = Service::start(|stop| telemetry::export::start(&config, &database, outbound.clone(), stop));
     let relay = cluster.as_ref().map(|(_, relay)| Arc::clone(relay));
     if let Some(relay) = &relay {
-        http::relay::start(&shared, relay);
-        live::relay::start(&shared, relay);
+        start_relays(&shared, relay);
     }
     shared.open.get_or_init(|| Open { door: options.door.clone(), defaults: options.defaults(), uploads });
     let statements = Arc::clone(&shared.statements);
@@ -242,7 +239,7 @@ pub async fn start(config: Config) -> Result<Node> {
     let served = Arc::clone(&database);
     let pg = Service::start(|stop| serve_with(pg_listener, served, stop, options, relay, login_options));
     shared.readiness.set(Phase::Serving);
-    let console = format!("http://{http_address}{}", crate::console::PATH);
+    let console = format!("http://{http_address}{}", sightline_server_console::PATH);
     info!(%pg_address, %http_address, %console, data_dir = %config.data_dir.display(), version = VERSION, "ready");
     Ok(Node {
         pg_address,
@@ -297,7 +294,7 @@ impl Node {
         if let Some((cluster, _)) = &cluster {
             Box::pin(cluster.hand_over_all()).await;
         }
-        tokio::join!(pg.stop("pg"), live::stop(&shared), crate::api::stop(&database));
+        tokio::join!(pg.stop("pg"), live::stop(&shared), end_requests(&database));
         jobs.stop("jobs").await;
         outbox.stop("outbox").await;
         sampler.stop("sampler").await;
@@ -503,9 +500,9 @@ async fn serve_http(
 ) -> Result<()> {
     let guard = move |remote: ConnectInfo<Remote>, request: Request, next: Next| {
         let edge = Arc::clone(&edge.borrow());
-        http::edge::guard(State(edge), remote, request, next)
+        sightline_server_http::edge::guard(State(edge), remote, request, next)
     };
-    let observer = axum::middleware::from_fn_with_state(shared, telemetry::request::observe);
+    let observer = axum::middleware::from_fn_with_state(shared, sightline_server_http::observe::observe);
     let endpoints = routes.layer(axum::middleware::from_fn(guard)).layer(observer);
     axum::serve(listener, endpoints.into_make_service_with_connect_info::<Remote>())
         .with_graceful_shutdown(stop.cancelled_owned())
@@ -542,7 +539,7 @@ fn say_ready(node: &Node) -> Result<()> {
     writeln!(out, "{}", node.ready_line())?;
     // Scripts expect exactly one line, and find the address in the log.
     if out.is_terminal() {
-        writeln!(out, "console: http://{}{}", node.http_address, crate::console::PATH)?;
+        writeln!(out, "console: http://{}{}", node.http_address, sightline_server_console::PATH)?;
     }
     out.flush()?;
     Ok(())

@@ -95,7 +95,19 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
             "subscriptions",
         ],
     ),
-    ("server", "server", &["replication", "sql"]),
+    ("server/core", "server-core", &["replication", "sql"]),
+    ("server/http", "server-http", &["server-core"]),
+    ("server/api", "server-api", &["server-http"]),
+    ("server/graphql", "server-graphql", &["server-http"]),
+    ("server/flight", "server-flight", &["server-http"]),
+    ("server/live", "server-live", &["server-http"]),
+    ("server/push", "server-push", &["server-http"]),
+    ("server/console", "server-console", &["server-http"]),
+    (
+        "server",
+        "server",
+        &["server-api", "server-console", "server-flight", "server-graphql", "server-live", "server-push"],
+    ),
     ("tests", "tests", &["server"]),
 ];
 
@@ -114,8 +126,10 @@ const FOREIGN: &[(&str, &str)] = &[
     ("types", "datafusion"),
 ];
 
-/// Crates of others that only one of ours may name.
+/// Crates of others that only those of ours in one folder may name.
 const CONFINED: &[(&str, &str)] = &[
+    ("arrow-flight", "server/flight"),
+    ("async-graphql", "server/graphql"),
     ("axum", "server"),
     ("pgwire", "server"),
     ("raft", "replication"),
@@ -214,7 +228,8 @@ fn check_arrows(folder: &str, manifest: &str) -> Vec<String> {
     let direct = ARROWS.iter().find(|(known, ..)| *known == folder).map_or(&[][..], |(.., below)| below);
     let bad = |name: &str| {
         let turned_back = name.strip_prefix("sightline-").is_some_and(|ours| !is_below(ours, direct));
-        let confined = CONFINED.iter().any(|(confined, owner)| *confined == name && *owner != folder);
+        let confined =
+            CONFINED.iter().any(|(confined, owner)| *confined == name && !Path::new(folder).starts_with(owner));
         turned_back || confined || FOREIGN.contains(&(folder, name))
     };
     let named = dependencies(manifest).into_iter().map(|(_, name, _)| name).filter(|name| bad(name));
@@ -256,6 +271,18 @@ fn arrows_can_fail() {
     assert_eq!(check_arrows("sql/watch", "[dependencies]\naxum.workspace = true").len(), 1);
     assert_none(check_arrows("sql/watch", "[dependencies]\nsightline-numeric.workspace = true"));
     assert_none(check_arrows("functions", "[dependencies]\ndatafusion-expr.workspace = true\n# datafusion\n"));
+}
+
+#[test]
+fn no_interface_may_depend_on_another() {
+    let interfaces = ["api", "console", "flight", "graphql", "live", "push"];
+    for used in interfaces {
+        let manifest = format!("[dependencies]\nsightline-server-{used}.workspace = true");
+        for user in interfaces.into_iter().chain(["core", "http"]) {
+            assert_eq!(check_arrows(&format!("server/{user}"), &manifest).len(), 1, "{user} uses {used}");
+        }
+        assert_none(check_arrows("server", &manifest));
+    }
 }
 
 #[test]
@@ -423,7 +450,7 @@ fn is_declared(path: &str, sources: &BTreeMap<&str, &str>) -> bool {
 
 /// Files that cargo starts from.
 fn is_root(path: &str) -> bool {
-    ["src/lib.rs", "src/main.rs", "src/it/main.rs", "src/tidy.rs", "src/oracle.rs", "server/build.rs"]
+    ["src/lib.rs", "src/main.rs", "src/it/main.rs", "src/tidy.rs", "src/oracle.rs", "server/console/build.rs"]
         .iter()
         .any(|root| path.ends_with(root))
 }

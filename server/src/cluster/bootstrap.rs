@@ -6,12 +6,12 @@ use std::net::SocketAddr;
 
 use sightline_replication::JoinOptions;
 use sightline_replication::peer::{Greeting, detect_cluster};
+use sightline_server_core::config::Config;
 use sightline_storage::cluster::Identity;
 use sightline_storage::error::{Result, SqlState};
 use tracing::info;
 
 use super::commands;
-use crate::config::Config;
 use crate::node::{bind, listen};
 use crate::test_overrides;
 

@@ -2,14 +2,16 @@
 
 use std::fmt::Write;
 
+use sightline_server_core::config::Config;
+use sightline_server_core::secret_key;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
-use sightline_storage::cluster::{self, Identity, RecoveryOptions};
+use sightline_storage::cluster;
+use sightline_storage::cluster::{Identity, RecoveryOptions};
 use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
 
-use crate::config::Config;
 use crate::node::engine_options;
-use crate::{initial_password, secret_key, test_overrides};
+use crate::{initial_password, test_overrides};
 
 /// Makes a new or existing directory the first node of a cluster.
 pub(crate) async fn initialize(config: &Config) -> Result<String> {

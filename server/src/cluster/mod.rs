@@ -3,7 +3,8 @@
 mod bootstrap;
 pub(crate) mod commands;
 mod fragments;
-pub mod relay;
 pub(crate) mod services;
 pub(crate) mod startup;
 pub(crate) mod tenure;
+
+pub use sightline_server_core::relay;

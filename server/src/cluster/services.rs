@@ -4,12 +4,11 @@ use std::sync::{Arc, Weak};
 
 use futures::FutureExt;
 use sightline_replication::peer::Peers;
+use sightline_server_core::metrics::cluster::{SAMPLES_SERVICE, receive_samples};
 use sightline_sql::database::{Database, calls, tenants};
 use sightline_storage::error::{Error, Result, SqlState};
 use sightline_storage::ids::META_GROUP;
 use tokio::runtime::Handle;
-
-use crate::metrics::cluster::{SAMPLES_SERVICE, receive_samples};
 
 /// Registers the services. They hold the database weakly, because its engine in turn holds the peers.
 pub(crate) fn register(peers: &Peers, database: &Arc<Database>) {

@@ -4,16 +4,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sightline_replication::{Cluster, JoinOptions, Options};
+use sightline_server_core::config::Config;
+use sightline_server_core::relay::Relay;
+use sightline_server_core::secret_key;
 use sightline_sql::database::Database;
 use sightline_storage::cluster::{Identity, NodeId};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::TcpSocket;
 
-use super::relay::Relay;
 use super::{bootstrap, services, tenure};
-use crate::config::Config;
 use crate::node::{VERSION, bind, listen};
-use crate::{secret_key, test_overrides};
+use crate::test_overrides;
 
 /// A node that has its id and its peer port, and does not replicate yet.
 pub(crate) struct Membership {

@@ -6,14 +6,15 @@ use std::io::{IsTerminal, Write};
 use std::path::Path;
 use std::time::Instant;
 
+use sightline_server_core::config::Config;
 use sightline_sql::answer::Answer;
 use sightline_sql::session::{Session, Startup};
 use sightline_storage::error::{Error, Result};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::config::Config;
-use crate::node::{self, Node};
+use crate::node;
+use crate::node::Node;
 
 /// Statements separated by empty lines. A comment before one is a heading.
 const TOUR: &str = include_str!("tour.sql");

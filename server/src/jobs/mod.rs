@@ -21,15 +21,16 @@ mod rate_limit;
 mod reboot;
 mod run;
 
-use sightline_sql::work::tenant_name;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use sightline_server_core::homes::{list_tenants_at_home, read_at_home};
 use sightline_sql::database::Database;
 use sightline_sql::trigger::{Times, is_at_start};
-use sightline_storage::catalog::{ObjectDef, Paused, TenantDef};
+use sightline_sql::work::tenant_name;
+use sightline_storage::catalog::{ObjectDef, Paused};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::TenantSnapshot;
@@ -98,16 +99,6 @@ async fn run_within(tenure: &Tenure, task: impl Future<Output = ()>) {
         () = tenure.closed.cancelled() => {}
         () = task => {}
     }
-}
-
-/// The tenants whose tenure is open on this node, each with a snapshot read in that tenure.
-pub(crate) fn list_tenants_at_home(database: &Database) -> Vec<(Tenure, Arc<TenantSnapshot>)> {
-    database.engine.meta().tenants.values().filter_map(|tenant| read_at_home(database, tenant)).collect()
-}
-
-fn read_at_home(database: &Database, tenant: &TenantDef) -> Option<(Tenure, Arc<TenantSnapshot>)> {
-    let tenure = database.engine.homes().open_tenure(tenant.group)?;
-    Some((tenure, database.engine.snapshot(tenant.id).ok()?))
 }
 
 /// Decides what runs, and runs it.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_server_core::logging;
 use sightline_sql::database::Database;
 use sightline_sql::trace::{Origin, Span};
 use sightline_sql::watch::Object;
@@ -16,7 +17,6 @@ use sightline_storage::ids::TenantId;
 use sightline_storage::jobs::{Run, RunEnd, RunStatus, run_id};
 use tracing::{Instrument, debug, warn};
 
-use crate::logging;
 use crate::outbound::Outbound;
 
 /// Classes of errors that another attempt would only repeat: wrong data, constraints, logins, states, statements.

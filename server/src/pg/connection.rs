@@ -12,6 +12,9 @@ use bytes::Bytes;
 use futures::poll;
 use pgwire::messages::response::NotificationResponse;
 use pgwire::messages::startup::ParameterStatus;
+use sightline_server_core::logging;
+use sightline_server_core::metrics::TenantStatements;
+use sightline_server_core::request_trace::RequestTrace;
 use sightline_sql::database::Database;
 use sightline_sql::session::{Prepared, Session};
 use sightline_storage::error::{Error, SqlState};
@@ -23,9 +26,6 @@ use super::message::{Frontend, Target, decode};
 use super::relay;
 use super::retry::Answered;
 use super::wire::{Broken, Reader, Writer, framed};
-use crate::logging;
-use crate::metrics::TenantStatements;
-use crate::telemetry::connection::RequestTrace;
 
 /// How long a running statement may go on when the server stops.
 pub(super) const STOP_GRACE: Duration = Duration::from_secs(5);

@@ -7,6 +7,10 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use sightline_replication::peer::PeerStream;
+use sightline_server_core::authenticate::Door;
+use sightline_server_core::logging;
+use sightline_server_core::metrics::Statements;
+use sightline_server_core::relay::Relay;
 use sightline_sql::database::Database;
 use sightline_storage::cluster::NodeId;
 use sightline_storage::error::Result;
@@ -21,11 +25,8 @@ use tracing::{Instrument, debug, info, warn};
 use super::connection::Connection;
 use super::error::after_panic;
 use super::relay::{Login, SERVICE};
-use super::startup::{self, Client, Host};
-use crate::authenticate::Door;
-use crate::cluster::relay::Relay;
-use crate::logging;
-use crate::metrics::Statements;
+use super::startup;
+use super::startup::{Client, Host};
 
 /// How long connections have to say good-bye after running statements have had their time.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);

@@ -29,5 +29,3 @@ mod sasl;
 mod startup;
 mod startup_packet;
 mod wire;
-
-pub(crate) use self::portal::{padded, unlimited};

@@ -1,5 +1,6 @@
 //! Bind: the values of a portal's parameters, and the formats of its columns.
 
+use sightline_server_core::parameters::{padded, unlimited};
 use sightline_sql::codec::input::ScalarValue;
 use sightline_sql::codec::{INCORRECT_BINARY, Style, binary_texts, from_encoding, input};
 use sightline_sql::parser::Body;
@@ -72,28 +73,6 @@ fn parameters(bind: &Bind, types: &[SqlType], inserts: bool, style: &Style) -> R
         input::parse_text_styled(&ty, &text, style).map(|value| padded(value, found)).map_err(in_bind(true))
     };
     types.iter().enumerate().map(value).collect()
-}
-
-/// What a parameter may hold where its type was found at a cast: that cuts and pads by itself. In an INSERT it is the
-/// column's, and nothing but the value's input looks at its length.
-pub(crate) fn unlimited(ty: &SqlType) -> SqlType {
-    match ty {
-        SqlType::Unknown | SqlType::Void | SqlType::Char(_) => SqlType::Text,
-        SqlType::Varchar(_) => SqlType::Varchar(None),
-        other => other.plain(),
-    }
-}
-
-/// A parameter that is compared with a `character(n)` gets its blanks, which do not count. What is longer stays.
-pub(crate) fn padded(value: ScalarValue, ty: &SqlType) -> ScalarValue {
-    match (value, ty) {
-        (ScalarValue::Utf8View(Some(text)), SqlType::Char(Some(n))) => {
-            let bare = text.trim_end_matches(' ');
-            let blanks = (*n as usize).saturating_sub(bare.chars().count());
-            ScalarValue::Utf8View(Some(format!("{bare}{}", " ".repeat(blanks))))
-        }
-        (value, _) => value,
-    }
 }
 
 /// An error of a parameter's value, with PostgreSQL's words for where it is; `quoted` if its text was read.

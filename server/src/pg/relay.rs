@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::{Buf, BufMut, Bytes};
 use sightline_replication::peer::PeerStream;
+use sightline_server_core::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, home_lost, response_lost};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::{AsyncWriteExt, WriteHalf};
 use tokio::sync::OwnedSemaphorePermit;
@@ -21,7 +22,6 @@ use tracing::debug;
 use super::connection::{FAREWELL_TIMEOUT, STOP_GRACE};
 use super::error::{Severity, response, shutdown};
 use super::wire::{Broken, Reader, Writer, framed};
-use crate::cluster::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, home_lost, response_lost};
 
 /// The peer service of relayed connections.
 pub(super) const SERVICE: &str = "pg";

@@ -11,6 +11,9 @@ use pgwire::messages::startup::{
     Authentication, BackendKeyData, GssEncRequest, ParameterStatus, SecretKey, SslRequest,
 };
 use sightline_replication::peer::PeerStream;
+use sightline_server_core::authenticate::visit::{Verified, Visit};
+use sightline_server_core::logging;
+use sightline_server_core::relay::{Relay, Route};
 use sightline_sql::database::Database;
 use sightline_sql::login::LoginAction;
 use sightline_sql::parser::cut_name;
@@ -24,13 +27,10 @@ use tracing::{debug, info};
 use super::connection::{Connection, Link};
 use super::error::{Severity, response};
 use super::listen::PgOptions;
-use super::relay::{self, Attempt, Login, Tunnel};
-use super::sasl;
+use super::relay::{Attempt, Login, Tunnel};
 use super::startup_packet::{ENCRYPTION_REQUESTS_MAX, first_packet, negotiate, options, parse};
 use super::wire::{Reader, Writer};
-use crate::authenticate::visit::{Verified, Visit};
-use crate::cluster::relay::{Relay, Route};
-use crate::logging;
+use super::{relay, sasl};
 
 /// The code of CancelRequest, which stands where a version would.
 const CANCEL_REQUEST: i32 = 80_877_102;

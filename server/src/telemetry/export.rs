@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use sightline_server_core::config::Config;
 use sightline_sql::database::Database;
 use sightline_sql::trace::{Attribute, Tracer};
 use sightline_sql::watch::outbox::Failure;
@@ -15,7 +16,6 @@ use tracing::{info, warn};
 use url::Url;
 
 use super::otlp;
-use crate::config::Config;
 use crate::outbound::Outbound;
 
 /// The longest that a span waits for its batch to fill.

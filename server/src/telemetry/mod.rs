@@ -1,7 +1,6 @@
-//! Identifies, measures and traces the requests of clients, and exports the traces. Sessions add the spans of statements.
+//! Exports the traces of requests and statements.
 
-pub(crate) mod connection;
 pub(crate) mod export;
 mod otlp;
-pub mod request;
-mod route;
+
+pub use sightline_server_http::observe as request;

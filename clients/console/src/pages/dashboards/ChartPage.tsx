@@ -2,8 +2,8 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { fetchHtml } from "../../../../../server/src/http/dashboard/board.js";
-import { Panel } from "../../../../../server/src/http/dashboard/panel.js";
+import { fetchHtml } from "../../../../../server/api/src/dashboard/board.js";
+import { Panel } from "../../../../../server/api/src/dashboard/panel.js";
 import { useAction } from "../../api/hooks.ts";
 import { download } from "../../api/http.ts";
 import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";

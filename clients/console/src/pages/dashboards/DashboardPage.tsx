@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Board, fetchDescription } from "../../../../../server/src/http/dashboard/board.js";
+import { Board, fetchDescription } from "../../../../../server/api/src/dashboard/board.js";
 import { createConnectionError } from "../../api/error.ts";
 import { useAction, useLoad } from "../../api/hooks.ts";
 import { download } from "../../api/http.ts";

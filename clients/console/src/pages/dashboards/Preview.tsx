@@ -1,7 +1,7 @@
 // The charts of a draft with their current data, arranged as the dashboard will show them.
 
 import type { JSX } from "preact";
-import { fetchDescription } from "../../../../../server/src/http/dashboard/board.js";
+import { fetchDescription } from "../../../../../server/api/src/dashboard/board.js";
 import { useLoad } from "../../api/hooks.ts";
 import { formatName } from "../../api/quote.ts";
 import { ChartView, EmptyState, Spinner } from "../../ui/index.ts";

@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { removeDrills } from "../../../../../server/src/http/dashboard/address.js";
+import { removeDrills } from "../../../../../server/api/src/dashboard/address.js";
 import { useAction } from "../../api/hooks.ts";
 import { quoteLiteral } from "../../api/quote.ts";
 import { query } from "../../api/sql.ts";

@@ -1,6 +1,6 @@
 // Connects the script of the server's own dashboard pages to the console's login, router and preferences.
 
-import type { Host } from "../../../../../server/src/http/dashboard/board.js";
+import type { Host } from "../../../../../server/api/src/dashboard/board.js";
 import { SqlError } from "../../api/error.ts";
 import { credential, getTenant, request } from "../../api/http.ts";
 import { type QualifiedName, parseName } from "../../api/quote.ts";

@@ -7,7 +7,7 @@ import { ChartPage } from "./ChartPage.tsx";
 import { DashboardPage } from "./DashboardPage.tsx";
 import { EditPage } from "./Editor.tsx";
 import { Overview } from "./Overview.tsx";
-import "../../../../../server/src/http/dashboard/board.css";
+import "../../../../../server/api/src/dashboard/board.css";
 import "./dashboards.css";
 
 export default function Dashboards({ route }: PageProps): JSX.Element {

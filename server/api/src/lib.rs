@@ -1,0 +1,35 @@
+//! The HTTP API: SQL, rows and resources in envelopes; pictures, logins and health checks; and the OpenAPI document.
+
+// Proving that a handler is `Send` goes through all futures of its query.
+#![recursion_limit = "256"]
+
+mod auth;
+mod chart;
+mod dashboard;
+mod endpoints;
+mod health;
+mod metrics;
+mod oidc;
+mod openapi;
+mod page;
+mod plain;
+mod query;
+mod report;
+mod resources;
+mod rows;
+mod tasks;
+mod unsubscribe;
+
+use sightline_server_http::interface::Interface;
+
+/// The routes below `/api/v1/tenants`.
+pub const TENANTS: Interface = Interface::new(|| {
+    let sections = [query::routes(), rows::routes(), endpoints::routes(), tasks::routes(), resources::routes()];
+    sections.into_iter().flatten().collect()
+});
+
+/// The routes whose responses are not envelopes.
+pub const PLAIN: Interface = Interface::new(plain::routes);
+
+/// The description of all interfaces.
+pub const DOCUMENTATION: Interface = Interface::new(openapi::routes);

@@ -1,0 +1,19 @@
+//! What every listener needs from its node: settings, logs, TLS, logins, metrics, and the way to a tenant's home.
+
+// Proving that a task is `Send` goes through all futures of its query.
+#![recursion_limit = "256"]
+
+pub mod authenticate;
+pub mod config;
+pub mod homes;
+pub mod logging;
+pub mod metrics;
+pub mod parameters;
+pub mod readiness;
+pub mod relay;
+pub mod request_trace;
+pub mod secret_key;
+pub mod tls;
+
+/// The version this binary says it is.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
