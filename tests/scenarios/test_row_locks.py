@@ -207,3 +207,11 @@ class RowLockTest(ServerTest):
             stop.set()
         added = sum(writer.result() for writer in writers)
         self.assertEqual(self.db.run("SELECT sum(balance) FROM accounts"), str(2060 + added))
+
+    def test_locked_rows_count_against_the_statement_limit(self):
+        self.db.run("CREATE TABLE notes AS SELECT n, repeat('x', 200) || n AS body FROM generate_series(1, 40000) n")
+        self.first.run("SET statement_memory_limit = '6MB'")
+        self.assertRegex(self.first.error("SELECT * FROM notes FOR UPDATE"), "^53200")
+        self.assertEqual(len(self.first.rows("SELECT * FROM notes")), 40000)
+        self.assertEqual(len(self.first.rows("SELECT * FROM notes WHERE n % 100 = 0 FOR UPDATE")), 400)
+        self.assertEqual(len(self.second.rows("SELECT FROM notes WHERE n < 3 FOR UPDATE NOWAIT")), 2)

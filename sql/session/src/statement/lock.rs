@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use arrow::array::{BooleanArray, RecordBatch};
 use arrow::compute::filter_record_batch;
+use datafusion::execution::memory_pool::MemoryConsumer;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::{self, NonBlock};
 use futures::TryStreamExt;
@@ -29,6 +30,7 @@ use sightline_scan::Places;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::Deletes;
+use sightline_storage::table::memory::{compacted, held_bytes};
 use sightline_syntax::parser::Body;
 use sightline_syntax::parser::lock::Lock;
 use sightline_syntax::words::fold;
@@ -124,6 +126,8 @@ async fn lock_query(
     });
     let returned = Vec::from_iter(0..if origin.is_some() { planned.columns.len() } else { columns.len() });
     let mut stream = run_plan(ctx, planned, parameters.to_vec()).await?;
+    // No row is returned before all are locked, because a conflict runs the query again.
+    let memory = MemoryConsumer::new("locked rows").register(&ctx.memory.pool());
     let (mut rows, mut has_missed) = (Vec::new(), false);
     while let Some(batch) = stream.try_next().await? {
         let (mut kept, mut next, mut step) = (vec![false; batch.num_rows()], 0, usize::MAX);
@@ -156,14 +160,17 @@ async fn lock_query(
                 *kept = is_locked && window.takes();
             }
         }
-        rows.push(filter_record_batch(&batch.project(&returned)?, &BooleanArray::from(kept))?);
+        let batch = compacted(filter_record_batch(&batch.project(&returned)?, &BooleanArray::from(kept))?)?;
+        let reservation = memory.new_empty();
+        reservation.try_grow(held_bytes(&batch) as usize).map_err(from_datafusion)?;
+        rows.push((batch, reservation));
     }
     // The new version of a row that was changed meanwhile may be free and wanted.
-    let is_empty = rows.iter().all(|batch| batch.num_rows() == 0);
+    let is_empty = rows.iter().all(|(batch, _)| batch.num_rows() == 0);
     if window.is_short() || (has_missed && is_empty) {
         return Ok(Outcome::Short);
     }
-    Ok(Outcome::Done((columns, Box::pin(futures::stream::iter(rows.into_iter().map(Ok))), origin)))
+    Ok(Outcome::Done((columns, Box::pin(futures::stream::iter(rows.into_iter().map(|(batch, _)| Ok(batch)))), origin)))
 }
 
 /// Locks some rows of a batch in all their tables, until one is in the way.
