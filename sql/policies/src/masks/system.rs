@@ -52,7 +52,7 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         class:text           `public`, `internal`, `confidential` or `secret`.
         pii:text             The kind of personal data, such as `email`; NULL if not set.
         filterable:bool      Whether segment rules accept it. True unless set.
-        indexed:bool         Whether a skip index covers it, or it is a unique key by itself.
+        indexed:bool         Whether it is in a non-unique index other than BRIN, or is a unique key by itself.
         display_name:text    A label for applications; NULL if not set.
         masking_policy:name  The name of its masking policy, or NULL.
         masked:bool          Whether the current role reads masked values.
@@ -73,7 +73,7 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         class:text           `public`, `internal`, `confidential` or `secret`.
         pii:text             The kind of personal data, such as `email`; NULL if not set.
         filterable:bool      Whether segment rules accept it. True unless set.
-        indexed:bool         Whether a skip index covers it, or it is a unique key by itself.
+        indexed:bool         Whether it is in a non-unique index other than BRIN, or is a unique key by itself.
         display_name:text    A label for applications; NULL if not set.
         masking_policy:name  The name of its masking policy, or NULL.
         masked:bool          Whether the current role reads masked values.
