@@ -28,7 +28,7 @@ class BusyServer(ServerTest):
         pool = self.enterContext(ThreadPoolExecutor(count))
         self.db.run("CREATE TABLE t AS SELECT n FROM generate_series(1, 20000) n")
         clients = [self.enterContext(closing(self.server.connect(self.tenant))) for _ in range(count)]
-        shared = f"WITH m AS MATERIALIZED ({JOIN_WITHOUT_MATCHES}) TABLE m UNION ALL TABLE m"
+        shared = f"WITH m AS MATERIALIZED ({JOIN_WITHOUT_MATCHES}) SELECT * FROM m a, m b"
         for mode, sql in [("off", JOIN_WITHOUT_MATCHES), ("regress", JOIN_WITHOUT_MATCHES), ("off", shared)]:
             with self.subTest(sql, mode=mode):
                 for client in clients:
