@@ -6,13 +6,13 @@ use std::ffi::OsString;
 use std::io::Write;
 use std::process::ExitCode;
 
-use clap::{CommandFactory, Parser};
+use clap::CommandFactory;
 use sightline_server_core::config::Config;
 use sightline_server_core::{config, logging};
 use sightline_storage::cluster::RecoveryOptions;
 use sightline_storage::error::{Error, Result};
 
-use self::arguments::{AddressFlags, Arguments, ClusterCommand, Command, NodeFlags, list_settings};
+use self::arguments::{AddressFlags, Arguments, ClusterCommand, Command, NodeFlags, list_settings, parse_arguments};
 use crate::cluster::commands;
 use crate::{demo, node, parquet_to_csv, test_overrides};
 
@@ -26,7 +26,7 @@ const STACK_BYTES: usize = 64 << 20;
 /// Runs the command that the arguments name. They do not include the program's name.
 pub fn run(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     test_overrides::set_failpoint();
-    match Arguments::try_parse_from(arguments) {
+    match parse_arguments(arguments.collect()) {
         Ok(Arguments { command: Some(command) }) => execute(command),
         Ok(Arguments { command: None }) => exit_code(Arguments::command().print_help().map_err(Error::from)),
         // Also the help and the version.

@@ -1,5 +1,6 @@
 //! The commands and their flags. The doc comments are the help text.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
@@ -88,6 +89,14 @@ pub(super) struct AddressFlags {
     join: Option<String>,
 }
 
+pub(super) fn parse_arguments(mut words: Vec<OsString>) -> Result<Arguments, clap::Error> {
+    // clap would take the flag for the name of a command.
+    if words == ["help", "--help"] || words == ["help", "-h"] {
+        words.pop();
+    }
+    Arguments::try_parse_from(words)
+}
+
 /// The settings that the flags name. They stay text, so that they are checked like those of the file and the environment.
 pub(super) fn list_settings(node: &NodeFlags, addresses: AddressFlags) -> Vec<(&'static str, String)> {
     let flags = [
@@ -107,7 +116,7 @@ mod tests {
     use super::*;
 
     fn parse(line: &str) -> Result<Option<Command>, clap::Error> {
-        Arguments::try_parse_from(line.split_whitespace()).map(|arguments| arguments.command)
+        parse_arguments(line.split_whitespace().map(OsString::from).collect()).map(|arguments| arguments.command)
     }
 
     #[test]
@@ -120,6 +129,7 @@ mod tests {
             parse("cluster alone --merge a --merge=b --drop-missing --drop-missing"),
             Ok(Some(Command::Cluster(ClusterCommand::Alone { merge, drop_missing: true, .. }))) if merge.len() == 2
         ));
+        assert!(parse("help --help").is_err_and(|help| !help.use_stderr()));
         assert!(matches!((parse(""), parse("version")), (Ok(None), Ok(Some(Command::Version)))));
     }
 
