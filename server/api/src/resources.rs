@@ -2,7 +2,7 @@
 //! tree.
 
 mod alerts;
-pub(crate) mod charts;
+mod charts;
 mod keys;
 mod sources;
 mod tenants;
