@@ -192,11 +192,12 @@ class Enforcement(QuotaTest):
 
     def test_concurrent_queries_wait_but_not_for_a_lock_or_a_client(self):
         self.limit("LIMIT (concurrent_queries = 1)")
+        # Otherwise a small query, even a join, may run without a slot.
+        self.ann.run("SET force_parallel_mode = on")
         bob, pool = self.connect("bob"), self.enterContext(ThreadPoolExecutor(1))
         sleeping = pool.submit(bob.error, "SELECT pg_sleep(600)")
         self.addCleanup(bob.raw.cancel)
         wait_for(lambda: self.used("concurrent_queries") == 1)
-        # A join, because a small query of one table may run without a slot.
         self.assert_refused(self.ann, "SELECT sum(n) FROM numbers JOIN numbers b USING (n)", "concurrent_queries")
         bob.raw.cancel()
         self.assertRegex(sleeping.result(), "^57014")
