@@ -156,7 +156,7 @@ declare_settings! {
     timezone_dir: Option<PathBuf> = parse_path, PATH;
     /// None: no limit.
     statement_timeout: Option<Duration> = parse_interval, TIME_OR_OFF, stored, live;
-    /// None: no statement is told to the log for its time.
+    /// None: slow statements are not logged.
     log_min_duration_statement: Option<Duration> = |s| if s == "-1" { Some(None) } else { duration(s).map(Some) },
         "It takes a time such as 500ms; 0 is all statements, -1 none.", stored, live;
     authentication_timeout: Duration = |s| duration(s).filter(|d| !d.is_zero()), "It takes a time such as 60s.", stored,
