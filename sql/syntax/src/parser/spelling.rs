@@ -402,6 +402,7 @@ fn expand_table(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
             Some(before) => {
                 inserts
                     || before.token == Token::LParen
+                    || (keyword(&token) == Keyword::TABLE && ends_with_query(&expanded) && !is_block())
                     || (declares && keyword(before) == Keyword::FOR)
                     || matches!(keyword(before), Keyword::UNION | Keyword::ALL | Keyword::EXCEPT | Keyword::INTERSECT)
                     || (!selects && keyword(before) == Keyword::AS && !is_block())
@@ -416,6 +417,18 @@ fn expand_table(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
         }
     }
     expanded
+}
+
+/// Whether the tokens end in `AS [[NOT] MATERIALIZED] (…)`, as a WITH clause does.
+fn ends_with_query(tokens: &[TokenWithSpan]) -> bool {
+    let mut before = tokens.iter().rev().filter(significant);
+    let mut depth = 0;
+    let opening = before.find(|t| {
+        depth += i32::from(t.token == Token::RParen) - i32::from(t.token == Token::LParen);
+        depth <= 0
+    });
+    opening.is_some_and(|t| t.token == Token::LParen)
+        && before.next().is_some_and(|t| matches!(keyword(t), Keyword::AS | Keyword::MATERIALIZED))
 }
 
 /// Whether the text begins with `CREATE [OR REPLACE] REPORT`, `ALTER REPORT`, or the `REPORT` before stored clauses.
