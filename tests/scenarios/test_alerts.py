@@ -191,6 +191,13 @@ class AlertTest(ServerTest):
         self.assertEqual(wait_for(lambda: db.run("SELECT host FROM load")), "boot")
         db.run("SELECT cron.unschedule('often')")
 
+    def test_pg_cron_job_ids_follow_the_search_path(self):
+        self.db.run("CREATE SCHEMA other")
+        for schema in "public", "other":
+            self.db.run(f"SET search_path = {schema}")
+            job = self.db.run("SELECT cron.schedule('twin', '@yearly', 'SELECT 1')")
+            self.assertEqual(self.db.run(f"SELECT schema_name FROM sys.objects WHERE object_id = {job}"), schema)
+
     def test_show_lists(self):
         self.db.run(
             "SILENCE ALERT ALL FOR '1 hour'; CREATE PROBE p MANUAL TYPE tcp WITH (host = '127.0.0.1', port = 1)"

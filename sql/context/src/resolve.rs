@@ -203,7 +203,7 @@ fn may_use(ctx: &QueryContext, schema: &str) -> bool {
 ///
 /// # Errors
 /// 42501.
-fn check_schema(ctx: &QueryContext, schema: &str) -> Result<()> {
+pub fn check_schema(ctx: &QueryContext, schema: &str) -> Result<()> {
     let own = schema == TEMPORARY || is_temporary(schema);
     match ctx.snapshot.catalog.schemas.get(schema).filter(|_| !own) {
         Some(def) => authorize(&ctx.identity, Action::UseSchema(def)).map(drop),

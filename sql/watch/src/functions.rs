@@ -28,7 +28,6 @@ use sightline_session::session::Session;
 use sightline_syntax::parser::object::{literal, written};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
-use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 
 use crate::alert::Fields;
@@ -232,17 +231,10 @@ impl Control {
         Ok(number)
     }
 
-    /// The schedule that a job of pg_cron is.
-    fn job(&self, name: &str) -> Option<i64> {
-        let snapshot = self.ctx.database.engine.snapshot(self.ctx.identity.tenant).ok()?;
-        let found = snapshot.catalog.objects.values().find(|s| s.kind == ObjectKind::Schedule && s.name == name)?;
-        Some(found.id.0.into())
-    }
-
     /// Whether a run of this job calls, whose work would be lost with the job.
-    fn is_called_by(&self, job: &str) -> bool {
+    fn is_called_by(&self, job: Option<i64>) -> bool {
         let run = self.ctx.settings.get(RUN_ID).and_then(|run| run.parse::<i64>().ok());
-        run.is_some_and(|run| self.job(job) == Some(run >> 32))
+        run.is_some_and(|run| job == Some(run >> 32))
     }
 
     /// How a run has ended, once it has; none if there is no such run, or no more.
@@ -306,14 +298,13 @@ impl Control {
                 name = pg_cron::generate_name();
                 arguments.insert(0, &name);
             }
+            let find_id = || pg_cron::find_job_id(&self.ctx, arguments[0]);
             // A parameter of a prepared statement arrives as text.
             let is_id = self.name == "cron_unschedule"
-                && (by_id || (arguments[0].parse::<u32>().is_ok() && self.job(arguments[0]).is_none()));
+                && (by_id || (arguments[0].parse::<u32>().is_ok() && find_id().is_none()));
             let job = is_id.then(|| pg_cron::find_job(&self.ctx, arguments[0])).transpose()?;
-            if let Some((def, _)) = &job {
-                arguments[0] = &def.name;
-            }
-            if self.name == "cron_unschedule" && self.is_called_by(arguments[0]) {
+            let given_id = job.as_ref().map(|(def, _)| i64::from(def.id.0));
+            if self.name == "cron_unschedule" && self.is_called_by(given_id.or_else(find_id)) {
                 return Err(Error::unsupported("a job cannot call cron.unschedule for itself")
                     .hint("DROP SCHEDULE can stand in it, and is done together with its work."));
             }
@@ -322,7 +313,7 @@ impl Control {
                 .map_or_else(|| self.statement(&arguments), |(_, name)| Ok(format!("DROP SCHEDULE {name}")))?;
             let number = self.run(&statement).await?;
             numbers.push(match self.name {
-                "cron_schedule" => self.job(arguments[0]),
+                "cron_schedule" => find_id(),
                 _ => number.or(Some(1)),
             });
         }

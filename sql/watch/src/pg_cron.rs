@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use sightline_context::query::QueryContext;
+use sightline_context::resolve::check_schema;
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::{literal, written};
 use sightline_types::error::{Error, Result, SqlState};
@@ -54,6 +55,17 @@ pub(crate) fn write_schedule(job: &str, schedule: &str, command: &str) -> String
         write_trigger(schedule),
         literal(command)
     )
+}
+
+/// The `jobid` of the first schedule of this name in the search path. It may be newer than the statement's snapshot.
+pub(crate) fn find_job_id(ctx: &QueryContext, name: &str) -> Option<i64> {
+    let snapshot = ctx.database.engine.snapshot(ctx.identity.tenant).ok()?;
+    let (catalog, path) = (&snapshot.catalog, ctx.search_path());
+    path.iter()
+        .filter(|schema| check_schema(ctx, schema).is_ok())
+        .filter_map(|schema| catalog.schemas.get(schema))
+        .find_map(|schema| catalog.objects_named(ObjectKind::Schedule, schema.id, name).pop())
+        .map(|def| def.id.0.into())
 }
 
 /// The schedule with this `jobid`, and its qualified name.
