@@ -418,3 +418,12 @@ class FirstGuesses(ChartTest):
         )
         numbers = self.db.run("SELECT convert_from(image, 'UTF8') FROM bar_chart((VALUES (-5, -1)), format => 'csv')")
         self.assertEqual(numbers, "column1,column2\n-5,-1\n")
+
+
+class Paths(ServerTest):
+    def test_the_listed_path_opens_the_chart(self):
+        self.db.run('CREATE CHART "up 5% / down? #1" AS SELECT 1 AS n')
+        path = self.db.run("SELECT path FROM sys.charts")
+        self.assertEqual(path, f"/charts/{self.tenant}/up%205%25%20%2F%20down%3F%20%231.png")
+        status, body = self.server.http(path)
+        self.assertEqual((status, body[:4]), (200, b"\x89PNG"))

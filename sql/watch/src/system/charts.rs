@@ -155,6 +155,13 @@ fn row(ctx: &QueryContext, def: &ObjectDef, own: Value, ending: &str) -> Vec<Val
         .filter(|name| *name != "public")
         .map(|name| format!("{name}."))
         .unwrap_or_default();
-    let path = format!("/{}s/{}/{schema}{}{ending}", def.kind.noun(), ctx.identity.tenant_name, def.name);
+    let (tenant, name) = (escape_name(&ctx.identity.tenant_name), escape_name(&format!("{schema}{}", def.name)));
+    let path = format!("/{}s/{tenant}/{name}{ending}", def.kind.noun());
     vec![own, path.into(), role_name(ctx, def.owner.0).into_owned().into(), def.comment.clone().into()]
+}
+
+/// Percent-encodes what would end or change a URL's path. Other scripts stay readable: clients encode them.
+fn escape_name(name: &str) -> String {
+    let is_plain = |c: char| !c.is_ascii() || c.is_ascii_alphanumeric() || "-._~".contains(c);
+    name.chars().map(|c| if is_plain(c) { c.to_string() } else { format!("%{:02X}", u32::from(c)) }).collect()
 }
