@@ -5,6 +5,7 @@
 
 mod columns;
 mod former;
+mod job_errors;
 
 use std::collections::HashSet;
 
@@ -134,6 +135,10 @@ pub fn check_session(ctx: &QueryContext, oid: u32) -> Result<()> {
 /// 42501.
 pub fn check_history(ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
     check_session(ctx, def.id.0)?;
+    if let Some(table) = job_errors::find_quotable_table(ctx, def)? {
+        let text = format!("permission denied for the history of {} {}", def.kind.noun(), def.name);
+        return Err(privilege(&text).detail(format!("Its errors may quote hidden rows of \"{}\".", table.name)));
+    }
     match ctx.snapshot.catalog.table(def.table()) {
         Some(table) if is_protected(ctx, table) => {
             let text = format!("permission denied for the history of {} {}", def.kind.noun(), def.name);
@@ -145,6 +150,16 @@ pub fn check_history(ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
         }
         _ => Ok(()),
     }
+}
+
+/// Returns an object's error, or the reason for its pause, unless it may quote a row that is hidden from the session's role.
+pub fn filter_message(ctx: &QueryContext, def: &ObjectDef, message: Option<String>) -> Option<String> {
+    message.filter(|_| check_history(ctx, def).is_ok())
+}
+
+/// Returns the reason for an object's pause, which may quote its last error, through [`filter_message`].
+pub fn show_pause_reason(ctx: &QueryContext, def: &ObjectDef) -> Option<String> {
+    filter_message(ctx, def, def.paused.as_ref()?.reason.clone())
 }
 
 fn has_masked_input(ctx: &QueryContext, def: &ObjectDef) -> bool {

@@ -8,6 +8,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
@@ -31,7 +32,7 @@ pub(crate) fn register(registry: &mut Registry) {
         server:name                The foreign server that it follows.
         slot_name:text             Its replication slot; NULL without a PUBLICATION.
         state:text                 `copying`, `running`, `retrying` or `paused`.
-        reason:text                Why it is paused, or the error that it retries; otherwise NULL.
+        reason:text                Why it is paused, or the error that it retries, unless policies or masks hide it.
         position:text              How far the source's log is applied; NULL until the first copy commits.
         held_bytes:int8            The WAL that PostgreSQL retains for it, as last reported; NULL if unknown.
         lag_time:interval          The delay between the last transaction's remote commit and its application.
@@ -81,7 +82,7 @@ fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
         find_server(catalog, &object).ok().map(|server| server.name).into(),
         object.clauses.data.publications.is_some().then_some(slot).into(),
         state.into(),
-        reason.into(),
+        derived::filter_message(ctx, def, reason).into(),
         position.into(),
         read_lag(ctx, def, &progress).map(u64::cast_signed).into(),
         Extra::read(&progress).lag_us.into(),

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use sightline_context::authorize::Allowed;
 use sightline_context::database::Database;
+use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
@@ -118,6 +119,7 @@ pub fn prepare_cleanup(database: &Arc<Database>, tenant: TenantId, def: &Arc<Obj
 pub(crate) fn export_progress(ctx: &QueryContext, id: ObjectId) -> Result<Progress> {
     let (object, mut progress) = (Object::by_oid(&ctx.snapshot.catalog, id.0)?, Progress::load(&ctx.snapshot, id)?);
     (ObjectRunner::find(object.def.kind)?.export)(ctx, &object, &mut progress)?;
+    progress.last_error = derived::filter_message(ctx, &object.def, progress.last_error.take());
     Ok(progress)
 }
 

@@ -140,11 +140,17 @@ pub(super) fn with_stored(
     }
     if let Some(column) = history.object.filter(|_| !identity.superuser && !identity.owner) {
         let seen = catalog.objects.values().filter(|def| authorize(identity, Action::SeeObject(def)).is_ok());
-        let holds_rows = [ALERTS.name, NOTIFICATIONS.name, OVERRIDES.name].contains(&history.name);
-        let seen = seen.filter(|def| !holds_rows || crate::derived::check_history(ctx, def).is_ok());
-        let oids = seen.map(|def| def.id.0).chain([0]).map(|oid| lit(i64::from(oid))).collect();
+        let seen = seen.collect::<Vec<_>>();
+        let is_among = |checks_history: bool| {
+            let seen = seen.iter().filter(|def| !checks_history || crate::derived::check_history(ctx, def).is_ok());
+            col(column).in_list(seen.map(|def| def.id.0).chain([0]).map(|oid| lit(i64::from(oid))).collect(), false)
+        };
+        let mut is_visible = is_among([ALERTS.name, NOTIFICATIONS.name, OVERRIDES.name].contains(&history.name));
+        if history.name == LOADS.name {
+            is_visible = is_visible.and(col("error").is_null().or(is_among(true)));
+        }
         // No condition of the query gets below a limit, where its errors would tell of other rows.
-        plan = plan.filter(col(column).in_list(oids, false))?.limit(0, Some(u32::MAX as usize))?;
+        plan = plan.filter(is_visible)?.limit(0, Some(u32::MAX as usize))?;
     }
     Ok(Arc::new(ViewTable::new(plan.build()?, None)))
 }

@@ -6,6 +6,7 @@ use sightline_context::catalog::history::EXPECTATIONS;
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
@@ -32,7 +33,7 @@ pub(super) fn register(registry: &mut Registry) {
         on_violation:text        `warn`, `fail` or `dead letter`.
         dead_letter_table:text   The table for rejected rows; NULL for `warn` and `fail`.
         state:text               `active` or `paused`.
-        reason:text              Why it is paused, if a reason was recorded.
+        reason:text              Why it is paused, if recorded and not hidden by policies or masks.
         last_run_at:timestamptz  When its last run committed; NULL before the first.
         last_violations:int8     The violations that this run found.
         last_error:text          Why the last run failed; NULL except for roles that may alter it.
@@ -121,7 +122,7 @@ fn build_row(ctx: &QueryContext, object: &Object) -> Result<Vec<Value>> {
         action.name().into(),
         letters,
         if def.paused.is_some() { "paused" } else { "active" }.into(),
-        def.paused.as_ref().and_then(|paused| paused.reason.clone()).into(),
+        derived::show_pause_reason(ctx, def).into(),
         progress.committed_at.into(),
         read_last_violations(&progress).into(),
         progress.last_error.filter(|_| is_owner).into(),

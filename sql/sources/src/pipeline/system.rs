@@ -7,6 +7,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::SystemRelation;
@@ -34,7 +35,7 @@ pub(super) const RELATION: SystemRelation = SystemRelation::new(
     dead_letter_table:text     The table for rejected input; NULL if there is none.
     trigger:text               When it runs, as SQL.
     state:text                 `running`, `idle`, `retrying` or `paused`.
-    reason:text                Why it is paused, or the error that it retries; otherwise NULL.
+    reason:text                Why it is paused, or the error that it retries, unless policies or masks hide it.
     position:jsonb             Where reading resumes, in the source's own form; NULL at the start.
     cursor:text                The largest value of the `cursor` column in a completed pass, or NULL.
     lag:int8                   Messages, files or rows still to read; NULL if unknown.
@@ -76,7 +77,7 @@ fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
         name_table(object.clauses.data.find_dead_letter_table()).into(),
         show_trigger(ctx, def).into(),
         state.into(),
-        reason.into(),
+        derived::filter_message(ctx, def, reason).into(),
         position.and_then(|text| json::normalize(text).ok()).into(),
         State::load(&progress)?.cursor.into(),
         lag.map(u64::cast_signed).into(),

@@ -196,7 +196,10 @@ impl Export {
             note: (def.kind == ObjectKind::Secret).then(|| note.to_string()),
             search_path: def.search_path.clone(),
             time_zone: def.time_zone.clone(),
-            paused: def.paused.as_ref().map(|paused| Pause { at: paused.at, reason: paused.reason.clone() }),
+            paused: def
+                .paused
+                .as_ref()
+                .map(|paused| Pause { at: paused.at, reason: derived::show_pause_reason(ctx, def) }),
             grants: list_grants(ctx, def),
             contents,
             model,

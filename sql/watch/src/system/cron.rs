@@ -11,6 +11,7 @@ use sightline_storage::catalog::Trigger;
 use sightline_storage::jobs::{RunStatus, run_id};
 use sightline_types::error::Result;
 
+use super::objects::show_message;
 use super::schedules::{command, number, visible};
 use crate::statement::trigger_shown;
 
@@ -56,7 +57,7 @@ pub(super) const JOB_RUN_DETAILS: &str = "15062\tcron\tjob_run_details\tv
     username:text           The schedule's owner.
     command:text            The schedule's current statements.
     status:text             `starting`, `running`, `succeeded` or `failed`. A skipped run has succeeded.
-    return_message:text     The error message, or NULL.
+    return_message:text     The error message, unless policies or masks hide it.
     start_time:timestamptz  When the last attempt began.
     end_time:timestamptz    When the run ended; NULL until then.";
 
@@ -85,7 +86,7 @@ pub(super) fn job_run_details(ctx: &QueryContext, relation: &'static Relation) -
                 objects::role_name(ctx, def.owner.0).into_owned().into(),
                 command(def)?,
                 status.into(),
-                run.message.clone().into(),
+                show_message(ctx, def, run).into(),
                 run.started_at.into(),
                 run.ended_at.into(),
             ]);

@@ -60,7 +60,7 @@ pub(super) fn last_run(job: &Job) -> Option<&Arc<Run>> {
 
 /// The message of a run, unless it may quote a row that is hidden from the session's role.
 pub(super) fn show_message(ctx: &QueryContext, def: &ObjectDef, run: &Run) -> Option<String> {
-    run.message.as_ref().filter(|_| derived::check_history(ctx, def).is_ok()).cloned()
+    derived::filter_message(ctx, def, run.message.clone())
 }
 
 pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv
@@ -84,12 +84,7 @@ pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result
             def.kind.noun().into(),
             objects::role_name(ctx, def.owner.0).into_owned().into(),
             def.paused.is_none().into(),
-            // The reason may quote the last error.
-            def.paused
-                .as_ref()
-                .filter(|_| derived::check_history(ctx, def).is_ok())
-                .and_then(|p| p.reason.clone())
-                .into(),
+            derived::show_pause_reason(ctx, def).into(),
             job.failures.into(),
             definition(ctx, def)?.to_string().into(),
             def.version.into(),

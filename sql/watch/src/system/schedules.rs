@@ -6,6 +6,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::ObjectDef;
@@ -14,7 +15,7 @@ use sightline_types::alert::name_of;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
-use super::objects::next_run;
+use super::objects::{next_run, show_message};
 use crate::statement::{NAMES_OF_CATCH_UP, NAMES_OF_OVERLAP, trigger_shown};
 
 pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv
@@ -27,7 +28,7 @@ pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv
     condition:text             The WHEN condition, or NULL.
     owner:name                 The role that owns it.
     state:text                 `active`, `running` or `paused`.
-    paused_reason:text         Why it is paused, if a reason was recorded.
+    paused_reason:text         Why it is paused, if recorded and not hidden by policies or masks.
     next_run_at:timestamptz    When the trigger is next due; NULL if paused or not timed.
     last_run_at:timestamptz    When the latest run began; NULL before the first.
     last_status:text           That run's status, as in `sys.job_runs`.
@@ -41,7 +42,7 @@ pub(super) const SHAPE: &str = "15051\tsys\tschedules\tv
     definition_version:int8    The version of the definition, from 1.
     created_at:timestamptz     When the schedule was created.
     comment:text               Its comment, or NULL.
-    last_error:text            The error of the latest run with an outcome; NULL after a success.";
+    last_error:text            The error of the latest run with an outcome, unless policies or masks hide it.";
 
 /// The schedules that the session may see, and their runs.
 pub(super) fn visible(ctx: &QueryContext) -> impl Iterator<Item = (&Arc<ObjectDef>, Option<&Arc<Job>>)> {
@@ -102,7 +103,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Object::load(def)?.clauses.condition.into(),
             objects::role_name(ctx, def.owner.0).into_owned().into(),
             state.into(),
-            def.paused.as_ref().and_then(|paused| paused.reason.clone()).into(),
+            derived::show_pause_reason(ctx, def).into(),
             next.into(),
             last.and_then(|run| run.started_at).into(),
             last.map(|run| run.status.name()).into(),
@@ -116,7 +117,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             def.version.into(),
             def.created_at.into(),
             def.comment.clone().into(),
-            ended.and_then(|run| run.message.clone()).into(),
+            ended.and_then(|run| show_message(ctx, def, run)).into(),
         ]);
     }
     rows.finish()
