@@ -1,5 +1,7 @@
 //! The leaf against a `MemTable` with the same rows: whatever is hot or cold, pruned or split, answers are equal.
 
+mod parts;
+
 use std::sync::Arc;
 
 use arrow::array::{
