@@ -12,6 +12,7 @@ mod initial_password;
 mod interfaces;
 mod io_watchdog;
 pub mod jobs;
+mod master_keys;
 pub mod node;
 pub mod outbound;
 pub mod parquet_to_csv;

@@ -20,6 +20,7 @@ use axum::middleware::Next;
 use futures::TryFutureExt;
 use sightline_auth::network::NetworkOptions;
 use sightline_auth::sessions::Lifetimes;
+use sightline_encryption::Keyring;
 use sightline_replication::Cluster;
 pub use sightline_server_core::VERSION;
 use sightline_server_core::authenticate::Door;
@@ -37,7 +38,7 @@ use sightline_server_http::upload::Uploads;
 use sightline_server_live as live;
 use sightline_sql::database::{Database, DatabaseOptions, QueueOptions};
 use sightline_sql::files::S3Files;
-use sightline_sql::watch::secret::SecretKey;
+use sightline_storage::encryption::Key;
 use sightline_storage::engine::{Engine, Options};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::{TcpListener, TcpSocket};
@@ -52,7 +53,7 @@ use crate::interfaces::{build_router, start_relays};
 use crate::outbound::Outbound;
 use crate::pg::listen::{LoginOptions, PgOptions, serve_with};
 use crate::running_config::{Consumers, RunningConfig, update_log_level};
-use crate::{jobs, telemetry, test_overrides};
+use crate::{jobs, master_keys, telemetry, test_overrides};
 
 /// How long a stop waits for connections to end their statements before it leaves them. They are cancelled at once, so
 /// this is only for one that does not listen.
@@ -160,7 +161,7 @@ pub async fn start(config: Config) -> Result<Node> {
 
     let opened = Box::pin(open(&config)).await;
     let own_config = config;
-    let Opened { engine, database, key, membership, config } = match opened {
+    let Opened { engine, database, keyring, membership, config } = match opened {
         Ok(opened) => opened,
         Err(e) => {
             http.stop("http").await;
@@ -176,8 +177,9 @@ pub async fn start(config: Config) -> Result<Node> {
     let prepared = tls::acceptor(&config).and_then(|tls| {
         http_tls.send_replace(tls::build_http_acceptor(&config)?);
         let pg_listener = listen(pg_socket, "pg_listen")?;
-        let uploads = Uploads::new(&config.data_dir, config.http_upload_max)?;
-        let cluster = membership.map(|membership| membership.start(&database, &config)).transpose()?;
+        let uploads =
+            Uploads::new(&config.data_dir, config.http_upload_max)?.with_encryption(engine.encryption().cloned());
+        let cluster = membership.map(|membership| membership.start(&database, &config, &keyring)).transpose()?;
         Ok((tls, pg_listener, uploads, cluster))
     });
     let (tls, pg_listener, uploads, cluster) = match prepared {
@@ -192,7 +194,8 @@ pub async fn start(config: Config) -> Result<Node> {
     let pg_address = pg_listener.local_addr()?;
     let lifetimes = Lifetimes { access: config.access_token_lifetime, session: config.session_lifetime };
     // One count of wrong passwords for all listeners.
-    let door = Door::with_key(config.trust_remote, &key).with_tokens(signer, lifetimes);
+    let door = Door::with_key(config.trust_remote, keyring.current.reveal()).with_tokens(signer, lifetimes);
+    master_keys::enable_rotation(&database, &config, keyring, cluster.as_ref().map(|(cluster, _)| cluster));
     let (require_tls, timeout) = (config.require_tls, config.authentication_timeout);
     let (logins, login_options) = watch::channel(LoginOptions { tls: tls.clone(), require_tls, timeout });
     let consumers = Consumers { shared: Arc::downgrade(&shared), edge, http_tls, logins };
@@ -221,7 +224,8 @@ pub async fn start(config: Config) -> Result<Node> {
     }
     let configured = Arc::clone(&database);
     let configurator = Service::start(|stop| async move {
-        stop.run_until_cancelled(sightline_config::follow_changes(&configured)).await;
+        let rotations = Box::pin(sightline_encryption::follow_rotations(&configured));
+        stop.run_until_cancelled(futures::future::join(sightline_config::follow_changes(&configured), rotations)).await;
         Ok(())
     });
     let sampled = Arc::clone(&database);
@@ -404,7 +408,7 @@ fn resolved(path: &Path) -> std::io::Result<PathBuf> {
 }
 
 /// The settings of storage.
-pub(crate) fn engine_options(config: &Config) -> Options {
+pub(crate) fn engine_options(config: &Config, keys: &[Key]) -> Options {
     Options {
         data_dir: config.data_dir.clone(),
         flush_bytes: config.flush_bytes,
@@ -415,6 +419,7 @@ pub(crate) fn engine_options(config: &Config) -> Options {
         part_cache_bytes: config.part_cache_size,
         part_grace_period: config.part_grace_period,
         column_cache_bytes: config.column_cache_size,
+        master_keys: if config.encryption { keys.to_vec() } else { Vec::new() },
         unsafe_no_sync: config.unsafe_no_sync,
     }
 }
@@ -423,7 +428,7 @@ pub(crate) fn engine_options(config: &Config) -> Options {
 struct Opened {
     engine: Arc<Engine>,
     database: Arc<Database>,
-    key: [u8; 32],
+    keyring: Keyring,
     membership: Option<Membership>,
     /// With the stored settings.
     config: Config,
@@ -440,12 +445,19 @@ async fn open(config: &Config) -> Result<Opened> {
     // Raises the limit of open files before storage needs them.
     let own_connections = allow_connections(config);
     let membership = Membership::prepare(config).await?;
-    let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
-    let key = membership.as_ref().map_or_else(|| secret_key::read(config), |membership| Ok(membership.key))?;
+    let keys = match &membership {
+        Some(membership) => membership.keys.clone(),
+        None => master_keys::read_storage_keys(config).await?,
+    };
+    let engine = Engine::open(engine_options(config, &keys), test_overrides::clock()).await?;
+    // A key in the data directory is created only once that is checked and locked.
+    let keys = if keys.is_empty() { master_keys::read_keys(config, secret_key::read).await? } else { keys };
+    let keyring = Keyring::new(&engine, &keys)?;
+    let secret_key = keyring.build_secret_key();
     let own = config;
-    let config = &own.add_stored(&sightline_config::read_values(&engine.meta(), &SecretKey::new(&key)));
+    let config = &own.add_stored(&sightline_config::read_values(&engine.meta(), &secret_key));
     update_log_level(own, config);
-    let engine = Box::pin(resize_engine(engine, own, config)).await?;
+    let engine = Box::pin(resize_engine(engine, own, config, &keys)).await?;
     let max_connections =
         if config.max_connections == own.max_connections { own_connections } else { allow_connections(config) };
     if membership.is_none() {
@@ -460,18 +472,18 @@ async fn open(config: &Config) -> Result<Opened> {
         result_cache_bytes: config.result_cache_size,
         version: VERSION.to_owned(),
         file_root: config.file_root.clone(),
-        secret_key: SecretKey::new(&key),
+        secret_key,
         s3_files: Arc::new(S3Files::new(config.s3_for_files(), config.s3_files.clone())),
     };
     let database = Database::new(Arc::clone(&engine), options)?;
     if membership.is_none() {
         database.drop_leftovers().await;
     }
-    Ok(Opened { engine, database, key, membership, config: config.clone() })
+    Ok(Opened { engine, database, keyring, membership, config: config.clone() })
 }
 
 /// Opens storage again if stored settings change its sizes: it had to be open for them to be read.
-async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config) -> Result<Arc<Engine>> {
+async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config, keys: &[Key]) -> Result<Arc<Engine>> {
     let list_sizes = |c: &Config| {
         (c.memory_limit, c.flush_bytes, c.hot_bytes_max, c.column_cache_size, c.part_cache_size, c.part_grace_period)
     };
@@ -481,7 +493,7 @@ async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config) -> Re
     info!("opening storage again, with the stored settings");
     engine.close().await?;
     drop(engine);
-    let opened = Engine::open(engine_options(config), test_overrides::clock()).await;
+    let opened = Engine::open(engine_options(config, keys), test_overrides::clock()).await;
     opened
         .map_err(|e| e.hint("To start without the values of ALTER SYSTEM, set SIGHTLINE_IGNORE_STORED_SETTINGS=true."))
 }

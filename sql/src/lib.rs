@@ -29,6 +29,7 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_endpoints::register,
     sightline_push::register,
     sightline_config::register,
+    sightline_encryption::register,
     sightline_behaviour::register,
     sightline_statistics::register,
     sightline_series::register,

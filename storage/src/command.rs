@@ -3,7 +3,8 @@
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, LEVEL, Premise, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, LEVEL, Premise,
+    SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -238,6 +239,11 @@ impl Op {
     /// The feature level that a cluster needs for this operation.
     pub fn level(&self) -> u32 {
         match self {
+            Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
+                if add.iter().any(|part| part.key.is_some()) =>
+            {
+                ENCRYPTION_LEVEL
+            }
             Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Report => SOURCES_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_SOURCES_TABLE => SOURCES_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Task => SOURCES_LEVEL,
@@ -348,8 +354,9 @@ mod tests {
         assert_eq!(new.map(|op| op.level()), [4; 4]);
         assert_eq!([definition("routine"), object(ObjectKind::Model), table(15400)].map(|op| op.level()), [5; 3]);
         assert_eq!([definition("pack"), object(ObjectKind::Report), table(15600)].map(|op| op.level()), [6; 3]);
-        let newest = [definition("any other"), object(ObjectKind::Pipeline), table(15800)];
-        assert_eq!(newest.map(|op| op.level()), [7; 3]);
+        let sources = [definition("foreign table"), object(ObjectKind::Pipeline), table(15800)];
+        assert_eq!(sources.map(|op| op.level()), [7; 3]);
         assert_eq!(record(RecordKind::Lineage).level(), 7);
+        assert_eq!(definition("any other").level(), 8);
     }
 }

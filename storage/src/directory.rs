@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `LOCK` | is locked by the process that has the directory open; its number, for people |
 //! | `FORMAT` | one line: the version of everything below |
+//! | `KEYS` | if it is encrypted: the keys of `raft/` and `hot/` (`encryption/key_file.rs`) |
 //! | `raft/` | the log, RocksDB |
 //! | `hot/` | catalog, recent rows, manifests, RocksDB |
 //! | `tmp/` | what statements spill; emptied by each start |
@@ -40,10 +41,12 @@ pub(crate) const FORMAT_ANALYSIS: u32 = 5;
 pub(crate) const FORMAT_CONSOLE: u32 = 6;
 /// The format with foreign servers, sources, pipelines, subscriptions and expectations.
 pub(crate) const FORMAT_SOURCES: u32 = 7;
-const FORMAT_VERSION: u32 = FORMAT_SOURCES;
+/// The format with encryption and key rotation.
+pub(crate) const FORMAT_ENCRYPTION: u32 = 8;
+const FORMAT_VERSION: u32 = FORMAT_ENCRYPTION;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
-const OURS: [&str; 14] = [
+const OURS: [&str; 18] = [
     "LOCK",
     "FORMAT.new",
     "PARTS",
@@ -52,8 +55,12 @@ const OURS: [&str; 14] = [
     "CLUSTER.new",
     "secret.key",
     "cache",
+    "KEYS",
+    "KEYS.new",
     "raft",
+    "raft.new",
     "hot",
+    "hot.new",
     "cold",
     "tls",
     "tmp",

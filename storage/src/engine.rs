@@ -31,6 +31,8 @@ use crate::cluster::parts::{ClusterParts, open_store};
 use crate::column_cache::{self, ColumnCache};
 use crate::command::{Applied, Command, Op, Outcome};
 use crate::directory::{Directory, FORMAT_ALONE, no_room_to_spill, spare_bytes, sweep};
+use crate::encryption::convert::open_directory;
+use crate::encryption::{Encryption, Key};
 use crate::error::{Error, Result, SqlState};
 use crate::flush::Flusher;
 use crate::hash::state_hash;
@@ -78,6 +80,8 @@ pub struct Options {
     pub maintenance_rate: u64,
     /// In a cluster, how long the file of a part stays after nothing lists or reads it (15 minutes).
     pub part_grace_period: Duration,
+    /// Empty for no encryption. Any of them may open an encrypted directory, and the first encrypts a plain one.
+    pub master_keys: Vec<Key>,
     /// Tests only: skips the sync of the log, to prove that the test of the sync can fail.
     pub unsafe_no_sync: bool,
 }
@@ -95,6 +99,7 @@ impl Options {
             column_cache_bytes: None,
             maintenance_rate: DEFAULT_RATE,
             part_grace_period: Duration::from_secs(15 * 60),
+            master_keys: Vec::new(),
             unsafe_no_sync: false,
         }
     }
@@ -105,6 +110,7 @@ pub struct Engine {
     clock: Arc<dyn Clock>,
     memory: Arc<Budget>,
     temporary: PathBuf,
+    encryption: Option<Arc<Encryption>>,
     pub(crate) published: Arc<Published>,
     pub(crate) log: LocalLog,
     pub(crate) parts: PartStore,
@@ -157,13 +163,13 @@ impl Engine {
 
     async fn start(options: Options, clock: Arc<dyn Clock>, mirror: Option<(PathBuf, u64)>) -> Result<Arc<Engine>> {
         let (deletes, deleted) = deleter();
-        let (path, sync) = (options.data_dir.clone(), !options.unsafe_no_sync);
+        let opening = options.clone();
         let (memory, sizes) = (Budget::new(options.memory_limit), Sizes::new(options.memory_limit));
         memory.take(Holder::Store, sizes.store());
         let hot_bytes_max = options.hot_bytes_max.min(sizes.hot_rows);
         let ledger = Ledger::new(options.parts.is_none());
         let deleters = (deletes, Deleter::Ledger(ledger.clone()));
-        let opened = tokio::task::spawn_blocking(move || open_blocking(&path, sync, deleters, mirror, sizes)).await;
+        let opened = tokio::task::spawn_blocking(move || open_blocking(&opening, deleters, mirror, sizes)).await;
         let (directory, store, mirror, identity) =
             opened.map_err(|e| Error::internal("opening failed").source(e))??;
 
@@ -178,6 +184,8 @@ impl Engine {
         parts.integrity = Arc::new(Integrity::new(&directory.path, &memory, clock.clone()));
         let temporary = directory.temporary()?;
         let published = Arc::new(Published::new(&store.groups, memory.clone(), identity));
+        let encryption = store.hot.encryption.clone();
+        parts.encryption = encryption.is_some().then(|| Arc::downgrade(&published));
         let (sender, requests) = unbounded_channel();
         let log = LocalLog::new(sender, published.clone(), hot_bytes_max);
         let share =
@@ -216,6 +224,7 @@ impl Engine {
             clock,
             memory,
             temporary,
+            encryption,
             published,
             log,
             parts,
@@ -264,6 +273,11 @@ impl Engine {
     /// Where statements may put what they have no memory for. Each start empties it.
     pub fn temporary(&self) -> &Path {
         &self.temporary
+    }
+
+    /// None unless the data directory is encrypted. Temporary files must then be encrypted too.
+    pub fn encryption(&self) -> Option<&Arc<Encryption>> {
+        self.encryption.as_ref()
     }
 
     /// Checks that the disk has room for so many bytes more of temporary files.
@@ -642,16 +656,16 @@ impl Drop for Engine {
 type Opened = (Directory, Store, Option<Mirror>, Option<Identity>);
 
 fn open_blocking(
-    path: &Path,
-    sync: bool,
+    options: &Options,
     (alone, clustered): (Deleter, Deleter),
     mirror: Option<(PathBuf, u64)>,
     sizes: Sizes,
 ) -> Result<Opened> {
-    let directory = Directory::open(path)?;
+    let (directory, encryption) = open_directory(&options.data_dir, &options.master_keys, sizes)?;
     let identity = offline::read_identity(&directory)?;
     let deleter = if identity.is_some() { clustered } else { alone };
-    let mut store = Store::open(&directory.path, directory.fresh, sync, Some(deleter), sizes)?;
+    let mut store =
+        Store::open(&directory.path, directory.fresh, !options.unsafe_no_sync, Some(deleter), sizes, encryption)?;
     match &identity {
         Some(identity) => offline::convert(&directory, &mut store, identity)?,
         None => offline::check_alone(&directory, &store)?,

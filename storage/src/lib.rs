@@ -26,6 +26,7 @@ pub mod clock;
 pub mod cluster;
 pub mod column_cache;
 pub mod command;
+pub mod encryption;
 pub mod engine;
 pub mod failpoint;
 pub mod integrity;

@@ -43,6 +43,8 @@ pub struct TenantMetrics {
     pub parts: u64,
     /// Bytes of its parts.
     pub cold_bytes: u64,
+    /// Parts that are plain, or have a key from before the last rotation.
+    pub parts_without_current_key: u64,
 }
 
 /// The counters behind [`Metrics`].

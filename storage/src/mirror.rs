@@ -38,7 +38,7 @@ impl Mirror {
     /// Opens or makes the store in `dir`.
     pub(crate) fn open(dir: &Path, seed: u64) -> Result<Mirror> {
         std::fs::create_dir_all(dir)?;
-        let store = Store::open(dir, true, false, None, sizes())?;
+        let store = Store::open(dir, true, false, None, sizes(), None)?;
         Ok(Mirror { dir: dir.to_path_buf(), store: Some(store), error: None, random: SeededRandom(seed), seed })
     }
 
@@ -83,7 +83,7 @@ impl Mirror {
             if self.random.below(REPLAY_ONE_IN) == 0 {
                 std::fs::remove_dir_all(self.dir.join("hot"))?;
             }
-            self.store = Some(Store::open(&self.dir, true, false, None, sizes())?);
+            self.store = Some(Store::open(&self.dir, true, false, None, sizes(), None)?);
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use crate::ageing::journal::Journal;
 use crate::apply::{EntryApplied, GroupState};
 use crate::budget::{Budget, Holder};
 use crate::catalog::MetaCatalog;
+use crate::encryption::find_generation;
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, META_GROUP, TenantId};
 use crate::metrics::{Counters, TenantMetrics};
@@ -153,7 +154,9 @@ impl Published {
     }
 
     pub(crate) fn tenant_metrics(&self) -> Vec<TenantMetrics> {
-        let mut metrics = self.tenants().iter().map(|t| tenant_metrics(t)).collect::<Vec<_>>();
+        let meta = self.meta();
+        let mut metrics =
+            self.tenants().iter().map(|t| tenant_metrics(t, find_generation(&meta, t.tenant))).collect::<Vec<_>>();
         metrics.sort_by_key(|m| m.tenant);
         metrics
     }
@@ -163,13 +166,15 @@ pub(crate) fn no_tenant(id: TenantId) -> Error {
     Error::new(SqlState::INVALID_CATALOG_NAME, format!("database with OID {id} does not exist"))
 }
 
-fn tenant_metrics(tenant: &TenantSnapshot) -> TenantMetrics {
+fn tenant_metrics(tenant: &TenantSnapshot, generation: u64) -> TenantMetrics {
     let mut metrics = TenantMetrics { tenant: tenant.tenant, ..TenantMetrics::default() };
     for table in tenant.tables.values() {
         metrics.hot_rows += table.hot_rows();
         metrics.hot_bytes += table.hot_bytes();
         metrics.parts += table.parts.len() as u64;
         metrics.cold_bytes += table.cold_bytes();
+        metrics.parts_without_current_key +=
+            table.parts.iter().filter(|part| part.meta.needs_key(generation)).count() as u64;
     }
     metrics
 }

@@ -18,6 +18,7 @@ use crate::audit::OutboxMessage;
 use crate::backup::archive::Archive;
 use crate::budget::Sizes;
 use crate::catalog::{AccessDef, MetaCatalog, ObjectDef, SequenceDef, SequenceState, TableDef, TenantCatalog, ViewDef};
+use crate::encryption::Encryption;
 use crate::entry::Entry;
 use crate::error::{Error, Result};
 use crate::failpoint;
@@ -64,9 +65,16 @@ impl Store {
     ///
     /// # Errors
     /// XX001 if it is damaged, 53100 if the disk is full.
-    pub(crate) fn open(dir: &Path, create: bool, sync: bool, deleter: Option<Deleter>, sizes: Sizes) -> Result<Store> {
-        let hot = HotStore::open(&dir.join("hot"), create, &sizes)?;
-        let raft = RaftStore::open(&dir.join("raft"), create, sync, sizes)?;
+    pub(crate) fn open(
+        dir: &Path,
+        create: bool,
+        sync: bool,
+        deleter: Option<Deleter>,
+        sizes: Sizes,
+        encryption: Option<Arc<Encryption>>,
+    ) -> Result<Store> {
+        let hot = HotStore::open(&dir.join("hot"), create, &sizes, encryption.clone())?;
+        let raft = RaftStore::open(&dir.join("raft"), create, sync, sizes, encryption)?;
         let spool = dir.join("snapshots");
         let mut store = Store { raft, hot: Arc::new(hot), groups: Vec::new(), unwritten: Vec::new(), spool };
         store.resume_installs()?;
@@ -312,7 +320,9 @@ impl Loader {
         let message: PartMessage = decode(v, "the manifest")?;
         let part = Arc::new(Part::listed(message.into_meta()?, self.deleter.clone()));
         let table = self.table(owner, id)?;
-        Arc::make_mut(&mut table.parts).push(part);
+        // An encrypted store does not keep all paths in order.
+        let position = table.parts.partition_point(|other| other.meta.path < part.meta.path);
+        Arc::make_mut(&mut table.parts).insert(position, part);
         Ok(())
     }
 

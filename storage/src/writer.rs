@@ -8,7 +8,9 @@ pub(crate) mod intake;
 pub(crate) mod replicated;
 
 use crate::checkpoint::Checkpoints;
-use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, SOURCES_LEVEL, Task};
+use crate::cluster::{
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, SOURCES_LEVEL, Task,
+};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,7 +22,8 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use self::replicated::Pipeline;
 use crate::command::Outcome;
 use crate::directory::{
-    Directory, FORMAT_ANALYSIS, FORMAT_API, FORMAT_CONSOLE, FORMAT_DEFINITIONS, FORMAT_SOURCES, disk_full, spare_bytes,
+    Directory, FORMAT_ANALYSIS, FORMAT_API, FORMAT_CONSOLE, FORMAT_DEFINITIONS, FORMAT_ENCRYPTION, FORMAT_SOURCES,
+    disk_full, spare_bytes,
 };
 use crate::entry::{Draft, Entry, EntryBuilder};
 use crate::error::{Error, Result, SqlState};
@@ -236,8 +239,9 @@ impl Writer {
     fn raise_format(&mut self) {
         let level = self.store.group(META_GROUP).meta.cluster.level;
         let format = match level {
-            _ if self.published.identity.is_none() => FORMAT_SOURCES,
-            SOURCES_LEVEL.. => FORMAT_SOURCES,
+            _ if self.published.identity.is_none() => FORMAT_ENCRYPTION,
+            ENCRYPTION_LEVEL.. => FORMAT_ENCRYPTION,
+            SOURCES_LEVEL => FORMAT_SOURCES,
             CONSOLE_LEVEL => FORMAT_CONSOLE,
             ANALYSIS_LEVEL => FORMAT_ANALYSIS,
             API_LEVEL => FORMAT_API,

@@ -46,8 +46,11 @@ class Server:
         binary = os.environ["SIGHTLINE_IT_BINARY"]
         ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", f"127.0.0.1:{http_port}"]
         arguments = ["serve", *ports, "--data-dir"] if Path(binary).name == "sightline" else ["--serve"]
-        if ("flight_listen" in self.settings or http_port) and arguments == ["--serve"]:
-            # Only the command line reports that port, or takes one.
+        needs_command_line = (
+            "flight_listen" in self.settings or http_port or "SIGHTLINE_TEST_DIE_AT" in self.environment
+        )
+        if needs_command_line and arguments == ["--serve"]:
+            # Only the command line reports that port, takes one, or reads a failpoint.
             arguments = ["--sightline", "serve", *ports, "--data-dir"]
         with self.log.open("a") as log:
             self.process = subprocess.Popen(

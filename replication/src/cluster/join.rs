@@ -35,6 +35,7 @@ pub struct JoinOptions {
     pub parts_url: String,
     pub version: String,
     pub level: u32,
+    pub is_encrypted: bool,
 }
 
 /// Makes an empty directory a node of the cluster. It returns at once if the directory has joined before.
@@ -54,7 +55,7 @@ pub async fn join(data_dir: &Path, options: JoinOptions, clock: Arc<dyn Clock>) 
 }
 
 async fn ask(options: &JoinOptions, token: &str, clock: &dyn Clock) -> Result<JoinResponse> {
-    let JoinOptions { key, seeds, address, parts_url, version, level } = options;
+    let JoinOptions { key, seeds, address, parts_url, version, level, is_encrypted } = options;
     let (deadline, level, mut skews) = (Instant::now() + PATIENCE, *level, 0);
     let greeting = Greeting {
         cluster: String::new(),
@@ -66,7 +67,14 @@ async fn ask(options: &JoinOptions, token: &str, clock: &dyn Clock) -> Result<Jo
     let mut warned = false;
     for seed in seeds.iter().cycle() {
         let (token, address, version) = (token.to_string(), address.clone(), version.clone());
-        let request = encode(&JoinRequest { token, address, level, version, clock_us: clock.now_us() });
+        let request = encode(&JoinRequest {
+            token,
+            address,
+            level,
+            version,
+            clock_us: clock.now_us(),
+            is_encrypted: *is_encrypted,
+        });
         let error = match call_to_join(key, seed, greeting.clone(), request).await {
             Ok(response) => return decode(response),
             Err(error) => error,
@@ -92,7 +100,11 @@ pub(super) fn serve(node: &Arc<Node>) {
 }
 
 async fn admit(node: Arc<Node>, request: Bytes) -> Result<Bytes> {
-    let JoinRequest { token, address, level, version, clock_us } = decode(request)?;
+    let JoinRequest { token, address, level, version, clock_us, is_encrypted } = decode(request)?;
+    if node.engine.encryption().is_some() && !is_encrypted {
+        return Err(Error::new(SqlState::new("F0000"), "the cluster is encrypted, but the joining node is not")
+            .hint("Set encryption = true."));
+    }
     let now_us = node.link.state.lock().clocks.median(node.engine.clock().now_us());
     let offset = clock_us.saturating_sub(now_us);
     if offset.saturating_abs() > SKEW_MAX_US {

@@ -112,6 +112,8 @@ pub(super) struct JoinRequest {
     pub(super) version: String,
     #[prost(sint64, tag = "5")]
     pub(super) clock_us: i64,
+    #[prost(bool, tag = "6")]
+    pub(super) is_encrypted: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]

@@ -161,6 +161,14 @@ impl Peers {
         Ok(Peers(local))
     }
 
+    /// From now on, identifies this node by `key`, and also accepts peers that use one of the others.
+    ///
+    /// # Errors
+    /// XX000 if no certificate can be created.
+    pub fn set_keys(&self, key: &[u8; 32], others: &[[u8; 32]]) -> Result<()> {
+        Tls::with_others(key, others).map(|tls| self.0.tls.replace(tls))
+    }
+
     /// Closes the listener and every connection, and drops the handlers.
     pub fn stop(&self) {
         self.0.stop.cancel();

@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::RwLock;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, PKCS_ED25519};
 use ring::hkdf;
 use rustls::client::Resumption;
@@ -21,7 +22,9 @@ const NAME: &str = "peer.sightline.invalid";
 const PKCS8_PREFIX: [u8; 16] = [0x30, 0x2e, 2, 1, 0, 0x30, 5, 6, 3, 0x2b, 0x65, 0x70, 4, 0x22, 4, 0x20];
 
 /// Both sides of the handshake.
-pub(super) struct Tls {
+pub(super) struct Tls(RwLock<Sides>);
+
+struct Sides {
     acceptor: TlsAcceptor,
     connector: TlsConnector,
 }
@@ -38,16 +41,28 @@ impl TimeProvider for FixedTime {
 
 impl Tls {
     pub(super) fn new(key: &[u8; 32]) -> Result<Tls> {
-        Tls::build(key).map_err(|e| Error::internal("could not create the certificate for peers").source(e))
+        Tls::with_others(key, &[])
     }
 
-    fn build(key: &[u8; 32]) -> Result<Tls, Box<dyn std::error::Error + Send + Sync>> {
+    /// Presents a certificate of `key`, and also accepts those of the others.
+    pub(super) fn with_others(key: &[u8; 32], others: &[[u8; 32]]) -> Result<Tls> {
+        Tls::build(key, others).map_err(|e| Error::internal("could not create the certificate for peers").source(e))
+    }
+
+    pub(super) fn replace(&self, new: Tls) {
+        *self.0.write() = new.0.into_inner();
+    }
+
+    fn build(key: &[u8; 32], others: &[[u8; 32]]) -> Result<Tls, Box<dyn std::error::Error + Send + Sync>> {
         let authority_key = derive_authority_key(key)?;
         let mut authority = CertificateParams::default();
         authority.distinguished_name.push(DnType::CommonName, "Sightline cluster");
         authority.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         let mut roots = RootCertStore::empty();
         roots.add(authority.self_signed(&authority_key)?.der().clone())?;
+        for other in others {
+            roots.add(authority.self_signed(&derive_authority_key(other)?)?.der().clone())?;
+        }
         let roots = Arc::new(roots);
 
         let leaf_key = KeyPair::generate_for(&PKCS_ED25519)?;
@@ -69,16 +84,18 @@ impl Tls {
             .with_root_certificates(roots)
             .with_client_auth_cert(chain, leaf_key)?;
         client.resumption = Resumption::disabled();
-        Ok(Tls { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() })
+        Ok(Tls(Sides { acceptor: Arc::new(server).into(), connector: Arc::new(client).into() }.into()))
     }
 
     pub(super) async fn accept(&self, socket: TcpStream) -> io::Result<TlsStream<TcpStream>> {
-        Ok(Box::pin(self.acceptor.accept(socket)).await?.into())
+        let acceptor = self.0.read().acceptor.clone();
+        Ok(Box::pin(acceptor.accept(socket)).await?.into())
     }
 
     pub(super) async fn connect(&self, socket: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(NAME).expect("the constant is a DNS name");
-        Ok(Box::pin(self.connector.connect(name, socket)).await?.into())
+        let connector = self.0.read().connector.clone();
+        Ok(Box::pin(connector.connect(name, socket)).await?.into())
     }
 }
 

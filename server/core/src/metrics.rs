@@ -393,13 +393,17 @@ fn storage(page: &mut Page, database: &Arc<Database>, names: &Names<'_>) {
     objects(page, database);
     page.family("sightline_writable", "gauge", "0 once the log has failed: nothing can be written until a restart.");
     page.sample("sightline_writable", &[], u8::from(database.engine.is_writable()));
-    let gauges: [Gauge; 4] = [
+    let gauges: [Gauge; 5] = [
         ("sightline_hot_rows", "Rows that are not in parts yet.", |tenant| tenant.hot_rows),
         ("sightline_hot_bytes", "Memory that those rows hold.", |tenant| tenant.hot_bytes),
         ("sightline_parts", "Parquet parts.", |tenant| tenant.parts),
         ("sightline_part_bytes", "Bytes of those parts.", |tenant| tenant.cold_bytes),
+        ("sightline_encryption_pending_parts", "Parts that are plain or have an outdated key.", |tenant| {
+            tenant.parts_without_current_key
+        }),
     ];
-    for (name, help, value) in gauges {
+    let is_shown = |(name, ..): &Gauge| database.engine.encryption().is_some() || !name.contains("encryption");
+    for (name, help, value) in gauges.into_iter().filter(is_shown) {
         page.family(name, "gauge", help);
         page.tenant_samples(name, metrics.tenants.iter().filter_map(|t| Some((*names.get(&t.tenant)?, value(t)))));
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use arrow::array::RecordBatch;
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path as Segments, Query, State};
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -19,6 +19,8 @@ use sightline_sql::answer::{Column, Notice};
 use sightline_sql::meter::{Meter, Size};
 use sightline_sql::session::Session;
 use sightline_sql::statement::load::Load;
+use sightline_storage::cluster::run_blocking;
+use sightline_storage::encryption::{EncryptedFile, Encryption};
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncWriteExt;
 
@@ -37,6 +39,7 @@ pub struct Uploads {
     folder: PathBuf,
     bytes_max: AtomicU64,
     count: AtomicU64,
+    encryption: Option<Arc<Encryption>>,
 }
 
 impl Uploads {
@@ -50,7 +53,12 @@ impl Uploads {
             std::fs::remove_dir_all(&folder)?;
         }
         std::fs::create_dir_all(&folder)?;
-        Ok(Uploads { folder, bytes_max: bytes_max.into(), count: AtomicU64::new(0) })
+        Ok(Uploads { folder, bytes_max: bytes_max.into(), count: AtomicU64::new(0), encryption: None })
+    }
+
+    #[must_use]
+    pub fn with_encryption(self, encryption: Option<Arc<Encryption>>) -> Uploads {
+        Uploads { encryption, ..self }
     }
 
     pub fn bytes_max(&self) -> u64 {
@@ -68,6 +76,31 @@ const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.
 
 /// A folder for one body, which is removed with this.
 struct Spooled(PathBuf);
+
+/// The file of a body. The key of an encrypted one is lost with this.
+enum BodyFile {
+    Plain(tokio::fs::File),
+    Encrypted(Arc<EncryptedFile>),
+}
+
+impl BodyFile {
+    async fn create(path: PathBuf, encryption: Option<Arc<Encryption>>) -> Result<BodyFile> {
+        Ok(match encryption {
+            Some(encryption) => BodyFile::Encrypted(run_blocking(move || encryption.create_shared_file(path)).await?),
+            None => BodyFile::Plain(tokio::fs::File::create_new(path).await?),
+        })
+    }
+
+    async fn append(&mut self, bytes: Bytes) -> Result<()> {
+        match self {
+            BodyFile::Plain(file) => Ok(file.write_all(&bytes).await?),
+            BodyFile::Encrypted(file) => {
+                let file = Arc::clone(file);
+                run_blocking(move || Ok(file.append(&bytes)?)).await
+            }
+        }
+    }
+}
 
 impl Drop for Spooled {
     fn drop(&mut self) {
@@ -203,14 +236,14 @@ impl<'a> Upload<'a> {
         Ok(preview.map_err(|e| if notices.is_empty() { e } else { add_warnings(e, notices) })?)
     }
 
-    async fn receive(self, session: &mut Session, body: Body) -> Result<(Load, Spooled), Refusal> {
+    async fn receive(self, session: &mut Session, body: Body) -> Result<(Load, (BodyFile, Spooled)), Refusal> {
         let (ended, meter) = (session.end_token().clone(), session.meter().clone());
-        let spooled =
+        let (file, spooled) =
             ended.run_until_cancelled(self.spool(body, &meter)).await.ok_or_else(|| session.end_error())??;
         let Upload { table, format, options, .. } = self;
         // Notices of the login are not about the file.
         session.take_notices();
-        Ok((Load { table, folder: spooled.0.clone(), file: BODY.to_string(), format, options }, spooled))
+        Ok((Load { table, folder: spooled.0.clone(), file: BODY.to_string(), format, options }, (file, spooled)))
     }
 
     /// The format of the body, and the encoding that it is said to have.
@@ -237,12 +270,12 @@ impl<'a> Upload<'a> {
     }
 
     /// Writes the body to a file as it comes.
-    async fn spool(&self, body: Body, meter: &Meter) -> std::result::Result<Spooled, Refusal> {
+    async fn spool(&self, body: Body, meter: &Meter) -> std::result::Result<(BodyFile, Spooled), Refusal> {
         let name = format!("{}", self.uploads.count.fetch_add(1, Ordering::Relaxed));
         let folder = self.uploads.folder.join(&name);
         tokio::fs::create_dir(&folder).await.map_err(Error::from)?;
         let spooled = Spooled(folder);
-        let mut file = tokio::fs::File::create_new(spooled.0.join(BODY)).await.map_err(Error::from)?;
+        let mut file = BodyFile::create(spooled.0.join(BODY), self.uploads.encryption.clone()).await?;
         let mut chunks = body.into_data_stream();
         let mut written = 0;
         while let Some(chunk) = chunks.next().await {
@@ -252,10 +285,12 @@ impl<'a> Upload<'a> {
                 return Err(Refusal::TooLarge(self.uploads.bytes_max()));
             }
             meter.check_size(Size::Request, &|| written)?;
-            file.write_all(&chunk).await.map_err(Error::from)?;
+            file.append(chunk).await?;
         }
-        file.flush().await.map_err(Error::from)?;
-        Ok(spooled)
+        if let BodyFile::Plain(file) = &mut file {
+            file.flush().await.map_err(Error::from)?;
+        }
+        Ok((file, spooled))
     }
 }
 

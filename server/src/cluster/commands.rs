@@ -10,31 +10,39 @@ use sightline_storage::cluster::{Identity, RecoveryOptions};
 use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
 
+use crate::master_keys::{read_keys, read_storage_keys};
 use crate::node::engine_options;
 use crate::{initial_password, test_overrides};
 
 /// Makes a new or existing directory the first node of a cluster.
 pub(crate) async fn initialize(config: &Config) -> Result<String> {
     let key_file = secret_key::path(config);
-    if Identity::read(&config.data_dir)?.is_some() {
-        secret_key::read_shared(config)?;
-    } else if config.secret_key_file.is_some() || key_file.exists() {
-        secret_key::check_unchanged(config, &secret_key::read(config)?)?;
+    let keys = if Identity::read(&config.data_dir)?.is_some() {
+        read_keys(config, secret_key::read_shared).await?
+    } else if secret_key::is_external(config) || key_file.exists() {
+        let keys = read_keys(config, secret_key::read).await?;
+        secret_key::check_unchanged(config, &keys)?;
+        keys
     } else {
         // The key comes first, because a cluster's directory never creates one. Opening checks and locks the directory.
-        let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
-        let created = secret_key::read(config);
+        let engine = Engine::open(engine_options(config, &[]), test_overrides::clock()).await?;
+        let created = read_keys(config, secret_key::read).await;
         engine.close().await?;
-        created?;
-    }
+        created?
+    };
     if config.initial_password_file.is_some() && Identity::read(&config.data_dir)?.is_none() {
-        let engine = Engine::open(engine_options(config), test_overrides::clock()).await?;
+        let engine = Engine::open(engine_options(config, &keys), test_overrides::clock()).await?;
         let applied = initial_password::apply(config, &engine).await;
         engine.close().await?;
         applied?;
     }
-    let identity = cluster::initialize(engine_options(config), test_overrides::clock()).await?;
-    let (directory, key_file) = (config.data_dir.display(), key_file.display());
+    let identity = cluster::initialize(engine_options(config, &keys), test_overrides::clock()).await?;
+    let (step, source) = match config.secret_key_command {
+        Some(_) => ("give it the same secret_key_command".to_owned(), ""),
+        None => (format!("copy {} to its machine", key_file.display()), "SIGHTLINE_SECRET_KEY_FILE=COPY "),
+    };
+    let (directory, encryption) =
+        (config.data_dir.display(), if config.encryption { "SIGHTLINE_ENCRYPTION=true " } else { "" });
     Ok(format!(
         "\
 \"{directory}\" is now node {} of cluster {}.
@@ -42,8 +50,8 @@ pub(crate) async fn initialize(config: &Config) -> Result<String> {
 Start it:
   sightline serve --data-dir {directory} --peer-listen THIS_HOST:5434
 
-To add a node, copy {key_file} to its machine, and start it with an empty data directory:
-  SIGHTLINE_SECRET_KEY_FILE=COPY sightline serve --data-dir DIR --peer-listen ITS_HOST:5434 --join THIS_HOST:5434
+To add a node, {step}, and start it with an empty data directory:
+  {encryption}{source}sightline serve --data-dir DIR --peer-listen ITS_HOST:5434 --join THIS_HOST:5434
 
 A cluster needs three nodes to survive the loss of one.
 ",
@@ -53,7 +61,8 @@ A cluster needs three nodes to survive the loss of one.
 
 /// Makes this node the only member, after the majority is lost for good.
 pub(crate) async fn recover_alone(config: &Config, options: RecoveryOptions) -> Result<String> {
-    let recovery = cluster::recover_alone(engine_options(config), options, test_overrides::clock()).await?;
+    let keys = read_storage_keys(config).await?;
+    let recovery = cluster::recover_alone(engine_options(config, &keys), options, test_overrides::clock()).await?;
     let mut report = format!("\"{}\" is now the only node of its cluster.\n", config.data_dir.display());
     for node in recovery.removed {
         writeln!(report, "Removed node {} at {}.", node.id, node.address).expect("a String accepts any text");

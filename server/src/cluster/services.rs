@@ -48,6 +48,11 @@ pub(crate) fn register(peers: &Peers, database: &Arc<Database>) {
         let database = upgrade(&weak);
         async move { sightline_config::serve_request(&*database?, &request).await }.boxed()
     });
+    let weak = Arc::downgrade(database);
+    peers.serve_calls(sightline_encryption::SERVICE, Handle::current(), move |_, request| {
+        let database = upgrade(&weak);
+        async move { sightline_encryption::serve_request(&*database?, &request).await }.boxed()
+    });
     watch_dropped_tenants(database);
     watch_lost_groups(database);
 }

@@ -1,24 +1,27 @@
 //! How a node of a cluster starts: it checks that settings and directory agree, joins if it is new, and starts replication.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_encryption::Keyring;
 use sightline_replication::{Cluster, JoinOptions, Options};
 use sightline_server_core::config::Config;
 use sightline_server_core::relay::Relay;
 use sightline_server_core::secret_key;
 use sightline_sql::database::Database;
 use sightline_storage::cluster::{Identity, NodeId};
+use sightline_storage::encryption::Key;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::net::TcpSocket;
 
 use super::{bootstrap, services, tenure};
 use crate::node::{VERSION, bind, listen};
-use crate::test_overrides;
+use crate::{master_keys, test_overrides};
 
 /// A node that has its id and its peer port, and does not replicate yet.
 pub(crate) struct Membership {
-    pub key: [u8; 32],
+    pub keys: Vec<Key>,
     socket: TcpSocket,
     address: String,
     parts_url: String,
@@ -38,45 +41,61 @@ impl Membership {
             tracing::warn!("join is ignored: `cluster init` has made this directory the first node of a cluster");
         }
         let Some(peer_listen) = config.peer_listen else { return Ok(None) };
-        let key = secret_key::read_shared(config)?;
+        let keys = master_keys::read_keys(config, secret_key::read_shared).await?;
         let socket = bind(peer_listen, "peer_listen")?;
         let address = config.peer_advertise.clone().unwrap_or(socket.local_addr()?.to_string());
         let parts_url = config.parts_url.as_ref().map(ToString::to_string).unwrap_or_default();
-        if !config.join.is_empty() {
+        // The cluster uses one of the keys, most likely the newest.
+        let candidates = if config.join.is_empty() { &[] } else { keys.as_slice() };
+        for (earlier, key) in candidates.iter().enumerate().rev() {
             let options = JoinOptions {
-                key,
+                key: *key.reveal(),
                 seeds: config.join.clone(),
                 address: address.clone(),
                 parts_url: parts_url.clone(),
                 version: VERSION.to_owned(),
                 level: test_overrides::level(),
+                is_encrypted: config.encryption,
             };
-            if config.cluster_bootstrap {
-                Box::pin(bootstrap::create_if_first(config, socket.local_addr()?, &options)).await?;
-                Box::pin(bootstrap::join_when_available(config, &options)).await?;
-            } else {
-                Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await?;
+            match join_cluster(config, socket.local_addr()?, options).await {
+                Ok(()) => break,
+                Err(error) if error.code() == SqlState::INVALID_AUTHORIZATION && earlier > 0 => {}
+                Err(error) => return Err(error),
             }
         }
-        Ok(Some(Membership { key, socket, address, parts_url, tick: config.cluster_tick }))
+        Ok(Some(Membership { keys, socket, address, parts_url, tick: config.cluster_tick }))
     }
 
     /// Starts replication and the services for peers.
     ///
     /// # Errors
     /// 58030 if the peer port cannot be used; those of [`Cluster::new`].
-    pub(crate) fn start(self, database: &Arc<Database>, config: &Config) -> Result<(Arc<Cluster>, Arc<Relay>)> {
-        let Membership { key, socket, address, parts_url, tick } = self;
+    pub(crate) fn start(
+        self,
+        database: &Arc<Database>,
+        config: &Config,
+        keyring: &Keyring,
+    ) -> Result<(Arc<Cluster>, Arc<Relay>)> {
+        let Membership { keys: _, socket, address, parts_url, tick } = self;
         let (replicate_all, replace_after) = (config.cluster_replicate_all, config.cluster_replace_after);
         let listener = listen(socket, "peer_listen")?.into_std()?;
-        let (version, level) = (VERSION.to_owned(), test_overrides::level());
+        let (key, version, level) = (*keyring.current.reveal(), VERSION.to_owned(), test_overrides::level());
         let options = Options { key, listener, address, parts_url, version, level, tick, replicate_all, replace_after };
         let cluster = Cluster::new(Arc::clone(&database.engine), options)?;
+        master_keys::update_peers(&cluster, keyring)?;
         services::register(cluster.peers(), database);
         let relay = Relay::start(database, cluster.peers());
         cluster.start(Arc::new(tenure::Hooks::new(Arc::clone(database))));
         Ok((cluster, relay))
     }
+}
+
+async fn join_cluster(config: &Config, peer_listen: SocketAddr, options: JoinOptions) -> Result<()> {
+    if config.cluster_bootstrap {
+        Box::pin(bootstrap::create_if_first(config, peer_listen, &options)).await?;
+        return Box::pin(bootstrap::join_when_available(config, &options)).await;
+    }
+    Box::pin(sightline_replication::join(&config.data_dir, options, test_overrides::clock())).await.map(drop)
 }
 
 fn check_settings(config: &Config, identity: Option<&Identity>) -> Result<()> {

@@ -56,6 +56,7 @@ const BYPASS: Check = Check("medium", "bypasses_policies", "Row policies do not 
 const SHORT_RETENTION: Check =
     Check("medium", "short_audit_retention", "Audit events are retained for less than a year.");
 const NO_BACKUP: Check = Check("medium", "no_backup", "The database has never been backed up.");
+const NO_ENCRYPTION: Check = Check("medium", "no_encryption", "Stored data is not encrypted, or not all of it yet.");
 const ETERNAL_KEY: Check = Check("low", "key_without_expiry", "The API key never expires.");
 const NO_NETWORK_POLICY: Check =
     Check("low", "no_network_policy", "No network policy restricts the database's clients.");
@@ -97,6 +98,11 @@ fn check_tenant(ctx: &QueryContext, findings: &mut Findings) {
     findings.add(is_short, SHORT_RETENTION, &tenant.name, || format!("ALTER TENANT {name} RESET audit_retention"));
     let has_backup = ctx.snapshot.records.objects(RecordKind::Backup).next().is_some();
     findings.add(!has_backup, NO_BACKUP, &tenant.name, || format!("Run BACKUP TENANT {name} with an archive."));
+    let mut parts = ctx.snapshot.tables.values().flat_map(|table| table.parts.iter());
+    let is_plain = ctx.database.engine.encryption().is_none() || parts.any(|part| part.meta.key.is_none());
+    findings.add(is_plain, NO_ENCRYPTION, &tenant.name, || {
+        "Set encryption = true on all nodes, and watch sys.encryption.".to_owned()
+    });
     let is_restricted = [0, tenant.id.0].into_iter().any(|subject| {
         let catalogs = [&meta.definitions, &ctx.snapshot.catalog.definitions];
         catalogs.into_iter().any(|all| all.list_subject(NETWORK_ASSIGNMENT, subject).next().is_some())

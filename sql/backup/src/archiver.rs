@@ -23,7 +23,7 @@ use crate::cluster_archive::ClusterArchive;
 use crate::destination::{Activity, Archive, Backups, Destination, commit};
 use crate::manifest::{LATEST_ARCHIVE, Point};
 use crate::progress::Progress;
-use crate::repository::{Repository, Source};
+use crate::repository::{Repository, Source, require_key};
 use crate::retention::remove_expired;
 use crate::secrets::open_secret;
 use crate::writer::{Writer, find_tenant};
@@ -201,6 +201,7 @@ impl Archiver {
             Some((_, repository)) => repository,
             None => {
                 let key = archive.key.as_deref().map(|sealed| open_key(&database, tenant, sealed)).transpose()?;
+                require_key(&database, key.as_ref())?;
                 let accept = |source| match source == Source::of_tenant(def) {
                     true => Ok(()),
                     false => {

@@ -11,6 +11,7 @@ use sightline_context::query::QueryContext;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::catalog::{Definition, MetaCatalog, RoleDef, TenantDef};
 use sightline_storage::command::{Command, Op};
+use sightline_storage::encryption::{MASTER_KIND, ROTATION_KIND};
 use sightline_storage::engine::Engine;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{Index, RoleId, SUPERUSER, TenantId};
@@ -35,8 +36,9 @@ use crate::statement::Request;
 const SERVER: TenantId = TenantId(0);
 /// The kind of the definitions that hold OIDs for those of the backup, which may refer to each other.
 const PLACEHOLDER: &str = "restore placeholder";
-/// What signs sessions, and what belongs to an earlier or unfinished restore.
-const DROPPED_KINDS: [&str; 4] = ["token signing key", ROUTE_KIND, PLACEHOLDER, "tenant reservation"];
+/// What signs sessions, the rotations of keys, and what belongs to an earlier or unfinished restore.
+const DROPPED_KINDS: [&str; 6] =
+    ["token signing key", MASTER_KIND, ROTATION_KIND, ROUTE_KIND, PLACEHOLDER, "tenant reservation"];
 
 pub(crate) async fn back_up_cluster(request: &Request<'_>) -> Result<Vec<(String, Report)>> {
     let Request { ctx, location, options, .. } = *request;

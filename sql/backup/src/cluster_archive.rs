@@ -23,7 +23,7 @@ use crate::manifest::{Contents, name_tenant_location};
 use crate::options::{BackupOptions, Keep};
 use crate::progress::Progress;
 use crate::remote::run_at_home;
-use crate::repository::{Repository, Source};
+use crate::repository::{Repository, Source, require_key};
 
 pub(crate) struct ClusterArchive {
     database: Arc<Database>,
@@ -78,6 +78,7 @@ impl ClusterArchive {
             return Err(privilege(&format!("role \"{}\" may no longer back up the whole server", identity.role_name)));
         }
         let key = archive.key.as_deref().map(|sealed| open_key(database, tenant, sealed)).transpose()?;
+        require_key(database, key.as_ref())?;
         let foreign = || Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "the location holds another backup");
         let accept = |source| (source == self.source).then_some(()).ok_or_else(foreign);
         let repository = Repository::open(database, &self.location, key.as_ref(), accept).await?;

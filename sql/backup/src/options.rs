@@ -8,6 +8,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::find;
 use sightline_context::query::QueryContext;
+use sightline_context::secret_key::RANDOM_PREFIX;
 use sightline_storage::backup::BACKLOG_BYTES_MAX;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::backup::{BackupStatement, BackupVerb};
@@ -115,6 +116,10 @@ fn read_key(ctx: &QueryContext, name: &[String]) -> Result<Secret> {
     let key = ctx.database.options.secret_key.open(ctx.identity.tenant, &secret)?;
     if key.reveal().is_empty() {
         return Err(invalid(format!("secret \"{}\" is empty, so it cannot be the key of a backup", secret.name)));
+    }
+    if key.reveal().starts_with(RANDOM_PREFIX) {
+        return Err(invalid(format!("secret \"{}\" is random, so it cannot be the key of a backup", secret.name))
+            .hint("Its value would be lost with this server. Use a value that you also keep elsewhere."));
     }
     Ok(key)
 }

@@ -159,6 +159,7 @@ impl Repository {
         passphrase: Option<&Secret>,
         source: Source,
     ) -> Result<Repository> {
+        require_key(database, passphrase)?;
         let occupied = |what: &str| {
             Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("location \"{name}\" holds {what}"))
                 .hint("Use an empty location.")
@@ -286,6 +287,15 @@ impl Repository {
         let message = format!("backup \"{}\" is incomplete: file \"{file}\" is missing", self.location.name);
         Error::new(SqlState::DATA_CORRUPTED, message)
     }
+}
+
+/// A backup of an encrypted node would otherwise hold its hot rows and the keys of its parts in the clear.
+pub(crate) fn require_key(database: &Database, passphrase: Option<&Secret>) -> Result<()> {
+    if passphrase.is_some() || database.engine.encryption().is_none() {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "a backup of an encrypted server needs a key")
+        .hint("Run BACKUP with a new location and WITH (key = SECRET name)."))
 }
 
 fn damaged(location: &str, file: &str, problem: &str) -> Error {

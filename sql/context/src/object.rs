@@ -101,7 +101,7 @@ impl Object {
             Some(Source::Query(query)) => return Ok(Some(query.clone())),
             Some(Source::Where(predicate)) => predicate,
             Some(Source::Static) => "false",
-            Some(Source::Value(_) | Source::Rows(_)) | None => return Ok(None),
+            Some(Source::Value(_) | Source::Random | Source::Rows(_)) | None => return Ok(None),
         };
         let Some((table, _)) = self.entity(catalog)? else { return Ok(None) };
         let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);

@@ -6,6 +6,7 @@ use std::io::{self, Read, Seek, SeekFrom};
 use bytes::Bytes;
 use parquet::errors::Result as ParquetResult;
 use parquet::file::reader::{ChunkReader, Length};
+use sightline_storage::encryption::EncryptedReader;
 
 use crate::bucket::{Faults, Object};
 
@@ -14,6 +15,8 @@ use crate::bucket::{Faults, Object};
 pub enum Opened {
     Local(File),
     Remote(Object),
+    /// An upload on an encrypted node.
+    Encrypted(EncryptedReader),
 }
 
 impl Opened {
@@ -25,13 +28,14 @@ impl Opened {
         match self {
             Opened::Local(file) => Ok(file.metadata()?.len()),
             Opened::Remote(object) => Ok(object.size()),
+            Opened::Encrypted(reader) => Ok(reader.file.size()),
         }
     }
 
     /// What goes wrong with it from now on, where errors of readers do not tell.
     pub(crate) fn faults(&self) -> Faults {
         match self {
-            Opened::Local(_) => Faults::default(),
+            Opened::Local(_) | Opened::Encrypted(_) => Faults::default(),
             Opened::Remote(object) => object.faults(),
         }
     }
@@ -42,6 +46,7 @@ impl Read for Opened {
         match self {
             Opened::Local(file) => file.read(buffer),
             Opened::Remote(object) => object.read(buffer),
+            Opened::Encrypted(reader) => reader.read(buffer),
         }
     }
 }
@@ -51,6 +56,7 @@ impl Seek for Opened {
         match self {
             Opened::Local(file) => file.seek(to),
             Opened::Remote(object) => object.seek(to),
+            Opened::Encrypted(reader) => reader.seek(to),
         }
     }
 }
@@ -60,6 +66,7 @@ impl Length for Opened {
         match self {
             Opened::Local(file) => Length::len(file),
             Opened::Remote(object) => object.size(),
+            Opened::Encrypted(reader) => reader.file.size(),
         }
     }
 }
@@ -71,6 +78,7 @@ impl ChunkReader for Opened {
         Ok(match self {
             Opened::Local(file) => Box::new(file.get_read(start)?),
             Opened::Remote(object) => Box::new(object.again(start)),
+            Opened::Encrypted(reader) => Box::new(reader.file.open_reader(start)),
         })
     }
 
@@ -78,6 +86,7 @@ impl ChunkReader for Opened {
         match self {
             Opened::Local(file) => file.get_bytes(start, length),
             Opened::Remote(object) => Ok(object.bytes(start, length)?),
+            Opened::Encrypted(reader) => Ok(reader.file.read_range(start..start.saturating_add(length as u64))?),
         }
     }
 }

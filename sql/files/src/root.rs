@@ -12,10 +12,12 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
 
 use rustix::fs::{AtFlags, Mode, OFlags};
 use rustix::io::Errno;
 use sightline_context::query::QueryContext;
+use sightline_storage::encryption::EncryptedFile;
 use sightline_types::error::{Error, Result, SqlState};
 
 use crate::Opened;
@@ -34,12 +36,21 @@ const CREATE: OFlags =
 pub struct Root {
     folder: Option<PathBuf>,
     remote: Option<Remote>,
+    /// The only file, under any name.
+    encrypted: Option<Arc<EncryptedFile>>,
 }
 
 impl Root {
     /// The folder of the settings, and no buckets.
     pub fn new(file_root: Option<&Path>) -> Root {
-        Root { folder: file_root.map(Path::to_path_buf), remote: None }
+        Root { folder: file_root.map(Path::to_path_buf), remote: None, encrypted: None }
+    }
+
+    /// The folder in which the server has stored an uploaded file.
+    pub fn of_upload(ctx: &QueryContext, folder: &Path, file: &str) -> Root {
+        let encrypted =
+            ctx.database.engine.encryption().and_then(|encryption| encryption.find_file(&folder.join(file)));
+        Root { encrypted, ..Root::new(Some(folder)) }
     }
 
     /// What a statement may name.
@@ -70,6 +81,9 @@ impl Root {
     /// 42501 for a path that leads outside, 58P01 if there is no such file, 42809 for what is no file, and those of the system
     /// in PostgreSQL's words.
     pub fn open(&self, name: &str) -> Result<Opened> {
+        if let Some(file) = &self.encrypted {
+            return Ok(Opened::Encrypted(file.open_reader(0)));
+        }
         if is_remote(name) {
             return self.remote(name)?.open(name).map(Opened::Remote);
         }

@@ -34,10 +34,23 @@ impl Upload {
         folder: PathBuf,
         file: &str,
         format: &str,
+        options: Vec<(String, String)>,
+        expected: Vec<String>,
+    ) -> Result<Upload> {
+        Upload::detect(Root::new(Some(&folder)), file, format, options, expected)
+    }
+
+    /// As [`new`](Upload::new), for a file that may be encrypted.
+    ///
+    /// # Errors
+    /// As for [`new`](Upload::new).
+    pub fn detect(
+        root: Root,
+        file: &str,
+        format: &str,
         mut options: Vec<(String, String)>,
         expected: Vec<String>,
     ) -> Result<Upload> {
-        let root = Root::new(Some(&folder));
         let on_error = options.iter().position(|(key, _)| key == "on_error").map(|at| options.remove(at).1);
         let skips_invalid = match on_error.as_deref() {
             None | Some("stop") => false,

@@ -27,7 +27,7 @@ const FREE_BYTES: u64 = 256 << 10;
 
 /// The file of a part, as [`PartReaders`] needs it.
 pub fn describe_file(part: &Arc<Part>) -> PartitionedFile {
-    PartitionedFile::new(part.meta.path.clone(), part.meta.size).with_extension(PartExtension(part.clone()))
+    PartitionedFile::new(part.meta.path.clone(), part.meta.plain_size()).with_extension(PartExtension(part.clone()))
 }
 
 /// Makes readers that check a part's bytes and cache its footer.

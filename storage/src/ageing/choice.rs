@@ -40,6 +40,8 @@ pub(crate) enum Why {
     Deleted,
     Overlap,
     Forgotten,
+    /// One part is plain, or its key is outdated.
+    Key,
 }
 
 /// Parts of one partition that are to become one, or as few as possible.

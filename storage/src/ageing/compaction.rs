@@ -13,7 +13,7 @@ use arrow::array::RecordBatch;
 use roaring::{RoaringBitmap, RoaringTreemap};
 use tokio::runtime::Handle;
 
-use super::choice::{Group, estimate_reader_bytes};
+use super::choice::{Group, Why, estimate_reader_bytes};
 use super::{Ager, canceled};
 use crate::catalog::{ColumnDef, TableDef};
 use crate::cluster::Tenure;
@@ -110,6 +110,9 @@ impl Compaction<'_> {
         let columns = self.table.def.columns.iter().map(nullable).collect();
         let def = Arc::new(TableDef { columns, ..TableDef::clone(&self.table.def) });
         self.ager.store.check_room(parts.iter().map(|p| p.meta.size).sum())?;
+        if self.group.why == Why::Key {
+            return self.copy_part(&parts[0].meta, written).await.map(|()| true);
+        }
         let mut leftovers = Vec::with_capacity(parts.len());
         for part in parts {
             let Some(lately) = self.lately(part).await? else { return Ok(false) };
@@ -195,7 +198,7 @@ impl Compaction<'_> {
         Ok(Some(lately & deleted))
     }
 
-    async fn sets(&self, part: &Part) -> Result<Sets> {
+    pub(super) async fn sets(&self, part: &Part) -> Result<Sets> {
         let (group, tenant, table) = (self.tenant.group, self.tenant.tenant, self.table.def.id);
         let path = part.meta.path.clone();
         // Asked on the writer's thread: what a snapshot shows is written by then, unless the disk is full.
@@ -246,6 +249,9 @@ impl Compaction<'_> {
         written: &Arc<Vec<WrittenPart>>,
         numbers: &mut HashMap<String, Vec<u64>>,
     ) -> Result<Vec<PartDeletes>> {
+        if self.group.why == Why::Key {
+            return self.copy_deletes(&parts[0], &written[0].meta.path).await;
+        }
         let mut gone = RoaringTreemap::new();
         let mut stored: BTreeMap<Index, RoaringTreemap> = BTreeMap::new();
         for part in parts {

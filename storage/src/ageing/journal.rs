@@ -12,7 +12,7 @@ const RUNS_MAX: usize = 1000;
 /// One piece of maintenance.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run {
-    /// `flush`, `compaction`, `retention` or `drop partition`.
+    /// `flush`, `compaction`, `encryption`, `retention` or `drop partition`.
     pub kind: &'static str,
     pub tenant: TenantId,
     pub table: TableId,

@@ -11,6 +11,7 @@ mod compaction;
 pub mod journal;
 mod overlap;
 mod pace;
+mod rekey;
 mod retention;
 
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
@@ -35,7 +36,7 @@ use crate::cluster::{Tenure, all_groups};
 use crate::command::{Command, Op, Outcome};
 use crate::error::{Error, Result, SqlState};
 use crate::flush::{Flusher, has_lost_tenure};
-use crate::ids::{Index, TableId, TenantId};
+use crate::ids::{Index, META_GROUP, TableId, TenantId};
 use crate::kv::hot::HotStore;
 use crate::local::LocalLog;
 use crate::log::Log;
@@ -128,6 +129,7 @@ impl Ager {
     pub(crate) async fn run(self, mut requests: UnboundedReceiver<Request>) {
         let (mut resting, mut last) = (Resting::new(), (TenantId(0), TableId(0)));
         let mut homes = self.published.homes.subscribe();
+        let mut meta = self.log.applied(META_GROUP);
         let mut waiting = VecDeque::new();
         loop {
             if let Some(request) = waiting.pop_front().or_else(|| requests.try_recv().ok()) {
@@ -172,6 +174,8 @@ impl Ager {
                 },
                 () = self.published.ageing_wanted.notified() => {}
                 _ = homes.changed() => {}
+                // Keys may have been rotated.
+                Ok(()) = meta.changed(), if self.store.encryption.is_some() => {}
                 () = tokio::time::sleep(TICK) => {}
             }
         }
@@ -196,11 +200,10 @@ impl Ager {
         }
         tables.sort_by_key(|(id, ..)| (*id <= last, *id));
         let (hot, now) = (self.hot().await?, self.clock.now_us());
-        let (part_bytes, damaged) = (self.part_bytes, self.store.integrity.log.list_damaged());
+        let (ager, damaged) = (self.clone(), self.store.integrity.log.list_damaged());
         let look = move || {
             for (_, tenure, tenant, table) in tables {
-                if let Some(piece) = pieces(&hot, &tenant, &table, part_bytes, now, None, &damaged)?.into_iter().next()
-                {
+                if let Some(piece) = pieces(&ager, &hot, &tenant, &table, now, None, &damaged)?.into_iter().next() {
                     return Ok(Some((tenure, tenant, table, piece)));
                 }
             }
@@ -239,12 +242,12 @@ impl Ager {
             // Parts that came since are left to others, or this would not end while somebody writes.
             let parts = current.parts.iter().filter(|p| p.meta.last <= until).cloned().collect::<Vec<_>>();
             let seen = Arc::new(current.with_rows(parts, current.rows.clone(), current.next_row));
-            let (hot, now, part_bytes) = (self.hot().await?, self.clock.now_us(), self.part_bytes);
+            let (hot, now, ager) = (self.hot().await?, self.clock.now_us(), self.clone());
             let (owner, looked_at) = (snapshot.clone(), seen.clone());
             let asked = asked.clone();
             let look = move || {
                 let asked = thorough.then_some(&*asked);
-                pieces(&hot, &owner, &looked_at, part_bytes, now, asked, &BTreeSet::new())
+                pieces(&ager, &hot, &owner, &looked_at, now, asked, &BTreeSet::new())
             };
             let found = tokio::task::spawn_blocking(look).await;
             let found = found.map_err(|e| Error::internal("looking for maintenance failed").source(e))??;
@@ -291,6 +294,7 @@ impl Ager {
         origin: Origin<'_>,
     ) -> Result<bool> {
         let (kind, parts) = match &piece {
+            Piece::Compact(group, _) if group.why == Why::Key => ("encryption", group.parts.clone()),
             Piece::Compact(group, _) => ("compaction", group.parts.clone()),
             Piece::Expire(parts) => ("retention", parts.clone()),
             Piece::Drop(parts) => ("drop partition", parts.clone()),
@@ -431,10 +435,10 @@ fn canceled() -> Error {
 
 /// What there is to do in a table. `damaged` parts are not merged, so that they do not hold up the others.
 fn pieces(
+    ager: &Ager,
     hot: &HotStore,
     tenant: &TenantSnapshot,
     table: &TableSnapshot,
-    part_bytes: u64,
     now_us: i64,
     asked: Option<&HashSet<String>>,
     damaged: &BTreeSet<String>,
@@ -449,6 +453,12 @@ fn pieces(
     let forgotten = change.map_or(Index(0), |change| Index(change.index));
     let is_usable = |part: &&Arc<Part>| part.rows() == 0 || !damaged.contains(&part.meta.path);
     let parts = table.parts.iter().filter(is_usable).cloned().collect::<Vec<_>>();
-    let groups = groups(&table.def, &parts, &Terms { part_bytes, forgotten, asked });
+    let mut groups = groups(&table.def, &parts, &Terms { part_bytes: ager.part_bytes, forgotten, asked });
+    // Last, because any other work gives its parts new keys too.
+    if let Some(generation) = ager.store.choose_generation(tenant.tenant).filter(|_| groups.is_empty()) {
+        let outdated =
+            parts.into_iter().filter(|part| part.meta.needs_key(generation) && !damaged.contains(&part.meta.path));
+        groups.extend(outdated.map(|part| Group { why: Why::Key, parts: vec![part] }));
+    }
     Ok(groups.into_iter().map(|group| Piece::Compact(group, forgotten)).collect())
 }

@@ -9,11 +9,12 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use super::image::encode_tenant;
 use super::replay::{Memory, identify_part};
 use super::reservation::{Target, interrupted};
-use super::{PartId, PartSource, Replay, Reservation, check_part};
+use super::{PartSource, Replay, Reservation, check_part};
 use crate::catalog::TenantDef;
 use crate::cluster::parts::is_part_path;
 use crate::cluster::run_blocking;
 use crate::command::{Command, Op, Outcome};
+use crate::encryption::parts::decrypt_pieces;
 use crate::error::{Error, Result, SqlState};
 use crate::failpoint;
 use crate::flush::{has_lost_tenure, placed};
@@ -26,7 +27,6 @@ use crate::objects::upload::{IN_FLIGHT_MAX, PIECE_BYTES};
 use crate::parts::Part;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
 use crate::store::tenant::TenantLoader;
-use crate::table::part::build_stem;
 use crate::table::{PartDeletes, PartMeta, write_parts};
 
 /// The catalog is one command, which must fit into a message between nodes.
@@ -54,7 +54,7 @@ impl Replay {
         }
         for (_, part) in list_live_parts(&snapshot) {
             let id = identify_part(&part)?;
-            let mut pieces = check_part(id.clone(), source.open(&id).await?);
+            let mut pieces = decrypt_pieces(&part.meta, check_part(id.clone(), source.open(&id).await?));
             while pieces.try_next().await?.is_some() {}
         }
         Ok(())
@@ -153,39 +153,35 @@ impl Target {
         source: &dyn PartSource,
         concurrency: usize,
     ) -> Result<()> {
-        let (mut copies, mut paths, mut ops) = (Vec::new(), Vec::new(), Vec::new());
+        let copies = parts.iter().map(|(table, part)| self.copy_part(source, *table, part)).collect::<Vec<_>>();
+        let copies = stream::iter(copies).buffered(concurrency).try_collect::<Vec<_>>().await?;
+        self.store.sync(copies.iter().map(|copy| copy.path.clone()).collect()).await?;
+        let (mut copies, mut ops) = (copies.into_iter(), Vec::new());
         for of_table in parts.chunk_by(|a, b| a.0 == b.0) {
             let (table, mut add, mut deleted) = (of_table[0].0, Vec::new(), Vec::new());
-            for (_, part) in of_table {
-                let old = &*part.meta;
-                // The old indexes stay in the name, by which parts are ordered.
-                let path = self.store.name_part(&build_stem(self.tenant, table, &old.partition, old.first, old.last));
-                if !is_part_path(&path) {
-                    return Err(damaged("the partition of a part"));
-                }
+            for ((_, part), copy) in of_table.iter().zip(&mut copies) {
                 if let Some(deletion) = &part.deletion {
-                    deleted.push(PartDeletes { path: path.clone(), at: index, positions: deletion.positions() });
+                    deleted.push(PartDeletes { path: copy.path.clone(), at: index, positions: deletion.positions() });
                 }
-                copies.push(self.copy_part(source, identify_part(part)?, path.clone()));
-                paths.push(path.clone());
-                add.push(PartMeta { path, first: index, last: index, ..old.clone() });
+                // The old indexes stay in the name, by which parts are ordered.
+                add.push(PartMeta { first: index, last: index, ..copy });
             }
-            self.written.lock().extend(add.iter().cloned());
             ops.push(Op::Replace { table, remove: Vec::new(), add, deleted });
         }
-        stream::iter(copies).buffer_unordered(concurrency).try_collect::<()>().await?;
-        self.store.sync(paths).await?;
         failpoint::pass("restore::copied");
         self.propose(ops).await.map(drop)
     }
 
-    async fn copy_part(&self, source: &dyn PartSource, part: PartId, path: String) -> Result<()> {
-        let pieces = source.open(&part).await?;
-        let (mut pieces, mut upload) = (check_part(part, pieces), self.store.upload(&path));
-        while let Some(piece) = pieces.try_next().await? {
-            upload.write(piece).await?;
+    /// The copy is encrypted if this node is, and shares no key with the original.
+    async fn copy_part(&self, source: &dyn PartSource, table: TableId, part: &Part) -> Result<PartMeta> {
+        let (id, mut copy) = (identify_part(part)?, self.store.plan_copy(self.tenant, table, &part.meta)?);
+        if !is_part_path(&copy.path) {
+            return Err(damaged("the partition of a part"));
         }
-        upload.finish().await
+        self.written.lock().push(copy.clone());
+        let pieces = check_part(id.clone(), source.open(&id).await?);
+        self.store.write_copy(&mut copy, decrypt_pieces(&part.meta, pieces)).await?;
+        Ok(copy)
     }
 
     async fn flush_rows(self: &Arc<Self>, table: Arc<TableSnapshot>, index: Index) -> Result<()> {

@@ -28,7 +28,7 @@ pub use crate::cluster::parts::PartId;
 use crate::cluster::parts::parse_fetch_error;
 use crate::engine::Engine;
 use crate::error::{Error, Result, SqlState};
-use crate::integrity::{Purpose, parse_damage_error};
+use crate::integrity::{PartAccess, Purpose, parse_damage_error};
 use crate::kv::damaged;
 use crate::objects::upload::PIECE_BYTES;
 
@@ -50,19 +50,18 @@ impl Engine {
     ///
     /// The stream fails with 40001 if the file no longer exists, so that only a new base helps, and with XX001 if no copy is intact.
     pub fn open_part(&self, part: &PartId) -> ByteStream {
-        let (store, id) = (self.parts.clone(), part.clone());
-        let pieces =
-            stream::iter((0..part.size).step_by(PIECE_BYTES)).then(move |start| {
-                let (store, id, range) = (store.clone(), id.clone(), start..start + PIECE_BYTES as u64);
-                async move {
-                    store.read_range(&id, range, Purpose::Backup).await.map_err(|e| convert_read_error(&id.path, e))
-                }
-            });
+        let (store, id) = (self.parts.clone(), PartAccess::from(part));
+        let pieces = stream::iter((0..part.size).step_by(PIECE_BYTES)).then(move |start| {
+            let (store, id, range) = (store.clone(), id.clone(), start..start + PIECE_BYTES as u64);
+            async move {
+                store.read_range(&id, range, Purpose::Backup).await.map_err(|e| convert_read_error(&id.file.path, e))
+            }
+        });
         check_part(part.clone(), pieces.boxed())
     }
 }
 
-fn convert_read_error(path: &str, error: object_store::Error) -> Error {
+pub(crate) fn convert_read_error(path: &str, error: object_store::Error) -> Error {
     let is_gone = matches!(error, object_store::Error::NotFound { .. })
         || parse_fetch_error(&error.to_string()).is_some_and(|e| e.code() == SqlState::SERIALIZATION_FAILURE);
     if is_gone {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, SOURCES_LEVEL};
+use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, SOURCES_LEVEL};
 
 /// The kind that makes its subject a partition. Its name is the OID of the parent.
 pub const PARTITION_KIND: &str = "partition bound";
@@ -47,6 +47,10 @@ const LEVEL_5_KINDS: [&str; 4] = [PARTITION_KIND, "partition key", "routine", "w
 /// The kinds that level 6 adds.
 const LEVEL_6_KINDS: [&str; 1] = ["pack"];
 
+/// The kinds that level 7 adds.
+const LEVEL_7_KINDS: [&str; 6] =
+    ["foreign server", "foreign table", "pulled source", "replaced tenant", "restored api keys", "subscribed table"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -75,7 +79,8 @@ impl Definition {
             kind if LEVEL_4_KINDS.contains(&kind) => API_LEVEL,
             kind if LEVEL_5_KINDS.contains(&kind) => ANALYSIS_LEVEL,
             kind if LEVEL_6_KINDS.contains(&kind) => CONSOLE_LEVEL,
-            _ => SOURCES_LEVEL,
+            kind if LEVEL_7_KINDS.contains(&kind) => SOURCES_LEVEL,
+            _ => ENCRYPTION_LEVEL,
         }
     }
 }

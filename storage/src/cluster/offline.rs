@@ -82,7 +82,7 @@ impl Joining {
     /// Those of the disk.
     pub fn finish(self, cluster: String, node: NodeId) -> Result<Identity> {
         let Joining { directory, token } = self;
-        Store::open(&directory.path, directory.fresh, true, None, Sizes::new(SMALL_MEMORY))?;
+        Store::open(&directory.path, directory.fresh, true, None, Sizes::new(SMALL_MEMORY), None)?;
         directory.set_format(FORMAT_CLUSTER)?;
         let identity = Identity { cluster, node, token };
         identity.write(&directory.path)?;

@@ -15,6 +15,8 @@ use crate::catalog::{MetaCatalog, TenantDef};
 use crate::clock::Clock;
 use crate::command::{Command, Op};
 use crate::directory::Directory;
+use crate::encryption::Key;
+use crate::encryption::convert::open_directory;
 use crate::engine::{Options, listed_parts};
 use crate::entry::{Draft, EntryBuilder};
 use crate::error::{Error, Result};
@@ -50,13 +52,13 @@ struct Survivor {
 }
 
 impl Survivor {
-    fn open(path: &Path, memory: u64) -> Result<Survivor> {
+    fn open(path: &Path, memory: u64, masters: &[Key]) -> Result<Survivor> {
         let not_clustered = || refusal(format!("data directory \"{}\" is in no cluster", path.display()));
         // Before the directory is opened, which would create a missing one.
         Identity::read(path)?.ok_or_else(not_clustered)?;
-        let directory = Directory::open(path)?;
+        let (directory, encryption) = open_directory(path, masters, Sizes::new(memory))?;
         let identity = read_identity(&directory)?.ok_or_else(not_clustered)?;
-        let mut store = Store::open(&directory.path, false, true, None, Sizes::new(memory))?;
+        let mut store = Store::open(&directory.path, false, true, None, Sizes::new(memory), encryption)?;
         convert(&directory, &mut store, &identity)?;
         Ok(Survivor { store, identity, directory })
     }
@@ -80,8 +82,12 @@ pub async fn recover_alone(options: Options, recovery: RecoveryOptions, clock: A
 }
 
 fn recover(options: &Options, recovery: &RecoveryOptions, now_us: i64) -> Result<Recovery> {
-    let mut own = Survivor::open(&options.data_dir, options.memory_limit)?;
-    let others = recovery.merge.iter().map(|path| Survivor::open(path, SMALL_MEMORY)).collect::<Result<Vec<_>>>()?;
+    let mut own = Survivor::open(&options.data_dir, options.memory_limit, &options.master_keys)?;
+    let others = recovery
+        .merge
+        .iter()
+        .map(|path| Survivor::open(path, SMALL_MEMORY, &options.master_keys))
+        .collect::<Result<Vec<_>>>()?;
     if let Some(foreign) = others.iter().find(|other| other.identity.cluster != own.identity.cluster) {
         let path = foreign.directory.path.display();
         return Err(refusal(format!("data directory \"{path}\" belongs to another cluster")));

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use super::{Agreement, Homes, SnapshotMeta, Task};
 use crate::directory::{disk_full, spare_bytes};
+use crate::encryption::Encryption;
+use crate::encryption::spool::create_spool;
 use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::ids::GroupId;
@@ -91,16 +93,21 @@ impl Replica {
     /// # Errors
     /// XX001 if it is incomplete or damaged, 53100 on a full disk; no file is left then.
     pub fn spool(&self, chunks: impl Iterator<Item = impl AsRef<[u8]>>) -> Result<(SnapshotMeta, PathBuf)> {
-        let folder = self.log.call(|writer| writer.store.spool.clone())?;
+        let (folder, encryption) =
+            self.log.call(|writer| (writer.store.spool.clone(), writer.store.hot.encryption.clone()))?;
         fs::create_dir_all(&folder)?;
         let path = folder.join(uuid::Uuid::new_v4().simple().to_string());
-        let meta = write_spool(&path, chunks).inspect_err(|_| drop(fs::remove_file(&path)))?;
+        let meta = write_spool(&path, encryption.as_deref(), chunks).inspect_err(|_| drop(fs::remove_file(&path)))?;
         Ok((meta, path))
     }
 }
 
-fn write_spool(path: &Path, chunks: impl Iterator<Item = impl AsRef<[u8]>>) -> Result<SnapshotMeta> {
-    let (mut file, mut bytes) = (File::create(path)?, 0);
+fn write_spool(
+    path: &Path,
+    encryption: Option<&Encryption>,
+    chunks: impl Iterator<Item = impl AsRef<[u8]>>,
+) -> Result<SnapshotMeta> {
+    let (mut file, mut bytes) = (create_spool(path, encryption)?, 0);
     for chunk in chunks {
         file.write_all(chunk.as_ref())?;
         bytes += chunk.as_ref().len() as u64;
@@ -109,9 +116,6 @@ fn write_spool(path: &Path, chunks: impl Iterator<Item = impl AsRef<[u8]>>) -> R
             return Err(disk_full());
         }
     }
-    file.sync_all()?;
-    for folder in path.ancestors().skip(1).take(2) {
-        File::open(folder)?.sync_all()?;
-    }
-    read_snapshot(path, |_, _, _| Ok(()))
+    path.ancestors().take(3).try_for_each(|path| File::open(path)?.sync_all())?;
+    read_snapshot(path, encryption, |_, _, _| Ok(()))
 }

@@ -9,6 +9,7 @@ use arrow::ipc::reader::StreamReader;
 use arrow::ipc::writer::StreamWriter;
 
 use super::{narrow, required};
+use crate::encryption::{Key, PartKey};
 use crate::error::Result;
 use crate::ids::{ColumnId, Index};
 use crate::kv::damaged;
@@ -46,6 +47,36 @@ pub(crate) struct PartMessage {
     created_at: i64,
     #[prost(uint64, tag = "28")]
     raw_bytes: u64,
+    #[prost(message, optional, tag = "29")]
+    key: Option<KeyMessage>,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+#[prost(skip_debug)]
+struct KeyMessage {
+    #[prost(bytes = "vec", tag = "1")]
+    key: Vec<u8>,
+    #[prost(uint64, tag = "2")]
+    generation: u64,
+}
+
+impl KeyMessage {
+    fn new(PartKey { key, generation }: &PartKey) -> KeyMessage {
+        KeyMessage { key: key.reveal().to_vec(), generation: *generation }
+    }
+
+    fn into_key(self) -> Result<PartKey> {
+        Ok(PartKey {
+            key: Key::new(required(self.key.try_into().ok(), "the key of a part")?),
+            generation: self.generation,
+        })
+    }
+}
+
+impl std::fmt::Debug for KeyMessage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("KeyMessage").finish_non_exhaustive()
+    }
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -83,6 +114,7 @@ impl PartMessage {
             bounds: encode_bounds(&part.columns)?,
             created_at: part.created_at,
             raw_bytes: part.raw_bytes,
+            key: part.key.as_ref().map(KeyMessage::new),
         })
     }
 
@@ -108,6 +140,7 @@ impl PartMessage {
             columns,
             created_at: self.created_at,
             raw_bytes: self.raw_bytes,
+            key: self.key.map(KeyMessage::into_key).transpose()?,
         })
     }
 }

@@ -77,6 +77,7 @@ fn part() -> PartMeta {
         ],
         created_at: 123_456,
         raw_bytes: 0,
+        key: None,
     }
 }
 

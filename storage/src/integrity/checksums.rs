@@ -121,16 +121,7 @@ impl Checksums {
 
     /// The disjoint, ascending spans that cover these ranges of the file.
     pub(super) fn cover(&self, ranges: &[Range<u64>]) -> Vec<Span> {
-        let mut spans = ranges.iter().filter(|r| !r.is_empty()).map(|range| self.widen(range)).collect::<Vec<_>>();
-        spans.sort_by_key(|span| span.range.start);
-        spans.dedup_by(|next, span| {
-            let overlaps = next.range.start < span.range.end;
-            if overlaps && next.range.end > span.range.end {
-                (span.range.end, span.after) = (next.range.end, next.after);
-            }
-            overlaps
-        });
-        spans
+        cover_ranges(ranges, |range| self.widen(range))
     }
 
     fn widen(&self, range: &Range<u64>) -> Span {
@@ -146,6 +137,20 @@ impl Checksums {
             after,
         }
     }
+}
+
+/// Widens each range to a span, and merges those that overlap.
+pub(super) fn cover_ranges(ranges: &[Range<u64>], widen: impl Fn(&Range<u64>) -> Span) -> Vec<Span> {
+    let mut spans = ranges.iter().filter(|r| !r.is_empty()).map(widen).collect::<Vec<_>>();
+    spans.sort_by_key(|span| span.range.start);
+    spans.dedup_by(|next, span| {
+        let overlaps = next.range.start < span.range.end;
+        if overlaps && next.range.end > span.range.end {
+            (span.range.end, span.after) = (next.range.end, next.after);
+        }
+        overlaps
+    });
+    spans
 }
 
 /// Bytes of the checksums of a file of this size.

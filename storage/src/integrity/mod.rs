@@ -26,7 +26,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 pub use checksums::resume_crc;
-pub(crate) use read::Purpose;
+pub(crate) use read::{PartAccess, Purpose, split_file};
 pub(crate) use repair::parse_damage_error;
 pub use report::{Damage, IntegrityReport};
 

@@ -13,8 +13,7 @@ use object_store::{
     PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 
-use super::Purpose;
-use crate::cluster::parts::PartId;
+use super::{PartAccess, Purpose};
 use crate::objects::cache::build_get_result;
 use crate::table::{PartMeta, PartStore};
 
@@ -28,12 +27,12 @@ impl PartStore {
 #[derive(Debug)]
 struct CheckedPart {
     store: PartStore,
-    part: PartId,
+    part: PartAccess,
 }
 
 impl fmt::Display for CheckedPart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "CheckedPart({})", self.part.path)
+        write!(f, "CheckedPart({})", self.part.file.path)
     }
 }
 

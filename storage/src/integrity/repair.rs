@@ -6,9 +6,8 @@ use std::time::Instant;
 use bytes::Bytes;
 use object_store::Result;
 
-use super::read::{Failure, Purpose, Source};
+use super::read::{Failure, PartAccess, Purpose, Source};
 use super::{REPAIR_LOCKS, hide_folders};
-use crate::cluster::parts::PartId;
 use crate::error::{Error, SqlState};
 use crate::table::PartStore;
 use crate::table::store::object_path;
@@ -19,11 +18,12 @@ impl PartStore {
     /// Reads ranges of a part. This is the only way in which its bytes are used.
     pub(crate) async fn read_ranges(
         &self,
-        part: &PartId,
+        access: &PartAccess,
         ranges: &[Range<u64>],
         purpose: Purpose,
     ) -> Result<Vec<Bytes>> {
-        let source = Source { store: self, part, purpose };
+        let part = &access.file;
+        let source = Source { store: self, part, cipher: access.cipher.as_ref(), purpose };
         let read = match source.read_checked(ranges).await {
             Err(Failure::Damaged(problem)) => Box::pin(source.repair_and_read(ranges, &problem)).await,
             read => read,
@@ -38,14 +38,14 @@ impl PartStore {
         })
     }
 
-    pub(crate) async fn read_range(&self, part: &PartId, range: Range<u64>, purpose: Purpose) -> Result<Bytes> {
+    pub(crate) async fn read_range(&self, part: &PartAccess, range: Range<u64>, purpose: Purpose) -> Result<Bytes> {
         Ok(self.read_ranges(part, std::slice::from_ref(&range), purpose).await?.swap_remove(0))
     }
 }
 
 impl Source<'_> {
     async fn repair_and_read(self, ranges: &[Range<u64>], problem: &str) -> Result<Vec<Bytes>, Failure> {
-        let (Source { store, part, purpose }, found) = (self, Instant::now());
+        let (Source { store, part, purpose, cipher: _ }, found) = (self, Instant::now());
         let _turn = store.integrity.repairs[part.crc32 as usize % REPAIR_LOCKS].lock().await;
         if let Some(cache) = store.cache.clone().filter(|_| purpose == Purpose::Read) {
             let path = object_path(&part.path);

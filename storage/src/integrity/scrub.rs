@@ -13,9 +13,9 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::read::{MISSING, split_file};
-use super::{Purpose, parse_damage_error, quarantine};
+use super::{PartAccess, Purpose, parse_damage_error, quarantine};
 use crate::ageing::Pace;
-use crate::cluster::parts::{PartId, find_tenant};
+use crate::cluster::parts::find_tenant;
 use crate::parts::Part;
 use crate::published::Published;
 use crate::table::PartStore;
@@ -111,7 +111,7 @@ impl Scrubber {
     /// Reads a whole part, which repairs it if possible. Returns its size, unless it is no longer listed or the store has failed.
     async fn check_part(&self, path: &str) -> Option<u64> {
         let (log, pinned) = (&self.store.integrity.log, self.find_part(path)?);
-        let (part, was_damaged) = (PartId::from(&*pinned.meta), log.count_damaged(|damaged| damaged == path) > 0);
+        let (part, was_damaged) = (PartAccess::from(&*pinned.meta), log.count_damaged(|damaged| damaged == path) > 0);
         for range in split_file(part.size) {
             self.pace.wait(range.end - range.start).await;
             match self.store.read_range(&part, range, Purpose::Scrub).await {

@@ -47,7 +47,7 @@ fn open_store(folder: &TempDir, bytes: &[u8]) -> PartStore {
 
 /// False for XX001. Any other result must be the right bytes.
 async fn can_read(store: &PartStore, part: &PartId, ranges: &[Range<u64>], intact: &[u8]) -> bool {
-    let read = store.read_ranges(part, ranges, Purpose::Read).await;
+    let read = store.read_ranges(&part.into(), ranges, Purpose::Read).await;
     match &read {
         Ok(read) => assert!(read.iter().eq(ranges.iter().map(|r| &intact[r.start as usize..r.end as usize]))),
         Err(e) => assert!(parse_damage_error(&e.to_string()).unwrap().message().contains(PATH)),

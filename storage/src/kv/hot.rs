@@ -1,11 +1,13 @@
 //! The hot store: catalog, recent rows, manifests and state, written once an entry and never synced by itself.
 
+mod cipher;
 mod history;
 pub(crate) mod snapshot;
 pub(crate) mod view;
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use roaring::{RoaringBitmap, RoaringTreemap};
 use rocksdb::{
@@ -15,6 +17,7 @@ use rocksdb::{
 
 use super::{Effect, Family, damaged, family_options, key, memtable_bytes, open_error, options};
 use crate::budget::Sizes;
+use crate::encryption::Encryption;
 use crate::error::Result;
 use crate::ids::{GroupId, Index, TableId, TenantId};
 use crate::table::delete::decode_positions;
@@ -29,6 +32,7 @@ const PRUNED_AT_ONCE: usize = 10_000;
 #[derive(Debug)]
 pub(crate) struct HotStore {
     db: DB,
+    pub(crate) encryption: Option<Arc<Encryption>>,
 }
 
 impl HotStore {
@@ -36,7 +40,12 @@ impl HotStore {
     ///
     /// # Errors
     /// XX001 if it is damaged or missing, 53100 if the disk is full.
-    pub(crate) fn open(dir: &Path, create: bool, sizes: &Sizes) -> Result<HotStore> {
+    pub(crate) fn open(
+        dir: &Path,
+        create: bool,
+        sizes: &Sizes,
+        encryption: Option<Arc<Encryption>>,
+    ) -> Result<HotStore> {
         let memtables = sizes.hot_memtables as usize;
         let mut options = options(memtables, create);
         // All families flush together, so that what a crash leaves is the state after one entry.
@@ -46,7 +55,7 @@ impl HotStore {
         let cache = Cache::new_lru_cache(sizes.hot_cache as usize);
         let family = |f: Family| ColumnFamilyDescriptor::new(f.name(), family_options(memtables / 2, &cache));
         let db = DB::open_cf_descriptors(&options, dir, Family::ALL.map(family));
-        Ok(HotStore { db: db.map_err(|e| open_error("hot store", e))? })
+        Ok(HotStore { db: db.map_err(|e| open_error("hot store", e))?, encryption })
     }
 
     /// Writes all of it or nothing. Durable only after [`flush`](HotStore::flush).
@@ -54,9 +63,14 @@ impl HotStore {
         let mut batch = WriteBatch::default();
         for effect in effects {
             match effect {
-                Effect::Put(f, key, value) => batch.put_cf(self.family(*f), key, value),
-                Effect::Delete(f, key) => batch.delete_cf(self.family(*f), key),
-                Effect::DeleteRange(f, from, to) => batch.delete_range_cf(self.family(*f), from, to),
+                Effect::Put(f, key, value) => {
+                    let [key, value] = self.encode_pair(*f, key, value);
+                    batch.put_cf(self.family(*f), key, value);
+                }
+                Effect::Delete(f, key) => batch.delete_cf(self.family(*f), self.encode_key(*f, key)),
+                Effect::DeleteRange(f, from, to) => {
+                    batch.delete_range_cf(self.family(*f), self.encode_key(*f, from), self.encode_key(*f, to))
+                }
             }
         }
         let mut options = WriteOptions::default();
@@ -85,7 +99,7 @@ impl HotStore {
         mut f: impl FnMut(&[u8], &[u8]) -> Result<()>,
     ) -> Result<()> {
         for item in self.db.iterator_cf_opt(self.family(family), scan_options(group), IteratorMode::Start) {
-            let (key, value) = item?;
+            let (key, value) = self.decode_pair(family, item?)?;
             f(&key, &value)?;
         }
         Ok(())
@@ -105,7 +119,7 @@ impl HotStore {
         let from = IteratorMode::From(&prefix, Direction::Forward);
         let mut found: BTreeMap<Index, RoaringTreemap> = BTreeMap::new();
         for item in self.db.iterator_cf_opt(self.family(Family::Deleted), options, from) {
-            let (k, v) = item?;
+            let (k, v) = self.decode_pair(Family::Deleted, item?)?;
             let bad = || damaged("a key of deleted rows");
             let (block, rest) = key::split_u64(&k[prefix.len()..]).ok_or_else(bad)?;
             let (index, _) = key::split_u64(rest).ok_or_else(bad)?;
@@ -125,12 +139,12 @@ impl HotStore {
         path: &str,
     ) -> Result<Vec<(Index, RoaringBitmap)>> {
         let prefix = key::deleted_part(group, tenant, table, path);
-        let mut options = ReadOptions::default();
-        options.set_iterate_upper_bound(key::end_of(&prefix));
-        let from = IteratorMode::From(&prefix, Direction::Forward);
+        let (stored, mut options) = (self.encode_key(Family::Deleted, &prefix), ReadOptions::default());
+        options.set_iterate_upper_bound(key::end_of(&stored));
+        let from = IteratorMode::From(&stored, Direction::Forward);
         let mut found = Vec::new();
         for item in self.db.iterator_cf_opt(self.family(Family::Deleted), options, from) {
-            let (k, v) = item?;
+            let (k, v) = self.decode_pair(Family::Deleted, item?)?;
             let (index, _) = key::split_u64(&k[prefix.len()..]).ok_or_else(|| damaged("a key of deleted rows"))?;
             found.extend(sets::read(Index(index), &v)?);
         }

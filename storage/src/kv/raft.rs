@@ -6,6 +6,7 @@
 //! failed entries may be found whole at the next start: whoever got such an error does not know the outcome. In a cluster
 //! ([`replicated`]) nothing is cut back: raft starts again from whatever is on disk.
 
+mod cipher;
 mod replicated;
 
 use std::path::{Path, PathBuf};
@@ -18,6 +19,7 @@ use rocksdb::{Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRecoveryMode, W
 use super::torn_write::truncate_torn_write;
 use super::{damaged, family_options, key, memtable_bytes, open_error, options};
 use crate::budget::Sizes;
+use crate::encryption::Encryption;
 use crate::error::{Error, Result, SqlState};
 use crate::format::entry::decode_term;
 use crate::format::state::{ConfState, HardState};
@@ -59,6 +61,7 @@ pub(crate) struct RaftStore {
     extents: Vec<Extent>,
     sync: bool,
     sizes: Sizes,
+    encryption: Option<Arc<Encryption>>,
     /// Set for ever by an error that does not pass by itself.
     failed: bool,
     /// Whether raft decides what is written.
@@ -70,7 +73,13 @@ impl RaftStore {
     ///
     /// # Errors
     /// XX001 if it is damaged or missing, 53100 if the disk is full.
-    pub(crate) fn open(dir: &Path, create: bool, sync: bool, sizes: Sizes) -> Result<RaftStore> {
+    pub(crate) fn open(
+        dir: &Path,
+        create: bool,
+        sync: bool,
+        sizes: Sizes,
+        encryption: Option<Arc<Encryption>>,
+    ) -> Result<RaftStore> {
         let db = open_db(dir, create, &sizes)?;
         let extents = (0..=DATA_GROUPS).map(|g| extent(&db, GroupId(g))).collect::<Result<Vec<_>>>()?;
         Ok(RaftStore {
@@ -80,6 +89,7 @@ impl RaftStore {
             extents,
             sync,
             sizes,
+            encryption,
             failed: false,
             replicated: false,
         })
@@ -117,7 +127,8 @@ impl RaftStore {
         let db = self.db.as_ref().expect("it was just opened");
         for r in records {
             debug_assert_eq!(r.index.0, self.extents[r.group.0 as usize].last.0 + 1, "entries follow one another");
-            batch.put_cf(family(db, LOG), key::log(r.group, r.index), &r.value);
+            let key = key::log(r.group, r.index);
+            batch.put_cf(family(db, LOG), key, self.encrypt_entry(&key, &r.value));
             put_hard_state(&mut batch, db, r.group, r.index);
         }
         if let Err(e) = db.write_opt(batch, &self.write_options()) {
@@ -149,7 +160,7 @@ impl RaftStore {
             let Some((_, value)) = entries.item().filter(|(found, _)| **found == key::log(group, index)) else {
                 return Err(missing_entry(group, index));
             };
-            if !f(index, value)? {
+            if !f(index, &self.decrypt_entry(group, index, value)?)? {
                 break;
             }
             entries.next();
@@ -165,7 +176,8 @@ impl RaftStore {
             let (from, to) = (key::log(*group, Index(0)), key::log(*group, Index(index.0 + 1)));
             batch.delete_range_cf(family(db, LOG), from, to);
             let entry = db.get_pinned_cf(family(db, LOG), key::log(*group, *index))?;
-            let term = decode_term(&entry.ok_or_else(|| missing_entry(*group, *index))?)?;
+            let entry = entry.ok_or_else(|| missing_entry(*group, *index))?;
+            let term = decode_term(&self.decrypt_entry(*group, *index, &entry)?)?;
             put_truncated(&mut batch, db, *group, *index, term);
         }
         if batch.is_empty() {

@@ -8,6 +8,7 @@ use std::path::Path;
 use super::{Loader, Store};
 use crate::apply::GroupState;
 use crate::cluster::{HardState, SnapshotMeta, all_groups};
+use crate::encryption::spool::create_spool;
 use crate::error::{Error, Result};
 use crate::failpoint;
 use crate::ids::GroupId;
@@ -31,10 +32,11 @@ impl Store {
     ) -> Result<()> {
         fs::create_dir_all(&self.spool)?;
         let path = self.spool.join(uuid::Uuid::new_v4().simple().to_string());
+        let encryption = self.hot.encryption.as_deref();
         let spool = || {
-            write(&mut BufWriter::new(File::create(&path)?))?;
+            write(&mut BufWriter::new(create_spool(&path, encryption)?))?;
             path.ancestors().take(3).try_for_each(|path| File::open(path)?.sync_all())?;
-            read_snapshot(&path, |_, _, _| Ok(()))
+            read_snapshot(&path, encryption, |_, _, _| Ok(()))
         };
         let meta = spool().inspect_err(|_| drop(fs::remove_file(&path)))?;
         self.begin_install(&meta, hard, &path)

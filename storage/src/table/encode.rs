@@ -30,6 +30,8 @@ use super::stored::{ROW_COLUMN, stored_schema};
 use crate::ageing::Pace;
 use crate::budget::{Budget, Holder, Sizes};
 use crate::catalog::TableDef;
+use crate::encryption::PartKey;
+use crate::encryption::parts::PartOutput;
 use crate::error::{Error, Result, SqlState};
 use crate::integrity::checksums::ChecksumWriter;
 use crate::objects::upload::{IN_FLIGHT_MAX, PIECE_BYTES, Upload};
@@ -87,6 +89,7 @@ pub(super) struct Encoder {
     pub(super) pace: Option<Arc<Pace>>,
     /// Whether to take more time for fewer bytes.
     pub(super) dense: bool,
+    pub(super) key: Option<PartKey>,
 }
 
 /// Writes the rows of a run as the object `path`. It is not synced yet.
@@ -105,13 +108,13 @@ pub(super) async fn write_run(store: &PartStore, path: &str, def: Arc<TableDef>,
 }
 
 fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sender<Message>) -> Result<Encoded> {
-    let Encoder { run, cancel, counted, pace, dense } = encoder;
+    let Encoder { run, cancel, counted, pace, dense, key } = encoder;
     let mut hold = counted.as_ref().map(|memory| memory.hold(Holder::Flush, 0));
     let sample = run.sample(SAMPLE_ROWS)?;
     let with_row = sample.schema_ref().column_with_name(ROW_COLUMN).is_some();
     let schema = part_schema(def, with_row);
     let properties = properties(def, &sample, run.rows(), row_group, *dense)?;
-    let mut writer = ArrowWriter::try_new(Sink::new(sender), schema.clone(), Some(properties))?;
+    let mut writer = ArrowWriter::try_new(Sink::new(sender, key.as_ref()), schema.clone(), Some(properties))?;
     let mut stats = StatsBuilder::new(def);
     let mut filters = indexed_columns(def).map(FilterWriter::new).collect::<Vec<_>>();
     let mut raw_bytes = 0;
@@ -134,7 +137,7 @@ fn encode(def: &TableDef, encoder: &Encoder, row_group: u64, sender: mpsc::Sende
         let held = writer.memory_size() as u64;
         if let Some(hold) = &mut hold {
             let lexemes = filters.iter().map(FilterWriter::memory_size).sum::<usize>() as u64;
-            hold.resize(held + lexemes + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2));
+            hold.resize(held + lexemes + PIECE_BYTES as u64 * (IN_FLIGHT_MAX as u64 + 2 + u64::from(key.is_some())));
         }
         if held > row_group * ROW_GROUP_SLACK {
             writer.flush()?;
@@ -181,20 +184,25 @@ async fn forward(upload: &mut Upload, messages: &mut mpsc::Receiver<Message>) ->
 struct Sink {
     buffer: Vec<u8>,
     sender: mpsc::Sender<Message>,
-    /// Of the bytes that were sent.
+    /// Of the plain bytes that were sent. An encrypted part has the table too, for a restore without encryption.
     checksums: ChecksumWriter,
+    encrypted: Option<PartOutput>,
     /// The footer is held back, because the checksums go before it.
     is_ending: bool,
 }
 
 impl Sink {
-    fn new(sender: mpsc::Sender<Message>) -> Sink {
-        Sink { buffer: Vec::new(), sender, checksums: ChecksumWriter::default(), is_ending: false }
+    fn new(sender: mpsc::Sender<Message>, key: Option<&PartKey>) -> Sink {
+        let encrypted = key.is_some().then(|| PartOutput::new(key));
+        Sink { buffer: Vec::new(), sender, checksums: ChecksumWriter::default(), encrypted, is_ending: false }
     }
 
     fn send(&mut self) -> std::io::Result<()> {
         self.checksums.update(&self.buffer);
-        let chunk = Bytes::from(std::mem::take(&mut self.buffer));
+        let mut chunk = Bytes::from(std::mem::take(&mut self.buffer));
+        if let Some(output) = &mut self.encrypted {
+            chunk = output.convert(chunk, self.is_ending);
+        }
         self.sender.blocking_send(Message::Chunk(chunk)).map_err(|_| std::io::ErrorKind::BrokenPipe.into())
     }
 
@@ -203,7 +211,8 @@ impl Sink {
         self.checksums.insert_table(&mut self.buffer);
         self.send()?;
         self.sender.blocking_send(Message::End).map_err(|_| std::io::Error::from(std::io::ErrorKind::BrokenPipe))?;
-        Ok((self.checksums.size(), self.checksums.crc32()))
+        let plain = (self.checksums.size(), self.checksums.crc32());
+        Ok(self.encrypted.as_ref().map_or(plain, |output| (output.size, output.crc32)))
     }
 }
 

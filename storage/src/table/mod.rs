@@ -37,6 +37,7 @@ pub use stored::{ROW_COLUMN, stored_schema, to_stored};
 pub use crate::parts::Part;
 pub use crate::snapshot::TableSnapshot;
 
+use crate::encryption::PartKey;
 use crate::ids::{ColumnId, Index};
 
 /// One immutable Parquet file, as the manifest knows it.
@@ -67,6 +68,8 @@ pub struct PartMeta {
     pub created_at: i64,
     /// Bytes of its rows in memory; 0 for parts from before this was counted.
     pub raw_bytes: u64,
+    /// Set if the file is encrypted. Its path then does not name the partition.
+    pub key: Option<PartKey>,
 }
 
 /// The zone map of one column of a part.

@@ -179,11 +179,12 @@ impl PartJob {
     }
 
     async fn write_part(&self, run: Run, partition: String) -> Result<WrittenPart> {
-        let path = self.path(&partition);
+        let key = self.store.create_key(self.tenant)?;
+        let path = self.path(if key.is_some() { "" } else { &partition });
         let rows = run.rows() as u64;
         let numbers = run.numbers();
         let (cancel, counted, pace) = (self.cancel.clone(), self.counted.clone(), self.pace.clone());
-        let encoder = Encoder { run, cancel, counted, pace, dense: self.dense };
+        let encoder = Encoder { run, cancel, counted, pace, dense: self.dense, key: key.clone() };
         let encoded = write_run(&self.store, &path, self.def.clone(), encoder).await?;
         let meta = PartMeta {
             path,
@@ -199,6 +200,7 @@ impl PartJob {
             columns: encoded.columns,
             created_at: self.created_at,
             raw_bytes: encoded.raw_bytes,
+            key,
         };
         Ok(WrittenPart { meta, numbers })
     }

@@ -17,9 +17,9 @@ use roaring::{RoaringBitmap, RoaringTreemap};
 
 use super::store::PartStore;
 use super::{Deletes, PartMeta, ROW_COLUMN, TableSnapshot};
-use crate::cluster::parts::{PartId, parse_fetch_error};
+use crate::cluster::parts::parse_fetch_error;
 use crate::error::{Error, Result};
-use crate::integrity::Purpose;
+use crate::integrity::{PartAccess, Purpose};
 use crate::kv::damaged;
 
 /// Rows of a batch.
@@ -181,7 +181,7 @@ pub(crate) fn wrong(path: &str, e: ParquetError) -> Error {
 /// One part in the store.
 pub(crate) struct Reader {
     store: PartStore,
-    part: PartId,
+    part: PartAccess,
 }
 
 impl Reader {

@@ -4,7 +4,7 @@ use crate::objects::place::delete_objects;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use object_store::ObjectStore;
@@ -22,6 +22,7 @@ use crate::integrity::Integrity;
 use crate::objects::cache::{Cache, Cached};
 use crate::objects::upload::Upload;
 use crate::objects::{Bucket, pause};
+use crate::published::Published;
 
 /// The store of parts. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -39,6 +40,8 @@ pub struct PartStore {
     pub cache: Option<Arc<Cache>>,
     /// Whether errors about damage omit the folders of a path. None if the reader's rights are not known here.
     pub hides_partitions: Option<bool>,
+    /// Set on an encrypted node, where the meta catalog decides about the keys of new parts.
+    pub(crate) encryption: Option<Weak<Published>>,
     /// Set in a cluster.
     ledger: Option<Arc<Ledger>>,
     /// Set in a cluster by [`for_tenure`](PartStore::for_tenure).
@@ -56,6 +59,7 @@ impl PartStore {
             bucket: None,
             cache: None,
             memory: None,
+            encryption: None,
             ledger: None,
             drafts: None,
         }
@@ -212,6 +216,7 @@ impl PartStore {
             None => paths,
         };
         delete_objects(&*self.objects, self.bucket.as_deref(), &paths).await?;
+        self.remove_partition_folders(&paths).await;
         self.ledger.iter().for_each(|ledger| ledger.forget(&paths));
         Ok(())
     }

@@ -33,14 +33,22 @@ async fn open_stored(folder: PathBuf) -> Outcome {
     let archive = folder.join("data.tar.gz");
     let unpacked = Command::new("tar").arg("--no-same-owner").arg("-xzf").arg(archive).arg("-C").arg(&data).status();
     ensure!(unpacked.await?.success(), "tar could not unpack the directory");
-    check_output(&Server::start(&data, &[])?, &folder).await
+    check_output(&start_server(&data, &folder)?, &folder).await
 }
 
 async fn replay_statements(folder: PathBuf) -> Outcome {
-    let server = Server::fresh()?;
+    let work = tempfile::tempdir()?;
+    let server = start_server(&work.path().join("data"), &folder)?;
     let output = run_script(&server, &folder.join("make.sql")).await?;
     ensure!(!output.contains("ERROR"), "make.sql failed:\n{output}");
     check_output(&server, &folder).await
+}
+
+/// A folder with a `master.key` is that of an encrypted server.
+fn start_server(data: &Path, folder: &Path) -> Outcome<Server> {
+    let key = folder.join("master.key");
+    let settings = [("SIGHTLINE_ENCRYPTION", "true"), ("SIGHTLINE_SECRET_KEY_FILE", key.to_str().unwrap_or_default())];
+    Server::start(data, if key.exists() { &settings } else { &[] })
 }
 
 async fn check_output(server: &Server, folder: &Path) -> Outcome {

@@ -63,6 +63,7 @@ impl TestNode {
             parts_url: String::new(),
             version: "test".to_string(),
             level: LEVEL,
+            is_encrypted: false,
         };
         crate::join(node.directory.path(), options, Arc::new(SystemClock)).await.unwrap();
         node.start_on(listener).await;

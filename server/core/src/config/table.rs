@@ -144,6 +144,9 @@ declare_settings! {
     outbound_allow: Vec<IpNet> = parse_ranges, RANGES;
     /// None for one in the data directory.
     secret_key_file: Option<PathBuf> = parse_path, PATH;
+    /// It may hold a credential for a key service.
+    secret_key_command: Option<Secret> = parse_secret, "It takes a shell command.";
+    encryption: bool = boolean, BOOLEAN;
     /// How often `sys.metrics` gets rows; none for never.
     metrics_interval: Option<Duration> = parse_interval, TIME_OR_OFF, stored, live,
         bound(|c| is_interval(c.metrics_interval), INTERVAL_HINT);

@@ -20,6 +20,7 @@ use futures::Stream;
 use futures::stream::try_unfold;
 use parking_lot::Mutex;
 use sightline_functions::error::to_datafusion;
+use sightline_storage::encryption::EncryptedFile;
 use sightline_storage::engine::Engine;
 use sightline_storage::integrity::resume_crc;
 use sightline_types::error::{Error, SqlState};
@@ -76,6 +77,10 @@ impl TempFileFactory for Spills {
         let path = self.space.engine.temporary().join(format!("{}-{number}.spill", self.usage.owner.pid));
         let file = File::options().create_new(true).read(true).write(true).open(&path);
         let file = file.map_err(|e| to_datafusion(Error::from(e)))?;
+        let file = match self.space.engine.encryption() {
+            Some(_) => Content::Encrypted(EncryptedFile::new(file).map_err(to_datafusion)?),
+            None => Content::Plain(file),
+        };
         let (space, usage) = (self.space.clone(), self.usage.clone());
         let (bytes, checksums) = Default::default();
         Ok(Arc::new(Spilled(Arc::new(Inner { space, usage, path, file, bytes, checksums }))))
@@ -91,9 +96,34 @@ struct Inner {
     space: Arc<SpillSpace>,
     usage: Arc<Usage>,
     path: PathBuf,
-    file: File,
+    file: Content,
     bytes: AtomicU64,
     checksums: Mutex<Checksums>,
+}
+
+#[derive(Debug)]
+enum Content {
+    Plain(File),
+    Encrypted(EncryptedFile),
+}
+
+impl Content {
+    fn read_range(&self, start: u64, end: u64) -> io::Result<Bytes> {
+        match self {
+            Content::Plain(file) => {
+                let mut buffer = vec![0; (end - start) as usize];
+                file.read_exact_at(&mut buffer, start).map(|()| buffer.into())
+            }
+            Content::Encrypted(file) => file.read_range(start..end),
+        }
+    }
+
+    fn append(&self, bytes: &[u8]) -> io::Result<()> {
+        match self {
+            Content::Plain(file) => { file }.write_all(bytes),
+            Content::Encrypted(file) => file.append(bytes),
+        }
+    }
 }
 
 /// An offset in a file, with the CRC-32 of all bytes before it.
@@ -117,12 +147,11 @@ impl Inner {
             let checksums = self.checksums.lock();
             checksums.chunks.get((start.offset / CHUNK_BYTES) as usize).copied().unwrap_or(checksums.end)
         };
-        let mut buffer = vec![0; (end.offset - start.offset) as usize];
-        match self.file.read_exact_at(&mut buffer, start.offset) {
-            Ok(()) if buffer.is_empty() => Ok(None),
-            Ok(()) if resume_crc(start.crc32, &buffer) == end.crc32 => Ok(Some((buffer.into(), end))),
-            Err(e) if e.kind() != io::ErrorKind::UnexpectedEof => Err(e.into()),
-            Ok(()) | Err(_) => {
+        match self.file.read_range(start.offset, end.offset) {
+            Ok(bytes) if bytes.is_empty() => Ok(None),
+            Ok(bytes) if resume_crc(start.crc32, &bytes) == end.crc32 => Ok(Some((bytes, end))),
+            Err(e) if !matches!(e.kind(), io::ErrorKind::UnexpectedEof | io::ErrorKind::InvalidData) => Err(e.into()),
+            Ok(_) | Err(_) => {
                 tracing::error!(file = %self.path.display(), "a temporary file is damaged");
                 let name = self.path.file_name().unwrap_or_default().display();
                 Err(Error::new(SqlState::DATA_CORRUPTED, format!("temporary file \"tmp/{name}\" is damaged"))
@@ -132,7 +161,7 @@ impl Inner {
     }
 
     fn append(&self, mut bytes: &[u8]) -> io::Result<()> {
-        (&self.file).write_all(bytes)?;
+        self.file.append(bytes)?;
         let Checksums { chunks, end } = &mut *self.checksums.lock();
         while !bytes.is_empty() {
             let (chunk, rest) = bytes.split_at(bytes.len().min((CHUNK_BYTES - end.offset % CHUNK_BYTES) as usize));

@@ -9,7 +9,8 @@ use arrow::array::RecordBatch;
 use datafusion::sql::sqlparser::ast::{Ident, ObjectName};
 use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
-use sightline_files::Upload;
+use sightline_context::query::QueryContext;
+use sightline_files::{Root, Upload};
 use sightline_syntax::parser::load::Load;
 use sightline_syntax::parser::{self, Body};
 use sightline_types::column::Column;
@@ -30,7 +31,7 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let create = take_flag(&mut options, "create")?;
     let ignore_unknown = take_flag(&mut options, "ignore_unknown_columns")?;
     if take_flag(&mut options, "preview")? {
-        let mut upload = detect_file(load, options, Vec::new()).await?;
+        let mut upload = detect_file(&ctx, load, options, Vec::new()).await?;
         let columns =
             upload.define_table(&ctx)?.into_iter().map(|(name, ty)| Column { name, ty, table: 0, number: 0 }).collect();
         let first = ctx.limits.race(Box::pin(upload.rows(&ctx)).try_next()).await??;
@@ -42,7 +43,7 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let table = match names::table(&ctx, &name) {
         Err(e) if e.code() == SqlState::UNDEFINED_TABLE && create => {
             session.writable()?;
-            let mut upload = detect_file(load, std::mem::take(&mut options), Vec::new()).await?;
+            let mut upload = detect_file(&ctx, load, std::mem::take(&mut options), Vec::new()).await?;
             create_table(session, load, &upload.define_table(&ctx)?)?;
             (ctx, created) = (session.context()?, Some(upload));
             names::table(&ctx, &name)?
@@ -59,7 +60,8 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
         None => {
             let wanted = table.columns.iter().filter(|c| c.generated.is_none());
             let wanted = wanted.map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
-            let mut upload = detect_file(load, options, wanted.iter().map(|(name, _)| name.clone()).collect()).await?;
+            let mut upload =
+                detect_file(&ctx, load, options, wanted.iter().map(|(name, _)| name.clone()).collect()).await?;
             let columns = upload.fit(&ctx, &wanted, ignore_unknown)?;
             let targets = insert::columns(&table, columns.into_iter()).map_err(|e| match e.code() {
                 SqlState::UNDEFINED_COLUMN => e.hint(
@@ -91,10 +93,15 @@ fn take_flag(options: &mut Vec<(String, String)>, name: &str) -> Result<bool> {
     Ok(value.is_empty() || sightline_types::codec::scalar::parse_bool(&value).map_err(invalid)?)
 }
 
-async fn detect_file(load: &Load, options: Vec<(String, String)>, expected: Vec<String>) -> Result<Box<Upload>> {
-    let (folder, file, format) = (load.folder.clone(), load.file.clone(), load.format.clone());
+async fn detect_file(
+    ctx: &QueryContext,
+    load: &Load,
+    options: Vec<(String, String)>,
+    expected: Vec<String>,
+) -> Result<Box<Upload>> {
+    let (root, file, format) = (Root::of_upload(ctx, &load.folder, &load.file), load.file.clone(), load.format.clone());
     let detected =
-        tokio::task::spawn_blocking(move || Upload::new(folder, &file, &format, options, expected).map(Box::new));
+        tokio::task::spawn_blocking(move || Upload::detect(root, &file, &format, options, expected).map(Box::new));
     detected.await.map_err(|e| Error::internal(format!("looking at a file ended early: {e}")))?
 }
 

@@ -13,6 +13,7 @@ use sightline_context::external::find_external;
 use sightline_context::object::{Object, as_owner, endpoint, find};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{is_temporary, resolve_creation, resolve_relation};
+use sightline_context::secret_key::generate_secret;
 use sightline_plan::{has_time, plan_query};
 use sightline_session::session::Session;
 use sightline_session::statement::{names, plpgsql, table};
@@ -144,6 +145,10 @@ pub(super) async fn define(
         Some(Source::Value(value)) if value.reveal().is_empty() && old.is_some() => {}
         Some(Source::Value(value)) => {
             (def.clauses, def.since) = (ctx.database.options.secret_key.seal(ctx.identity.tenant, value)?, ctx.now_us)
+        }
+        Some(Source::Random) => {
+            let sealed = ctx.database.options.secret_key.seal(ctx.identity.tenant, &generate_secret()?)?;
+            (def.clauses, def.since) = (sealed, ctx.now_us);
         }
         _ => def.clauses = object.clauses.written(def.kind),
     }

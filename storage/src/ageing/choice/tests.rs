@@ -74,6 +74,7 @@ fn part(text: &str) -> Arc<Part> {
         columns: vec![ColumnStats { column: ColumnId(1), nulls: 0, bounds: keys, exact: true }],
         created_at: 0,
         raw_bytes: size * MIB,
+        key: None,
     };
     let all = rows as u32;
     let scattered =

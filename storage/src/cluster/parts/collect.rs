@@ -152,6 +152,7 @@ impl ClusterParts {
     async fn delete(&self, paths: &[String]) -> Result<()> {
         if !paths.is_empty() {
             delete_objects(&*self.store.objects, self.store.bucket.as_deref(), paths).await?;
+            self.store.remove_partition_folders(paths).await;
             self.ledger.forget(paths);
             tracing::debug!(parts = paths.len(), "parts deleted");
         }

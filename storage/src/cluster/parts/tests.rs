@@ -42,6 +42,7 @@ fn list(ledger: &Arc<Ledger>, path: &str) -> Part {
         columns: Vec::new(),
         created_at: 0,
         raw_bytes: 0,
+        key: None,
     };
     Part::listed(meta, Some(Deleter::Ledger(ledger.clone())))
 }

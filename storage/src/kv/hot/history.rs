@@ -56,7 +56,7 @@ impl HotStore {
         let last = key::change(group, tenant, table, at);
         let mode = IteratorMode::From(&last, Direction::Reverse);
         let found = self.db.iterator_cf_opt(self.family(Family::History), options, mode).next().transpose()?;
-        found.map(|(_, value)| decode(&value, "a change of a table")).transpose()
+        found.map(|pair| decode(&self.decode_pair(Family::History, pair)?.1, "a change of a table")).transpose()
     }
 
     /// Which rows of the table were deleted after entry `index`.
@@ -67,7 +67,7 @@ impl HotStore {
         let mode = IteratorMode::From(&prefix, Direction::Forward);
         let mut found = PastDeletes::default();
         for item in self.db.iterator_cf_opt(self.family(Family::Deleted), options, mode) {
-            let (k, v) = item?;
+            let (k, v) = self.decode_pair(Family::Deleted, item?)?;
             let bad = || damaged("a key of deleted rows");
             let (kind, rest) = k[prefix.len()..].split_first().ok_or_else(bad)?;
             let (place, at) = rest.split_last_chunk::<8>().ok_or_else(bad)?;

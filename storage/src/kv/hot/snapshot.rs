@@ -3,8 +3,7 @@
 //! The stream is a sequence of records: family (1 byte), lengths of key and value (4 bytes each), key, value. The first record
 //! is the header; the last has the CRC-32 of everything before it.
 
-use std::fs::File;
-use std::io::{BufReader, ErrorKind, Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::path::Path;
 
 use prost::Message;
@@ -12,6 +11,8 @@ use rocksdb::IteratorMode;
 
 use super::{HotStore, scan_options};
 use crate::cluster::{Members, SnapshotMeta};
+use crate::encryption::Encryption;
+use crate::encryption::spool::open_spool;
 use crate::error::{Error, Result};
 use crate::failpoint;
 use crate::format::decode;
@@ -42,9 +43,11 @@ impl HotStore {
     /// Writes the group as of one entry. Apply may go on meanwhile: each entry is one atomic write, its position included.
     pub(crate) fn export(&self, group: GroupId, out: &mut dyn Write) -> Result<()> {
         let snapshot = self.db.snapshot();
-        let read = |key| {
-            let value = snapshot.get_cf(self.family(Family::State), key)?;
-            value.ok_or_else(|| Error::internal(format!("group {group} has no complete state to export")))
+        let read = |key: Vec<u8>| {
+            let value = snapshot.get_cf(self.family(Family::State), &key)?;
+            let value =
+                value.ok_or_else(|| Error::internal(format!("group {group} has no complete state to export")))?;
+            self.decode_pair(Family::State, (key.into(), value.into())).map(|(_, value)| value.into_vec())
         };
         let position: GroupMessage = decode(&read(key::group_state(group))?, "the state of a group")?;
         let (index, term) = (position.applied, position.term.unwrap_or(TERM));
@@ -53,7 +56,7 @@ impl HotStore {
         write_record(out, &mut crc, HEADER, &[], &header.encode_to_vec())?;
         for (number, family) in (0..).zip(Family::ALL) {
             for item in snapshot.iterator_cf_opt(self.family(family), scan_options(Some(group)), IteratorMode::Start) {
-                let (key, value) = item?;
+                let (key, value) = self.decode_pair(family, item?)?;
                 write_record(out, &mut crc, number, &key, &value)?;
             }
         }
@@ -70,7 +73,7 @@ impl HotStore {
         // The position is written last, so that `export` cannot see half a group.
         let (position_key, mut position) = (key::group_state(group), Vec::new());
         let (mut batch, mut bytes) = (Vec::new(), 0);
-        read_snapshot(file, |family, key, value| {
+        read_snapshot(file, self.encryption.as_deref(), |family, key, value| {
             bytes += key.len() + value.len();
             let is_position = family == Family::State && key == position_key;
             if is_position { &mut position } else { &mut batch }.push(Effect::Put(family, key, value));
@@ -106,9 +109,10 @@ pub(crate) fn write_empty_snapshot(meta: &SnapshotMeta, out: &mut dyn Write) -> 
 /// XX001 if it is cut short or damaged.
 pub(crate) fn read_snapshot(
     file: &Path,
+    encryption: Option<&Encryption>,
     mut f: impl FnMut(Family, Vec<u8>, Vec<u8>) -> Result<()>,
 ) -> Result<SnapshotMeta> {
-    let (mut input, mut crc) = (BufReader::new(File::open(file)?), crc32fast::Hasher::new());
+    let (mut input, mut crc) = (open_spool(file, encryption)?, crc32fast::Hasher::new());
     let (kind, _, header) = read_record(&mut input, &mut crc)?;
     let header: HeaderMessage = decode(&header, "a snapshot")?;
     if kind != HEADER || header.group > DATA_GROUPS {
@@ -163,7 +167,7 @@ mod tests {
     const GROUP: GroupId = GroupId(2);
 
     fn open(dir: &Path, name: &str) -> HotStore {
-        HotStore::open(&dir.join(name), true, &Sizes::new(256 << 20)).unwrap()
+        HotStore::open(&dir.join(name), true, &Sizes::new(256 << 20), None).unwrap()
     }
 
     fn row(group: GroupId, tenant: u32) -> Effect {
@@ -185,7 +189,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let (target, file) = (open(dir.path(), "target"), dir.path().join("file"));
         std::fs::write(&file, export(dir.path())).unwrap();
-        let meta = read_snapshot(&file, |_, _, _| Ok(())).unwrap();
+        let meta = read_snapshot(&file, None, |_, _, _| Ok(())).unwrap();
         assert_eq!(meta, SnapshotMeta { group: GROUP, index: Index(9), term: 4, members: Members::alone(NodeId(5)) });
         target.write(&[row(GROUP, 3), row(GroupId(3), 4)]).unwrap();
         target.import(GROUP, &file).unwrap();
@@ -207,7 +211,7 @@ mod tests {
             changed[at] ^= 0x41;
             for bytes in [&whole[..at], &changed[..]] {
                 std::fs::write(&file, bytes).unwrap();
-                assert_eq!(read_snapshot(&file, |_, _, _| Ok(())).unwrap_err().code(), SqlState::DATA_CORRUPTED);
+                assert_eq!(read_snapshot(&file, None, |_, _, _| Ok(())).unwrap_err().code(), SqlState::DATA_CORRUPTED);
             }
         }
     }

@@ -28,7 +28,7 @@ impl View<'_> {
         let mut options = scan_options(None);
         options.set_iterate_range(from..to);
         for item in self.snapshot.iterator_cf_opt(self.store.family(family), options, IteratorMode::Start) {
-            let (key, value) = item?;
+            let (key, value) = self.store.decode_pair(family, item?)?;
             if !visit(&key, &value)? {
                 return Ok(false);
             }

@@ -37,9 +37,9 @@ impl RaftStore {
                 extent.last = last.index;
             }
             for entry in entries {
-                let value = encode_log_entry(entry);
+                let (key, value) = (key::log(*group, entry.index), encode_log_entry(entry));
                 bytes += value.len() as u64;
-                batch.put_cf(family(db, LOG), key::log(*group, entry.index), value);
+                batch.put_cf(family(db, LOG), key, self.encrypt_entry(&key, &value));
             }
             extent.commit = extent.commit.max(hard.commit.min(extent.last));
             put_hard_state(&mut batch, db, *group, HardState { commit: extent.commit, ..*hard });
@@ -126,7 +126,7 @@ mod tests {
     const GROUP: GroupId = GroupId(3);
 
     fn open(dir: &std::path::Path) -> RaftStore {
-        RaftStore::open(dir, true, false, Sizes::new(256 << 20)).unwrap()
+        RaftStore::open(dir, true, false, Sizes::new(256 << 20), None).unwrap()
     }
 
     fn write(term: u64, commit: u64, indexes: std::ops::RangeInclusive<u64>) -> GroupWrite {

@@ -1,4 +1,5 @@
-//! A workbook whose tables are streamed to temporary files, one sheet each.
+//! A workbook whose tables are streamed to temporary files, one sheet each. The library cannot encrypt those, so an encrypted
+//! node keeps the sheets in memory.
 
 use std::collections::HashSet;
 use std::io::Write;
@@ -18,6 +19,10 @@ const SHEET_NAME_MAX: usize = 31;
 const WIDTHS: (usize, usize) = (8, 60);
 /// The XML around a value.
 const CELL_BYTES: u64 = 48;
+/// A sheet in memory takes about so many times the size of its XML.
+const MEMORY_FACTOR: usize = 5;
+/// What the library's map of a row takes, however few cells it has.
+const ROW_MEMORY_BYTES: usize = 640;
 /// The disk is checked after so many bytes.
 const CHECK_BYTES: u64 = 1 << 20;
 /// The buffers of the files and of compression.
@@ -98,7 +103,7 @@ impl<'a> Book<'a> {
                 count += 1;
             }
             self.write_row(&mut sheet, &table, &row)?;
-            self.check_disk()?;
+            self.check_room()?;
         }
         self.close_sheet(sheet, has_header)?;
         Ok(count)
@@ -110,7 +115,16 @@ impl<'a> Book<'a> {
         self.workbook.save_to_writer(sink).map_err(to_error)
     }
 
-    fn check_disk(&mut self) -> Result<()> {
+    fn is_in_memory(&self) -> bool {
+        self.job.ctx.database.engine.encryption().is_some()
+    }
+
+    /// Accounts for the last row.
+    fn check_room(&mut self) -> Result<()> {
+        if self.is_in_memory() {
+            let added = self.written_bytes - std::mem::replace(&mut self.checked_bytes, self.written_bytes);
+            return self.job.reserve(ROW_MEMORY_BYTES + MEMORY_FACTOR * added as usize);
+        }
         if self.written_bytes - self.checked_bytes >= CHECK_BYTES {
             self.checked_bytes = self.written_bytes;
             self.job.ctx.memory.check_temporary_bytes(self.written_bytes)?;
@@ -120,7 +134,10 @@ impl<'a> Book<'a> {
     }
 
     fn open_sheet(&mut self, table: &Table<'_>, name: &str, has_header: bool) -> Result<Sheet> {
-        let mut worksheet = self.workbook.new_worksheet_with_constant_memory().map_err(to_error)?;
+        let mut worksheet = match self.is_in_memory() {
+            true => Worksheet::new(),
+            false => self.workbook.new_worksheet_with_constant_memory().map_err(to_error)?,
+        };
         worksheet.set_name(self.claim_name(name)).map_err(to_error)?.set_print_fit_to_pages(1, 0);
         let mut widths = vec![0; table.columns.len()];
         if has_header {

@@ -3,6 +3,7 @@
 pub mod backup;
 pub mod credential;
 pub mod default_roles;
+pub mod encryption;
 pub mod foreign;
 pub mod hypertable;
 pub mod mask;
@@ -69,6 +70,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     backup::parse_statement,
     credential::parse_statement,
     default_roles::parse_statement,
+    encryption::parse_statement,
     foreign::parse_statement,
     mask::parse_statement,
     network::parse_statement,

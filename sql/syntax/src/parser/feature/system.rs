@@ -26,7 +26,7 @@ pub enum AlterSystem {
 /// Whether the name of a setting says that its value is a secret.
 pub fn is_secret_setting(name: &str) -> bool {
     let last_word = name.rsplit(['_', '.']).next().unwrap_or(name);
-    ["authorization", "key", "password", "secret", "token"].contains(&last_word)
+    ["authorization", "key", "password", "secret", "token"].contains(&last_word) || name == "secret_key_command"
 }
 
 impl FeatureStatement for AlterSystem {

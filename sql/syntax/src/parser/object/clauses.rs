@@ -154,6 +154,8 @@ pub enum Source {
     Static,
     /// The value of a secret.
     Value(Secret),
+    /// A secret whose value the server generates.
+    Random,
     /// Those of a dashboard.
     Rows(Vec<Row>),
     /// Those of a report.
@@ -351,6 +353,7 @@ fn clause(p: &mut Parser, kind: ObjectKind, text: &str, c: &mut Clauses) -> Resu
         ObjectKind::Pipeline | ObjectKind::Expectation if phrase(p, "AS") => {
             set(&mut c.source, Source::Query(query(p, text)?))
         }
+        ObjectKind::Secret if phrase(p, "AS RANDOM") => set(&mut c.source, Source::Random),
         ObjectKind::Secret if phrase(p, "AS") => set(&mut c.source, Source::Value(Secret::new(string(p)?))),
         Dashboard if phrase(p, "AS") => {
             set(&mut c.source, Source::Rows(p.parse_comma_separated(dashboard::parse_row)?))

@@ -106,6 +106,7 @@ impl Display for Source {
             Source::Blocks(blocks) => {
                 write!(f, "AS\n{}", Vec::from_iter(blocks.iter().map(ToString::to_string)).join(",\n"))
             }
+            Source::Random => f.write_str("AS RANDOM"),
             Source::Static => f.write_str("STATIC"),
             Source::Value(_) => f.write_str("AS '********'"),
         }
