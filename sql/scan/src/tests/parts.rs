@@ -189,7 +189,7 @@ struct ReadBack {
 async fn read(store: &PartStore, part: &PartMeta) -> ReadBack {
     let bytes: Bytes = store.objects.get(&store::object_path(&part.path)).await.unwrap().bytes().await.unwrap();
     assert_eq!(bytes.len() as u64, part.size);
-    assert_eq!(crc32fast::hash(&bytes), part.crc32);
+    assert_eq!(sightline_storage::integrity::resume_crc(0, &bytes), part.crc32);
     let options =
         parquet::arrow::arrow_reader::ArrowReaderOptions::new().with_page_index_policy(PageIndexPolicy::Required);
     let metadata = ArrowReaderMetadata::load(&bytes, options).unwrap();
@@ -234,7 +234,11 @@ fn check_stats(def: &TableDef, part: &PartMeta) {
     for (column, stats) in def.columns.iter().zip(&part.columns) {
         assert_eq!((stats.column, stats.nulls, stats.exact), (column.id, 1, true));
         let Some(bounds) = &stats.bounds else {
-            assert!(!stats::has_order(&column.ty) || column.ty == SqlType::Double, "{column:?}");
+            let is_unordered = matches!(
+                column.ty,
+                SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Interval | SqlType::Char(None)
+            );
+            assert!(is_unordered || column.ty == SqlType::Double, "{column:?}");
             continue;
         };
         assert_eq!((bounds.len(), bounds.data_type()), (2, &column.ty.arrow()));
