@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster, ClusterTest, wait_until
+from cluster import LEVEL, Cluster, ClusterTest, wait_until
 from task_client import ASYNC, Client
 
 
@@ -61,6 +61,6 @@ class Endpoints(ClusterTest):
         old.terminate()
         old.environment = {}
         old.start()
-        wait_until(lambda: (read_format(old), read_format(new)) == (7, 7), "the new format")
+        wait_until(lambda: (read_format(old), read_format(new)) == (LEVEL, LEVEL), "the new format")
         cluster.run(create.replace("CREATE", "CREATE OR REPLACE"))
         self.assertEqual(client.get("endpoints/one").data, [{"n": 1}])

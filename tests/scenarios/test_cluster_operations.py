@@ -1,13 +1,11 @@
 """Draining, replacing and upgrading nodes, crashes during a join, and recovery after the loss of a majority."""
 
-import re
 import signal
 import unittest
 
-from cluster import GROUPS, Cluster, ClusterTest, ServerError, wait_until
-from harness import REPOSITORY, SOAK
+from cluster import GROUPS, LEVEL, Cluster, ClusterTest, ServerError, wait_until
+from harness import SOAK
 
-LEVEL = int(re.search(r"pub const LEVEL: u32 = (\d+)", (REPOSITORY / "storage/src/cluster/mod.rs").read_text())[1])
 CHECKSUM = "SELECT count(*), sum(n) FROM numbers"
 EXPECTED = "901|452001"
 
