@@ -12,8 +12,9 @@ use std::path::{Path, PathBuf};
 const ARROWS: &[(&str, &str, &[&str])] = &[
     ("numeric", "numeric", &[]),
     ("types", "types", &["numeric"]),
+    ("storage/cipher", "cipher", &["types"]),
     ("storage/objects", "objects", &["types"]),
-    ("storage", "storage", &["objects"]),
+    ("storage", "storage", &["cipher", "objects"]),
     ("replication", "replication", &["storage"]),
     ("functions/chart", "chart", &["types"]),
     ("functions", "functions", &["chart"]),

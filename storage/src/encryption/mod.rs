@@ -1,28 +1,21 @@
-//! Encryption at rest, with AES-256-GCM.
+//! Encryption at rest, with the ciphers of `sightline_cipher`.
 //!
 //! The *master key* wraps a node's *store keys*, which encrypt the values of its log and hot store. Each part has a random key of
 //! its own, which is in its tenant's manifest and so under a store key.
 //!
 //! | Module | Job |
 //! |---|---|
-//! | `key` | Keys, and those derived from them |
 //! | `key_file` | The file with the wrapped store keys |
-//! | `values` | The cipher of the log and the hot store |
 //! | `convert` | Opens an encrypted directory, and encrypts a plain one |
-//! | `chunks` | The cipher of files that are read at any offset |
 //! | `parts` | The keys of parts, and copies under another key |
-//! | `spool`, `temporary` | Received snapshots; spills and uploads |
+//! | `spool` | Received snapshots |
 
-pub(crate) mod chunks;
 pub(crate) mod convert;
-mod key;
 mod key_file;
 pub(crate) mod parts;
 pub(crate) mod spool;
-mod temporary;
 #[cfg(test)]
 mod tests;
-pub(crate) mod values;
 
 use std::collections::HashMap;
 use std::fs::File;
@@ -30,6 +23,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
+pub(crate) use sightline_cipher::{chunks, values};
+use sightline_cipher::{key, temporary};
 
 pub use key::Key;
 pub use parts::{PartKey, ROTATION_KIND, find_generation};

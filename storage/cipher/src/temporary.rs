@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 use parking_lot::RwLock;
+use sightline_types::error::Result;
 
-use super::Key;
-use super::chunks::{CHUNK_BYTES, ChunkCipher, Encryptor, locate_chunks};
-use crate::error::Result;
+use crate::chunks::{CHUNK_BYTES, ChunkCipher, Encryptor, locate_chunks};
+use crate::key::Key;
 
 /// Bounds the encrypted copy of a large write.
 const WRITE_BYTES: usize = 16 * CHUNK_BYTES;

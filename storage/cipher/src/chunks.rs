@@ -7,33 +7,33 @@ use std::ops::Range;
 
 use ring::aead::{Aad, LessSafeKey};
 
-use super::key::{Key, TAG_BYTES, build_nonce};
+use crate::key::{Key, TAG_BYTES, build_nonce};
 
 /// Part of the format. It equals the block of a plain part's checksums, so a small read is widened just as much.
-pub(crate) const CHUNK_BYTES: usize = 16 << 10;
-pub(crate) const STORED_CHUNK_BYTES: usize = CHUNK_BYTES + TAG_BYTES;
+pub const CHUNK_BYTES: usize = 16 << 10;
+pub const STORED_CHUNK_BYTES: usize = CHUNK_BYTES + TAG_BYTES;
 
 /// The plain bytes in the first `stored` bytes of a file.
-pub(crate) fn count_plain_bytes(stored: u64) -> u64 {
+pub fn count_plain_bytes(stored: u64) -> u64 {
     stored.saturating_sub(stored.div_ceil(STORED_CHUNK_BYTES as u64) * TAG_BYTES as u64)
 }
 
 /// The whole chunks that hold a range of plain bytes. The file may end earlier.
-pub(crate) fn locate_chunks(plain: &Range<u64>) -> Range<u64> {
+pub fn locate_chunks(plain: &Range<u64>) -> Range<u64> {
     let (chunk, stored) = (CHUNK_BYTES as u64, STORED_CHUNK_BYTES as u64);
     plain.start / chunk * stored..plain.end.div_ceil(chunk) * stored
 }
 
 #[derive(Debug)]
-pub(crate) struct ChunkCipher(LessSafeKey);
+pub struct ChunkCipher(LessSafeKey);
 
 impl ChunkCipher {
-    pub(crate) fn new(key: &Key) -> ChunkCipher {
+    pub fn new(key: &Key) -> ChunkCipher {
         ChunkCipher(key.build_cipher())
     }
 
     /// Decrypts `buffer[start..]` in place: whole chunks, from `offset` of the file. None if one is damaged.
-    pub(crate) fn decrypt(&self, offset: u64, buffer: &mut Vec<u8>, start: usize) -> Option<()> {
+    pub fn decrypt(&self, offset: u64, buffer: &mut Vec<u8>, start: usize) -> Option<()> {
         let (length, mut written) = (buffer.len(), start);
         for (number, read) in (offset / STORED_CHUNK_BYTES as u64..).zip((start..length).step_by(STORED_CHUNK_BYTES)) {
             let window = &mut buffer[written..length.min(read + STORED_CHUNK_BYTES)];
@@ -46,20 +46,20 @@ impl ChunkCipher {
 
 /// Encrypts bytes that arrive in order.
 #[derive(Debug)]
-pub(crate) struct Encryptor {
+pub struct Encryptor {
     cipher: Box<LessSafeKey>,
     chunks: u64,
     /// The incomplete last chunk.
-    pub(super) tail: Vec<u8>,
+    pub(crate) tail: Vec<u8>,
 }
 
 impl Encryptor {
-    pub(crate) fn new(key: &Key) -> Encryptor {
+    pub fn new(key: &Key) -> Encryptor {
         Encryptor { cipher: Box::new(key.build_cipher()), chunks: 0, tail: Vec::new() }
     }
 
     /// Returns the chunks that these bytes complete.
-    pub(crate) fn encrypt(&mut self, mut bytes: &[u8], is_last: bool) -> Vec<u8> {
+    pub fn encrypt(&mut self, mut bytes: &[u8], is_last: bool) -> Vec<u8> {
         let total = self.tail.len() + bytes.len();
         let chunks = if is_last { total.div_ceil(CHUNK_BYTES) } else { total / CHUNK_BYTES };
         let mut output = Vec::with_capacity(chunks * STORED_CHUNK_BYTES);
@@ -78,7 +78,7 @@ impl Encryptor {
     }
 
     /// Where the tail starts among the plain bytes.
-    pub(super) fn locate_tail(&self) -> u64 {
+    pub(crate) fn locate_tail(&self) -> u64 {
         self.chunks * CHUNK_BYTES as u64
     }
 }

@@ -10,15 +10,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::RwLock;
 use ring::aead::{Aad, LessSafeKey};
 use ring::hmac;
+use sightline_types::error::Result;
 
-use super::key::{Key, build_nonce, generate_bytes};
-use crate::error::Result;
+use crate::key::{Key, build_nonce, generate_bytes};
 
 /// The number of the store key in 4 bytes, and a salt.
 type SubkeyId = [u8; 16];
 
 #[derive(Debug)]
-pub(crate) struct ValueCipher {
+pub struct ValueCipher {
     state: RwLock<State>,
     counter: AtomicU64,
     names: hmac::Key,
@@ -33,19 +33,19 @@ struct State {
 }
 
 impl ValueCipher {
-    pub(super) fn new(store_keys: Vec<Key>) -> Result<ValueCipher> {
+    pub fn new(store_keys: Vec<Key>) -> Result<ValueCipher> {
         let names = hmac::Key::new(hmac::HMAC_SHA256, store_keys[0].derive("names", &[]).reveal());
         let cipher = ValueCipher { state: RwLock::default(), counter: AtomicU64::new(0), names };
         cipher.replace_keys(store_keys)?;
         Ok(cipher)
     }
 
-    pub(super) fn list_keys(&self) -> Vec<Key> {
+    pub fn list_keys(&self) -> Vec<Key> {
         self.state.read().store_keys.clone()
     }
 
     /// Encrypts with the last key from now on. The list must start with the earlier keys.
-    pub(super) fn replace_keys(&self, store_keys: Vec<Key>) -> Result<()> {
+    pub fn replace_keys(&self, store_keys: Vec<Key>) -> Result<()> {
         let mut current: SubkeyId = generate_bytes()?;
         current[..4].copy_from_slice(&(store_keys.len() as u32 - 1).to_be_bytes());
         *self.state.write() = State { store_keys, current, subkeys: HashMap::new() };
@@ -53,7 +53,7 @@ impl ValueCipher {
     }
 
     /// The result can be decrypted only for the same `place`.
-    pub(crate) fn encrypt(&self, place: &[u8], value: &[u8]) -> Vec<u8> {
+    pub fn encrypt(&self, place: &[u8], value: &[u8]) -> Vec<u8> {
         let (id, number) = (self.state.read().current, self.counter.fetch_add(1, Ordering::Relaxed));
         let subkey = self.find_subkey(&id).expect("store keys are never removed");
         let mut body = lz4_flex::compress_prepend_size(value);
@@ -62,7 +62,7 @@ impl ValueCipher {
     }
 
     /// None if the value is damaged, or belongs elsewhere.
-    pub(crate) fn decrypt(&self, place: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
+    pub fn decrypt(&self, place: &[u8], stored: &[u8]) -> Option<Vec<u8>> {
         let (id, rest) = stored.split_first_chunk()?;
         let (number, body) = rest.split_first_chunk()?;
         let (nonce, mut body) = (build_nonce(u64::from_be_bytes(*number)), body.to_vec());
@@ -71,7 +71,7 @@ impl ValueCipher {
     }
 
     /// What stands for users' text in a key of RocksDB.
-    pub(crate) fn hash_name(&self, name: &[u8]) -> hmac::Tag {
+    pub fn hash_name(&self, name: &[u8]) -> hmac::Tag {
         hmac::sign(&self.names, name)
     }
 

@@ -5,11 +5,10 @@ use std::fmt;
 use ring::aead::{AES_256_GCM, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf;
 use ring::rand::{SecureRandom, SystemRandom};
-
-use crate::error::{Error, Result};
+use sightline_types::error::{Error, Result};
 
 /// The size of an authentication tag.
-pub(super) const TAG_BYTES: usize = 16;
+pub(crate) const TAG_BYTES: usize = 16;
 
 /// `{:?}` does not show it.
 #[derive(Clone, PartialEq, Eq)]
@@ -58,14 +57,14 @@ impl fmt::Debug for Key {
     }
 }
 
-pub(super) fn generate_bytes<const N: usize>() -> Result<[u8; N]> {
+pub fn generate_bytes<const N: usize>() -> Result<[u8; N]> {
     let mut bytes = [0; N];
     SystemRandom::new().fill(&mut bytes).map_err(|_| Error::internal("the system has no random bytes"))?;
     Ok(bytes)
 }
 
 /// The caller must not encrypt twice with one key and number.
-pub(super) fn build_nonce(number: u64) -> Nonce {
+pub fn build_nonce(number: u64) -> Nonce {
     let mut nonce = [0; NONCE_LEN];
     nonce[4..].copy_from_slice(&number.to_be_bytes());
     Nonce::assume_unique_for_key(nonce)
