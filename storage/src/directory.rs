@@ -43,7 +43,9 @@ pub(crate) const FORMAT_CONSOLE: u32 = 6;
 pub(crate) const FORMAT_SOURCES: u32 = 7;
 /// The format with encryption and key rotation.
 pub(crate) const FORMAT_ENCRYPTION: u32 = 8;
-const FORMAT_VERSION: u32 = FORMAT_ENCRYPTION;
+/// The format with privacy policies.
+pub(crate) const FORMAT_PRIVACY: u32 = 9;
+const FORMAT_VERSION: u32 = FORMAT_PRIVACY;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 18] = [

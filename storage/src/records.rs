@@ -29,11 +29,13 @@ pub enum RecordKind {
     Task,
     /// The origins of a table's columns. It belongs to a table, and the last write wins, so that it never makes a load fail.
     Lineage,
+    /// What has been spent of a privacy budget. It belongs to a definition, and has no name.
+    PrivacyBudget,
 }
 
 impl RecordKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [RecordKind; 9] = [
+    pub const ALL: [RecordKind; 10] = [
         RecordKind::State,
         RecordKind::Silence,
         RecordKind::Notification,
@@ -43,6 +45,7 @@ impl RecordKind {
         RecordKind::Backup,
         RecordKind::Task,
         RecordKind::Lineage,
+        RecordKind::PrivacyBudget,
     ];
 }
 

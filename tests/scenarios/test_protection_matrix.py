@@ -27,6 +27,11 @@ PROTECTIONS = {
         CREATE OR REPLACE MASKING POLICY stars (v text) RETURNS text
           AS CASE WHEN pg_has_role('trusted', 'usage') THEN v ELSE '***' || right(v, 4) END;
         ALTER TABLE {table} ALTER COLUMN email SET MASKING POLICY stars""",
+    # It never binds a table's owner.
+    "privacy_policy": """
+        ALTER TABLE {table} OWNER TO insider;
+        GRANT ALL ON {table} TO reader;
+        CREATE PRIVACY POLICY noisy ON {table} UNIT (email) TO reader""",
     "class_with_pii": "ALTER TABLE {table} ALTER COLUMN email SET (pii = 'email', class = 'confidential')",
     "class_without_pii": "ALTER TABLE {table} ALTER COLUMN email SET (class = 'secret')",
 }

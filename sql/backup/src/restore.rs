@@ -211,7 +211,7 @@ pub(crate) fn warn_of_lost_secrets(secrets: &SecretImport) -> Option<Notice> {
 
 fn is_record_restored(key: &RecordKey, is_whole_server: bool) -> bool {
     match key.kind {
-        RecordKind::State | RecordKind::Silence | RecordKind::Lineage => true,
+        RecordKind::State | RecordKind::Silence | RecordKind::Lineage | RecordKind::PrivacyBudget => true,
         RecordKind::Notification | RecordKind::Login | RecordKind::Backup | RecordKind::Task => false,
         // The statements of closed months. A copy of a tenant must not be billed for the original's open month.
         RecordKind::Quota => key.name.starts_with("statement ") || (is_whole_server && key.name == "usage"),

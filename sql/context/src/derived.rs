@@ -23,6 +23,7 @@ use crate::identity::Identity;
 use crate::masking::{has_masks, list_own_masked};
 use crate::object::Object;
 use crate::protect::policy::{self, RowSecurity, ViewSecurity};
+use crate::protect::privacy::{TablePrivacy, check_unbound, has_privacy_policies};
 use crate::protect::{Readers, is_protected, may_protect};
 use crate::query::QueryContext;
 
@@ -84,13 +85,40 @@ pub fn list_bypassed_tables<'a>(catalog: &'a TenantCatalog, view: &ViewDef) -> V
 
 /// Finds a table below an object whose row policies bind the reader.
 fn find_filtered_input<'a>(ctx: &'a QueryContext, def: &ObjectDef, reader: &Identity) -> Option<&'a TableDef> {
+    list_all_inputs(ctx, def, replaces_row_policies).into_iter().find(|table| policy::is_active(ctx, table, reader))
+}
+
+/// The tables below an object, with those that replaced queries have read.
+fn list_all_inputs<'a>(
+    ctx: &'a QueryContext,
+    def: &ObjectDef,
+    stops: fn(&TenantCatalog, &ObjectDef) -> bool,
+) -> Vec<&'a TableDef> {
     let catalog = &ctx.snapshot.catalog;
     let list_reads = |object: &ObjectDef| [object.reads.clone(), former::list_former_tables(ctx, object)].concat();
-    let inputs = collect_inputs(catalog, &list_reads(def), |object| match replaces_row_policies(catalog, object) {
-        true => Vec::new(),
-        false => list_reads(object),
-    });
-    inputs.into_iter().find(|table| policy::is_active(ctx, table, reader))
+    collect_inputs(
+        catalog,
+        &list_reads(def),
+        |object| if stops(catalog, object) { Vec::new() } else { list_reads(object) },
+    )
+}
+
+/// Refuses an object that is computed from a table whose privacy policy binds one of the readers.
+pub(crate) fn check_private_inputs(ctx: &QueryContext, def: &ObjectDef, readers: &[&Identity]) -> Result<()> {
+    if !has_privacy_policies(ctx) || is_published(&ctx.snapshot.catalog, def) {
+        return Ok(());
+    }
+    let readers = Vec::from_iter(readers.iter().copied().filter(|reader| !policy::is_owner(reader, def.owner)));
+    for input in list_all_inputs(ctx, def, is_published) {
+        if TablePrivacy::find(ctx, input.id, &readers)?.is_some() {
+            return Err(refuse(
+                def,
+                format!("It is computed from \"{}\", which has a privacy policy.", input.name),
+                "",
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses the rows of a segment, materialized view, model or alert if they may reveal what is hidden from one of the readers, whichever
@@ -102,6 +130,7 @@ pub fn check_readable(ctx: &QueryContext, oid: u32, readers: &Readers) -> Result
     let is_derived = |kind: ObjectKind| kind.is_refreshed() || matches!(kind, ObjectKind::Alert | ObjectKind::Campaign);
     let found = may_protect(ctx).then(|| ctx.snapshot.catalog.object(ObjectId(oid))).flatten();
     let Some(def) = found.filter(|def| is_derived(def.kind)) else { return Ok(()) };
+    check_private_inputs(ctx, def, &readers.list_masked())?;
     let mut filtered = readers.list_filtered().into_iter().filter(|reader| !policy::is_owner(reader, def.owner));
     if !replaces_row_policies(&ctx.snapshot.catalog, def)
         && let Some(input) = filtered.find_map(|reader| find_filtered_input(ctx, def, reader))
@@ -178,5 +207,8 @@ pub fn has_protected_input(ctx: &QueryContext, def: &ObjectDef) -> bool {
 
 /// Whether the statistics of a table would describe rows that the session's role may not see.
 pub fn hides_rows(ctx: &QueryContext, table: &TableDef) -> bool {
-    may_protect(ctx) && (policy::is_active(ctx, table, &ctx.identity) || check_session(ctx, table.id.0).is_err())
+    may_protect(ctx)
+        && (policy::is_active(ctx, table, &ctx.identity)
+            || check_unbound(ctx, table.id).is_err()
+            || check_session(ctx, table.id.0).is_err())
 }

@@ -1,9 +1,10 @@
-//! Decides which protections of a table bind a reader: row policies and column masks.
+//! Decides which protections of a table bind a reader: row policies, privacy policies and column masks.
 //!
 //! The planner applies them in one place, `sightline_plan::protect`. A path that reads rows without a plan must first ask
 //! [`is_protected`].
 
 pub mod policy;
+pub mod privacy;
 
 use sightline_storage::catalog::{TableDef, ViewDef};
 use sightline_types::error::Result;
@@ -74,7 +75,7 @@ impl Readers {
         list_distinct([&self.reader].into_iter().chain(&self.callers))
     }
 
-    /// The roles whose masks apply, each once.
+    /// The roles whose masks and privacy policies apply, each once.
     pub fn list_masked(&self) -> Vec<&Identity> {
         list_distinct([&self.reader].into_iter().chain(&self.callers).chain(&self.viewers))
     }
@@ -97,7 +98,9 @@ pub fn may_protect(ctx: &QueryContext) -> bool {
 
 /// Whether the session's role sees less of a table than is stored.
 pub fn is_protected(ctx: &QueryContext, table: &TableDef) -> bool {
-    policy::is_active(ctx, table, &ctx.identity) || !list_masked(ctx, table, &ctx.identity).is_empty()
+    policy::is_active(ctx, table, &ctx.identity)
+        || !list_masked(ctx, table, &ctx.identity).is_empty()
+        || privacy::check_unbound(ctx, table.id).is_err()
 }
 
 /// The conditions that an existing row must meet for all `commands` and all readers.

@@ -9,6 +9,7 @@ use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::{Expr, LogicalPlan};
 use sightline_context::error::from_datafusion;
 use sightline_context::protect::may_protect;
+use sightline_context::protect::privacy::has_privacy_policies;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::{common_type, element_types, numeric_promotion, unknown_literals};
@@ -63,6 +64,8 @@ impl Pass {
 const PASSES: &[Pass] = &[
     // Runs first, since no other pass sees a deferred aggregate.
     Pass::new("restore_aggregates", |_, plan| deferred_aggregates::restore_aggregates(plan)),
+    // Runs before the next pass, which refuses every remaining scan that a privacy policy binds.
+    Pass::new("plan_private_aggregates", protect::privacy::plan_private_aggregates).only_if(has_privacy_policies),
     Pass::new("expand_protected_tables", protect::expand_protected_tables).only_if(may_protect),
     Pass::new("expand_partitions", crate::relation::partition::expand_partitions).only_if(may_protect),
     Pass::new("flatten_unions", |_, plan| long_unions::flatten_unions(plan)),

@@ -1,7 +1,7 @@
-//! Row policies, masks and data classes.
+//! Row policies, masks, data classes and differential privacy.
 
 mod masks;
-
+mod privacy;
 mod rows;
 mod unbound;
 
@@ -11,4 +11,5 @@ use sightline_context::registry::Registry;
 pub fn register(registry: &mut Registry) {
     rows::register(registry);
     masks::register(registry);
+    privacy::register(registry);
 }

@@ -29,6 +29,12 @@ pub(crate) fn warn_of_unmasked_readers(session: &mut Session, ctx: &QueryContext
     warn(session, &format!("the masks and classes of \"{}\"", table.name), names, hint);
 }
 
+pub(crate) fn warn_of_published_readers(session: &mut Session, ctx: &QueryContext, table: &TableDef) {
+    let names = name_readers(ctx, table, |def| is_published(&ctx.snapshot.catalog, def));
+    let hint = "The option policies = 'owner' waives privacy policies.";
+    warn(session, &format!("the privacy policies of \"{}\"", table.name), names, hint);
+}
+
 fn name_readers(ctx: &QueryContext, table: &TableDef, is_unbound: impl Fn(&ObjectDef) -> bool) -> Vec<String> {
     let catalog = &ctx.snapshot.catalog;
     // A dashboard names its charts.

@@ -6,8 +6,9 @@ use super::stage::{Reject, Stage, mistake, stale};
 use crate::catalog::{Definition, Definitions};
 use crate::error::SqlState;
 use crate::format::definition::DefinitionMessage;
-use crate::ids::{FIRST_TENANT_OID, RoleId};
+use crate::ids::{FIRST_TENANT_OID, ObjectId, RoleId};
 use crate::kv::key::Kind;
+use crate::records::{RecordKey, RecordKind};
 
 /// Checks a new or replaced definition against those of its catalog, and returns the version to store.
 pub(super) fn check_definition(known: &Definitions, definition: &Definition) -> Result<u64, Reject> {
@@ -52,6 +53,10 @@ impl Stage<'_> {
     }
 
     fn remove_definition(&mut self, id: u32) {
+        let budget = RecordKey::first(RecordKind::PrivacyBudget, ObjectId(id));
+        if self.records.as_ref().unwrap_or(&self.base.records).get(&budget).is_some() {
+            self.remove_record(&budget);
+        }
         self.delete(Kind::Definition, id);
         self.catalog_mut().definitions.remove(id);
         self.remove_attached(id);

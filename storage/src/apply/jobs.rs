@@ -94,23 +94,28 @@ impl Stage<'_> {
     pub(super) fn put_record(&mut self, change: &RecordChange) -> Result<(), Reject> {
         let RecordChange { key, seen, value } = change;
         let is_lineage = key.kind == RecordKind::Lineage;
-        let gone = match is_lineage {
-            true => self.table(TableId(key.object.0)).is_none(),
-            false => key.object != ObjectId(0) && self.catalog().object(key.object).is_none(),
+        let gone = match key.kind {
+            RecordKind::PrivacyBudget => self.catalog().definitions.get_by_id(key.object.0).is_none(),
+            RecordKind::Lineage => self.table(TableId(key.object.0)).is_none(),
+            _ => key.object != ObjectId(0) && self.catalog().object(key.object).is_none(),
         };
         let records = self.records.get_or_insert_with(|| self.base.records.clone());
         if gone || !is_lineage && records.get(key).map_or(0, |record| record.version) != *seen {
             return stale();
         }
-        let stored = key::record(self.base.group, self.base.tenant, key);
         if let Some(value) = value {
+            let stored = key::record(self.base.group, self.base.tenant, key);
             records.0.insert(key.clone(), Record { version: seen + 1, value: value.clone() });
             self.effects.push(Effect::Put(Family::State, stored, RecordMessage::from(change).encode_to_vec()));
         } else {
-            records.0.remove(key);
-            self.effects.push(Effect::Delete(Family::State, stored));
+            self.remove_record(key);
         }
         Ok(())
+    }
+
+    pub(super) fn remove_record(&mut self, key: &RecordKey) {
+        self.records.get_or_insert_with(|| self.base.records.clone()).0.remove(key);
+        self.effects.push(Effect::Delete(Family::State, key::record(self.base.group, self.base.tenant, key)));
     }
 
     /// Removes the lineage of a table that is about to be dropped.

@@ -10,7 +10,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use imbl::OrdMap;
 
-use crate::cluster::{ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, SOURCES_LEVEL};
+use crate::cluster::{
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL, SOURCES_LEVEL,
+};
 
 /// The kind that makes its subject a partition. Its name is the OID of the parent.
 pub const PARTITION_KIND: &str = "partition bound";
@@ -51,6 +53,9 @@ const LEVEL_6_KINDS: [&str; 1] = ["pack"];
 const LEVEL_7_KINDS: [&str; 6] =
     ["foreign server", "foreign table", "pulled source", "replaced tenant", "restored api keys", "subscribed table"];
 
+/// The kinds that level 8 adds.
+const LEVEL_8_KINDS: [&str; 2] = ["key rotation", "master key"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -80,7 +85,8 @@ impl Definition {
             kind if LEVEL_5_KINDS.contains(&kind) => ANALYSIS_LEVEL,
             kind if LEVEL_6_KINDS.contains(&kind) => CONSOLE_LEVEL,
             kind if LEVEL_7_KINDS.contains(&kind) => SOURCES_LEVEL,
-            _ => ENCRYPTION_LEVEL,
+            kind if LEVEL_8_KINDS.contains(&kind) => ENCRYPTION_LEVEL,
+            _ => PRIVACY_LEVEL,
         }
     }
 }

@@ -77,7 +77,7 @@ fn encrypt_stores(directory: &mut Directory, master: &Key, sizes: Sizes) -> Resu
     PART_COPIES.iter().try_for_each(|name| remove_folder(&path.join(name)))?;
     File::open(&path)?.sync_all()?;
     failpoint::pass("encryption::copied");
-    if !directory.fresh {
+    if !directory.fresh && directory.format < Some(FORMAT_ENCRYPTION) {
         directory.set_format(FORMAT_ENCRYPTION)?;
         directory.format = Some(FORMAT_ENCRYPTION);
     }

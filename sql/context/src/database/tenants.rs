@@ -1,6 +1,7 @@
 //! Questions about another tenant's data. This node answers them if it holds the tenant's group, and otherwise the home does.
 
 use crate::protect::policy::Policy;
+use crate::protect::privacy::TablePrivacy;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -194,7 +195,11 @@ fn count_dependents(catalog: &TenantCatalog, role: RoleId) -> usize {
         !owned.contains(&def.object) && (has_defaults || def.lists().any(|acl| acl.names(role)))
     });
     let policies = Policy::list(catalog, None).unwrap_or_default();
-    owned.len() + granted.count() + policies.iter().filter(|found| found.policy.roles.contains(&role.0)).count()
+    let private = TablePrivacy::list_naming(catalog, role).unwrap_or_default();
+    owned.len()
+        + granted.count()
+        + private.len()
+        + policies.iter().filter(|found| found.policy.roles.contains(&role.0)).count()
 }
 
 fn is_empty(catalog: &TenantCatalog) -> bool {

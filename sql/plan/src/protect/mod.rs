@@ -7,6 +7,7 @@ pub mod barrier;
 mod barrier_exec;
 pub mod check;
 mod leakproof;
+pub mod privacy;
 pub(crate) mod session_values;
 
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use sightline_context::error::from_datafusion;
 use sightline_context::masking::{ColumnMask, plan_masks};
 use sightline_context::protect::policy::{self, Command, Condition, Predicate};
+use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::protect::{list_row_filters, may_protect, name_select_policies};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::stored_column_name;
@@ -47,6 +49,8 @@ pub(crate) struct Protection {
     table: Arc<TableDef>,
     conditions: Vec<Condition>,
     masks: Vec<ColumnMask>,
+    /// If set, only [`privacy::PrivateRows`] may read the table.
+    privacy: Option<TablePrivacy>,
     /// Columns without a privilege. Policies and masks may still read them.
     refused: Vec<ColumnId>,
     /// The table is the target of a write: hidden columns have the stored values of the masked ones.
@@ -71,7 +75,8 @@ impl Protection {
         }
         let conditions = list_row_filters(ctx, table, &scope.readers, commands)?;
         let masks = plan_masks(ctx, table, &scope.readers.list_masked())?;
-        if conditions.is_empty() && masks.is_empty() {
+        let privacy = TablePrivacy::find(ctx, table.id, &scope.readers.list_masked())?;
+        if conditions.is_empty() && masks.is_empty() && privacy.is_none() {
             return Ok(None);
         }
         let has_subquery = || list_predicates(&conditions).any(|predicate| !predicate.reads.is_empty());
@@ -80,7 +85,7 @@ impl Protection {
             return Err(Error::new(SqlState::new("42P17"), message));
         }
         let (table, refused, scope) = (table.clone(), refused.to_vec(), scope.clone());
-        Ok(Some(Protection { table, conditions, masks, refused, is_target: false, scope }))
+        Ok(Some(Protection { table, conditions, masks, privacy, refused, is_target: false, scope }))
     }
 
     /// The protected form of the table's rows.
@@ -122,7 +127,7 @@ impl Protection {
 
     /// Replaces masked and refused columns. It is above the barrier, so a mask never runs on a hidden row.
     fn apply_masks(&self, plan: LogicalPlan) -> Result<LogicalPlan> {
-        if self.masks.is_empty() && self.refused.is_empty() {
+        if self.masks.is_empty() && self.refused.is_empty() && self.privacy.is_none() {
             return Ok(plan);
         }
         let schema = plan.schema().clone();
@@ -146,6 +151,9 @@ impl Protection {
         }
         for (column, name) in self.list_stored() {
             columns.push(read_stored(&column.id)?.alias(name));
+        }
+        if let Some(found) = &self.privacy {
+            columns.push(read_stored(&ColumnId(found.policy.unit))?.alias(privacy::STORED_UNIT));
         }
         LogicalPlanBuilder::from(plan).project(columns)?.build()
     }
@@ -204,6 +212,9 @@ pub(crate) fn expand_protected_tables(ctx: &Arc<QueryContext>, plan: LogicalPlan
         let LogicalPlan::TableScan(scan) = node else { return Ok(Transformed::no(node)) };
         let source = scan.source.clone();
         match find_protected(&source) {
+            Some(protected) if let Some(found) = &protected.protection.privacy => {
+                Err(to_datafusion(found.refuse_rows()))
+            }
             Some(protected) => protected.protection.expand(ctx, scan, protected.rows.clone()).map(Transformed::yes),
             None => Ok(Transformed::no(LogicalPlan::TableScan(scan))),
         }

@@ -25,7 +25,7 @@ use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, FunctionArg, Ident, TableFactor, VisitorMut};
 
 use super::exec::evaluate_constant;
-use super::node::{Computation, ProcessorNode};
+use super::node::plan_processor;
 use super::{CallPlanner, Feed, OTHER_ARGUMENTS, Processor, RelationFunction, cast_to};
 use crate::assignment_cast::{assignable, compile_folded};
 use crate::{pipeline, rewrite};
@@ -302,11 +302,8 @@ impl<'a> RelationCall<'a> {
         feed: Feed,
         processor: impl Processor,
     ) -> Result<LogicalPlan> {
-        // A plan that refers to its statement is never cached.
-        let ctx = (!processor.is_cacheable()).then(|| self.ctx.clone());
-        let computation = Computation { name: self.name(), feed, processor: Box::new(processor), ctx };
         let inputs = std::iter::once(input).chain(side_inputs).map(Input::project).collect::<Result<_>>()?;
-        Ok(ProcessorNode::new(Arc::new(computation), inputs, settings)?.into_plan())
+        plan_processor(self.ctx, self.name(), inputs, settings, feed, Box::new(processor))
     }
 }
 

@@ -141,14 +141,7 @@ impl ProcessorExec {
         });
         let driver = Box::new(driver.await?);
         let input = Some(coalesce(self.inputs[0].execute(partition, context.clone())?));
-        Ok(Pump {
-            input,
-            driver,
-            time,
-            batch_rows: context.session_config().batch_size(),
-            _cancel: cancel,
-            _exec: self,
-        })
+        Ok(Pump { input, driver, time, batch_rows: context.session_config().batch_size(), _cancel: cancel, exec: self })
     }
 }
 
@@ -239,8 +232,8 @@ struct Pump {
     time: Time,
     batch_rows: usize,
     _cancel: CancelOnDrop,
-    /// Keeps the side inputs reserved.
-    _exec: ProcessorExec,
+    /// Also keeps the side inputs reserved.
+    exec: ProcessorExec,
 }
 
 impl Pump {
@@ -248,7 +241,9 @@ impl Pump {
     async fn advance(mut self) -> Result<Option<(Vec<RecordBatch>, Pump)>> {
         self.driver.run.output_memory.free();
         let batch = match &mut self.input {
-            Some(input) => input.try_next().await?,
+            Some(input) => {
+                input.try_next().await.map_err(|e| self.exec.computation.processor.convert_input_error(e))?
+            }
             None if self.driver.worker.has_more() => None,
             None => return Ok(None),
         };

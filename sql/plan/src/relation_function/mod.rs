@@ -27,6 +27,7 @@ use sqlparser::ast::TableFactor;
 
 pub use self::call::{Input, RelationCall};
 pub use self::exec::evaluate_constant;
+pub use self::node::plan_processor;
 pub use self::processor::{Feed, Processor, Run, Worker};
 use crate::NameScope;
 use crate::refine::NodePlanner;

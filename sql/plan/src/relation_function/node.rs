@@ -30,8 +30,26 @@ pub(super) struct Computation {
     pub(super) ctx: Option<Arc<QueryContext>>,
 }
 
+/// Plans a processor that streams the first of `inputs`. The others are its side inputs.
+///
+/// # Errors
+/// Those of [`Processor::output_fields`].
+pub fn plan_processor(
+    ctx: &Arc<QueryContext>,
+    name: &'static str,
+    inputs: Vec<LogicalPlan>,
+    settings: Vec<Expr>,
+    feed: Feed,
+    processor: Box<dyn Processor>,
+) -> sightline_types::error::Result<LogicalPlan> {
+    // A plan that refers to its statement is never cached.
+    let ctx = (!processor.is_cacheable()).then(|| ctx.clone());
+    let node = ProcessorNode::new(Arc::new(Computation { name, feed, processor, ctx }), inputs, settings)?;
+    Ok(LogicalPlan::Extension(Extension { node: Arc::new(node) }))
+}
+
 #[derive(Debug)]
-pub(super) struct ProcessorNode {
+struct ProcessorNode {
     computation: Arc<Computation>,
     /// The streamed input, then the side inputs.
     inputs: Vec<LogicalPlan>,
@@ -40,7 +58,7 @@ pub(super) struct ProcessorNode {
 }
 
 impl ProcessorNode {
-    pub(super) fn new(
+    fn new(
         computation: Arc<Computation>,
         inputs: Vec<LogicalPlan>,
         settings: Vec<Expr>,
@@ -49,10 +67,6 @@ impl ProcessorNode {
         let fields = Vec::from_iter(fields.into_iter().map(|field| field.with_nullable(true)));
         let schema = Arc::new(DFSchema::try_from(Schema::new(fields)).map_err(from_datafusion)?);
         Ok(ProcessorNode { computation, inputs, settings, schema })
-    }
-
-    pub(super) fn into_plan(self) -> LogicalPlan {
-        LogicalPlan::Extension(Extension { node: Arc::new(self) })
     }
 }
 

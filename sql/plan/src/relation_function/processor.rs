@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::{Field, Schema, SchemaRef};
-use datafusion::common::ScalarValue;
+use datafusion::common::{DataFusionError, ScalarValue};
 use datafusion::execution::memory_pool::MemoryReservation;
 use sightline_context::answer::Notice;
 use sightline_context::error::from_datafusion;
@@ -40,6 +40,11 @@ pub trait Processor: Debug + Send + Sync + 'static {
     /// # Errors
     /// 22023 for an invalid setting.
     fn start(&self, run: &mut Run) -> Result<Box<dyn Worker>>;
+
+    /// The error that the statement reports if the input fails.
+    fn convert_input_error(&self, error: DataFusionError) -> DataFusionError {
+        error
+    }
 
     /// Whether the plan and its result may be cached. If so, notices are dropped.
     fn is_cacheable(&self) -> bool {

@@ -54,6 +54,20 @@ pub(super) fn expand_count_if(expr: &mut Expr) {
     f.name = Ident::new("count").into();
 }
 
+/// `dp_count(*)` is `dp_count(true)`: DataFusion accepts a star only in `count`.
+pub(super) fn replace_star_argument(expr: &mut Expr) {
+    if let Expr::Function(Function { name, args: FunctionArguments::List(list), .. }) = expr
+        && let [FunctionArg::Unnamed(star @ FunctionArgExpr::Wildcard)] = list.args.as_mut_slice()
+        && name
+            .0
+            .last()
+            .and_then(|part| part.as_ident())
+            .is_some_and(|name| name.value.eq_ignore_ascii_case("dp_count"))
+    {
+        *star = FunctionArgExpr::Expr(Expr::value(Value::Boolean(true)));
+    }
+}
+
 /// Makes a cast or subquery in an aggregate, and a cast in a set, part of the name that DataFusion gives it.
 pub(super) fn name_cast(f: &mut Function) {
     let FunctionArguments::List(list) = &mut f.args else { return };

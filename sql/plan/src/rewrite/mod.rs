@@ -208,6 +208,7 @@ impl VisitorMut for Pass {
         }
         values::unify_strings(expr);
         aggregates::expand_count_if(expr);
+        aggregates::replace_star_argument(expr);
         if let Err(error) = named_arguments::call(expr).and_then(|()| arrays::pairs(expr)) {
             self.learned.failed.get_or_insert(error);
         }

@@ -24,9 +24,7 @@ pub(super) fn write_statements(ctx: &QueryContext, table: Option<&TableDef>) -> 
 
 fn write_policy(ctx: &QueryContext, found: &TablePolicy<'_>, table: &str) -> DumpedStatement {
     let (name, policy) = (ident(found.name), &found.policy);
-    let name_role =
-        |role: &u32| if *role == PUBLIC { "PUBLIC".to_owned() } else { ident(&objects::role_name(ctx, *role)) };
-    let roles = policy.roles.iter().map(name_role).collect::<Vec<_>>().join(", ");
+    let roles = write_roles(ctx, &policy.roles);
     let write_clause = |keyword: &str, predicate: Option<&Predicate>| {
         predicate.map(|predicate| format!(" {keyword} ({})", predicate.sql)).unwrap_or_default()
     };
@@ -36,4 +34,10 @@ fn write_policy(ctx: &QueryContext, found: &TablePolicy<'_>, table: &str) -> Dum
         sql: format!("CREATE POLICY {name} ON {table} AS {kind} FOR {command} TO {roles}{clauses}"),
         search_path: policy.list_predicates().flat_map(|predicate| predicate.search_path.clone()).collect(),
     }
+}
+
+pub(crate) fn write_roles(ctx: &QueryContext, roles: &[u32]) -> String {
+    let name_role =
+        |role: &u32| if *role == PUBLIC { "PUBLIC".to_owned() } else { ident(&objects::role_name(ctx, *role)) };
+    roles.iter().map(name_role).collect::<Vec<_>>().join(", ")
 }

@@ -1,6 +1,6 @@
 //! The statements that define row security, and `sys.claim`. The planner applies the policies (`sightline_plan::protect`).
 
-mod dump;
+pub(crate) mod dump;
 mod predicate;
 
 use sightline_context::catalog::dump::DumpStatements;
@@ -180,7 +180,7 @@ fn apply_clauses(
     Ok(policy)
 }
 
-fn find_roles(ctx: &QueryContext, roles: &[String]) -> Result<Vec<u32>> {
+pub(crate) fn find_roles(ctx: &QueryContext, roles: &[String]) -> Result<Vec<u32>> {
     let find = |name: &String| match name.as_str() {
         "public" => Ok(PUBLIC),
         _ => {

@@ -167,7 +167,7 @@ pub(super) async fn drop(session: &mut Session, roles: &[String], cascade: bool)
         drop_objects(session, role, cascade)?;
         let ctx = session.context()?;
         let left = ctx.snapshot.catalog.access.values().filter_map(|def| without(def, role));
-        let policies = table::policies::remove_role(&ctx.snapshot.catalog, role)?;
+        let policies = table::policies::remove_role(&ctx, role)?;
         session.apply(allowed, left.map(Op::PutAccess).chain(policies).collect())?;
         let tenant = ctx.meta.tenant(ctx.identity.tenant).filter(|t| t.owner != role);
         let Some(tenant) = tenant.filter(|t| t.acl.as_ref().is_some_and(|acl| acl.names(role))) else { continue };

@@ -3,6 +3,7 @@
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::tenants::{Question, measure_tenant};
+use sightline_context::protect::privacy::hides_row_count;
 use sightline_context::query::QueryContext;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
@@ -84,5 +85,5 @@ fn tablespace(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
 
 fn live(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let table = args[0].oid().and_then(|oid| ctx.snapshot.tables.get(&TableId(oid)));
-    Ok(bytes(table.map_or(0, |t| t.rows())))
+    Ok(bytes(table.filter(|t| !hides_row_count(ctx, t.def.id)).map_or(0, |t| t.rows())))
 }

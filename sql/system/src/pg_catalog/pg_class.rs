@@ -8,6 +8,7 @@ use sightline_context::catalog::system_index::{self, SystemIndex};
 use sightline_context::catalog::{access, by_oid};
 use sightline_context::partition::{self, PartitionKey};
 use sightline_context::protect::policy::{RowSecurity, ViewSecurity};
+use sightline_context::protect::privacy::hides_row_count;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::is_temporary;
 use sightline_context::sequence::SEQUENCE_COLUMNS;
@@ -222,7 +223,7 @@ fn persistence(ctx: &QueryContext, object: &Object<'_>) -> &'static str {
 /// Rows and bytes: exact for tables, unknown (-1) for what is computed.
 fn size(ctx: &QueryContext, object: &Object<'_>) -> (f64, u64) {
     let table = match object {
-        Object::Table(table) if table.kind.is_external() => return (-1.0, 0),
+        Object::Table(table) if table.kind.is_external() || hides_row_count(ctx, table.id) => return (-1.0, 0),
         Object::Table(table) => table,
         Object::Index(table, _) => return (size(ctx, &Object::Table(table)).0, 0),
         // A page with one row.

@@ -5,6 +5,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::protect::privacy::hides_row_count;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
@@ -66,7 +67,8 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
 
 /// Rows that are there, and deleted ones that are still stored.
 fn counts(ctx: &QueryContext, table: u32) -> (u64, u64) {
-    let Some(snapshot) = ctx.snapshot.tables.get(&TableId(table)) else { return (0, 0) };
+    let visible = ctx.snapshot.tables.get(&TableId(table)).filter(|_| !hides_row_count(ctx, TableId(table)));
+    let Some(snapshot) = visible else { return (0, 0) };
     let cold = snapshot.parts.iter().map(|p| p.deleted_rows()).sum::<u64>();
     (snapshot.rows(), cold + snapshot.hot_deleted_rows())
 }

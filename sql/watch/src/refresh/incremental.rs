@@ -469,7 +469,7 @@ pub(super) fn find_varying_call(expr: &Expr) -> ControlFlow<String> {
         Expr::Function(call) => {
             let name = last(&call.name);
             let varies = reads_clock(call)
-                || ["in_segment", "predict", "predict_proba"].contains(&name.as_str())
+                || ["in_segment", "predict", "predict_proba", "dp_count", "dp_sum", "dp_avg"].contains(&name.as_str())
                 || crate::catalog_functions::is_object_function(&name)
                 || catalog::is_never_immutable(&name);
             if varies && !BY_SETTINGS.contains(&name.as_str()) {

@@ -8,6 +8,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::derived::has_protected_input;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::progress::ProgressSource;
+use sightline_context::protect::privacy::hides_row_count;
 use sightline_context::query::QueryContext;
 use sightline_context::registry;
 use sightline_storage::jobs::Job;
@@ -34,7 +35,7 @@ pub(super) const SEGMENTS: &str = "15117\tsys\tsegments\tv
     definition_version:int8        The version of the definition, from 1.
     version:int8                   The current version of its members; 0 before the first.
     oldest_version:int8            The oldest version that can still be read.
-    members:int8                   The current number of members.
+    members:int8                   The current number of members; NULL if a privacy policy hides it.
     refresh_trigger:text           When it is refreshed, as SQL.
     refresh_mode:text              How it can be refreshed: `incremental` or `full`.
     refresh_mode_reason:text       Why it has that mode.
@@ -56,6 +57,7 @@ pub(super) fn segments(ctx: &QueryContext, relation: &'static Relation) -> Resul
                 .object(ObjectId(oid))
                 .map_or_else(|| relation_shown(ctx, oid), |entity| entity.name.clone())
         };
+        let members = ctx.snapshot.tables.get(&def.table()).filter(|_| !hides_row_count(ctx, def.table()));
         let own = vec![
             segment.clauses.on.as_ref().map(|on| entity(on.oid)).into(),
             segment.clauses.key.clone().into(),
@@ -63,7 +65,7 @@ pub(super) fn segments(ctx: &QueryContext, relation: &'static Relation) -> Resul
             def.version.into(),
             refreshed.version.into(),
             refreshed.oldest_version(segment, ctx.now_us).into(),
-            ctx.snapshot.tables.get(&def.table()).map(|table| number(table.rows())).into(),
+            members.map(|table| number(table.rows())).into(),
         ];
         Ok([own, refreshing(ctx, segment, job)?].concat())
     })

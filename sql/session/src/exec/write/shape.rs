@@ -1,6 +1,7 @@
 //! From rows of a source to rows of a table.
 
 use sightline_context::protect::policy::{self, Command};
+use sightline_context::protect::privacy::check_unbound;
 use sightline_plan::protect::check::{RowCheck, Subject};
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -121,6 +122,8 @@ impl Shape {
         targets: Vec<usize>,
         commands: &[Command],
     ) -> Result<Shape> {
+        // A unique violation would reveal that a person is in the table.
+        check_unbound(ctx, table.id)?;
         let mut fills = Vec::with_capacity(table.columns.len());
         for (position, column) in table.columns.iter().enumerate() {
             if column.generated.is_some() {

@@ -3,6 +3,7 @@
 use sightline_context::masking::{plan_masks, refuse_masked};
 use sightline_context::protect::may_protect;
 use sightline_context::protect::policy::Command;
+use sightline_context::protect::privacy::check_unbound;
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast::{
@@ -58,6 +59,7 @@ impl<'a> Target<'a> {
         };
         let mut target = Target { table, change, commands: Vec::new() };
         if may_protect(ctx) {
+            check_unbound(ctx, target.table.id)?;
             let command = if change.assignments.is_some() { Command::Update } else { Command::Delete };
             target.commands = Reads::of_change(&target.table, fold(&target.ident()), change).list_commands(command);
         }

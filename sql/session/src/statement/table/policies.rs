@@ -6,7 +6,8 @@ use std::sync::Arc;
 use sightline_analysis::ColumnRename;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::relation_shown;
-use sightline_context::protect::policy::{Policy, Predicate, TablePolicy};
+use sightline_context::protect::policy::{Policy, Predicate, TablePolicy, is_owner};
+use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::Stored;
 use sightline_plan::plan_query;
@@ -247,11 +248,16 @@ pub(super) fn check_readers(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
 pub(crate) fn list_targets(ctx: &QueryContext, role: RoleId) -> Result<Vec<(u32, String)>> {
     let all = Policy::list(&ctx.snapshot.catalog, None)?;
     let naming = all.iter().filter(|found| found.policy.roles.contains(&role.0));
-    Ok(naming.map(|found| (found.id, format!("target of {}", describe(ctx, found)))).collect())
+    let mut lines = Vec::from_iter(naming.map(|found| (found.id, format!("target of {}", describe(ctx, found)))));
+    for TablePrivacy { id, name, table, .. } in TablePrivacy::list_naming(&ctx.snapshot.catalog, role)? {
+        lines.push((id, format!("target of privacy policy {name} on table {}", relation_shown(ctx, table.id.0))));
+    }
+    Ok(lines)
 }
 
 /// Removes a role from all policies, and drops those that name no other.
-pub(crate) fn remove_role(catalog: &TenantCatalog, role: RoleId) -> Result<Vec<Op>> {
+pub(crate) fn remove_role(ctx: &QueryContext, role: RoleId) -> Result<Vec<Op>> {
+    let catalog = &ctx.snapshot.catalog;
     let naming = Policy::list(catalog, None)?.into_iter().filter(|found| found.policy.roles.contains(&role.0));
     let remove = |mut found: TablePolicy<'_>| {
         found.policy.roles.retain(|named| *named != role.0);
@@ -260,5 +266,16 @@ pub(crate) fn remove_role(catalog: &TenantCatalog, role: RoleId) -> Result<Vec<O
             false => found.policy.put(&catalog.definitions, found.table.id.0, found.name),
         }
     };
-    Ok(naming.map(remove).collect())
+    let mut ops = Vec::from_iter(naming.map(remove));
+    for TablePrivacy { id, name, table, mut policy } in TablePrivacy::list_naming(catalog, role)? {
+        // Any role may run DROP OWNED for itself, which must not lift its restrictions.
+        if is_owner(&ctx.identity, table.owner) {
+            policy.roles.retain(|named| *named != role.0);
+            ops.push(match policy.roles.is_empty() {
+                true => Op::DropDefinition(id),
+                false => policy.put(&catalog.definitions, table.id.0, &name),
+            });
+        }
+    }
+    Ok(ops)
 }

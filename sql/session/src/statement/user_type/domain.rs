@@ -2,6 +2,7 @@
 //! <https://www.postgresql.org/docs/15/sql-alterdomain.html>).
 
 use sightline_context::masking::{list_masked, refuse_masked};
+use sightline_context::protect::privacy::check_unbound;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -210,6 +211,7 @@ async fn look_through(
                 continue;
             }
             // The condition runs on the stored values, and its errors may quote them.
+            check_unbound(ctx, def.id)?;
             if list_masked(ctx, def, &ctx.identity).contains(&column.id)
                 && !ctx.identity.superuser
                 && !ctx.identity.owner

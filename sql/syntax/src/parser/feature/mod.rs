@@ -10,6 +10,7 @@ pub mod mask;
 pub mod network;
 pub mod pack;
 pub mod policy;
+pub mod privacy;
 pub mod quota;
 pub mod recovery;
 pub mod routine;
@@ -76,6 +77,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     network::parse_statement,
     pack::parse_statement,
     policy::parse_statement,
+    privacy::parse_statement,
     quota::parse_statement,
     recovery::parse_statement,
     source::parse_statement,

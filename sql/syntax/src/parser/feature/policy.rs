@@ -90,7 +90,7 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
     Ok(statement.map(|statement| Arc::new(statement) as _))
 }
 
-fn parse_names(p: &mut Parser) -> Result<(String, ObjectName), ParserError> {
+pub(super) fn parse_names(p: &mut Parser) -> Result<(String, ObjectName), ParserError> {
     let policy = own_name(p)?;
     expect(p, "ON")?;
     Ok((policy, object(p)?))

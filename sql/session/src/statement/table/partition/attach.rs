@@ -8,6 +8,7 @@ use sightline_context::masking::check_clearance;
 use sightline_context::partition::{
     Bound, build_constraint, is_partition, is_partitioned, list_ancestors, match_indexes,
 };
+use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::is_temporary;
 use sightline_context::stored::Stored;
@@ -79,6 +80,10 @@ pub(in crate::statement::table) async fn attach(
     }
     if child.retention_us.is_some() {
         return Err(refuse_options(&child.name));
+    }
+    if !TablePrivacy::list(&snapshot.catalog, Some(child.id))?.is_empty() {
+        return Err(Error::unsupported(format!("cannot attach \"{}\", which has a privacy policy", child.name))
+            .hint("Move the policy to the partitioned table."));
     }
     check_columns(parent, &child)?;
     add_partition(session, allowed, &level, child.id, bound).await?;
