@@ -1,6 +1,6 @@
 """Differential privacy: the distribution of the noise, and budgets under concurrency, crashes and restores.
 
-The noise has no seed. Each tolerance is at least six standard errors, so a correct server fails about once in 10^8 runs.
+The noise has no seed. Each tolerance is at least six standard errors.
 """
 
 import math
@@ -79,6 +79,14 @@ class Noise(PrivacyTest):
         )
         self.assertRegex(partner.error(COUNT), '^22P02 an expression failed on table "visits"')
 
+    def test_statistics_show_row_counts_only_to_unbound_roles(self):
+        self.db.run(write_setup("budget = 1", size=777))
+        self.db.run("TABLE visits")
+        partner = self.connect()
+        for source in ("pg_class WHERE reltuples", "pg_stat_statements WHERE rows"):
+            seen = [db.run(f"SELECT count(*) > 0 FROM {source} = 777") for db in (self.db, partner, self.db)]
+            self.assertEqual(seen, ["t", "f", "t"], source)
+
 
 class Budgets(PrivacyTest):
     def test_parallel_queries_cannot_overdraw(self):
@@ -100,7 +108,8 @@ class Budgets(PrivacyTest):
         self.db.run(write_setup("budget = 100"))
         partner, noisy = self.connect(), "(SELECT dp_sum(v, 0, 5) AS s FROM visits) noisy"
         for query in (
-            f"WITH RECURSIVE r (n, s) AS (SELECT 0, NULL::float8 UNION ALL SELECT n + 1, noisy.s FROM r, {noisy} WHERE n < 5) TABLE r",
+            f"""WITH RECURSIVE r (n, s) AS (
+                SELECT 0, NULL::float8 UNION ALL SELECT n + 1, noisy.s FROM r, {noisy} WHERE n < 5) TABLE r""",
             f"SELECT (SELECT s FROM {noisy} WHERE s > -1e9 * n LIMIT 1) AS s FROM generate_series(1, 5) n",
         ):
             before = int(partner.run(SPENT))

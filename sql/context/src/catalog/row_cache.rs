@@ -15,6 +15,7 @@ use sightline_types::ids::RoleId;
 use super::by_oid::Objects;
 use super::relation::Relation;
 use super::rows::Value;
+use crate::protect::privacy::has_privacy_policies;
 use crate::query::QueryContext;
 
 /// So many tenants can be browsed at a time.
@@ -52,17 +53,19 @@ struct Key {
     meta: Weak<MetaCatalog>,
     /// If they tell how large tables are.
     snapshot: Option<Weak<TenantSnapshot>>,
-    /// If they have names as a session would write them: its process id, role and settings.
+    /// If they differ between sessions: its process id, role and settings.
     session: Option<(i32, RoleId, Arc<str>)>,
 }
 
 impl Key {
     /// None for a relation that is not kept.
     fn of(ctx: &QueryContext, relation: &Relation) -> Option<Key> {
+        let identify_session = || (ctx.pid, ctx.identity.role, ctx.settings.planning().clone());
         let (snapshot, session) = match relation.name {
-            "pg_class" => (Some(Arc::downgrade(&ctx.snapshot)), None),
+            // A privacy policy hides `reltuples` from some roles.
+            "pg_class" => (Some(Arc::downgrade(&ctx.snapshot)), has_privacy_policies(ctx).then(identify_session)),
             "pg_type" if ctx.snapshot.catalog.types.is_empty() => (None, None),
-            "pg_attrdef" | "pg_type" => (None, Some((ctx.pid, ctx.identity.role, ctx.settings.planning().clone()))),
+            "pg_attrdef" | "pg_type" => (None, Some(identify_session())),
             "pg_attribute" | "pg_collation" | "pg_constraint" | "pg_depend" | "pg_description" | "pg_index" => {
                 (None, None)
             }

@@ -84,13 +84,18 @@ impl TablePrivacy {
     /// 42501 for any other use of the table.
     pub fn refuse_rows(&self) -> Error {
         denied("table", &self.table.name)
-            .detail(format!("Privacy policy \"{}\" allows only noisy aggregates.", self.name))
-            .hint("Select dp_count, dp_sum or dp_avg directly from the table.")
+            .detail(format!("Privacy policy \"{}\" allows only noisy aggregates, and no writes.", self.name))
     }
 }
 
 pub fn has_privacy_policies(ctx: &QueryContext) -> bool {
     ctx.snapshot.catalog.definitions.list_kind(PrivacyPolicy::KIND).next().is_some()
+}
+
+/// Whether a privacy policy of any table binds the session's role.
+pub fn is_bound_anywhere(ctx: &QueryContext) -> bool {
+    !TablePrivacy::list(&ctx.snapshot.catalog, None)
+        .is_ok_and(|all| all.iter().all(|found| !found.binds(&ctx.identity)))
 }
 
 /// Refuses a table if a privacy policy binds the session's role.

@@ -213,7 +213,8 @@ pub(crate) fn expand_protected_tables(ctx: &Arc<QueryContext>, plan: LogicalPlan
         let source = scan.source.clone();
         match find_protected(&source) {
             Some(protected) if let Some(found) = &protected.protection.privacy => {
-                Err(to_datafusion(found.refuse_rows()))
+                let hint = "Select dp_count, dp_sum or dp_avg from the table alone, without a list of column aliases.";
+                Err(to_datafusion(found.refuse_rows().hint(hint)))
             }
             Some(protected) => protected.protection.expand(ctx, scan, protected.rows.clone()).map(Transformed::yes),
             None => Ok(Transformed::no(LogicalPlan::TableScan(scan))),

@@ -149,7 +149,7 @@ fn check_key(rows: &PrivateRows, key: &Expr) -> Result<()> {
     if is_operand(key, schema) && is_key_type(&key.to_field(schema)?.1) {
         return Ok(());
     }
-    let hint = "Group by text, integer, boolean, enum or time columns, or by date_trunc of a column.";
+    let hint = "Group by text, integer, boolean, enum, UUID or time columns, or by date_trunc of a column.";
     Err(refuse(rows, "GROUP BY", hint))
 }
 

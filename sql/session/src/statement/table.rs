@@ -27,6 +27,7 @@ use arrow::datatypes::{Field, Schema};
 use datafusion::sql::sqlparser::ast;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::protect::privacy::check_unbound;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{find_index, resolve_relation};
 use sightline_storage::catalog::TableKind;
@@ -57,6 +58,7 @@ pub(super) async fn truncate(session: &mut Session, truncate: &Truncate) -> Resu
     for name in &truncate.names {
         let table = names::table(&ctx, name)?;
         let allowed = authorize(&ctx.identity, Action::Truncate(&table))?;
+        check_unbound(&ctx, table.id)?;
         let mut ops = Vec::new();
         match ctx.snapshot.catalog.find_parent(table.id) {
             Some(_) => partition::truncate(session, allowed, &table).await?,

@@ -7,6 +7,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
+use sightline_context::protect::privacy::is_bound_anywhere;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
@@ -81,8 +82,13 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
         ],
     );
     let visible = objects::tenants(ctx).map(|t| t.id).collect::<Vec<_>>();
+    let is_bound = is_bound_anywhere(ctx);
     for (key, cost) in ctx.database.tally.costs(|tenant| visible.contains(&tenant)) {
         let shown = objects::may_watch(ctx, key.tenant, key.role);
+        // Another role's number of rows may be an exact count of private ones.
+        if is_bound && !shown {
+            continue;
+        }
         rows.push([
             key.role.0.into(),
             key.tenant.0.into(),
