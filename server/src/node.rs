@@ -79,6 +79,7 @@ pub struct Node {
     sampler: Service,
     recorder: Service,
     archiver: Service,
+    eraser: Service,
     revoker: Service,
     auditor: Service,
     exporter: Service,
@@ -238,6 +239,7 @@ pub async fn start(config: Config) -> Result<Node> {
     let outbox = Service::start(|stop| jobs::outbox::serve(Arc::clone(&database), outbound.clone(), stop));
     let jobs = Service::start(|stop| jobs::serve(Arc::clone(&database), outbound, stop));
     let archiver = Service::start(|stop| sightline_backup::run_archives(Arc::clone(&database), stop));
+    let eraser = Service::start(|stop| sightline_erasure::run_erasures(Arc::clone(&database), stop));
     let auditor = Service::start(|stop| sightline_audit::run_writer(Arc::clone(&database), stop));
     let revoker = Service::start(|stop| authenticate::revocation::watch(Arc::clone(&database), stop));
     let served = Arc::clone(&database);
@@ -258,6 +260,7 @@ pub async fn start(config: Config) -> Result<Node> {
         sampler,
         recorder,
         archiver,
+        eraser,
         revoker,
         auditor,
         exporter,
@@ -287,6 +290,7 @@ impl Node {
             sampler,
             recorder,
             archiver,
+            eraser,
             revoker,
             auditor,
             exporter,
@@ -303,6 +307,7 @@ impl Node {
         outbox.stop("outbox").await;
         sampler.stop("sampler").await;
         recorder.stop("recorder").await;
+        eraser.stop("eraser").await;
         archiver.stop("archiver").await;
         revoker.stop("revoker").await;
         configurator.stop("configurator").await;

@@ -46,6 +46,7 @@ const FEATURES: &[fn(&mut Registry)] = &[
     sightline_sources::register,
     sightline_subscriptions::register,
     sightline_quality::register,
+    sightline_erasure::register,
 ];
 
 fn install_features() {

@@ -3,8 +3,8 @@
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, LEVEL, PRIVACY_LEVEL,
-    Premise, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL,
+    PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -239,6 +239,7 @@ impl Op {
     /// The feature level that a cluster needs for this operation.
     pub fn level(&self) -> u32 {
         match self {
+            Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
                 if add.iter().any(|part| part.key.is_some()) =>
@@ -360,6 +361,7 @@ mod tests {
         assert_eq!(sources.map(|op| op.level()), [7; 3]);
         assert_eq!(record(RecordKind::Lineage).level(), 7);
         assert_eq!(record(RecordKind::PrivacyBudget).level(), 9);
+        assert_eq!([RecordKind::Erasure, RecordKind::Purge].map(|kind| record(kind).level()), [10; 2]);
         assert_eq!([MASTER_KIND, ROTATION_KIND, "any other"].map(|kind| definition(kind).level()), [8, 8, 9]);
     }
 }

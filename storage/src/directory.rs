@@ -45,7 +45,9 @@ pub(crate) const FORMAT_SOURCES: u32 = 7;
 pub(crate) const FORMAT_ENCRYPTION: u32 = 8;
 /// The format with privacy policies.
 pub(crate) const FORMAT_PRIVACY: u32 = 9;
-const FORMAT_VERSION: u32 = FORMAT_PRIVACY;
+/// The format with erasures.
+pub(crate) const FORMAT_ERASURE: u32 = 10;
+const FORMAT_VERSION: u32 = FORMAT_ERASURE;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 18] = [

@@ -494,6 +494,14 @@ impl Engine {
         self.ask(tenant, table, Wish::Due).await
     }
 
+    /// Flushes the table, and rewrites the parts that store its erased rows.
+    ///
+    /// # Errors
+    /// As for [`optimize`](Engine::optimize).
+    pub async fn purge_table(&self, tenant: TenantId, table: TableId) -> Result<()> {
+        self.ask(tenant, table, Wish::Purge).await
+    }
+
     /// Drops all rows of a partition, named as [`PartMeta::partition`]; false if there are none.
     ///
     /// # Errors

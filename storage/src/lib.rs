@@ -44,6 +44,7 @@ mod apply;
 mod checkpoint;
 mod directory;
 mod entry;
+mod erasure;
 mod flush;
 mod format;
 mod hash;

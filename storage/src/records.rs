@@ -31,11 +31,15 @@ pub enum RecordKind {
     Lineage,
     /// What has been spent of a privacy budget. It belongs to a definition, and has no name.
     PrivacyBudget,
+    /// The ledger of erasures. It belongs to no object.
+    Erasure,
+    /// What is left to do for an erasure, or for a table the erased rows that are still stored. It may outlive its table.
+    Purge,
 }
 
 impl RecordKind {
     /// All, in the order of their numbers on disk.
-    pub const ALL: [RecordKind; 10] = [
+    pub const ALL: [RecordKind; 12] = [
         RecordKind::State,
         RecordKind::Silence,
         RecordKind::Notification,
@@ -46,6 +50,8 @@ impl RecordKind {
         RecordKind::Task,
         RecordKind::Lineage,
         RecordKind::PrivacyBudget,
+        RecordKind::Erasure,
+        RecordKind::Purge,
     ];
 }
 
@@ -66,6 +72,11 @@ impl RecordKey {
     /// The record with the time of a subscription's restore, or of a campaign's until the campaign has adapted to it.
     pub fn of_restore(object: ObjectId) -> RecordKey {
         RecordKey { kind: RecordKind::State, object, name: "restored".to_string() }
+    }
+
+    /// The record that keeps a restored tenant closed until later erasures have been repeated in it.
+    pub fn of_restored_erasures() -> RecordKey {
+        RecordKey::first(RecordKind::Purge, ObjectId(0))
     }
 
     /// The key before all others of this kind and object, which is also that of a record that needs no name.

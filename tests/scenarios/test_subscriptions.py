@@ -115,6 +115,14 @@ class Subscriptions(ServerTest):
         wait_for(lambda: self.db.run("SELECT state FROM sys.subscriptions") == "paused", 90)
         self.assertRegex(self.db.run("SELECT reason FROM sys.subscriptions"), reason)
 
+    def test_an_erased_row_does_not_stop_it(self):
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
+        self.wait_until_equal()
+        self.assertEqual(self.db.run("ERASE t KEY (1)"), "public.t|1|delete|0|1")
+        self.assertEqual(self.db.run("TABLE t"), "2|b")
+        self.remote.run("UPDATE t SET v = v || 'x'; DELETE FROM t WHERE id = 1")
+        self.wait_until_equal()
+
     def test_changes_are_merged_by_key_and_unchanged_large_values_stay(self):
         self.subscribe(f"""CREATE TABLE t (id int, "Kind" text, n numeric, big text, PRIMARY KEY ("Kind", id));
             INSERT INTO t SELECT id, 'it''s', id, {LARGE % "id"} FROM generate_series(1, 6) id""")

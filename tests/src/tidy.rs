@@ -65,6 +65,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/sources", "sources", &["foreign", "kafka", "push", "rest", "watch"]),
     ("sql/subscriptions", "subscriptions", &["foreign", "watch"]),
     ("sql/quality", "quality", &["watch"]),
+    ("sql/erasure", "erasure", &["backup", "campaigns"]),
     (
         "sql",
         "sql",
@@ -78,6 +79,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
             "datatypes",
             "encryption",
             "endpoints",
+            "erasure",
             "fragments",
             "geo",
             "models",

@@ -144,6 +144,7 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
         write_trace_metrics(&mut page, database);
         write_usage(&mut page, database, &names);
         write_backup_metrics(&mut page, database);
+        write_erasure_metrics(&mut page, database);
         write_audit_metrics(&mut page, database);
         write_live_metrics(&mut page, database, &names);
         loaders::write_metrics(&mut page, database, &names);
@@ -262,6 +263,12 @@ fn write_backup_metrics(page: &mut Page, database: &Database) {
     ];
     counters.into_iter().for_each(|(name, help, value)| page.single(name, "counter", help, value));
     page.single("sightline_archive_lag_seconds", "gauge", "The largest lag among this node's archives.", lag_seconds);
+}
+
+fn write_erasure_metrics(page: &mut Page, database: &Database) {
+    let sightline_erasure::Metrics { pending, age_seconds } = sightline_erasure::collect_metrics(database);
+    page.single("sightline_erasures_pending", "gauge", "Erasures in this node's tenants that are not done.", pending);
+    page.single("sightline_erasure_age_seconds", "gauge", "The age of the oldest of these erasures.", age_seconds);
 }
 
 /// What the kernel says of this process.

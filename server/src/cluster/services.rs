@@ -53,6 +53,11 @@ pub(crate) fn register(peers: &Peers, database: &Arc<Database>) {
         let database = upgrade(&weak);
         async move { sightline_encryption::serve_request(&*database?, &request).await }.boxed()
     });
+    let weak = Arc::downgrade(database);
+    peers.serve_calls(sightline_erasure::SERVICE, Handle::current(), move |_, request| {
+        let database = upgrade(&weak);
+        async move { sightline_erasure::serve_request(&*database?, &request).await }.boxed()
+    });
     watch_dropped_tenants(database);
     watch_lost_groups(database);
 }

@@ -14,6 +14,7 @@ use sightline_types::secret::Secret;
 
 use crate::archiver::ship_remainder;
 use crate::destination::{Archive, Backups, Destination, commit};
+use crate::ledger::write_ledger;
 use crate::options::{BackupOptions, Keep};
 use crate::progress::Progress;
 use crate::repository::{Repository, Source};
@@ -95,6 +96,10 @@ fn update_destination(
     options: &BackupOptions,
 ) -> Result<Destination> {
     (destination.is_of_superuser, destination.is_encrypted) = (task.is_superuser, key.is_some());
+    destination.key = key.map(|key| writer.database.options.secret_key.seal(writer.tenant, key)).transpose()?;
+    if destination.base.is_none() {
+        destination.started_at.get_or_insert(writer.database.engine.clock().now_us());
+    }
     match options.keep {
         Some(Keep::Microseconds(keep)) => destination.keep_us = Some(keep),
         Some(Keep::Forever) => destination.keep_us = None,
@@ -106,7 +111,7 @@ fn update_destination(
     match &mut destination.archive {
         Some(archive) => {
             archive.role = task.role;
-            archive.key = key.map(|key| writer.database.options.secret_key.seal(writer.tenant, key)).transpose()?;
+            archive.key.clone_from(&destination.key);
             archive.backlog_limit = options.backlog_limit.or(archive.backlog_limit);
             check_archive_count(&*writer.database.engine.snapshot(writer.tenant)?, task)?;
         }
@@ -171,6 +176,8 @@ pub(crate) async fn add_base(
     let mut ops = forget_old_destinations(&snapshot, location, destination.is_of_superuser);
     ops.push(destination.put(&snapshot, location));
     commit(database, &writer.tenure, &snapshot, ops).await?;
+    // After the destination is stored: from then on, each new erasure finds it.
+    write_ledger(database, writer.tenant, &writer.repository).await?;
     Ok(base)
 }
 

@@ -26,6 +26,10 @@ pub(crate) struct Destination {
     /// Whether a superuser set it up, so that the tenant's owner cannot change it.
     pub(crate) is_of_superuser: bool,
     pub(crate) is_encrypted: bool,
+    /// The backup's key, sealed for this tenant, with which the ledger of erasures is written.
+    pub(crate) key: Option<String>,
+    /// When the first BACKUP began; none if an earlier version ran it.
+    pub(crate) started_at: Option<i64>,
     pub(crate) keep_us: Option<i64>,
     pub(crate) base: Option<Point>,
     pub(crate) archive: Option<Archive>,

@@ -3,7 +3,7 @@
 //!
 //! | Job | Modules |
 //! |---|---|
-//! | Files | `location`, `repository`, `manifest` |
+//! | Files | `location`, `repository`, `manifest`, `ledger` |
 //! | Writing, at the tenant's home | `backup`, `archiver`, `cluster_archive`, `writer`, `retention`, `destination`, `remote` |
 //! | Reading | `reader`, `restore`, `roles`, `secrets`, `show` |
 //! | SQL | `statement`, `options`, `cluster`, `swap`, `status`, `progress` |
@@ -13,6 +13,7 @@ mod backup;
 mod cluster;
 mod cluster_archive;
 mod destination;
+mod ledger;
 mod location;
 mod manifest;
 mod options;
@@ -37,6 +38,7 @@ use sightline_syntax::parser::feature::backup::BackupStatement;
 use sightline_syntax::parser::feature::recovery::SwapTenants;
 
 pub use self::archiver::run_archives;
+pub use self::ledger::{LedgerCopy, RestoredErasures, copy_ledger, list_lagging_archives, list_retentions};
 pub use self::remote::{SERVICE, serve_call};
 pub use self::status::{Metrics, collect_metrics};
 pub use self::swap::find_former_name;

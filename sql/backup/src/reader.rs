@@ -13,6 +13,7 @@ use sightline_storage::engine::Engine;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 
+use crate::ledger::{LedgerCopy, read_ledger};
 use crate::manifest::{
     Contents, LATEST_ARCHIVE, LATEST_BASE, Manifest, Point, Range, decode_catalog, name_base, name_segment, show_time,
 };
@@ -55,6 +56,7 @@ pub(crate) struct Recovered {
     pub(crate) operators: BTreeMap<u32, String>,
     pub(crate) server_kinds: BTreeSet<String>,
     pub(crate) secrets: SecretValues,
+    pub(crate) ledger: LedgerCopy,
     /// Whether this server's secret key signed every manifest.
     pub(crate) is_signed: bool,
 }
@@ -185,6 +187,7 @@ async fn load_base(
         operators: BTreeMap::new(),
         server_kinds: BTreeSet::new(),
         secrets: SecretValues::new(),
+        ledger: read_ledger(repository).await?,
         is_signed,
     };
     recovered.add_manifest(manifest, is_signed);

@@ -18,6 +18,7 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 
+use crate::ledger::import_erasures;
 use crate::progress::Progress;
 use crate::reader::Recovered;
 use crate::roles::{RoleMap, check_roles, map_operators, revoke_server_privileges};
@@ -94,6 +95,7 @@ impl Installer<'_> {
     ) -> Result<Summary> {
         let (ctx, engine) = (self.ctx, &self.ctx.database.engine);
         let summary = recovered.prepare(self.server.is_some()).await?;
+        import_erasures(ctx, &mut recovered).await?;
         let mut warnings = Vec::new();
         if self.server.is_none() && !recovered.server_kinds.is_empty() {
             let kinds = Vec::from_iter(recovered.server_kinds.iter().map(String::as_str)).join(", ");
@@ -212,6 +214,7 @@ pub(crate) fn warn_of_lost_secrets(secrets: &SecretImport) -> Option<Notice> {
 fn is_record_restored(key: &RecordKey, is_whole_server: bool) -> bool {
     match key.kind {
         RecordKind::State | RecordKind::Silence | RecordKind::Lineage | RecordKind::PrivacyBudget => true,
+        RecordKind::Erasure | RecordKind::Purge => true,
         RecordKind::Notification | RecordKind::Login | RecordKind::Backup | RecordKind::Task => false,
         // The statements of closed months. A copy of a tenant must not be billed for the original's open month.
         RecordKind::Quota => key.name.starts_with("statement ") || (is_whole_server && key.name == "usage"),

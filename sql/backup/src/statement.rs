@@ -26,6 +26,7 @@ use sightline_types::sql_type::SqlType::{BigInt, Name, Text, TimestampTz};
 use crate::backup::{Action, Report, Task};
 use crate::cluster::{ClusterBackup, back_up_cluster};
 use crate::destination::Backups;
+use crate::ledger::repeat_erasures;
 use crate::location::normalize_name;
 use crate::manifest::{name_tenant_location, show_time};
 use crate::options::{Options, parse_options};
@@ -142,7 +143,7 @@ impl Request<'_> {
             BackupVerb::StopArchive(BackupScope::Cluster) => self.stop_all_archives().await.map(|()| Rows::new()),
             BackupVerb::RestoreTenant { tenant, into } => {
                 let name = names::new_name(into.as_ref().unwrap_or(tenant))?;
-                Ok(vec![convert_summary(Box::pin(self.restore_tenant(tenant, &name)).await?)])
+                Ok(self.finish_restore(vec![Box::pin(self.restore_tenant(tenant, &name)).await?]).await)
             }
             BackupVerb::RestoreCluster => {
                 let repository = self.open().await?;
@@ -150,11 +151,18 @@ impl Request<'_> {
                     return Err(self.refuse_foreign("one tenant, not a whole server").hint("Use RESTORE TENANT."));
                 }
                 let backup = ClusterBackup::read(&repository, self.options.as_of).await?;
-                Ok(Box::pin(backup.restore(self)).await?.into_iter().map(convert_summary).collect())
+                Ok(self.finish_restore(Box::pin(backup.restore(self)).await?).await)
             }
             BackupVerb::Verify => Ok(Box::pin(self.verify()).await?.into_iter().map(convert_summary).collect()),
             BackupVerb::Show => Box::pin(list_backups(self, &self.open().await?)).await,
         }
+    }
+
+    async fn finish_restore(&self, summaries: Vec<Summary>) -> Rows {
+        for summary in &summaries {
+            repeat_erasures(self.ctx, &summary.name).await;
+        }
+        summaries.into_iter().map(convert_summary).collect()
     }
 
     fn find_tenant(&self, name: &str) -> Result<&Arc<TenantDef>> {

@@ -1,6 +1,7 @@
 //! The consent log of an entity.
 //!
-//! An entry's `seq` is the length of the log when it was written, so the order does not depend on any node's clock.
+//! An entry's `seq` is the length of the log when it was written, so the order does not depend on any node's clock. For
+//! that reason ERASE sets the key of an entry to NULL instead of deleting it.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

@@ -16,6 +16,7 @@ mod control;
 pub mod delivery;
 mod dry_run;
 mod enrol;
+pub mod erasure;
 mod flow;
 mod functions;
 mod macros;

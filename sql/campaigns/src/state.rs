@@ -29,6 +29,8 @@ pub(crate) const FLOW: &str = "flow ";
 pub(crate) const OUTCOME: &str = "outcome ";
 /// When RATE LIMIT allows the next messages.
 pub(crate) const PACE: &str = "pace";
+/// Asks for the totals to be counted again, after an erasure.
+pub(crate) const RECOUNT: &str = "recount";
 /// A [`TickError`].
 pub(crate) const FAILURE: &str = "failure";
 

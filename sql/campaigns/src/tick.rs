@@ -36,7 +36,7 @@ use crate::query::{RowPlace, Table, decode_rows, provide_keys, read_rows, start_
 use crate::queue::{Message, Room};
 use crate::rows::{CONVERTED, DEAD, DeadLetter, Enrolment, UNKNOWN};
 use crate::scope::{KEY, Output, ROW_ID, is_data_error, write_expression, write_query, write_where};
-use crate::state::{Counts, FAILURE, FLOW, OUTCOME, RETRY, Records, State, TickError};
+use crate::state::{Counts, FAILURE, FLOW, OUTCOME, RECOUNT, RETRY, Records, State, TickError};
 
 /// How many enrolments a tick takes for each reason.
 const BATCH_ROWS: usize = 1000;
@@ -95,8 +95,9 @@ pub async fn run_tick(database: &Arc<Database>, tenure: &Tenure, tenant: TenantI
 
 fn is_batch_due(snapshot: &TenantSnapshot, def: &ObjectDef, state: &State, now_us: i64) -> Result<bool> {
     let records = Records(snapshot, def.id);
-    let has_news =
-        records.list(OUTCOME).chain(records.list(RETRY)).next().is_some() || records.has(&records.name_restore());
+    let has_news = records.list(OUTCOME).chain(records.list(RETRY)).next().is_some()
+        || records.has(&records.name_restore())
+        || records.has(RECOUNT);
     if has_news || state.is_goal_due(now_us) || state.is_window_outdated(def) {
         return Ok(true);
     }
@@ -211,8 +212,12 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         state.window_version = campaign.def().version.into();
     }
     let restored_at = records.get::<i64>(&records.name_restore())?;
+    if restored_at.is_some() || records.has(RECOUNT) {
+        state.counts = Box::pin(recount(&ctx, &selection.table, &actions)).await?;
+        ops.extend(records.remove(RECOUNT));
+    }
     if restored_at.is_some() {
-        (state.restored_at, state.counts) = (restored_at, Box::pin(recount(&ctx, &selection.table, &actions)).await?);
+        state.restored_at = restored_at;
         ops.extend(records.remove(&records.name_restore()));
         selection.add(&ctx, "is_sending").await?;
     }

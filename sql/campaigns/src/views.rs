@@ -225,7 +225,7 @@ fn plan_consents(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
     let entities = catalog.objects.values().filter(|def| def.kind == ObjectKind::Entity);
     let entities =
         entities.filter(|def| Entity::load(catalog, def).and_then(|e| authorize_consent(ctx, &e, false)).is_ok());
-    scan_tables(ctx, "consents", &CONSENT_LOG, entities)?.build().map(Some)
+    scan_tables(ctx, "consents", &CONSENT_LOG, entities)?.filter(col("entity_key").is_not_null())?.build().map(Some)
 }
 
 fn build_queued_actions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -18,6 +18,7 @@ use sightline_storage::catalog::access::Acl;
 use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog, TenantDef};
 use sightline_storage::cluster::{Tenure, all_groups};
 use sightline_storage::engine::Engine;
+use sightline_storage::records::RecordKey;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{READ_SERVER_FILES, RoleId, TenantId, WRITE_SERVER_FILES};
@@ -365,6 +366,11 @@ impl Database {
         let ((tenant, snapshot), tenure) = tenant.zip(snapshot).zip(tenure).ok_or_else(missing)?;
         let identity = Identity { scope: login.scope, ..identify(&meta, tenant, &snapshot.catalog, &role) };
         may_connect(tenant, &role, &identity, &login)?;
+        if !identity.superuser && snapshot.records.get(&RecordKey::of_restored_erasures()).is_some() {
+            let message = format!("database \"{}\" is not currently accepting connections", tenant.name);
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+                .detail("It was restored, and later erasures are being repeated in it."));
+        }
         if let Some(peer) = startup.peer {
             let mut checks = registry::entries::<registry::AddressCheck>().iter();
             checks.try_for_each(|check| (check.0)(self, &tenant.name, Some(&role.name), peer.ip()))?;

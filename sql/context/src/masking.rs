@@ -59,6 +59,25 @@ impl DataClass {
     }
 }
 
+/// What ERASE does about a column, instead of deleting its row.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OnErase {
+    /// The row stays, without this value.
+    Null,
+    /// The foreign keys with this column are not followed.
+    Keep,
+}
+
+impl OnErase {
+    pub fn name(self) -> &'static str {
+        match self {
+            OnErase::Null => "null",
+            OnErase::Keep => "keep",
+        }
+    }
+}
+
 /// A masking policy on a column.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MaskUse {
@@ -80,6 +99,8 @@ pub struct ColumnRule {
     pub pii: Option<String>,
     pub filterable: Option<bool>,
     pub display_name: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_erase: Option<OnErase>,
 }
 
 impl ColumnRule {
@@ -94,6 +115,7 @@ impl ColumnRule {
             ("pii", self.pii.clone()),
             ("filterable", self.filterable.map(|filterable| filterable.to_string())),
             ("display_name", self.display_name.clone()),
+            ("on_erase", self.on_erase.map(|action| action.name().to_string())),
         ];
         let given = attributes.into_iter().filter_map(|(key, value)| Some(format!("{key} = {}", literal(&value?))));
         given.reduce(|list, next| format!("{list}, {next}"))

@@ -6,6 +6,7 @@ mod task;
 
 use std::sync::Arc;
 
+use arrow::array::{BooleanArray, RecordBatch};
 use futures::future::BoxFuture;
 use sightline_context::authorize::Allowed;
 use sightline_context::database::Database;
@@ -14,7 +15,7 @@ use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
 use sightline_session::session::Session;
-use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_syntax::parser::object::Clauses;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
@@ -127,3 +128,11 @@ pub(crate) fn export_progress(ctx: &QueryContext, id: ObjectId) -> Result<Progre
 pub fn show_trigger(ctx: &QueryContext, def: &ObjectDef) -> String {
     crate::statement::trigger_shown(ctx, &def.trigger)
 }
+
+/// Finds the rows of a pipeline's result that belong to erased entities.
+pub struct ErasedRows(pub FindErased);
+
+/// Takes the target, the positions of the columns that are filled, and the rows. Returns none if no row is erased.
+pub type FindErased = fn(&QueryContext, &TableDef, &[usize], &RecordBatch) -> Result<Option<BooleanArray>>;
+
+impl ExtensionPoint for ErasedRows {}

@@ -4,7 +4,7 @@
 //! checksum: what a crash left half written is found out when it is read. Readers of one block wait for the first of them
 //! to fetch it. When the limit is reached the blocks go that were not read for longest.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt;
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -197,8 +197,17 @@ impl Cache {
     /// Deletes all blocks of a part.
     pub fn forget_part(&self, location: &ObjectPath) {
         let Some(stem) = stem_of(location) else { return };
+        self.forget_stems(|other| *other == *stem);
+    }
+
+    /// Deletes the blocks of all parts but those with these file names.
+    pub fn retain_parts(&self, names: &HashSet<String>) {
+        self.forget_stems(|stem| !names.contains(&format!("{stem}.parquet")));
+    }
+
+    fn forget_stems(&self, is_obsolete: impl Fn(&str) -> bool) {
         let mut held = self.held.lock();
-        let written = held.blocks.iter().filter(|(key, block)| *key.0 == *stem && block.read_at.is_some());
+        let written = held.blocks.iter().filter(|(key, block)| is_obsolete(&key.0) && block.read_at.is_some());
         let keys = written.map(|(key, _)| key.clone()).collect::<Vec<_>>();
         keys.iter().for_each(|key| held.forget(key));
         drop(held);

@@ -42,6 +42,8 @@ pub(crate) enum Why {
     Forgotten,
     /// One part is plain, or its key is outdated.
     Key,
+    /// One part stores erased rows.
+    Erased,
 }
 
 /// Parts of one partition that are to become one, or as few as possible.

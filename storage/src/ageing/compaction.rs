@@ -19,6 +19,7 @@ use crate::catalog::{ColumnDef, TableDef};
 use crate::cluster::Tenure;
 use crate::command::{Command, Op, Outcome};
 use crate::directory::disk_full;
+use crate::erasure::locate_erased;
 use crate::error::{Error, Result};
 use crate::flush::{OPEN_TRIES, placed};
 use crate::ids::{Index, TableId};
@@ -113,9 +114,10 @@ impl Compaction<'_> {
         if self.group.why == Why::Key {
             return self.copy_part(&parts[0].meta, written).await.map(|()| true);
         }
-        let mut leftovers = Vec::with_capacity(parts.len());
+        let (mut leftovers, erased) = (Vec::with_capacity(parts.len()), self.tenant.list_erased(def.id)?);
         for part in parts {
-            let Some(lately) = self.lately(part).await? else { return Ok(false) };
+            let Some(mut lately) = self.lately(part).await? else { return Ok(false) };
+            lately -= locate_erased(&self.ager.store, part, &erased).await?;
             leftovers.push(Leftover::open(&self.ager.store, part.clone(), lately, def.clone()).await?);
         }
         let job = self.job();

@@ -1,10 +1,11 @@
 //! What maintenance does and did lately, for people: `sys.maintenance`. Nothing depends on it, so it is kept in memory.
 
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 
 use parking_lot::Mutex;
 
 use crate::ids::{TableId, TenantId};
+use crate::snapshot::TenantSnapshot;
 
 /// So many are remembered.
 const RUNS_MAX: usize = 1000;
@@ -12,7 +13,7 @@ const RUNS_MAX: usize = 1000;
 /// One piece of maintenance.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run {
-    /// `flush`, `compaction`, `encryption`, `retention` or `drop partition`.
+    /// `flush`, `compaction`, `encryption`, `erasure`, `retention` or `drop partition`.
     pub kind: &'static str,
     pub tenant: TenantId,
     pub table: TableId,
@@ -78,6 +79,14 @@ impl Journal {
     /// It changed nothing, so there is nothing to tell.
     pub(crate) fn forget(&self, number: u64) {
         self.0.lock().retain(|(n, _)| *n != number);
+    }
+
+    /// Forgets a tenant's runs on partitions that no longer exist, whose names hold values.
+    pub(crate) fn retain_partitions(&self, tenant: &TenantSnapshot) {
+        let parts = tenant.tables.values().flat_map(|table| table.parts.iter());
+        let names = HashSet::<_>::from_iter(parts.map(|part| &part.meta.partition));
+        let is_gone = |name: &String| name.contains('=') && !names.contains(name);
+        self.0.lock().retain(|(_, run)| run.tenant != tenant.tenant || !run.partition.as_ref().is_some_and(is_gone));
     }
 
     pub(crate) fn runs(&self) -> Vec<Run> {

@@ -11,6 +11,7 @@ mod compaction;
 pub mod journal;
 mod overlap;
 mod pace;
+mod purge;
 mod rekey;
 mod retention;
 
@@ -31,6 +32,7 @@ use self::compaction::Compaction;
 use self::journal::Run;
 use self::retention::expired;
 use crate::budget::{Hold, Holder, Sizes};
+use crate::catalog::TableDef;
 use crate::clock::Clock;
 use crate::cluster::{Tenure, all_groups};
 use crate::command::{Command, Op, Outcome};
@@ -84,6 +86,8 @@ pub(crate) enum Wish {
     Due,
     /// All that is worth anything, beginning with a flush.
     All,
+    /// What it takes to remove its erased rows.
+    Purge,
 }
 
 pub(crate) type Reply = oneshot::Sender<Result<()>>;
@@ -219,7 +223,10 @@ impl Ager {
 
     async fn serve(&self, request: Request) {
         let Request { tenant, table, wish, mut reply } = request;
-        let done = self.put_in_order(tenant, table, matches!(wish, Wish::All), &mut reply).await;
+        let done = match wish {
+            Wish::Purge => self.purge_table(tenant, table, &mut reply).await,
+            Wish::Due | Wish::All => self.put_in_order(tenant, table, matches!(wish, Wish::All), &mut reply).await,
+        };
         // Nobody may wait any more.
         drop(reply.send(done));
     }
@@ -295,6 +302,7 @@ impl Ager {
     ) -> Result<bool> {
         let (kind, parts) = match &piece {
             Piece::Compact(group, _) if group.why == Why::Key => ("encryption", group.parts.clone()),
+            Piece::Compact(group, _) if group.why == Why::Erased => ("erasure", group.parts.clone()),
             Piece::Compact(group, _) => ("compaction", group.parts.clone()),
             Piece::Expire(parts) => ("retention", parts.clone()),
             Piece::Drop(parts) => ("drop partition", parts.clone()),
@@ -433,6 +441,12 @@ fn canceled() -> Error {
     Error::new(SqlState::QUERY_CANCELED, "maintenance was canceled")
 }
 
+/// The last entry whose deleted rows the table's history no longer shows.
+fn find_forgotten(hot: &HotStore, tenant: &TenantSnapshot, def: &TableDef, now_us: i64) -> Result<Index> {
+    let change = hot.last_change((tenant.group, tenant.tenant, def.id), def.history.begins_us(now_us))?;
+    Ok(change.map_or(Index(0), |change| Index(change.index)))
+}
+
 /// What there is to do in a table. `damaged` parts are not merged, so that they do not hold up the others.
 fn pieces(
     ager: &Ager,
@@ -447,10 +461,7 @@ fn pieces(
     if !old.is_empty() {
         return Ok(vec![Piece::Expire(old)]);
     }
-    // Who asks for the earliest time that can be asked for does not see what was deleted by then.
-    let begins = table.def.history.begins_us(now_us);
-    let change = hot.last_change((tenant.group, tenant.tenant, table.def.id), begins)?;
-    let forgotten = change.map_or(Index(0), |change| Index(change.index));
+    let forgotten = find_forgotten(hot, tenant, &table.def, now_us)?;
     let is_usable = |part: &&Arc<Part>| part.rows() == 0 || !damaged.contains(&part.meta.path);
     let parts = table.parts.iter().filter(is_usable).cloned().collect::<Vec<_>>();
     let mut groups = groups(&table.def, &parts, &Terms { part_bytes: ager.part_bytes, forgotten, asked });

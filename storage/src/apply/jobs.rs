@@ -96,6 +96,7 @@ impl Stage<'_> {
         let is_lineage = key.kind == RecordKind::Lineage;
         let gone = match key.kind {
             RecordKind::PrivacyBudget => self.catalog().definitions.get_by_id(key.object.0).is_none(),
+            RecordKind::Purge => false,
             RecordKind::Lineage => self.table(TableId(key.object.0)).is_none(),
             _ => key.object != ObjectId(0) && self.catalog().object(key.object).is_none(),
         };

@@ -7,7 +7,7 @@ use crate::ids::{DATA_GROUPS, GroupId, RoleId, TenantId};
 pub const DEFAULT_TENANT: &str = "sightline";
 
 /// The group in which a new tenant with this OID is placed.
-pub(crate) fn find_tenant_group(oid: u32) -> GroupId {
+pub fn find_tenant_group(oid: u32) -> GroupId {
     GroupId(1 + oid % DATA_GROUPS)
 }
 

@@ -9,9 +9,12 @@
 
 use std::sync::Arc;
 
+use roaring::RoaringTreemap;
+
 use super::{Engine, TenantSnapshot};
 use crate::catalog::TableDef;
 use crate::directory::disk_full;
+use crate::erasure::locate_erased;
 use crate::error::{Error, Result, SqlState};
 use crate::format::state::ChangeMessage;
 use crate::ids::{Index, TenantId};
@@ -77,8 +80,9 @@ impl Engine {
         if change.index > snapshot.index.0 || !known {
             return Ok(None);
         }
-        let rows = table.rows.as_of(change.next_row, &deleted.hot.then);
-        let Some(parts) = self.past_parts(table, change, &mut deleted).await? else { return Ok(None) };
+        let erased = snapshot.list_erased(table.def.id)?;
+        let rows = table.rows.as_of(change.next_row, &(&deleted.hot.then | &erased));
+        let Some(parts) = self.past_parts(table, change, &mut deleted, &erased).await? else { return Ok(None) };
         Ok(Some(table.with_rows(parts, rows, change.next_row)))
     }
 
@@ -87,6 +91,7 @@ impl Engine {
         table: &TableSnapshot,
         change: ChangeMessage,
         deleted: &mut PastDeletes,
+        erased: &RoaringTreemap,
     ) -> Result<Option<Vec<Arc<Part>>>> {
         let mut parts = Vec::with_capacity(table.parts.len());
         for part in table.parts.iter().filter(|p| p.meta.first.0 <= change.index) {
@@ -95,7 +100,7 @@ impl Engine {
             if !now.is_subset(&gone.ever) {
                 return Ok(None);
             }
-            let mut then = gone.then;
+            let mut then = gone.then | locate_erased(&self.parts, part, erased).await?;
             if part.meta.last.0 > change.index {
                 then |= rows_from(&self.parts, &part.meta, change.next_row).await?;
             }

@@ -53,7 +53,7 @@ impl Integrity {
 }
 
 /// The last segment of a part's path, which is unique.
-fn extract_file_name(path: &str) -> &str {
+pub(crate) fn extract_file_name(path: &str) -> &str {
     path.rsplit_once('/').map_or(path, |(_, name)| name)
 }
 

@@ -1,6 +1,6 @@
 //! The folder `damaged/`: replaced copies of parts, for diagnosis, and the paths to check again after a restart. All functions block.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::fs::{self, File};
 use std::io;
 use std::path::Path;
@@ -36,6 +36,14 @@ pub(super) fn prune_copies(data_dir: &Path) {
             drop(fs::remove_file(path));
         }
     }
+}
+
+/// Removes all copies but those with these file names.
+pub(crate) fn retain_copies(data_dir: &Path, names: &HashSet<String>) -> io::Result<()> {
+    let is_retained = |name: &str| name == PENDING || names.contains(name);
+    let mut others =
+        list_folder(&data_dir.join(FOLDER)).filter(|entry| !is_retained(&entry.file_name().to_string_lossy()));
+    others.try_for_each(|entry| fs::remove_file(entry.path()))
 }
 
 pub(super) fn read_pending(data_dir: &Path) -> BTreeSet<String> {

@@ -15,11 +15,11 @@ use rocksdb::{
     WriteOptions,
 };
 
-use super::{Effect, Family, damaged, family_options, key, memtable_bytes, open_error, options};
+use super::{Effect, Family, damaged, family_options, key, memtable_bytes, open_error, options, purge_prefix};
 use crate::budget::Sizes;
 use crate::encryption::Encryption;
 use crate::error::Result;
-use crate::ids::{GroupId, Index, TableId, TenantId};
+use crate::ids::{GroupId, Index, META_GROUP, TableId, TenantId};
 use crate::table::delete::decode_positions;
 use crate::table::sets;
 
@@ -47,7 +47,10 @@ impl HotStore {
         encryption: Option<Arc<Encryption>>,
     ) -> Result<HotStore> {
         let memtables = sizes.hot_memtables as usize;
-        let mut options = options(memtables, create);
+        // RocksDB's manifest quotes keys of past files, such as the paths of parts. So that `purge` can remove them, each
+        // change starts a new one.
+        let renewal = "max_manifest_file_size=0;max_manifest_space_amp_pct=0;manifest_preallocation_size=0";
+        let mut options = options(memtables, create).get_options_from_string(renewal)?;
         // All families flush together, so that what a crash leaves is the state after one entry.
         options.set_atomic_flush(true);
         // A directory may be older than a family.
@@ -84,6 +87,18 @@ impl HotStore {
         let mut options = FlushOptions::default();
         options.set_wait(true);
         Ok(self.db.flush_cfs_opt(&families, &options)?)
+    }
+
+    /// Removes the old values of the keys with a prefix from all files, unless a [view](HotStore::has_views) shows them.
+    pub(crate) fn purge(&self, prefix: &[u8]) -> Result<()> {
+        self.flush()?;
+        Family::ALL.iter().try_for_each(|family| purge_prefix(&self.db, self.family(*family), prefix))?;
+        // A manifest starts with the files from before its change, so it takes one more.
+        purge_prefix(&self.db, self.family(Family::State), &key::group_state(META_GROUP))
+    }
+
+    pub(crate) fn has_views(&self) -> bool {
+        self.db.property_int_value(rocksdb::properties::NUM_SNAPSHOTS).ok().flatten() != Some(0)
     }
 
     /// Bytes in memory that have still to be written to disk.

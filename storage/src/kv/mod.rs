@@ -8,9 +8,11 @@ pub(crate) mod key;
 pub(crate) mod raft;
 mod torn_write;
 
-use rocksdb::{BlockBasedOptions, Cache, ColumnFamily, DB, DBCompressionType, Options};
+use rocksdb::{
+    BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, CompactOptions, DB, DBCompressionType, Options,
+};
 
-use crate::error::{Error, SqlState};
+use crate::error::{Error, Result, SqlState};
 
 /// A column family of the hot store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -87,6 +89,22 @@ fn family_options(memtable_bytes: usize, cache: &Cache) -> Options {
 fn memtable_bytes(db: &DB, family: &ColumnFamily) -> u64 {
     // What RocksDB cannot tell counts as nothing: it is a guess for the reserve, not a promise.
     db.property_int_value_cf(family, rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES).ok().flatten().unwrap_or(0)
+}
+
+/// Rewrites all files with keys that start with a prefix, which drops the values that were deleted or replaced.
+fn purge_prefix(db: &DB, family: &ColumnFamily, prefix: &[u8]) -> Result<()> {
+    let mut options = CompactOptions::default();
+    // Otherwise a file can move to the last level as it is.
+    options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
+    // The compaction returns no status.
+    let count_errors = || db.property_int_value(rocksdb::properties::BACKGROUND_ERRORS);
+    let before = count_errors()?;
+    db.compact_range_cf_opt(family, Some(prefix), Some(key::end_of(prefix)), &options);
+    if count_errors()? == before {
+        Ok(())
+    } else {
+        Err(Error::new(SqlState::IO_ERROR, "a compaction of RocksDB failed"))
+    }
 }
 
 /// The error of a store that cannot be opened. Only corruption and missing files call for a backup.

@@ -17,7 +17,7 @@ use prost::Message;
 use rocksdb::{Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRecoveryMode, WriteBatch, WriteOptions};
 
 use super::torn_write::truncate_torn_write;
-use super::{damaged, family_options, key, memtable_bytes, open_error, options};
+use super::{damaged, family_options, key, memtable_bytes, open_error, options, purge_prefix};
 use crate::budget::Sizes;
 use crate::encryption::Encryption;
 use crate::error::{Error, Result, SqlState};
@@ -208,6 +208,18 @@ impl RaftStore {
                 let (from, to) = (key::log(GroupId(group), Index(0)), key::log(GroupId(group), extent.truncated));
                 db.compact_range_cf(family(&db, LOG), Some(from), Some(to));
             }
+        }
+    }
+
+    /// Work for a blocking thread: removes a group's forgotten entries from all files.
+    pub(crate) fn prepare_purge(&self, group: GroupId) -> impl FnOnce() -> Result<()> + Send + use<> {
+        let db = self.db.as_ref().map(Arc::downgrade);
+        move || {
+            let db =
+                db.and_then(|db| db.upgrade()).ok_or_else(|| Error::new(SqlState::IO_ERROR, "the log is closed"))?;
+            // RocksDB deletes its own log only once both families are flushed.
+            [STATE, LOG].into_iter().try_for_each(|name| db.flush_cf(family(&db, name)))?;
+            purge_prefix(&db, family(&db, LOG), &group.0.to_be_bytes())
         }
     }
 

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects::schema_name;
 use sightline_context::masking::{
-    ColumnRule, ColumnRules, DESCRIBED_KIND, DataClass, MaskUse, PROTECTED_KIND, check_clearance,
+    ColumnRule, ColumnRules, DESCRIBED_KIND, DataClass, MaskUse, OnErase, PROTECTED_KIND, check_clearance,
 };
 use sightline_context::object::options::{invalid, unknown};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::encode_value;
 use sightline_session::session::Session;
-use sightline_session::statement::names;
 use sightline_session::statement::restore::run_nested;
+use sightline_session::statement::{names, require_level};
 use sightline_storage::catalog::{ColumnDef, Definition, IndexDef, TableDef, TenantCatalog};
+use sightline_storage::cluster::ERASURE_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::feature::mask::ColumnChange;
@@ -26,7 +27,7 @@ use super::pii::PiiKind;
 use super::plan;
 use super::policy::{NamedPolicy, is_compatible, skip_if};
 
-const ATTRIBUTES: [&str; 5] = ["class", "display_name", "filterable", "indexed", "pii"];
+const ATTRIBUTES: [&str; 6] = ["class", "display_name", "filterable", "indexed", "on_erase", "pii"];
 const DISPLAY_NAME_CHARS_MAX: usize = 200;
 
 pub(super) async fn alter_columns(
@@ -142,6 +143,7 @@ impl Alteration<'_> {
                 }
                 rule.display_name = value.map(str::to_string);
             }
+            "on_erase" => rule.on_erase = value.map(|text| self.parse_on_erase(rule.column, text)).transpose()?,
             // PostgreSQL's hints for its planner, which its dumps may have.
             "n_distinct" | "n_distinct_inherited" => {
                 if let Some(text) = value.filter(|text| !text.parse().is_ok_and(|number: f64| number >= -1.0)) {
@@ -151,6 +153,21 @@ impl Alteration<'_> {
             _ => return Err(unknown(key, &ATTRIBUTES)),
         }
         Ok(())
+    }
+
+    fn parse_on_erase(&self, column: u16, text: &str) -> Result<OnErase> {
+        require_level(self.ctx, ERASURE_LEVEL, "on_erase")?;
+        let action = parse_word("on_erase", text, &[OnErase::Null, OnErase::Keep], OnErase::name)?;
+        let column = self.table.column_by_id(ColumnId(column));
+        // A dump must load even if NOT NULL was set after the attribute.
+        let is_checked = action == OnErase::Null && !self.ctx.settings.restores_dump();
+        match column.filter(|column| is_checked && (column.not_null || column.generated.is_some())) {
+            Some(column) => {
+                let text = format!("column \"{}\" cannot be set to null by ERASE", column.name);
+                Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, text).detail("It is NOT NULL or generated."))
+            }
+            None => Ok(action),
+        }
     }
 }
 

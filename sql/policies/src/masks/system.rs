@@ -7,7 +7,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{access, objects};
-use sightline_context::masking::{ColumnRule, ColumnRules, list_masked};
+use sightline_context::masking::{ColumnRule, ColumnRules, OnErase, list_masked};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::SystemRelation;
@@ -56,7 +56,8 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         display_name:text    A label for applications; NULL if not set.
         masking_policy:name  The name of its masking policy, or NULL.
         masked:bool          Whether the current role reads masked values.
-        comment:text         The column's comment, or NULL.",
+        comment:text         The column's comment, or NULL.
+        on_erase:text        `null` or `keep`; NULL if not set.",
         list_column_attributes,
         "The attributes of all columns, and whether the current role sees them masked.",
     ),
@@ -77,7 +78,8 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         display_name:text    A label for applications; NULL if not set.
         masking_policy:name  The name of its masking policy, or NULL.
         masked:bool          Whether the current role reads masked values.
-        comment:text         The column's comment, or NULL.",
+        comment:text         The column's comment, or NULL.
+        on_erase:text        `null` or `keep`; NULL if not set.",
         list_entity_columns,
         "The columns of each entity, with their attributes.",
     ),
@@ -149,7 +151,7 @@ fn describe_columns(ctx: &QueryContext, table: &TableDef) -> Result<Vec<Vec<Valu
     let (masked, default) = (list_masked(ctx, table, &ctx.identity), ColumnRule::default());
     let rows = table.columns.iter().map(|column| {
         let rule = rules.columns.iter().find(|rule| rule.column == column.id.0).unwrap_or(&default);
-        let attributes: [Value; 11] = [
+        let attributes: [Value; 12] = [
             (&column.name).into(),
             i32::from(column.id.0).into(),
             column.ty.to_string().into(),
@@ -161,6 +163,7 @@ fn describe_columns(ctx: &QueryContext, table: &TableDef) -> Result<Vec<Vec<Valu
             find_policy_name(ctx, rule),
             masked.contains(&column.id).into(),
             column.comment.clone().into(),
+            rule.on_erase.map(OnErase::name).into(),
         ];
         describe_table(ctx, table).into_iter().chain(attributes).collect()
     });

@@ -125,6 +125,20 @@ impl TableWriter {
         })
     }
 
+    /// A writer of whole rows that replace stored ones, from which they differ in `changed`. Only the table's constraints apply.
+    ///
+    /// # Errors
+    /// As for [`new`](TableWriter::new).
+    pub fn for_replacements(
+        ctx: &Arc<QueryContext>,
+        table: &Arc<TableDef>,
+        changed: Vec<ColumnId>,
+    ) -> Result<TableWriter> {
+        let mut writer = TableWriter::with_policies(ctx, table, (0..table.columns.len()).collect(), &[])?;
+        writer.replaces(changed);
+        Ok(writer)
+    }
+
     /// Screens rows that the caller has checked against the policies itself.
     pub(crate) fn add_screen(&mut self) -> Result<()> {
         self.screen = open_screen(&self.ctx, self.partition.as_ref().unwrap_or(&self.table))?;
@@ -322,7 +336,7 @@ impl TableWriter {
     ///
     /// # Errors
     /// As for [`finish`](TableWriter::finish).
-    pub(crate) async fn finish_after(mut self, deletes: Vec<Op>) -> Result<Written> {
+    pub async fn finish_after(mut self, deletes: Vec<Op>) -> Result<Written> {
         let (changed, held) = (self.changed.take(), std::mem::take(&mut self.held));
         let (distinct, is_exclusive) = (self.distinct.take().map(Distinct::look), self.is_exclusive);
         let (ctx, table, engine) = (self.ctx.clone(), self.table.clone(), self.database.engine.clone());

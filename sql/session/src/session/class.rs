@@ -133,7 +133,8 @@ fn classify_feature(statement: &dyn FeatureStatement) -> StatementClass {
     let audit = match () {
         () if statement.inserts_rows() => return INSERT,
         () if statement.downcast::<PackCall>().is_some() => DEFINITION.audit,
-        () if has_word(&["SHOW"]) => Audit::None,
+        // ERASE commits its event with its own command.
+        () if has_word(&["SHOW", "ERASE"]) => Audit::None,
         () if has_word(&["BACKUP", "RESTORE", "ARCHIVE"]) => Audit::Always("backup"),
         () if has_word(&["KEY", "SESSION"]) => Audit::Always("credential"),
         () if has_word(&["ROLE", "CALL"]) => Audit::Always("role"),

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::array::{Array, AsArray, BooleanArray, RecordBatch};
-use arrow::compute::{concat_batches, filter_record_batch};
+use arrow::compute::{concat_batches, filter_record_batch, not};
 use arrow::row::{RowConverter, SortField};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
@@ -13,6 +13,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::meter::estimate_batch_bytes;
 use sightline_context::object::Object;
 use sightline_context::query::{QueryContext, run_blocking};
+use sightline_context::registry;
 use sightline_context::settings::Settings;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{plan_query, run};
@@ -29,6 +30,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
+use sightline_watch::runner::ErasedRows;
 use sqlparser::ast::Query;
 
 use super::batch::Part;
@@ -127,10 +129,15 @@ impl Writer<'_> {
             return Ok(None);
         }
         let ctx = self.session.write_context()?;
-        let misfits = run_blocking(true, || find_misfits(&ctx, pipeline, batches))?;
-        let mut wanted = vec![true; part.count_rows()];
-        for (row, error) in misfits {
-            wanted[row] = false;
+        let mut wanted = Vec::with_capacity(part.count_rows());
+        for batch in &batches {
+            let erased = find_erased(&ctx, pipeline, batch)?;
+            wanted.extend((0..batch.num_rows()).map(|row| erased.as_ref().is_none_or(|erased| !erased.value(row))));
+        }
+        for (row, error) in run_blocking(true, || find_misfits(&ctx, pipeline, batches))? {
+            if !std::mem::take(&mut wanted[row]) {
+                continue;
+            }
             self.reject(part.slice(row, 1).reject_first(&pipeline.input, error)?)?;
         }
         part.filter(&wanted.into()).map(Some)
@@ -155,6 +162,14 @@ impl Writer<'_> {
         let pipeline = self.pipeline;
         let (mut batches, _memory) =
             self.evaluate(&pipeline.query, input, pipeline.conflict.is_some() && pipeline.is_ordered).await?;
+        let ctx = self.session.write_context()?;
+        for batch in &mut batches {
+            if let Some(erased) = find_erased(&ctx, pipeline, batch)? {
+                *batch = filter_record_batch(batch, &not(&erased)?)?;
+            }
+        }
+        drop(ctx);
+        batches.retain(|batch| batch.num_rows() > 0);
         let Some(schema) = batches.first().map(RecordBatch::schema) else { return Ok(0) };
         if let Some(key) = pipeline.conflict.as_ref().filter(|c| c.updates).and_then(|c| c.key.as_deref()) {
             let all = concat_batches(&schema, &batches)?;
@@ -230,6 +245,11 @@ impl Writer<'_> {
         }
         Ok((batches, memory))
     }
+}
+
+fn find_erased(ctx: &QueryContext, pipeline: &Pipeline, rows: &RecordBatch) -> Result<Option<BooleanArray>> {
+    let Some(hook) = registry::entries::<ErasedRows>().first() else { return Ok(None) };
+    (hook.0)(ctx, &pipeline.target, &pipeline.targets, &typed(rows.clone(), &pipeline.columns)?)
 }
 
 fn substitute_input(ctx: &QueryContext, input: &Arc<TableDef>, rows: &RecordBatch) -> Result<Arc<QueryContext>> {

@@ -215,3 +215,9 @@ fn option_value(p: &mut Parser) -> Result<String, ParserError> {
     words(p, &["INTERVAL"]);
     plain_value(p)
 }
+
+/// The number of the parameter that follows, if one does.
+pub(super) fn peek_parameter(p: &Parser) -> Option<usize> {
+    let Token::Placeholder(text) = &p.peek_token_ref().token else { return None };
+    text.strip_prefix('$')?.parse::<u16>().ok().filter(|number| *number > 0).map(usize::from)
+}

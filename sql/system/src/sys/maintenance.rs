@@ -11,7 +11,7 @@ use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
 pub(super) const SHAPE: &str = "15010\tsys\tmaintenance\tv
-    kind:text               `flush`, `compaction`, `encryption`, `retention` or `drop partition`.
+    kind:text               `flush`, `compaction`, `encryption`, `erasure`, `retention` or `drop partition`.
     table_oid:oid           The table's OID.
     schema_name:name        The table's schema.
     table_name:name         The table's name.

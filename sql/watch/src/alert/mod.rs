@@ -7,6 +7,7 @@
 //! 4. The new standing, its history and the notifications are operations of one transaction, with the end of the run.
 
 mod advance;
+pub mod erasure;
 pub(crate) mod figure;
 pub(crate) mod incidents;
 pub mod machine;

@@ -14,7 +14,7 @@ use super::name::{Origin, PartId, find_group, parse_path};
 use crate::cluster::run_blocking;
 use crate::error::{Error, Result, SqlState};
 use crate::failpoint;
-use crate::ids::GroupId;
+use crate::ids::{GroupId, TenantId};
 use crate::integrity::{quarantine, resume_crc};
 use crate::objects::place::FOLDER;
 use crate::table::PartStore;
@@ -235,12 +235,12 @@ fn ignore_absence<T>(result: std::io::Result<T>) -> Result<Option<T>> {
 
 /// The paths of all part files.
 pub(super) fn list_parts(root: &Path) -> Result<HashSet<String>> {
-    Ok(walk(root)?.0.into_iter().filter(|path| Origin::parse(path).is_some()).collect())
+    Ok(walk(root, FOLDER)?.0.into_iter().filter(|path| Origin::parse(path).is_some()).collect())
 }
 
 /// Deletes unfinished files and empty directories. Only before anything is written.
 pub(super) fn remove_leftovers(root: &Path) -> Result<()> {
-    let (files, directories) = walk(root)?;
+    let (files, directories) = walk(root, FOLDER)?;
     for path in files {
         if path.rsplit_once(UNFINISHED).is_some_and(|(part, _)| Origin::parse(part).is_some()) {
             std::fs::remove_file(root.join(path))?;
@@ -250,9 +250,17 @@ pub(super) fn remove_leftovers(root: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The files below `cold/` as paths from `root`, and the directories, each before those in it.
-fn walk(root: &Path) -> Result<(Vec<String>, Vec<PathBuf>)> {
-    let (mut files, mut directories, mut next) = (Vec::new(), vec![root.join(FOLDER)], 0);
+/// Deletes the empty directories of a tenant's partitions, whose names hold values.
+pub(crate) fn remove_empty_partitions(root: &Path, tenant: TenantId) -> Result<()> {
+    let directories = walk(root, &format!("{FOLDER}/{tenant}"))?.1;
+    let is_partition = |path: &&PathBuf| path.file_name().is_some_and(|name| name.as_encoded_bytes().contains(&b'='));
+    directories.iter().rev().filter(is_partition).for_each(|directory| drop(std::fs::remove_dir(directory)));
+    Ok(())
+}
+
+/// The files below a folder as paths from `root`, and the directories, each before those in it.
+fn walk(root: &Path, folder: &str) -> Result<(Vec<String>, Vec<PathBuf>)> {
+    let (mut files, mut directories, mut next) = (Vec::new(), vec![root.join(folder)], 0);
     while let Some(directory) = directories.get(next) {
         next += 1;
         for item in ignore_absence(std::fs::read_dir(directory))?.into_iter().flatten() {

@@ -20,6 +20,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 pub use fetching::parse_fetch_error;
+pub(crate) use files::remove_empty_partitions;
 pub use files::{Download, LocalCopies};
 pub use name::PartId;
 pub(crate) use name::{find_tenant, is_part_path};

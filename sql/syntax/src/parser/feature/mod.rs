@@ -4,6 +4,7 @@ pub mod backup;
 pub mod credential;
 pub mod default_roles;
 pub mod encryption;
+pub mod erasure;
 pub mod foreign;
 pub mod hypertable;
 pub mod mask;
@@ -72,6 +73,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     credential::parse_statement,
     default_roles::parse_statement,
     encryption::parse_statement,
+    erasure::parse_statement,
     foreign::parse_statement,
     mask::parse_statement,
     network::parse_statement,

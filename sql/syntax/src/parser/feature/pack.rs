@@ -58,7 +58,7 @@ fn parse_argument(p: &mut Parser) -> Result<PackArgument, ParserError> {
     Ok(PackArgument { name, value })
 }
 
-fn parse_literal(p: &mut Parser) -> Result<Option<String>, ParserError> {
+pub(super) fn parse_literal(p: &mut Parser) -> Result<Option<String>, ParserError> {
     if words(p, &["NULL"]) {
         return Ok(None);
     }

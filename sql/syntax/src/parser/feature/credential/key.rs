@@ -8,7 +8,7 @@ use sqlparser::tokenizer::Token;
 
 use super::{CreateKey, CredentialStatement};
 use crate::parser::feature::FeatureStatement;
-use crate::parser::tokens::{self, one_of, words};
+use crate::parser::tokens::{self, one_of, peek_parameter, words};
 
 /// What a parameter stands for.
 #[derive(Clone, Copy, Debug)]
@@ -106,9 +106,4 @@ pub(super) fn parse_key(p: &mut Parser, verb: &str) -> Result<Arc<dyn FeatureSta
 
 fn attach_slots(statement: CredentialStatement, slots: Vec<(Slot, usize)>) -> Arc<dyn FeatureStatement> {
     if slots.is_empty() { Arc::new(statement) } else { Arc::new(UnboundKey { statement, slots }) }
-}
-
-fn peek_parameter(p: &Parser) -> Option<usize> {
-    let Token::Placeholder(text) = &p.peek_token_ref().token else { return None };
-    text.strip_prefix('$')?.parse::<u16>().ok().filter(|number| *number > 0).map(usize::from)
 }

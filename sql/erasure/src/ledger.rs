@@ -1,0 +1,206 @@
+//! The records of erasures. They are JSON: a field may be added if it has a default, and is never renamed.
+//!
+//! The ledger has a [`Header`], and an [`Entry`] for each erased key, whose name is an HMAC of that key. Until an erasure is done,
+//! a record of kind [`RecordKind::Purge`] with the same name has its [`Progress`].
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use ring::hmac;
+use ring::rand::{SecureRandom, SystemRandom};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use sightline_context::database::Database;
+use sightline_context::stored::{decode_value, encode_value};
+use sightline_storage::catalog::TenantCatalog;
+use sightline_storage::cluster::Tenure;
+use sightline_storage::command::{Command, Op, Outcome};
+use sightline_storage::records::{RecordKey, RecordKind};
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::ids::{Index, ObjectId, TenantId};
+
+use crate::key::Key;
+use crate::pass::report_contention;
+use crate::rules::Rules;
+
+/// Records are changed by compare-and-swap, beside writers that may change them several times a second.
+const TRIES_MAX: usize = 200;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Header {
+    /// The key of the HMAC. It is not sealed, since a restore may lack the server's key.
+    secret: [u8; 32],
+    pub(crate) last_id: i64,
+    /// The distinct rules of all entries.
+    pub(crate) rules: Vec<Rules>,
+}
+
+/// Times are microseconds since 1970.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) id: i64,
+    /// A position in [`Header::rules`].
+    pub(crate) rules: usize,
+    pub(crate) entity: String,
+    pub(crate) requested_at: i64,
+    pub(crate) requested_by: String,
+    pub(crate) rows: i64,
+    pub(crate) done_at: Option<i64>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Stage {
+    /// Queries may still find something.
+    #[default]
+    Removing,
+    /// Only files may still have something.
+    Purging,
+    Purged,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// That of the entry. A key that is erased again gets a new one.
+    pub(crate) id: i64,
+    pub(crate) stage: Stage,
+    /// Whether the tenant's backups have the entry.
+    pub(crate) is_copied: bool,
+}
+
+/// The name of an entry that is not done, and its progress.
+pub(crate) type Pending = (String, Progress);
+
+fn build_key(kind: RecordKind, name: &str) -> RecordKey {
+    RecordKey { kind, object: ObjectId(0), name: name.to_owned() }
+}
+
+fn read_record<T: DeserializeOwned>(snapshot: &TenantSnapshot, kind: RecordKind, name: &str) -> Result<Option<T>> {
+    snapshot.records.get(&build_key(kind, name)).map(|record| decode_value(&record.value)).transpose()
+}
+
+fn put_record(snapshot: &TenantSnapshot, kind: RecordKind, name: &str, value: Option<&impl Serialize>) -> Op {
+    Op::PutRecord(snapshot.records.change(build_key(kind, name), value.map(encode_value)))
+}
+
+fn list_records<T: DeserializeOwned>(snapshot: &TenantSnapshot, kind: RecordKind) -> Result<Vec<(String, T)>> {
+    let named = snapshot.records.of(kind, ObjectId(0)).filter(|(key, _)| !key.name.is_empty());
+    named.map(|(key, record)| Ok((key.name.clone(), decode_value(&record.value)?))).collect()
+}
+
+impl Header {
+    /// None before the first erasure.
+    pub(crate) fn find(snapshot: &TenantSnapshot) -> Result<Option<Header>> {
+        read_record(snapshot, RecordKind::Erasure, "")
+    }
+
+    pub(crate) fn generate() -> Result<Header> {
+        let mut header = Header::default();
+        SystemRandom::new().fill(&mut header.secret).map_err(|_| Error::internal("the system gave no random bytes"))?;
+        Ok(header)
+    }
+
+    pub(crate) fn put(&self, snapshot: &TenantSnapshot) -> Op {
+        put_record(snapshot, RecordKind::Erasure, "", Some(self))
+    }
+
+    /// Returns the position of the rules, and adds them if they are new.
+    pub(crate) fn add_rules(&mut self, mut rules: Rules, catalog: &TenantCatalog) -> usize {
+        let same_entity = self.rules.iter().find(|known| (known.table, &known.key) == (rules.table, &rules.key));
+        rules.domain = same_entity.map_or(self.rules.len(), |known| known.domain);
+        rules.record_names(catalog);
+        self.rules.iter().position(|known| *known == rules).unwrap_or_else(|| {
+            self.rules.push(rules);
+            self.rules.len() - 1
+        })
+    }
+
+    pub(crate) fn get_rules(&self, position: usize) -> Result<&Rules> {
+        self.rules
+            .get(position)
+            .ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, "the ledger of erasures is damaged"))
+    }
+
+    /// Returns the function that names the entries for the keys of an entity.
+    pub(crate) fn build_namer(&self, rules: &Rules) -> impl Fn(&Key) -> String + use<> {
+        let (secret, domain) = (hmac::Key::new(hmac::HMAC_SHA256, &self.secret), rules.domain);
+        move |key| URL_SAFE_NO_PAD.encode(hmac::sign(&secret, &encode_value(&(domain, key))))
+    }
+}
+
+impl Entry {
+    pub(crate) fn find(snapshot: &TenantSnapshot, name: &str) -> Result<Option<Entry>> {
+        read_record(snapshot, RecordKind::Erasure, name)
+    }
+
+    pub(crate) fn exists(snapshot: &TenantSnapshot, name: &str) -> bool {
+        snapshot.records.get(&build_key(RecordKind::Erasure, name)).is_some()
+    }
+
+    pub(crate) fn list(snapshot: &TenantSnapshot) -> Result<Vec<(String, Entry)>> {
+        list_records(snapshot, RecordKind::Erasure)
+    }
+
+    /// The operations that store it with all its work still to do.
+    pub(crate) fn start(self, snapshot: &TenantSnapshot, name: &str) -> [Op; 2] {
+        let progress = Progress { id: self.id, ..Progress::default() };
+        [
+            put_record(snapshot, RecordKind::Erasure, name, Some(&Entry { done_at: None, ..self })),
+            put_record(snapshot, RecordKind::Purge, name, Some(&progress)),
+        ]
+    }
+}
+
+pub(crate) fn list_pending(snapshot: &TenantSnapshot, is_wanted: impl Fn(&Progress) -> bool) -> Result<Vec<Pending>> {
+    let mut pending: Vec<Pending> = list_records(snapshot, RecordKind::Purge)?;
+    pending.retain(|(_, progress)| is_wanted(progress));
+    Ok(pending)
+}
+
+/// Changes the progress of these erasures, unless their keys have been erased again. Returns the index of the command.
+pub(crate) async fn advance_erasures(
+    database: &Database,
+    tenure: &Tenure,
+    tenant: TenantId,
+    pending: &[Pending],
+    change: impl Fn(&mut Progress),
+) -> Result<Index> {
+    commit_records(database, tenure, tenant, |snapshot| {
+        let mut ops = Vec::new();
+        for (name, started) in pending {
+            let progress = read_record::<Progress>(snapshot, RecordKind::Purge, name)?;
+            let Some(mut progress) = progress.filter(|progress| progress.id == started.id) else { continue };
+            change(&mut progress);
+            let is_done = progress.stage == Stage::Purged && progress.is_copied;
+            ops.push(put_record(snapshot, RecordKind::Purge, name, (!is_done).then_some(&progress)));
+            if let Some(entry) = Entry::find(snapshot, name)?.filter(|_| is_done) {
+                let entry = Entry { done_at: Some(database.engine.clock().now_us()), ..entry };
+                ops.push(put_record(snapshot, RecordKind::Erasure, name, Some(&entry)));
+            }
+        }
+        Ok(ops)
+    })
+    .await
+}
+
+/// Commits operations, and builds them again as long as others change their records first. Returns an index that includes them.
+pub(crate) async fn commit_records(
+    database: &Database,
+    tenure: &Tenure,
+    tenant: TenantId,
+    build: impl Fn(&TenantSnapshot) -> Result<Vec<Op>>,
+) -> Result<Index> {
+    let engine = &database.engine;
+    for _ in 0..TRIES_MAX {
+        let snapshot = engine.snapshot(tenant)?;
+        let ops = build(&snapshot)?;
+        if ops.is_empty() {
+            return Ok(snapshot.index);
+        }
+        let command = Command::new(Some(tenant), engine.clock().now_us(), snapshot.index, ops);
+        if let Outcome::Applied(applied) = engine.propose(command.within(Some(tenure))).await? {
+            return Ok(applied.index);
+        }
+    }
+    Err(report_contention())
+}

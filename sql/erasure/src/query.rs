@@ -1,0 +1,154 @@
+//! Queries over the stored versions of rows. No privilege, policy or mask applies to them.
+
+use std::sync::Arc;
+
+use arrow::array::RecordBatch;
+use datafusion::execution::memory_pool::MemoryConsumer;
+use futures::TryStreamExt;
+use sightline_context::answer::RowStream;
+use sightline_context::catalog::rows::{Value, batch};
+use sightline_context::error::from_datafusion;
+use sightline_context::identity::Identity;
+use sightline_context::query::QueryContext;
+use sightline_context::resolve::target_name;
+use sightline_context::table_columns::of_columns;
+use sightline_context::transient_relation::TransientRelation;
+use sightline_scan::{Place, Places};
+use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
+use sightline_storage::table::Deletes;
+use sightline_syntax::parser;
+use sightline_syntax::parser::object::literal;
+use sightline_syntax::words::{given_name, ident};
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result};
+use sightline_types::ids::TableId;
+use sightline_types::sql_type::SqlType;
+
+use crate::key::{Key, KeyType, format_values};
+
+/// Up to so many values are written into a query, where they prune its scan.
+const LISTED_MAX: u64 = 1000;
+
+/// Distinct rows in memory, with the columns `c0`, `c1` …
+pub(crate) type Values = Arc<TransientRelation>;
+
+/// The tenant's newest state, for a caller who has checked the privileges.
+pub(crate) fn renew_context(ctx: &QueryContext) -> Result<Arc<QueryContext>> {
+    let identity = Identity { superuser: true, ..ctx.identity.clone() };
+    let ctx = ctx.with_snapshot(ctx.database.engine.snapshot(identity.tenant)?, None);
+    Ok(Arc::new(QueryContext { identity, ..ctx }))
+}
+
+pub(crate) fn find_table(ctx: &QueryContext, table: TableId) -> Result<&Arc<TableSnapshot>> {
+    ctx.snapshot.tables.get(&table).ok_or_else(|| Error::internal("a table of an erasure is missing"))
+}
+
+/// Some versions of a table's rows, deleted or not.
+pub(crate) struct Versions {
+    ctx: Arc<QueryContext>,
+    table: Arc<TableSnapshot>,
+}
+
+impl Versions {
+    /// All that are stored, or only these.
+    pub(crate) fn new(ctx: &QueryContext, table: TableId, rows: Option<&Deletes>) -> Result<Versions> {
+        let (table, mut snapshot) =
+            (Arc::new(find_table(ctx, table)?.select_versions(rows)), TenantSnapshot::clone(&ctx.snapshot));
+        snapshot.tables.insert(table.def.id, table.clone());
+        Ok(Versions { ctx: Arc::new(ctx.with_snapshot(Arc::new(snapshot), None)), table })
+    }
+
+    /// Lets queries read these values. [`name_values`] numbers them in the order of the calls.
+    pub(crate) fn with_values(self, values: &Values) -> Versions {
+        Versions { ctx: self.ctx.with_given(values.clone()).0, ..self }
+    }
+
+    /// Runs `SELECT items FROM t rest`.
+    pub(crate) async fn select(&self, items: &str, rest: &str) -> Result<(Arc<[Column]>, RowStream)> {
+        start_query(&self.ctx, &self.write_query(items, rest)).await
+    }
+
+    pub(crate) fn write_query(&self, items: &str, rest: &str) -> String {
+        format!("SELECT {items} FROM {} AS t {rest}", ident(&target_name(self.table.def.id)))
+    }
+
+    pub(crate) async fn collect_values(&self, sql: &str) -> Result<Values> {
+        collect_values(&self.ctx, sql).await
+    }
+
+    /// For the first two columns of a query that starts with [`name_places`].
+    pub(crate) fn open_places(&self) -> Places {
+        Places::new(self.table.clone(), [].into_iter())
+    }
+
+    /// The rows of `SELECT … FROM t rest`.
+    pub(crate) async fn find_rows(&self, rest: &str) -> Result<Deletes> {
+        let (mut rows, mut places) = (self.select(&name_places(), rest).await?.1, self.open_places());
+        while let Some(batch) = rows.try_next().await? {
+            places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
+        }
+        places.finish().map_err(from_datafusion)
+    }
+}
+
+pub(crate) fn name_places() -> String {
+    format!("t.{}, t.{}", ident(Place::PART), ident(Place::POSITION))
+}
+
+pub(crate) fn name_values(place: usize) -> String {
+    ident(&given_name(place))
+}
+
+/// A select list with the names that [`Values`] have.
+pub(crate) fn number_items(items: &[String]) -> String {
+    Vec::from_iter(items.iter().enumerate().map(|(place, item)| format!("{item} AS c{place}"))).join(", ")
+}
+
+/// The stored versions of a table's rows in which these expressions equal one of the values.
+pub(crate) async fn find_matches(
+    ctx: &QueryContext,
+    table: TableId,
+    items: &[String],
+    values: &Values,
+) -> Result<Deletes> {
+    if values.rows() == 0 {
+        return Ok(Deletes::default());
+    }
+    let pairs = items.iter().enumerate().map(|(place, item)| format!("{item} = k.c{place}"));
+    let mut rest = format!("JOIN {} AS k ON {}", name_values(0), Vec::from_iter(pairs).join(" AND "));
+    let ty = &values.def.columns[0].ty;
+    if let Some(key_type) = KeyType::of(ty).filter(|_| values.rows() <= LISTED_MAX) {
+        let mut listed = Vec::new();
+        for batch in values.batches() {
+            let texts = format_values(batch.column(0), ty)?.into_iter().flatten();
+            listed.extend(texts.map(|text| if key_type == KeyType::Integer { text } else { literal(&text) }));
+        }
+        rest.extend((!listed.is_empty()).then(|| format!(" WHERE {} IN ({})", items[0], listed.join(", "))));
+    }
+    Versions::new(ctx, table, None)?.with_values(values).find_rows(&rest).await
+}
+
+pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyType]) -> Result<Values> {
+    let columns = Vec::from_iter((0..types.len()).map(|place| (format!("c{place}"), SqlType::Text)));
+    let rows = keys.iter().map(|key| key.iter().map(Value::from).collect()).collect();
+    let rows = batch(columns.iter().map(|(name, ty)| (name.as_str(), ty)), rows)?;
+    let texts = TransientRelation::new(of_columns("keys", columns)?, vec![rows], None)?;
+    let items = Vec::from_iter(types.iter().enumerate().map(|(place, ty)| format!("k.c{place}::{}", ty.name())));
+    let sql = format!("SELECT {} FROM {} AS k", number_items(&items), name_values(0));
+    collect_values(&ctx.with_given(Arc::new(texts)).0, &sql).await
+}
+
+async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {
+    let planned = sightline_plan::plan_query(ctx, &parser::query(sql)?, &[])?;
+    Ok((planned.columns.clone(), Box::pin(sightline_plan::run(ctx, planned, Vec::new())).await?))
+}
+
+async fn collect_values(ctx: &Arc<QueryContext>, sql: &str) -> Result<Values> {
+    let (columns, rows) = start_query(ctx, sql).await?;
+    let memory = MemoryConsumer::new("erasure").register(&ctx.memory.pool());
+    let reserve = |batch: RecordBatch| {
+        std::future::ready(memory.try_grow(batch.get_array_memory_size()).map(|()| batch).map_err(from_datafusion))
+    };
+    let batches = rows.and_then(reserve).try_collect().await?;
+    Ok(Arc::new(TransientRelation::of_query("erasure", &columns, batches, Some(memory))?))
+}

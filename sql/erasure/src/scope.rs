@@ -1,0 +1,213 @@
+//! The tables that an erasure changes in one catalog: those of its rules, and those of the segments, campaigns and consent logs
+//! that are keyed by them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use sightline_context::catalog::history::OVERRIDES;
+use sightline_context::object::Object;
+use sightline_context::resolve::CHANGES;
+use sightline_storage::catalog::{ObjectDef, ObjectKind, TableDef, TenantCatalog};
+use sightline_syntax::parser::object::literal;
+use sightline_syntax::words::ident;
+use sightline_types::error::Result;
+use sightline_types::ids::{ColumnId, ObjectId, SchemaId, TableId};
+use sightline_watch::campaign::{ACTIONS, CONSENT_LOG, ENROLMENTS};
+
+use crate::key::KeyType;
+use crate::rules::{Action, Rules, map_to_root};
+
+pub(crate) type Columns = BTreeSet<ColumnId>;
+
+/// How the rows of a table refer to those of another.
+pub(crate) struct Link {
+    pub(crate) table: TableId,
+    /// SQL expressions over `table`, which is called `t`.
+    pub(crate) values: Vec<String>,
+    pub(crate) parent: TableId,
+    pub(crate) parent_columns: Vec<ColumnId>,
+    /// If set, the rows are not erased but lose these columns.
+    pub(crate) cleared: Option<Columns>,
+}
+
+pub(crate) struct Scope {
+    pub(crate) rules: Rules,
+    pub(crate) root: Arc<TableDef>,
+    pub(crate) key: Vec<ColumnId>,
+    pub(crate) key_types: Vec<KeyType>,
+    /// The tables whose rows are erased, each after those that it refers to.
+    pub(crate) tables: Vec<TableId>,
+    pub(crate) links: Vec<Link>,
+    /// The tables whose erased rows stay, without these columns.
+    pub(crate) nulled: BTreeMap<TableId, Columns>,
+    /// What results call the hidden tables.
+    pub(crate) labels: BTreeMap<TableId, String>,
+    /// The segments and campaigns that are keyed by these tables.
+    pub(crate) objects: Vec<Arc<ObjectDef>>,
+    /// The pipelines and expectations on these tables, each with its table.
+    pub(crate) writers: Vec<(Arc<ObjectDef>, TableId)>,
+}
+
+impl Scope {
+    /// None if the catalog lacks the entity's table or key.
+    pub(crate) fn new(catalog: &TenantCatalog, rules: &Rules) -> Result<Option<Scope>> {
+        let Some(mut scope) = Scope::of_tables(catalog, rules)? else { return Ok(None) };
+        for def in catalog.objects.values() {
+            match def.kind {
+                ObjectKind::Segment | ObjectKind::Entity | ObjectKind::Campaign => scope.add_object(catalog, def)?,
+                ObjectKind::Pipeline | ObjectKind::Expectation => {
+                    let target = find_target(catalog, def)?.filter(|table| scope.changes(*table));
+                    scope.writers.extend(target.map(|table| (def.clone(), table)));
+                }
+                _ => {}
+            }
+        }
+        Ok(Some(scope))
+    }
+
+    /// As [`new`](Scope::new), without the objects.
+    pub(crate) fn of_tables(catalog: &TenantCatalog, rules: &Rules) -> Result<Option<Scope>> {
+        let (Some(root), key) = (catalog.table(TableId(rules.table)), convert_ids(&rules.key)) else { return Ok(None) };
+        let key_types = key.iter().map(|id| KeyType::of(&root.column_by_id(*id)?.ty)).collect::<Option<_>>();
+        let Some(key_types) = key_types else { return Ok(None) };
+        let (rules, order) = rules.clone().complete(catalog)?;
+        let mut nulled = BTreeMap::new();
+        for (table, ids) in rules.nulled.iter().filter(|(_, ids)| !ids.is_empty()) {
+            let Some(def) = catalog.table(TableId(*table)) else { continue };
+            nulled.insert(
+                def.id,
+                ids.iter().map(|id| ColumnId(*id)).filter(|id| def.column_by_id(*id).is_some()).collect(),
+            );
+        }
+        let mut scope = Scope {
+            root: root.clone(),
+            key,
+            key_types,
+            tables: order.into_iter().map(TableId).collect(),
+            links: Vec::new(),
+            nulled,
+            labels: BTreeMap::new(),
+            objects: Vec::new(),
+            writers: Vec::new(),
+            rules,
+        };
+        scope.links = scope.list_foreign_keys(catalog);
+        Ok(Some(scope))
+    }
+
+    fn list_foreign_keys(&self, catalog: &TenantCatalog) -> Vec<Link> {
+        let links = self.rules.references.iter().filter_map(|reference| {
+            let (table, parent) = (catalog.table(TableId(reference.table))?, TableId(reference.parent));
+            let parent_columns = convert_ids(&reference.parent_columns);
+            let cleared = match &reference.action {
+                Action::Follow => None,
+                Action::Keep => return None,
+                Action::Clear(ids) => {
+                    let is_lost = self
+                        .nulled
+                        .get(&parent)
+                        .is_none_or(|nulled| parent_columns.iter().any(|id| nulled.contains(id)));
+                    let nullable = table.columns.iter().filter(|c| is_lost && !c.not_null && ids.contains(&c.id.0));
+                    // In a table that is erased by another way, the marked columns of these rows describe somebody else.
+                    let marked = self.nulled.get(&table.id).filter(|_| !self.tables.contains(&table.id));
+                    let cleared =
+                        Columns::from_iter(nullable.map(|c| c.id).chain(marked.into_iter().flatten().copied()));
+                    Some(Some(cleared).filter(|cleared| !cleared.is_empty())?)
+                }
+            };
+            let values = name_columns(table, &convert_ids(&reference.columns));
+            Some(Link { table: table.id, values, parent, parent_columns, cleared })
+        });
+        links.collect()
+    }
+
+    fn add_object(&mut self, catalog: &TenantCatalog, def: &Arc<ObjectDef>) -> Result<()> {
+        let mut object = Object::load(def)?;
+        if let Some((_, segment)) = object.clauses.campaign.as_ref().and_then(|campaign| campaign.entry.as_ref()) {
+            object = Object::by_oid(catalog, segment.oid)?;
+        }
+        let Some((table, names)) = object.entity(catalog)? else { return Ok(()) };
+        let (parent, key) = (catalog.find_root(table.id), Vec::from_iter(names.iter().filter_map(|n| table.column(n))));
+        if !self.tables.contains(&parent) || key.is_empty() {
+            return Ok(());
+        }
+        let keyed = match (def.kind, &key[..]) {
+            (ObjectKind::Segment, _) if object.key().len() == key.len() => list_segment_tables(catalog, def, key.len()),
+            (ObjectKind::Entity | ObjectKind::Campaign, [column]) if let Some(ty) = KeyType::of(&column.ty) => {
+                let hidden = [(&CONSENT_LOG, "consents"), (&ENROLMENTS, "enrolments"), (&ACTIONS, "actions")];
+                let values = vec![format!("t.entity_key::{}", ty.name())];
+                let find = |(table, label): (&sightline_watch::campaign::HiddenTable, _)| {
+                    Some((table.find(catalog, def)?.id, Some(label), values.clone()))
+                };
+                hidden.into_iter().filter_map(find).collect()
+            }
+            _ => return Ok(()),
+        };
+        let parent_columns = convert_ids(&map_to_root(catalog, table.id, &Vec::from_iter(key.iter().map(|c| c.id))));
+        for (table, label, values) in keyed {
+            self.labels
+                .extend(label.map(|label| (table, format!("{} ({label})", qualify(catalog, def.schema, &def.name)))));
+            self.links.push(Link { table, values, parent, parent_columns: parent_columns.clone(), cleared: None });
+            self.tables.push(table);
+        }
+        match CONSENT_LOG.find(catalog, def) {
+            Some(log) => drop(self.nulled.insert(log.id, log.column("entity_key").iter().map(|c| c.id).collect())),
+            None => self.objects.push(def.clone()),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn changes(&self, table: TableId) -> bool {
+        self.tables.contains(&table) || self.links.iter().any(|link| link.table == table)
+    }
+
+    /// The links whose values are keys of the entity, each with its values in the order of the key.
+    pub(crate) fn list_key_links(&self) -> impl Iterator<Item = (&Link, Vec<String>)> {
+        self.links.iter().filter(|link| link.parent == self.root.id).filter_map(|link| {
+            let find = |id| link.values.get(link.parent_columns.iter().position(|other| other == id)?).cloned();
+            Some((link, self.key.iter().map(find).collect::<Option<_>>()?))
+        })
+    }
+
+    pub(crate) fn has_object(&self, id: ObjectId) -> bool {
+        self.objects.iter().any(|def| def.id == id)
+    }
+}
+
+/// The tables of a segment, each with its label and the expressions of its key.
+fn list_segment_tables(
+    catalog: &TenantCatalog,
+    segment: &ObjectDef,
+    width: usize,
+) -> Vec<(TableId, Option<&'static str>, Vec<String>)> {
+    let Some(members) = catalog.table(segment.table()) else { return Vec::new() };
+    let (key, find_hidden) = (&members.columns[..width], |name| catalog.hidden_table(&segment.hidden_name(name)));
+    let mut tables = vec![(members.id, None, name_columns(members, &Vec::from_iter(key.iter().map(|c| c.id))))];
+    let numbered = (0..width).map(|place| format!("t.c{place}")).collect();
+    tables.extend(find_hidden(CHANGES).map(|table| (table.id, Some("changes"), numbered)));
+    let members = key.iter().map(|column| format!("(t.key ->> {})::{}", literal(&column.name), column.ty.base()));
+    tables.extend(find_hidden(OVERRIDES.name).map(|table| (table.id, Some("overrides"), members.collect())));
+    tables
+}
+
+/// The table that stores the rows of a pipeline, or those that an expectation checks.
+pub(crate) fn find_target(catalog: &TenantCatalog, def: &Arc<ObjectDef>) -> Result<Option<TableId>> {
+    Ok(Object::load(def)?.clauses.data.table.map(|table| catalog.find_root(TableId(table.oid))))
+}
+
+pub(crate) fn convert_ids(ids: &[u16]) -> Vec<ColumnId> {
+    ids.iter().copied().map(ColumnId).collect()
+}
+
+/// The columns as SQL, for a table that is called `t`.
+pub(crate) fn name_columns<'a>(table: &TableDef, ids: impl IntoIterator<Item = &'a ColumnId>) -> Vec<String> {
+    ids.into_iter()
+        .filter_map(|id| table.column_by_id(*id))
+        .map(|column| format!("t.{}", ident(&column.name)))
+        .collect()
+}
+
+/// `schema.name`, without quotes.
+pub(crate) fn qualify(catalog: &TenantCatalog, schema: SchemaId, name: &str) -> String {
+    format!("{}.{name}", catalog.schema(schema).map_or("sys", |schema| &schema.name))
+}
