@@ -8,13 +8,13 @@ use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions, UInt64Array};
 use arrow::buffer::Buffer;
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
-use arrow::ipc::reader::RecordBatchDecoder;
 use arrow::ipc::writer::{DictionaryTracker, IpcDataGenerator, IpcWriteOptions, write_message};
-use arrow::ipc::{CompressionType, MetadataVersion, root_as_message};
+use arrow::ipc::{CompressionType, MetadataVersion};
 use bytes::Bytes;
+use sightline_types::ipc::read_message;
 
 use crate::catalog::TableDef;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::kv::damaged;
 use crate::numeric;
 use crate::table::stored_schema;
@@ -62,7 +62,7 @@ impl Layout {
     /// # Errors
     /// XX001 if it is damaged.
     pub(crate) fn decode(&self, ipc: &Bytes) -> Result<RecordBatch> {
-        decode(ipc, &self.wire).map_err(|e| damaged("a batch of rows").source(e))
+        read_message(&Buffer::from(ipc.clone()), &self.wire).map_err(|e| damaged("a batch of rows").source(e))
     }
 
     /// Rows in the table's columns as the log wants them, and their fingerprint.
@@ -116,20 +116,6 @@ pub(crate) fn encode(wire: &RecordBatch) -> Result<Bytes> {
     let mut bytes = Vec::with_capacity(batch.ipc_message.len() + batch.arrow_data.len() + 16);
     write_message(&mut bytes, batch, &options)?;
     Ok(bytes.into())
-}
-
-fn decode(ipc: &Bytes, schema: &SchemaRef) -> Result<RecordBatch> {
-    let bad = || Error::internal("not an Arrow message");
-    // A message begins with four bytes 0xff and the length of its metadata.
-    let length = ipc.get(4..8).and_then(|b| Some(u32::from_le_bytes(b.try_into().ok()?))).ok_or_else(bad)?;
-    let metadata = ipc.get(8..8 + length as usize).ok_or_else(bad)?;
-    let message = root_as_message(metadata).map_err(|e| bad().source(e.to_string()))?;
-    let batch = message.header_as_record_batch().ok_or_else(bad)?;
-    let body = Buffer::from(ipc.slice(8 + length as usize..));
-    let none = Default::default();
-    Ok(RecordBatchDecoder::try_new(&body, batch, schema.clone(), &none, &message.version())?
-        .with_require_alignment(false)
-        .read_record_batch()?)
 }
 
 fn wire_schema(schema: &Schema) -> SchemaRef {

@@ -356,6 +356,14 @@ class Folder(BackupTest):
         edit_base(self.folder, b"boss\x20\x01\x28\x01", b"boss\x18\x01\x20\x01")
         self.assert_refused('^XX001 .* role "boss" has the rights of an operator')
 
+    def test_edited_size_of_rows_does_not_abort_the_server(self):
+        self.db.run("CREATE TABLE zeros AS SELECT 0::bigint AS n FROM generate_series(1, 5000)")
+        self.db.run(self.backup)
+        lz4_frame = bytes.fromhex("04224d18")
+        real, forged = (size.to_bytes(8, "little") + lz4_frame for size in (8 * 5000, 1 << 55))
+        edit_base(self.folder, real, forged)
+        self.assert_refused("^XX001 .* lists invalid data")
+
 
 class InBucket(BackupTest):
     @classmethod

@@ -16,6 +16,7 @@ pub mod extension;
 pub mod foreign;
 pub mod function_error;
 pub mod ids;
+pub mod ipc;
 pub mod json;
 pub mod keywords;
 pub mod object_kind;

@@ -1,10 +1,7 @@
 //! The messages between a query's home and a worker. Both run the same version, so the format may change with any release.
 
-use std::io::Cursor;
-
 use arrow::array::{RecordBatch, RecordBatchOptions};
 use arrow::datatypes::SchemaRef;
-use arrow::ipc::reader::StreamReader;
 use arrow::ipc::writer::StreamWriter;
 use bytes::Bytes;
 use datafusion::scalar::ScalarValue;
@@ -230,7 +227,7 @@ pub(crate) fn encode_batch(batch: RecordBatch) -> Result<Bytes> {
 }
 
 fn read_batch(bytes: &[u8]) -> Result<RecordBatch> {
-    Ok(StreamReader::try_new(Cursor::new(bytes), None)?.next().ok_or_else(invalid_message)??)
+    sightline_types::ipc::read_stream(bytes).map_err(|e| invalid_message().source(e))
 }
 
 /// Fails unless the batch has the types of `schema`.

@@ -88,7 +88,7 @@ impl BaseLoader {
             if loading.is_complete || loading.base != base || loading.next_number != chunk.number {
                 return Err(incomplete_base());
             }
-            chunk.pairs.into_iter().try_for_each(|pair| loading.loader.add(pair).map(drop))?;
+            chunk.pairs.into_iter().try_for_each(|pair| loading.loader.add(pair).map(drop)).map_err(blame_backup)?;
             (loading.next_number, loading.is_complete) = (chunk.number + 1, chunk.is_last);
             let hot_bytes = loading.loader.count_hot_bytes();
             loading.memory.resize(hot_bytes)?;
@@ -108,10 +108,19 @@ impl BaseLoader {
         let (tenant, index) = (TenantId(base.tenant), Index(base.index));
         let mut state = GroupState::new(GROUP, None);
         state.applied = index;
-        state.tenants.insert(tenant, Arc::new(run_blocking(move || loader.finish(index)).await?));
+        let snapshot = run_blocking(move || loader.finish(index)).await?;
+        if snapshot.tables.values().any(|table| table.changed.max(table.since) > index) {
+            return Err(damaged("the backup").detail("A table refers to an entry after its base."));
+        }
+        state.tenants.insert(tenant, Arc::new(snapshot));
         let scratch = Scratch { state, tenant, index, at: base.at, archived_at: base.archived_at, memory };
         Ok(Replay { engine: self.engine, scratch: Arc::new(Mutex::new(scratch)) })
     }
+}
+
+/// Inconsistent data is an internal error in the server's own files, but damage in those of a backup.
+fn blame_backup(error: Error) -> Error {
+    if error.code() == SqlState::INTERNAL_ERROR { damaged("the backup").detail(error.message()) } else { error }
 }
 
 fn incomplete_base() -> Error {
@@ -206,7 +215,7 @@ impl Replay {
                 if archived.at > until_us {
                     return scratch.count_memory().map(|()| false);
                 }
-                scratch.replay(archived)?;
+                scratch.replay(archived).map_err(blame_backup)?;
             }
             scratch.count_memory().map(|()| true)
         })

@@ -1,12 +1,11 @@
 //! The persisted form of a part's entry in the manifest. The bounds of all its columns are one Arrow batch of two rows.
 
-use std::io::Cursor;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::{Field, Schema};
-use arrow::ipc::reader::StreamReader;
 use arrow::ipc::writer::StreamWriter;
+use sightline_types::ipc::read_stream;
 
 use super::{narrow, required};
 use crate::encryption::{Key, PartKey};
@@ -161,8 +160,7 @@ fn decode_bounds(bytes: &[u8]) -> Result<Vec<ArrayRef>> {
     if bytes.is_empty() {
         return Ok(Vec::new());
     }
-    let mut batches = StreamReader::try_new(Cursor::new(bytes), None)?;
-    let batch = required(batches.next(), "the bounds of a part")??;
+    let batch = read_stream(bytes).map_err(|e| damaged("the bounds of a part").source(e))?;
     if batch.num_rows() != 2 {
         return Err(damaged("the bounds of a part"));
     }

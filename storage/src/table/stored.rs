@@ -1,15 +1,14 @@
 //! The layout of rows at rest. Hot batches and parts name their columns by [`ColumnDef::stored_name`], and may be older
 //! than the table's present columns; [`Alignment`] brings such rows to the columns asked for.
 
-use std::io::Cursor;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions, UInt32Array, new_null_array};
 use arrow::compute::{CastOptions, cast_with_options, take};
 use arrow::datatypes::{DataType, Field, Schema, SchemaRef};
-use arrow::ipc::reader::StreamReader;
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use sightline_types::codec::float::{has_nan, normalize_nans};
+use sightline_types::ipc::read_stream;
 
 use crate::catalog::{ColumnDef, TableDef};
 use crate::error::{Error, Result, SqlState};
@@ -155,8 +154,7 @@ pub fn converted(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
 pub fn missing_value(column: &ColumnDef) -> Result<ArrayRef> {
     let Some(ipc) = &column.missing else { return Ok(new_null_array(&column.ty.arrow(), 1)) };
     let damaged = || Error::new(SqlState::DATA_CORRUPTED, format!("default of column \"{}\" is damaged", column.name));
-    let mut batches = StreamReader::try_new(Cursor::new(ipc), None).map_err(|e| damaged().source(e))?;
-    let batch = batches.next().ok_or_else(damaged)?.map_err(|e| damaged().source(e))?;
+    let batch = read_stream(ipc).map_err(|e| damaged().source(e))?;
     if batch.num_rows() != 1 || batch.num_columns() != 1 {
         return Err(damaged());
     }
