@@ -12,4 +12,6 @@ mod cluster;
 #[cfg(test)]
 mod sim;
 
+#[cfg(feature = "fuzzing")]
+pub use cluster::fuzzing::check_frames;
 pub use cluster::{Cluster, JoinOptions, Options, TenureHooks, join};

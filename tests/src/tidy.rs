@@ -455,9 +455,17 @@ fn is_declared(path: &str, sources: &BTreeMap<&str, &str>) -> bool {
 
 /// Files that cargo starts from.
 fn is_root(path: &str) -> bool {
-    ["src/lib.rs", "src/main.rs", "src/it/main.rs", "src/tidy.rs", "src/oracle.rs", "server/console/build.rs"]
-        .iter()
-        .any(|root| path.ends_with(root))
+    [
+        "src/lib.rs",
+        "src/main.rs",
+        "src/it/main.rs",
+        "src/fuzz/main.rs",
+        "src/tidy.rs",
+        "src/oracle.rs",
+        "server/console/build.rs",
+    ]
+    .iter()
+    .any(|root| path.ends_with(root))
 }
 
 #[test]

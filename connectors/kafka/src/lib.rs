@@ -9,6 +9,8 @@ mod cluster;
 mod compression;
 mod connection;
 mod fetcher;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 mod messages;
 mod position;
 mod reader;

@@ -6,6 +6,8 @@ mod capture;
 mod connection;
 mod cursor;
 mod filter;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 mod query;
 mod scram;
 mod values;

@@ -4,6 +4,8 @@
 //! a checksum of the column definitions, and any logged statement that changes a table, other than to add columns, is an error.
 
 mod follower;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod image;
 mod json;
 mod statements;

@@ -22,6 +22,8 @@ use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
 use sightline_types::error::{Error, Result, SqlState};
 
+#[cfg(feature = "fuzzing")]
+pub use crate::capture::fuzzing::check_packet;
 use crate::connection::{Connection, Server};
 use crate::rows::{Rows, Statement};
 use crate::tokens::{Token, split_tokens};

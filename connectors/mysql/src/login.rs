@@ -26,7 +26,7 @@ const CACHING_SHA2: &[u8] = b"caching_sha2_password";
 const NONCE_BYTES: usize = 20;
 const SHA1_BYTES: usize = 20;
 
-struct Greeting {
+pub(crate) struct Greeting {
     connection_id: u32,
     offers_tls: bool,
     nonce: Vec<u8>,
@@ -66,7 +66,7 @@ pub(crate) async fn log_in(context: &Context, server: &Server) -> Result<(Wire<B
     Ok((wire, greeting.connection_id))
 }
 
-fn parse_greeting(packet: &[u8]) -> Result<Greeting> {
+pub(crate) fn parse_greeting(packet: &[u8]) -> Result<Greeting> {
     let mut reader = Reader(packet);
     if reader.read_byte()? != 10 {
         return Err(report_bad_response("it is not a MySQL server"));
@@ -139,7 +139,7 @@ fn xor(bytes: &[u8], mask: &[u8]) -> Vec<u8> {
 }
 
 /// RSAES-OAEP with SHA-1 (RFC 8017, section 7.1.1), which ring does not have.
-fn encrypt_rsa(message: &[u8], pem: &[u8]) -> Result<Vec<u8>> {
+pub(crate) fn encrypt_rsa(message: &[u8], pem: &[u8]) -> Result<Vec<u8>> {
     let (modulus, exponent) = parse_public_key(pem)?;
     let width = modulus.bits().div_ceil(8) as usize;
     let too_long = || Error::new(SqlState::INVALID_PASSWORD, "the password is too long for a login without TLS");

@@ -32,7 +32,7 @@ pub(crate) struct Field {
 }
 
 impl Field {
-    fn parse(packet: &[u8]) -> Result<Field> {
+    pub(crate) fn parse(packet: &[u8]) -> Result<Field> {
         let mut reader = Reader(packet);
         for _ in 0..4 {
             reader.read_string()?;
@@ -76,7 +76,7 @@ impl Field {
         self.is_binary && matches!(self.code, code::VARCHAR | code::VECTOR | code::TINY_BLOB..)
     }
 
-    fn read_value(&self, reader: &mut Reader<'_>, wants_bytes: bool, out: &mut String) -> Result<()> {
+    pub(crate) fn read_value(&self, reader: &mut Reader<'_>, wants_bytes: bool, out: &mut String) -> Result<()> {
         match self.code {
             code::TINY => self.read_integer(reader, 1, out)?,
             code::SHORT | code::YEAR => self.read_integer(reader, 2, out)?,

@@ -21,6 +21,8 @@ use sightline_connectors::network::tls::{SSLMODE, SSLROOTCERT};
 use sightline_connectors::options::{OptionSpec, Options};
 use sightline_types::error::{Error, Result};
 
+#[cfg(feature = "fuzzing")]
+pub use crate::capture::fuzzing::check_message;
 use crate::connection::Connection;
 use crate::login::Endpoint;
 

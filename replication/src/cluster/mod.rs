@@ -12,6 +12,8 @@
 
 mod clocks;
 mod driver;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod holdings;
 mod join;
 mod leader;

@@ -7,6 +7,8 @@
 mod census;
 mod detour;
 mod frame;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod greeting;
 mod link;
 mod listen;

@@ -13,6 +13,8 @@ mod backup;
 mod cluster;
 mod cluster_archive;
 mod destination;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 mod ledger;
 mod location;
 mod manifest;

@@ -37,7 +37,7 @@ const KEY_ITERATIONS: NonZeroU32 =
 const KEY_ITERATIONS_MAX: u32 = 2_000_000;
 
 #[derive(Serialize, Deserialize)]
-struct Header {
+pub(crate) struct Header {
     format: u32,
     /// The feature level of the server that wrote it.
     level: u32,
@@ -70,7 +70,7 @@ impl Source {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Marker {
+pub(crate) struct Marker {
     source: Source,
     /// If the backup is encrypted, an empty message that only its key opens.
     key_check: Option<String>,
@@ -303,7 +303,7 @@ fn damaged(location: &str, file: &str, problem: &str) -> Error {
 }
 
 /// Checks a document's version and checksum.
-fn split_document<'a>(location: &str, file: &str, bytes: &'a [u8]) -> Result<(Header, &'a [u8])> {
+pub(crate) fn split_document<'a>(location: &str, file: &str, bytes: &'a [u8]) -> Result<(Header, &'a [u8])> {
     #[derive(Deserialize)]
     struct Version {
         format: u32,

@@ -6,6 +6,8 @@
 mod batch;
 mod convert;
 mod dead_letters;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 mod layout;
 mod line;
 mod metrics;

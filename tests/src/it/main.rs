@@ -26,6 +26,7 @@ mod faults;
 mod files;
 #[path = "../format.rs"]
 mod format;
+mod fuzzed;
 mod grants;
 mod harness;
 mod histories;
@@ -136,6 +137,7 @@ fn trials() -> Vec<Trial> {
     reading::trials(&mut trials);
     plans::trials(&mut trials);
     bad_input::trials(&mut trials);
+    fuzzed::trials(&mut trials);
     crash::trials(&mut trials);
     object_storage::trials(&mut trials);
     jobs::trials(&mut trials);

@@ -6,6 +6,8 @@
 
 mod baseline;
 mod columns;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod inspection;
 mod pgoutput;
 mod publication;

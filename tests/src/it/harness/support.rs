@@ -14,7 +14,7 @@ use tokio::runtime::Runtime;
 pub(crate) type Outcome<T = ()> = Result<T, Failed>;
 
 /// Planning recurses; an unoptimised build needs more than a thread's usual 2 MiB.
-const STACK_BYTES: usize = 32 << 20;
+pub(crate) const STACK_BYTES: usize = 32 << 20;
 
 /// A test that takes longer hangs.
 const TIMEOUT: Duration = Duration::from_secs(240);
