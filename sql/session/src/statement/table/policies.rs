@@ -255,10 +255,12 @@ pub(crate) fn list_targets(ctx: &QueryContext, role: RoleId) -> Result<Vec<(u32,
     Ok(lines)
 }
 
-/// Removes a role from all policies, and drops those that name no other.
+/// Removes a role from policies, and drops those that name no other. Any role may run DROP OWNED for itself, so only the owner of a
+/// table lifts its restrictions.
 pub(crate) fn remove_role(ctx: &QueryContext, role: RoleId) -> Result<Vec<Op>> {
     let catalog = &ctx.snapshot.catalog;
     let naming = Policy::list(catalog, None)?.into_iter().filter(|found| found.policy.roles.contains(&role.0));
+    let naming = naming.filter(|found| found.policy.permissive || is_owner(&ctx.identity, found.table.owner));
     let remove = |mut found: TablePolicy<'_>| {
         found.policy.roles.retain(|named| *named != role.0);
         match found.policy.roles.is_empty() {
@@ -268,7 +270,6 @@ pub(crate) fn remove_role(ctx: &QueryContext, role: RoleId) -> Result<Vec<Op>> {
     };
     let mut ops = Vec::from_iter(naming.map(remove));
     for TablePrivacy { id, name, table, mut policy } in TablePrivacy::list_naming(catalog, role)? {
-        // Any role may run DROP OWNED for itself, which must not lift its restrictions.
         if is_owner(&ctx.identity, table.owner) {
             policy.roles.retain(|named| *named != role.0);
             ops.push(match policy.roles.is_empty() {
