@@ -101,9 +101,11 @@ fn names(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
                 || BEHIND_NAMES.contains(&keyword(t))
                 || (word == Keyword::TOP && t.token == Token::LParen)
         };
-        let is_kind = tokens[..at].iter().rev().find(significant).is_some_and(|t| KINDS_FOLLOW.contains(&keyword(t)));
-        if !is_kind
-            && tokens[at + 1..].iter().find(significant).is_none_or(ends)
+        let before = tokens[..at].iter().rev().find(significant).map_or(Keyword::NoKeyword, keyword);
+        // sqlparser would read `SELECT top + 1` as the TOP clause of SQL Server.
+        let is_operand = word == Keyword::TOP && matches!(before, Keyword::SELECT | Keyword::DISTINCT | Keyword::ALL);
+        if !KINDS_FOLLOW.contains(&before)
+            && (is_operand || tokens[at + 1..].iter().find(significant).is_none_or(ends))
             && let Token::Word(word) = &tokens[at].token
         {
             tokens[at].token = Token::make_word(&word.value.to_lowercase(), Some('"'));
