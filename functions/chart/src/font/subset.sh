@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
-# Makes the font of charts. Needs: apt-get install fonts-noto-cjk; pip install fonttools.
-# It has Latin, Greek, Cyrillic, kana, common signs, all of GB 2312, and the 5,401 common traditional characters of Big5.
+# Makes the font of charts. Needs: apt-get install fonts-noto-cjk unicode-data; pip install fonttools.
+# It has Latin, Greek, Cyrillic, kana, common signs, all of GB 2312, the 5,401 common traditional characters of Big5,
+# and the Table of General Standard Chinese Characters, which adds those of personal and place names.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 characters=$(mktemp)
 trap 'rm -f "$characters"' EXIT
 python3 - >"$characters" <<'PYTHON'
+import bz2
+
+with bz2.open("/usr/share/unicode/Unihan_OtherMappings.txt.bz2", "rt", encoding="utf-8") as mappings:
+    print("".join(chr(int(line.split()[0][2:], 16)) for line in mappings if line.startswith("U+") and "\tkTGH\t" in line))
 for encoding, first, last in (("gb2312", 0xA1A1, 0xF7FE), ("big5", 0xA440, 0xC67E)):
     print("".join(code.to_bytes(2, "big").decode(encoding, "ignore") for code in range(first, last + 1) if code & 0xFF >= 0x40))
 PYTHON
