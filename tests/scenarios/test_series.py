@@ -135,7 +135,9 @@ class Anomalies(SeriesTest):
             scores.append(np.maximum(low - mean, mean - high).clip(lower=0) / (high - low))
         expected = pd.concat(scores, axis=1).max(axis=1)
         is_high = expected >= 0.02
-        is_anomaly = is_high & (is_high.shift(fill_value=False).rolling(48, min_periods=1).sum() == 0)
+        is_first = is_high & (is_high.shift(fill_value=False).rolling(48, min_periods=1).sum() == 0)
+        peak = expected.where(is_high, 0).groupby(is_first.cumsum()).cummax().shift()
+        is_anomaly = is_first | (is_high & (expected > 10 * peak))
 
         (window,) = self.fetch_columns("SELECT anomaly_score_range(y) OVER (ORDER BY n) FROM t ORDER BY n")
         score, flags = self.fetch_columns(
@@ -144,6 +146,12 @@ class Anomalies(SeriesTest):
         np.testing.assert_allclose(window, expected, atol=1e-9)
         np.testing.assert_array_equal(score, window)
         np.testing.assert_array_equal(flags == 1, is_anomaly)
+
+    def test_a_slight_anomaly_does_not_hide_a_large_one(self):
+        values = np.arange(300.0) % 12
+        values[[200, 210, 220]] = [11.5, 1000, 1500]
+        self.load_values(values)
+        self.assertEqual(self.db.run("SELECT y FROM detect_anomalies((TABLE t), n, y) WHERE is_anomaly"), "11.5\n1000")
 
     def test_forecast_method_sees_a_value_out_of_season_and_never_the_future(self):
         values = 10 * np.sin(np.arange(600) * np.pi / 12) + self.random.normal(0, 0.3, 600)

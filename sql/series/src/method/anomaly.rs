@@ -16,6 +16,10 @@ const RANGE_ROWS: usize = 8_640;
 const MEAN_LENGTHS: [usize; 3] = [1, 12, 48];
 const SCORE_MIN: f64 = 0.02;
 const QUIET_ROWS: usize = 48;
+/// A score that exceeds all before it in its burst so many times is an anomaly of its own.
+const ESCALATION: f64 = 10.0;
+/// Any change after a history that is constant but for rounding scores higher, however slight it is. It counts as 1 in its burst.
+const CONSTANT_HISTORY_SCORE: f64 = 1e9;
 
 /// The weight, in values, of a fit's own estimate of its errors.
 const PRIOR_ERRORS: f64 = 10.0;
@@ -53,6 +57,8 @@ pub(crate) struct RangeScorer {
     extremes: [[SlidingMax; 2]; MEAN_LENGTHS.len()],
     /// The position of the last score that reached the threshold.
     last_high: Option<usize>,
+    /// The highest score of the current burst.
+    peak: f64,
 }
 
 impl RangeScorer {
@@ -81,14 +87,19 @@ impl RangeScorer {
         best
     }
 
-    /// Only the first of a burst of high scores is an anomaly.
+    /// The first of a burst of high scores is an anomaly, and so is a far higher one, which a slight start must not hide.
     pub(crate) fn judge_next(&mut self, value: f64) -> Option<Verdict> {
         let score = self.score_next(value)?;
         if score < SCORE_MIN {
             return Some((score, false));
         }
         let previous = self.last_high.replace(self.count);
-        Some((score, previous.is_none_or(|previous| self.count - previous > QUIET_ROWS)))
+        if previous.is_none_or(|previous| self.count - previous > QUIET_ROWS) {
+            self.peak = 0.0;
+        }
+        let is_anomaly = score > ESCALATION * self.peak;
+        self.peak = self.peak.max(if score < CONSTANT_HISTORY_SCORE { score } else { 1.0 });
+        Some((score, is_anomaly))
     }
 }
 
