@@ -17,17 +17,22 @@ const COUNT_PRECISION: u8 = 14;
 const PRECISION_MAX: u8 = 21;
 
 pub(super) fn register(registry: &mut Registry) {
-    SketchAggregate {
-        syntax: "approx_count_distinct(value)",
+    let define_count = |syntax| SketchAggregate {
+        syntax,
         input: Input::Any,
         size: None,
         result: |_| DataType::Int64,
         create: |_, _| Ok(Box::new(Hll { is_count: true, ..Hll::new(COUNT_PRECISION)? })),
-    }
-    .register(
+    };
+    define_count("approx_count_distinct(value)").register(
         registry,
         "The approximate number of distinct values. See [Sketches](sketches.md).",
         "SELECT approx_count_distinct(n % 100) FROM generate_series(1, 1000) n",
+    );
+    define_count("approx_distinct(value)").register(
+        registry,
+        "The same as `approx_count_distinct`.",
+        "SELECT approx_distinct(n % 100) FROM generate_series(1, 1000) n",
     );
     SketchAggregate {
         syntax: "hll_sketch_agg(value [, precision])",

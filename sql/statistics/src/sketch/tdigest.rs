@@ -2,8 +2,10 @@
 
 use arrow::array::{ArrayRef, AsArray};
 use arrow::datatypes::{DataType, Field, Float64Type};
+use datafusion::common::ScalarValue;
 use datasketches::tdigest::TDigestMut;
 use sightline_context::registry::Registry;
+use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::cast_array;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -14,6 +16,18 @@ use super::{build_damage_error, build_value_error};
 const COMPRESSION: Size = Size { name: "compression", range: 10..=10_000, default: 200 };
 
 pub(super) fn register(registry: &mut Registry) {
+    SketchAggregate {
+        syntax: "approx_median(number)",
+        input: Input::Numbers,
+        size: None,
+        result: |_| DataType::Float64,
+        create: |_, _| Ok(Box::new(Median(Digest(TDigestMut::new(COMPRESSION.default).map_err(build_value_error)?)))),
+    }
+    .register(
+        registry,
+        "The approximate median, from a t-digest.",
+        "SELECT approx_median(n) FROM generate_series(1, 99) n",
+    );
     SketchAggregate {
         syntax: "tdigest_sketch_agg(number [, compression])",
         input: Input::Numbers,
@@ -108,5 +122,31 @@ impl Sketch for Digest {
 
     fn size(&self) -> usize {
         self.0.estimated_size()
+    }
+}
+
+#[derive(Debug)]
+struct Median(Digest);
+
+impl Sketch for Median {
+    fn add_values(&mut self, values: &ArrayRef, field: &Field) -> datafusion::common::Result<()> {
+        self.0.add_values(values, field)
+    }
+
+    fn merge(&mut self, bytes: &[u8]) -> Result<()> {
+        self.0.merge(bytes)
+    }
+
+    fn save_state(&mut self) -> Option<Vec<u8>> {
+        self.0.save_state()
+    }
+
+    fn evaluate(&mut self) -> datafusion::common::Result<ScalarValue> {
+        let median = self.0.0.quantile(0.5).map_err(|error| to_datafusion(build_value_error(error)))?;
+        Ok(ScalarValue::Float64(median))
+    }
+
+    fn size(&self) -> usize {
+        self.0.size()
     }
 }
