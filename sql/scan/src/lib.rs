@@ -5,8 +5,8 @@
 //! store ever sees. So projection with expressions, static and dynamic filters, limits, byte-range splits, work stealing,
 //! statistics and metrics are DataFusion's own code for both tiers, and a join sees one leaf.
 //!
-//! 1. [`plan`] prunes parts by the manifest's zone maps ([`PartZones`]) before anything is opened. Where an index finds few
-//!    rows of a part, its other rows count as deleted ([`index`]).
+//! 1. [`plan`] prunes parts by the manifest's zone maps ([`PartZones`]) and by hash [`buckets`] before anything is opened.
+//!    Where an index finds few rows of a part, its other rows count as deleted ([`index`]).
 //! 2. What is left becomes files with statistics, split into partitions by the cost of decoding them.
 //! 3. DataFusion pushes projection and filters into [`HybridSource`].
 //! 4. Parquet is read through [`StoredColumns`], which knows stored names, younger columns and older types.
@@ -16,6 +16,7 @@
 
 mod adapter;
 mod bounds;
+mod buckets;
 mod choice;
 mod coded;
 mod decoded;
@@ -250,7 +251,8 @@ fn wanted_columns(request: &Request<'_>) -> Vec<bool> {
 
 /// Parts that may hold rows for which the predicate is true. Some have none left, and are kept for the table's history only.
 fn kept_parts(request: &Request<'_>, columns: &StoredColumns, pruner: Option<&Pruner>) -> Vec<Arc<Part>> {
-    let parts = request.snapshot.parts.iter().filter(|p| p.rows() > 0).cloned().collect::<Vec<_>>();
+    let mut parts = request.snapshot.parts.iter().filter(|p| p.rows() > 0).cloned().collect::<Vec<_>>();
+    buckets::retain_matching(request, &mut parts);
     let keep = match pruner {
         Some(pruner) if !parts.is_empty() => pruner.prune(&PartZones::new(&request.snapshot.def, columns, &parts)),
         _ => None,

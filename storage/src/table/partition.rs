@@ -141,6 +141,15 @@ impl Partitioner {
     }
 }
 
+/// Prints the bucket of `hash(column, buckets)` for the one value of an array, as a partition's name has it.
+///
+/// # Errors
+/// 0A000 for a type that has no hash.
+pub fn name_bucket(value: &ArrayRef, buckets: u32) -> Result<String> {
+    let expr = Expr { column: String::new(), kind: Kind::Hash(buckets.max(1)) };
+    Ok(expr.labels(value)?.labels.concat())
+}
+
 /// Whether this is the error of a write to more than [`PARTITIONS_MAX`] partitions.
 pub fn is_too_scattered(error: &Error) -> bool {
     error.code() == SqlState::PROGRAM_LIMIT_EXCEEDED && error.get_hint() == Some(TOO_MANY_HINT)
