@@ -274,8 +274,8 @@ impl<'a> Analysis<'a> {
     fn factor(&mut self, factor: &'a TableFactor) -> Result<()> {
         match factor {
             TableFactor::Table { name, alias, args: None, version, .. } => {
-                if let Some(TableVersion::ForSystemTimeAsOf(time)) = version {
-                    self.lateral(false, |a| a.within(Clause::AsOf, |a| a.expression(time)))?;
+                if let Some(TableVersion::ForSystemTimeAsOf(point) | TableVersion::VersionAsOf(point)) = version {
+                    self.lateral(false, |a| a.within(Clause::AsOf, |a| a.expression(point)))?;
                 }
                 self.relation(name, alias.as_ref())
             }

@@ -21,7 +21,9 @@ use sightline_syntax::words::{fold, ident};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
-use sqlparser::ast::{self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, TableFactor, VisitorMut};
+use sqlparser::ast::{
+    self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, TableFactor, TableVersion, VisitorMut,
+};
 
 use crate::refresh::segment::Segment;
 use crate::segment_bitmap::{LOAD, Members, TEST};
@@ -101,6 +103,7 @@ impl Pass<'_> {
     fn relation(&mut self, factor: &mut TableFactor) -> Result<()> {
         self.objects.extend(sightline_plan::chart::named::prepare(self.ctx, self.path, factor)?);
         self.objects.extend(sightline_plan::endpoint::prepare_call(self.ctx, self.path, factor)?);
+        self.call_for_version(factor)?;
         let (name, given, alias) = match factor {
             TableFactor::Table { name, args: Some(args), alias, .. } => (name, &args.args, alias),
             TableFactor::Function { name, args, alias, .. } => (name, &*args, alias),
@@ -120,6 +123,27 @@ impl Pass<'_> {
             return Err(Error::internal("a SELECT is read as something else"));
         };
         *factor = select.from.remove(0).relation;
+        Ok(())
+    }
+
+    /// Rewrites `vip VERSION AS OF n` as `segment('vip', n) vip`.
+    fn call_for_version(&self, factor: &mut TableFactor) -> Result<()> {
+        let TableFactor::Table { name, alias, args, version, .. } = factor else { return Ok(()) };
+        let Some(TableVersion::VersionAsOf(number)) = version.take_if(|v| matches!(v, TableVersion::VersionAsOf(_)))
+        else {
+            return Ok(());
+        };
+        let parts = Vec::from_iter(name.0.iter().filter_map(|part| part.as_ident().map(fold)));
+        if find_in(self.ctx, self.path, ObjectKind::Segment, &parts).is_err() {
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a segment", parts.join(".")))
+                .hint("Only segments have numbered versions. Read a table FOR SYSTEM_TIME AS OF a time."));
+        }
+        let last = name.0.last().and_then(|part| part.as_ident()).cloned();
+        *alias = alias.take().or(last.map(|name| ast::TableAlias { explicit: true, name, columns: vec![], at: None }));
+        let given = [Expr::value(ast::Value::SingleQuotedString(name.to_string())), Expr::Nested(Box::new(number))];
+        let given = given.map(|value| FunctionArg::Unnamed(FunctionArgExpr::Expr(value)));
+        *args = Some(ast::TableFunctionArgs { args: given.into(), settings: None });
+        *name = vec![ast::Ident::new("segment")].into();
         Ok(())
     }
 

@@ -1,5 +1,5 @@
-//! `FROM t FOR SYSTEM_TIME AS OF time`, which the library reads in no dialect of PostgreSQL: [`plain`] makes it arguments of the
-//! relation, which [`taken`] takes out of the tree again. Where no relation stands the words are left, and refused.
+//! `FROM t FOR SYSTEM_TIME AS OF time` and `FROM t VERSION AS OF n`, which sqlparser's PostgreSQL dialect lacks. [`plain`] turns
+//! them into arguments of the relation, and [`taken`] removes those from the tree. Anywhere else the words are left alone.
 
 use std::ops::ControlFlow;
 
@@ -13,9 +13,9 @@ use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
 use crate::parser::dialect::{Bounded, attempt};
 use crate::walk;
 
-/// The first argument, which no user can write.
-const MARK: &str = "\u{1}as of";
-const WORDS: [&str; 4] = ["FOR", "SYSTEM_TIME", "AS", "OF"];
+/// The first argument for each clause, which no user can write.
+const TIME_MARK: &str = "\u{1}as of";
+const VERSION_MARK: &str = "\u{1}version as of";
 
 fn significant(token: &TokenWithSpan) -> bool {
     !matches!(token.token, Token::Whitespace(_))
@@ -25,25 +25,40 @@ fn is(token: &TokenWithSpan, word: &str) -> bool {
     matches!(&token.token, Token::Word(w) if w.quote_style.is_none() && w.value.eq_ignore_ascii_case(word))
 }
 
-/// The clause as arguments.
-pub(crate) fn plain(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
-    if !tokens.iter().any(|t| is(t, WORDS[1])) {
+/// The clauses as arguments.
+pub(crate) fn plain(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    if !tokens.iter().any(|t| is(t, "OF")) {
         return tokens;
     }
+    let tokens = move_clause(tokens, &["FOR", "SYSTEM_TIME", "AS", "OF"], TIME_MARK, |_| true);
+    // In PostgreSQL `version AS of` is a column with an alias, which none of these can follow.
+    let is_version = |first: &Token| {
+        matches!(first, Token::Number(..) | Token::Placeholder(_) | Token::SingleQuotedString(_) | Token::LParen)
+    };
+    move_clause(tokens, &["VERSION", "AS", "OF"], VERSION_MARK, is_version)
+}
+
+fn move_clause(
+    mut tokens: Vec<TokenWithSpan>,
+    words: &[&str],
+    mark: &str,
+    starts_value: fn(&Token) -> bool,
+) -> Vec<TokenWithSpan> {
     let dialect = Bounded::new(tokens.len());
     let mut from = 0;
-    while let Some(at) = (from..tokens.len()).find(|n| is(&tokens[*n], WORDS[0])) {
+    while let Some(at) = (from..tokens.len()).find(|n| is(&tokens[*n], words[0])) {
         from = at + 1;
-        let words = (at..tokens.len()).filter(|n| significant(&tokens[*n])).take(4).collect::<Vec<_>>();
-        let all = words.len() == 4 && words.iter().zip(WORDS).all(|(n, word)| is(&tokens[*n], word));
-        let Some(relation) = relation_end(&tokens[..at]).filter(|_| all) else { continue };
-        let Some(end) = expression_end(&dialect, &tokens, words[3] + 1) else { continue };
+        let mut places = (at..tokens.len()).filter(|n| significant(&tokens[*n]));
+        let has_words = words.iter().all(|word| places.next().is_some_and(|n| is(&tokens[n], word)));
+        let Some(start) = places.next().filter(|n| has_words && starts_value(&tokens[*n].token)) else { continue };
+        let Some(relation) = relation_end(&tokens[..at]) else { continue };
+        let Some(end) = expression_end(&dialect, &tokens, start) else { continue };
         let span = tokens[at].span;
         let made = |token| TokenWithSpan::new(token, span);
-        let mark = Word { value: MARK.to_string(), quote_style: Some('"'), keyword: Keyword::NoKeyword };
-        let time = tokens.drain(at..end).skip(words[3] + 1 - at).collect::<Vec<_>>();
+        let mark = Word { value: mark.to_string(), quote_style: Some('"'), keyword: Keyword::NoKeyword };
+        let value = tokens.drain(at..end).skip(start - at).collect::<Vec<_>>();
         let begun = [made(Token::LParen), made(Token::Word(mark)), made(Token::Comma)];
-        tokens.splice(relation..relation, begun.into_iter().chain(time).chain([made(Token::RParen)]));
+        tokens.splice(relation..relation, begun.into_iter().chain(value).chain([made(Token::RParen)]));
         from = relation + 1;
     }
     tokens
@@ -89,7 +104,7 @@ fn expression_end(dialect: &Bounded, tokens: &[TokenWithSpan], start: usize) -> 
     Some(start + parser.get_current_index() + 1)
 }
 
-/// Makes the arguments the version of their relation, as `timestamptz`.
+/// Makes the arguments the version of their relation. A time is cast to `timestamptz`.
 pub(crate) fn taken(node: &mut impl VisitMut) {
     let _: ControlFlow<()> = walk::tree_mut(node, &mut Pass);
 }
@@ -104,12 +119,15 @@ impl VisitorMut for Pass {
             && let Some(given) = args
             && let [
                 FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Identifier(mark))),
-                FunctionArg::Unnamed(FunctionArgExpr::Expr(time)),
+                FunctionArg::Unnamed(FunctionArgExpr::Expr(value)),
             ] = given.args.as_mut_slice()
-            && mark.value == MARK
+            && [TIME_MARK, VERSION_MARK].contains(&mark.value.as_str())
         {
-            let time = std::mem::replace(time, Expr::value(Value::Null));
-            *version = Some(TableVersion::ForSystemTimeAsOf(as_time(time)));
+            let value = std::mem::replace(value, Expr::value(Value::Null));
+            *version = Some(match mark.value.as_str() {
+                TIME_MARK => TableVersion::ForSystemTimeAsOf(as_time(value)),
+                _ => TableVersion::VersionAsOf(value),
+            });
             *args = None;
         }
         ControlFlow::Continue(())
