@@ -3,6 +3,7 @@
 
 mod cost;
 mod json;
+mod write;
 
 use sightline_context::resolve::remove_signatures;
 use sightline_passes::walk::Walk;
@@ -74,24 +75,29 @@ pub(super) async fn run(
     let (query, operation) = explained(&ctx, body, types)?;
     let mut planned = super::query::plan(&ctx, &query, types)?;
     planned.source = Source::new(&ctx, statement, types, &parameters).filter(|_| Source::is_explained(&ctx));
-    if explain.analyze && !matches!(body, Body::Query(_)) {
-        return Err(Error::unsupported("EXPLAIN ANALYZE of a statement that writes is not supported")
-            .hint("EXPLAIN shows how its rows are read; EXPLAIN ANALYZE takes a query."));
-    }
-    let (optimized, physical) = sightline_plan::explain(&ctx, planned, parameters, explain.analyze).await?;
+    // A write runs as it would alone. Its query must not run a second time, for the metrics of its operators.
+    let writes = explain.analyze && !matches!(body, Body::Query(_) | Body::Declare(_));
+    let has_metrics = explain.analyze && !writes;
+    let (optimized, physical) = sightline_plan::explain(&ctx, planned, parameters.clone(), has_metrics).await?;
+    let outcome = match writes {
+        true => Some(Box::pin(write::run(session, statement, types, parameters)).await?),
+        false => None,
+    };
     let is_restricted = has_hidden_figures(&physical);
     let cost = (!matches!(option(explain, "costs"), Some("false" | "off" | "0")))
         .then(|| Cost::of(physical.as_ref(), is_restricted));
     if option(explain, "format") == Some("json") {
-        let rows = physical.metrics().and_then(|metrics| metrics.output_rows()).filter(|_| explain.analyze);
-        let text = json::document(&optimized, operation, explain.verbose, cost, rows);
+        let rows = physical.metrics().and_then(|metrics| metrics.output_rows()).filter(|_| has_metrics);
+        let rows = outcome.as_ref().map_or(rows, |outcome| Some(outcome.rows));
+        let elapsed = outcome.map(|outcome| outcome.elapsed);
+        let text = json::document(&optimized, operation, explain.verbose, cost, rows, elapsed);
         return text_rows(columns(explain), vec![vec![text]], "EXPLAIN");
     }
     let mut lines = Vec::new();
     let show = |plan: &dyn ExecutionPlan, indent: &str, lines: &mut Vec<String>| {
         let mut pending = vec![(plan, indent.to_string())];
         while let Some((node, indent)) = pending.pop() {
-            let shown = match explain.analyze {
+            let shown = match has_metrics {
                 true => DisplayableExecutionPlan::with_metrics(node),
                 false => DisplayableExecutionPlan::new(node),
             };
@@ -113,6 +119,10 @@ pub(super) async fn run(
     for (name, shared) in sightline_plan::shared_plans(&physical) {
         lines.push(format!("{name}:"));
         show(shared.as_ref(), "  ", &mut lines);
+    }
+    if let Some(outcome) = outcome {
+        lines.push(format!("Rows Written: {}", outcome.rows));
+        lines.push(format!("Execution Time: {:.3} ms", outcome.elapsed.as_secs_f64() * 1e3));
     }
     if !explain.analyze {
         lines.push("Logical plan:".to_string());

@@ -51,7 +51,7 @@ export function ChartPane({ session, sql, mark }: ViewProps & { mark: string }):
 
 export function PlanPane({ session, sql }: ViewProps): JSX.Element {
   const [analyzes, setAnalyzes] = useState(false);
-  const explain = `EXPLAIN ${analyzes ? "ANALYZE " : ""}${sql}`;
+  const explain = `EXPLAIN ${analyzes && isQuery(sql) ? "ANALYZE " : ""}${sql}`;
   const state = useLoad((signal) => session.inspect(explain, signal), [explain], { ignoresWrites: true });
   return (
     <div class="stack" aria-busy={state.isLoading}>

@@ -1,18 +1,21 @@
 //! EXPLAIN (FORMAT JSON): the optimised logical plan in the shape of PostgreSQL's tree. As there a projection is no node, but the
 //! output of the one below, so that a client can follow a column to the side of the join that it comes from.
 
+use std::time::Duration;
+
 use datafusion::logical_expr::{JoinType, LogicalPlan};
 use serde_json::{Value, json};
 
 use super::cost::Cost;
 
-/// The whole text. `operation` is what a statement writes, `rows` how many ANALYZE has seen.
+/// The whole text. `operation` is what a statement writes, `rows` how many ANALYZE has seen, and `elapsed` how long its write took.
 pub(super) fn document(
     plan: &LogicalPlan,
     operation: Option<&str>,
     verbose: bool,
     cost: Option<Cost>,
     rows: Option<usize>,
+    elapsed: Option<Duration>,
 ) -> String {
     let mut top = node(plan, verbose);
     if let Some(operation) = operation {
@@ -28,7 +31,11 @@ pub(super) fn document(
     if let Some(rows) = rows {
         top["Actual Rows"] = json!(rows);
     }
-    format!("{:#}", json!([{"Plan": top}]))
+    let mut document = json!({"Plan": top});
+    if let Some(elapsed) = elapsed {
+        document["Execution Time"] = json!(elapsed.as_secs_f64() * 1e3);
+    }
+    format!("{:#}", json!([document]))
 }
 
 fn node(plan: &LogicalPlan, verbose: bool) -> Value {
