@@ -129,6 +129,23 @@ class ClusterSqlTest(ClusterTest):
         for node in self.cluster.nodes:
             self.assert_fails("3D000", node.wire, "brief")
 
+    def test_3_operators_see_the_activity_of_all_nodes(self):
+        near, far = self.connect("near"), self.connect("far")
+        far.run("SET log_min_duration_statement = 0")
+        far.run("SELECT 1 AS recorded")
+        pid = self.start_sleeping(far, "far")
+        activity = f"SELECT datname, state, query FROM pg_stat_activity WHERE pid = {pid}"
+        slow = f"SELECT tenant, query FROM sys.slow_queries WHERE pid = {pid} AND coalesce(rows, 1) = 1 LIMIT 1"
+        self.assertEqual(near.run(activity), "far|active|SELECT pg_sleep(600)")
+        self.assertEqual(near.run(slow), "far|SELECT $1 AS recorded")
+        near.run("CREATE ROLE watcher CREATEDB")
+        near.run("CREATE ROLE member IN ROLE pg_read_all_stats; SET ROLE watcher")
+        self.assertEqual(near.run(activity), "far||<insufficient privilege>")
+        self.assertEqual(near.run(slow), "far|<insufficient privilege>")
+        near.run("SET ROLE member")
+        self.assertEqual((near.run(activity), near.run(slow)), ("", ""))
+        near.run(f"RESET ROLE; SELECT pg_terminate_backend({pid}, 30000)")
+
     def test_3_signals_reach_other_nodes(self):
         near, far = self.connect("near"), self.connect("far")
         pid = self.start_sleeping(far, "far")

@@ -58,6 +58,11 @@ pub(crate) fn register(peers: &Peers, database: &Arc<Database>) {
         let database = upgrade(&weak);
         async move { sightline_erasure::serve_request(&*database?, &request).await }.boxed()
     });
+    let weak = Arc::downgrade(database);
+    peers.serve_calls(sightline_system::activity::SERVICE, Handle::current(), move |_, request| {
+        let database = upgrade(&weak);
+        async move { sightline_system::activity::serve_request(&*database?, &request) }.boxed()
+    });
     watch_dropped_tenants(database);
     watch_lost_groups(database);
 }

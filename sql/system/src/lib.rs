@@ -9,6 +9,7 @@
 //! physical; the builder fills `rows`; DataFusion filters them. Functions that need session or catalog
 //! ([`system_function`]) are made for each statement and hold its [`QueryContext`].
 
+pub mod activity;
 pub mod functions;
 mod indexdef;
 mod information_schema;

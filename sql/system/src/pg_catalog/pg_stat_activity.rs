@@ -1,15 +1,14 @@
 //! `pg_stat_activity`: the sessions of the tenant; operators see all. What others do is shown to superusers, to the tenant's
 //! owner and to members of `pg_read_all_stats` only.
 
-use std::collections::HashMap;
-
 use arrow::array::RecordBatch;
-use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
-use sightline_context::database::Activity;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
+use sightline_types::ids::TenantId;
+
+use crate::activity::{SessionRecord, gather_sessions};
 
 /// What PostgreSQL shows instead of a statement that is nobody else's business.
 const HIDDEN: &str = "<insufficient privilege>";
@@ -38,33 +37,32 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "backend_type",
         ],
     );
-    let visible = objects::tenants(ctx).map(|t| t.id).collect::<Vec<_>>();
-    let locks = ctx.database.advisory.all();
-    let waiting = locks.iter().filter(|l| l.waits_since_us.is_some()).map(|l| (l.request.pid, l.request.key.kind()));
-    let waiting = waiting.collect::<HashMap<_, _>>();
-    for a in ctx.database.activity().into_iter().filter(|a| visible.contains(&a.info.tenant)) {
-        let shown = objects::may_watch_user(ctx, a.info.tenant, a.info.role, a.info.user.as_deref());
-        let waits = waits_for(&a, &waiting);
+    for session in gather_sessions(ctx)? {
+        if ctx.meta.tenant(TenantId(session.owner.tenant)).is_none() {
+            continue;
+        }
+        let shown = session.owner.is_watchable(ctx);
+        let (wait_type, wait_event) = describe_wait(&session).unzip();
         let time = |us: i64| (us != 0).then_some(us).into();
         let own = |v: Value| if shown { v } else { Value::Null };
         rows.push([
-            a.info.tenant.0.into(),
-            a.info.tenant_name.into(),
-            a.pid.into(),
-            a.info.role.0.into(),
-            a.info.role_name.into(),
-            a.application_name.to_string().into(),
-            own(a.info.peer.map(|p| p.ip().to_string()).into()),
-            own(a.info.peer.map(|p| i32::from(p.port())).into()),
-            own(a.info.connected_us.into()),
-            own(time(a.transaction_us)),
-            own(time(a.started_us)),
-            own(time(a.changed_us)),
-            own(waits.map(|(kind, _)| kind).into()),
-            own(waits.map(|(_, event)| event).into()),
-            own(a.state.into()),
-            own((a.query_id != 0).then_some(a.query_id).into()),
-            if shown { a.query.into() } else { HIDDEN.into() },
+            session.owner.tenant.into(),
+            session.owner.tenant_name.into(),
+            session.owner.pid.into(),
+            session.owner.role.into(),
+            session.owner.role_name.into(),
+            session.application_name.into(),
+            own(session.peer.map(|p| p.ip().to_string()).into()),
+            own(session.peer.map(|p| i32::from(p.port())).into()),
+            own(session.connected_us.into()),
+            own(time(session.transaction_us)),
+            own(time(session.started_us)),
+            own(time(session.changed_us)),
+            own(wait_type.into()),
+            own(wait_event.into()),
+            own(session.state.into()),
+            own((session.query_id != 0).then_some(session.query_id).into()),
+            if shown { session.query.into() } else { HIDDEN.into() },
             own("client backend".into()),
         ]);
     }
@@ -72,9 +70,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
 }
 
 /// What a session waits for, in PostgreSQL's words: the client between statements, or a lock.
-fn waits_for(a: &Activity, waiting: &HashMap<i32, &'static str>) -> Option<(&'static str, &'static str)> {
-    match a.state {
-        "active" => waiting.get(&a.pid).map(|kind| ("Lock", *kind)),
-        _ => Some(("Client", "ClientRead")),
+fn describe_wait(session: &SessionRecord) -> Option<(&'static str, String)> {
+    match session.state.as_str() {
+        "active" => session.awaited_lock.clone().map(|kind| ("Lock", kind)),
+        _ => Some(("Client", "ClientRead".to_owned())),
     }
 }

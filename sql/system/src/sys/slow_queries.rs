@@ -1,13 +1,13 @@
 //! `sys.slow_queries`. Visibility follows `pg_stat_statements`.
 
 use arrow::array::RecordBatch;
-use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 
 use super::statements::HIDDEN;
+use crate::activity::gather_slow_queries;
 
 pub(super) const SHAPE: &str = "15340\tsys\tslow_queries\tv
     ended_at:timestamptz  When the statement ended.
@@ -39,24 +39,22 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             "trace_id",
         ],
     );
-    for tenant in objects::tenants(ctx) {
-        for query in ctx.database.slow_queries.list(tenant.id) {
-            let visible =
-                Some(&query).filter(|query| objects::may_watch_user(ctx, tenant.id, query.role, query.user.as_deref()));
-            rows.push([
-                query.ended_us.into(),
-                (&tenant.name).into(),
-                (&query.role_name).into(),
-                query.pid.into(),
-                Value::Float(query.duration.as_secs_f64() * 1e3),
-                visible.and_then(|query| query.outcome.ok()).into(),
-                visible.and_then(|query| Some(query.outcome.err()?.to_string())).into(),
-                visible.map(|query| query.query_id).into(),
-                visible.map_or_else(|| HIDDEN.into(), |query| (&query.text).into()),
-                visible.and_then(|query| query.origin.request_id.as_deref().map(str::to_owned)).into(),
-                visible.and_then(|query| Some(query.origin.trace?.trace_id.to_string())).into(),
-            ]);
-        }
+    for query in gather_slow_queries(ctx)? {
+        let is_shown = query.owner.is_watchable(ctx);
+        let show = |value: Value| if is_shown { value } else { Value::Null };
+        rows.push([
+            query.ended_us.into(),
+            query.owner.tenant_name.into(),
+            query.owner.role_name.into(),
+            query.owner.pid.into(),
+            Value::Float(query.duration.as_secs_f64() * 1e3),
+            show(query.rows.into()),
+            show(query.sqlstate.into()),
+            show(query.query_id.into()),
+            if is_shown { query.query.into() } else { HIDDEN.into() },
+            show(query.request_id.into()),
+            show(query.trace_id.into()),
+        ]);
     }
     rows.finish()
 }
