@@ -160,7 +160,7 @@ class ServerPackTest(PackTest):
         self.addCleanup(self.db.close)
         wait_for(lambda: self.server.http("/health") and self.db.run("SELECT count(*) > 0 FROM sys.metrics") == "t")
         self.db.run("CALL sys.install_pack('server', schema => 'ops'); SET log_min_duration_statement = 0")
-        self.assertEqual(self.db.run("SELECT count(*) FROM sys.alerts WHERE schema_name = 'ops'"), "13")
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.alerts WHERE schema_name = 'ops'"), "14")
 
         def fail_statements():
             for _ in range(20):
@@ -175,3 +175,16 @@ class ServerPackTest(PackTest):
 
 if __name__ == "__main__":
     unittest.main()
+
+    def test_server_pack_sees_the_failing_jobs_of_other_tenants(self):
+        self.db.run("CALL sys.install_pack('server'); PAUSE ALERT ALL")
+        self.assertRegex(self.db.notices[0], "^01000 sys.metrics is empty in this database")
+        operator = self.server.connect()
+        self.addCleanup(operator.close)
+        operator.run("CALL sys.install_pack('server'); PAUSE ALERT ALL")
+        dry_run = "EXECUTE ALERT server_tenant_jobs_failing DRY RUN"
+        self.assertEqual(operator.run(dry_run), "")
+        self.db.run("CREATE SCHEDULE broken MANUAL DO SELECT 1 / count(*) FROM sys.probe_results")
+        for _ in range(3):
+            self.db.run(f"SELECT wait_run({self.db.run('EXECUTE SCHEDULE broken')})")
+        self.assertIn(f'{{"tenant": "{self.tenant}"}}|{{"jobs": 1', wait_for(lambda: operator.run(dry_run)))

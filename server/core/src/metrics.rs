@@ -3,6 +3,7 @@
 
 pub mod cluster;
 mod host;
+mod jobs;
 mod loaders;
 pub mod requests;
 
@@ -147,6 +148,7 @@ fn page(mut page: Page, phase: Phase, statements: &Statements, database: Option<
         write_erasure_metrics(&mut page, database);
         write_audit_metrics(&mut page, database);
         write_live_metrics(&mut page, database, &names);
+        jobs::write_metrics(&mut page, database, &names);
         loaders::write_metrics(&mut page, database, &names);
         page.family("sightline_pushed_rows_total", "counter", "Pushed rows, by protocol and outcome.");
         for (protocol, outcome, count) in sightline_push::count_pushed_rows(database) {

@@ -10,6 +10,7 @@ COMMENT ON ALERT server_connections IS '[[Connections are near max_connections.|
 COMMENT ON ALERT server_storage_errors IS '[[Flushes or maintenance fail.|刷盘或维护任务失败。]]';
 COMMENT ON ALERT server_damaged_parts IS '[[A part is damaged, or was repaired within the last day.|数据文件已损坏，或在过去一天内被修复过。]]';
 COMMENT ON ALERT server_jobs_failing IS '[[A job fails repeatedly.|后台任务连续失败。]]';
+COMMENT ON ALERT server_tenant_jobs_failing IS '[[Jobs of another tenant fail repeatedly.|其他租户的后台任务连续失败。]]';
 COMMENT ON ALERT server_jobs_late IS '[[Runs have been queued for more than ten minutes.|任务排队超过十分钟。]]';
 COMMENT ON ALERT server_channels_failing IS '[[A channel cannot deliver.|通知渠道无法投递。]]';
 COMMENT ON ALERT server_probes_down IS '[[A probe has not succeeded for five minutes.|探测已连续五分钟失败。]]';

@@ -14,6 +14,7 @@ use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
 use sightline_session::session::Session;
 use sightline_storage::catalog::Trigger;
+use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_syntax::parser::object::{Reference, Route, TriggerClause, Verb, Window};
 use sightline_syntax::parser::{self, Body};
@@ -267,6 +268,13 @@ pub(super) async fn install_pack(session: &mut Session, pack: &str, channel: Opt
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("pack \"{pack}\" does not exist"))
             .hint(format!("Valid packs are {}.", PACKS.map(|(name, _)| name).join(", "))));
     };
+    if pack == "server" && session.identity().tenant_name != DEFAULT_TENANT {
+        let message = "sys.metrics is empty in this database, so the alerts on the server's resources get no data";
+        let hint = format!(
+            "Install the pack in the database {DEFAULT_TENANT}, where it also watches the jobs of all tenants."
+        );
+        session.notice(Notice { hint: Some(hint), ..Notice::warning(SqlState::new("01000"), message) });
+    }
     let route =
         |name| vec![Route { channel: Reference { name, oid: 0 }, template: None, events: None, min_severity: None }];
     let notify = channel.map(split_name).transpose()?.map(route);

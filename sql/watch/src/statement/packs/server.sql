@@ -42,6 +42,11 @@ CREATE ALERT IF NOT EXISTS server_jobs_failing EVERY '1 minute' KEYED BY (kind, 
 AS SELECT kind, schema_name, name, consecutive_failures, enabled FROM sys.objects
    WHERE consecutive_failures >= 3 OR consecutive_failures > 0 AND paused_reason IS NOT NULL;
 
+CREATE ALERT IF NOT EXISTS server_tenant_jobs_failing EVERY '1 minute' KEYED BY (tenant) COMMENT 'Jobs of another tenant fail repeatedly.'
+AS SELECT labels ->> 'tenant' AS tenant, max(value) AS jobs FROM sys.metrics
+   WHERE name = 'sightline_jobs_failing' AND at > now() - interval '2 minutes' AND labels ->> 'tenant' <> current_database()
+   GROUP BY 1;
+
 CREATE ALERT IF NOT EXISTS server_jobs_late EVERY '1 minute' COMMENT 'Runs wait for their turn for more than ten minutes.'
 AS SELECT count(*) AS runs FROM sys.job_runs
    WHERE status = 'queued' AND attempt = 0 AND queued_at < now() - interval '10 minutes' HAVING count(*) > 0;
