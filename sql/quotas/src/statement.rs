@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
-use sightline_context::database::find_tenant;
+use sightline_context::catalog::objects::find_visible_tenant;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{Stored, decode_value, encode_value};
 use sightline_session::answer::Answer;
@@ -267,7 +267,7 @@ fn set_targets(ctx: &QueryContext, quota: &mut Quota, verb: &str, targets: &Targ
 
 fn resolve_tenant(ctx: &QueryContext, name: &str) -> Result<TenantId> {
     let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"));
-    find_tenant(&ctx.meta, name).map(|tenant| tenant.id).ok_or_else(missing)
+    find_visible_tenant(ctx, name).map(|tenant| tenant.id).ok_or_else(missing)
 }
 
 fn set_prices(ctx: &QueryContext, tenant: &str, json: Option<&str>) -> Result<Op> {

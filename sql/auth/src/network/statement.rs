@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::catalog::objects::find_visible_tenant;
 use sightline_context::catalog::objects::role_name;
-use sightline_context::database::find_tenant;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{Stored, decode_value};
 use sightline_session::answer::Answer;
@@ -198,7 +198,7 @@ fn resolve_target(ctx: &QueryContext, PolicyAssignment { target, policy }: &Poli
         Target::Tenant { name, .. } => {
             let name = name.as_ref().unwrap_or(&ctx.identity.tenant_name);
             let unknown = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"));
-            let tenant = find_tenant(&ctx.meta, name).ok_or_else(unknown)?.id;
+            let tenant = find_visible_tenant(ctx, name).ok_or_else(unknown)?.id;
             // A tenant can have two policies: its own, and one from the operator.
             let is_assigned =
                 |scope: Scope, subject| scope.definitions(ctx).get(Assignment::KIND, subject, "").is_some();

@@ -328,6 +328,12 @@ pub fn tenants(ctx: &QueryContext) -> impl Iterator<Item = &Arc<TenantDef>> {
     ctx.meta.tenants.values().filter(move |t| operator || t.id == ctx.identity.tenant)
 }
 
+/// Finds a tenant among [`tenants`], so that no error tells a tenant's role which others exist.
+pub fn find_visible_tenant<'a>(ctx: &'a QueryContext, name: &str) -> Option<&'a Arc<TenantDef>> {
+    let found = crate::database::find_tenant(&ctx.meta, name)?;
+    (ctx.identity.role.is_operator() || found.id == ctx.identity.tenant).then_some(found)
+}
+
 /// All CHECK constraints with their OIDs.
 pub fn checks(ctx: &QueryContext) -> impl Iterator<Item = (u32, &TableDef, &CheckDef)> {
     tables(ctx).flat_map(|t| t.checks.iter().map(|c| (check_oid(t.id.0, c), t.as_ref(), c)))

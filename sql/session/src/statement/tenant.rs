@@ -7,6 +7,7 @@ use std::time::Duration;
 use sightline_context::answer::Notice;
 use sightline_context::audit;
 use sightline_context::authorize::{Action, Allowed, authorize};
+use sightline_context::catalog::objects::find_visible_tenant;
 use sightline_context::database::tenants::Question;
 use sightline_context::database::{ALIAS, PendingCommit, find_tenant};
 use sightline_context::query::QueryContext;
@@ -157,7 +158,7 @@ fn missing(name: &str) -> Error {
 }
 
 fn find(ctx: &QueryContext, name: &str) -> Result<Arc<TenantDef>> {
-    find_tenant(&ctx.meta, name).cloned().ok_or_else(|| missing(name))
+    find_visible_tenant(ctx, name).cloned().ok_or_else(|| missing(name))
 }
 
 /// A role as the tenant knows it: its own, or an operator's.
@@ -299,7 +300,7 @@ async fn change_group(engine: &Engine, _allowed: Allowed, group: GroupId, tenant
 }
 
 async fn drop(session: &mut Session, ctx: &QueryContext, if_exists: bool, name: &str, force: bool) -> Result<()> {
-    let Some(tenant) = ctx.meta.tenants.get(name) else {
+    let Some(tenant) = find_visible_tenant(ctx, name).filter(|_| name != ALIAS) else {
         let e = missing(name);
         if !if_exists {
             return Err(e);
@@ -344,7 +345,7 @@ async fn not_in_use(ctx: &QueryContext, tenant: &TenantDef) -> Result<()> {
 }
 
 async fn rename(ctx: &QueryContext, name: &str, to: &str) -> Result<()> {
-    let tenant = ctx.meta.tenants.get(name).ok_or_else(|| missing(name))?;
+    let tenant = find_visible_tenant(ctx, name).filter(|_| name != ALIAS).ok_or_else(|| missing(name))?;
     let allowed = authorize(&ctx.identity, Action::ChangeTenant(tenant))?;
     let to = names::new_name(to)?;
     if ctx.meta.tenants.contains_key(&to) || to == ALIAS {

@@ -219,7 +219,7 @@ fn schema(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
 fn database(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let (identity, rest) = asked(ctx, args, 2)?;
     let wanted = Wanted::of(&rest[1], Grantable::Database.all())?;
-    let found = ctx.meta.tenants.values().find(|t| match &rest[0] {
+    let found = objects::tenants(ctx).find(|t| match &rest[0] {
         Value::Text(name) => t.name == *name,
         other => other.oid() == Some(t.id.0),
     });
