@@ -3,8 +3,8 @@
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL,
-    PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL,
+    GATEWAYS_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -239,6 +239,10 @@ impl Op {
     /// The feature level that a cluster needs for this operation.
     pub fn level(&self) -> u32 {
         match self {
+            // An older node would send the body of a webhook.
+            Op::CreateObject(object) | Op::PutObject(object) if object.is_channel_of(&["wechat", "push"]) => {
+                GATEWAYS_LEVEL
+            }
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
@@ -362,6 +366,9 @@ mod tests {
         assert_eq!(record(RecordKind::Lineage).level(), 7);
         assert_eq!(record(RecordKind::PrivacyBudget).level(), 9);
         assert_eq!([RecordKind::Erasure, RecordKind::Purge].map(|kind| record(kind).level()), [10; 2]);
+        let channel =
+            |clauses: &str| ObjectDef { kind: ObjectKind::Channel, clauses: clauses.into(), ..ObjectDef::default() };
+        assert_eq!(["\n  TYPE push", "\n  TYPE wecom"].map(|text| Op::PutObject(channel(text)).level()), [11, 1]);
         assert_eq!([MASTER_KIND, ROTATION_KIND, "any other"].map(|kind| definition(kind).level()), [8, 8, 9]);
     }
 }

@@ -47,7 +47,9 @@ pub(crate) const FORMAT_ENCRYPTION: u32 = 8;
 pub(crate) const FORMAT_PRIVACY: u32 = 9;
 /// The format with erasures.
 pub(crate) const FORMAT_ERASURE: u32 = 10;
-const FORMAT_VERSION: u32 = FORMAT_ERASURE;
+/// The format with WeChat and push channels.
+pub(crate) const FORMAT_GATEWAYS: u32 = 11;
+const FORMAT_VERSION: u32 = FORMAT_GATEWAYS;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 18] = [

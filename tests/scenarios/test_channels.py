@@ -103,6 +103,10 @@ class ChannelTest(ServerTest):
             ("busy", "sms", gateway, '{"Code":"isv.BUSINESS_LIMIT_CONTROL"}', "retrying"),
             ("other", "whatsapp", gateway + ", expect_text = 'queued'", "no credit", "failed"),
             ("later", "webhook", ", expect_text = 'queued', retry_text = 'later'", "try later", "retrying"),
+            ("left", "wechat", gateway, '{"errcode":45015,"errmsg":"response out of time limit"}', "failed"),
+            ("token", "wechat", gateway, '{"errcode":42001,"errmsg":"access_token expired"}', "retrying"),
+            ("relayed", "wechat", gateway, "accepted", "delivered"),
+            ("unsent", "push", gateway, '{"success": false}', "failed"),
             ("fine", "sms", gateway + ", expect_text = 'queued'", "queued", "delivered"),
             (
                 "large",
@@ -123,6 +127,22 @@ class ChannelTest(ServerTest):
             self.db.run(f"EXECUTE CHANNEL {name}")
             self.assertEqual(self.outcome(name, "'delivered', 'failed', 'retrying'").split("|")[0], expected, name)
             self.db.run(f"DROP CHANNEL {name}")
+
+    def test_wechat_and_push_get_their_own_requests(self):
+        for kind in ("wechat", "push"):
+            self.channel(kind, kind, ", recipients = 'o-A_1, b'")
+            self.fire(kind, MANY)
+            self.assertEqual(self.outcome(kind), "delivered|1|")
+        wechat, push = self.receiver.bodies("wechat"), self.receiver.bodies("push")
+        self.assertEqual([(body["touser"], body["msgtype"]) for body in wechat], [("o-A_1", "text"), ("b", "text")])
+        self.assertLessEqual(len(wechat[0]["text"]["content"].encode()), 2048)
+        self.assertIn("runbook: r42", wechat[0]["text"]["content"])
+        self.assertEqual([body["topic"] for body in push], ["o-A_1", "b"])
+        self.assertIn("push", push[0]["title"])
+        self.assertNotIn(push[0]["title"], push[0]["message"])
+        self.assertLessEqual(len(push[0]["message"].encode()), 4096)
+        self.channel("nobody", "push")
+        self.assertRegex(self.db.error("CREATE ALERT a MANUAL NOTIFY nobody AS SELECT 1"), "^22023 .* no recipients")
 
     def test_each_number_has_its_outcome(self):
         statuses = {"1": [503, 200], "2": [400], "3": [200]}

@@ -229,6 +229,7 @@ class DataTest(ConsoleTest):
     @soak_only
     def test_table_page(self):
         self.db.run(SALES)
+        self.db.run("UPDATE sales SET revenue = revenue")
         page = self.open("tables")
         expect(page.get_by_role("row", name="sales")).to_contain_text("120")
         click(page, "sales", "link")

@@ -13,6 +13,7 @@ import pyarrow
 import pyarrow.parquet
 from bucket import NAME, Bucket
 from harness import ServerTest, wait_for
+from test_files_read import sheet, workbook
 
 COLUMNS = "id int, name text"
 # More than a chunk of 8,192 rows.
@@ -282,6 +283,42 @@ class FileSources(ServerTest):
             self.db.run(self.define(form, columns))
             self.assertRegex(self.db.error("SELECT * FROM s"), "^22P04")
 
+    def test_workbooks(self):
+        table = [["销售"], [], [None, "Name", "ID"], [None, "茶", 1], [], [None, "milk", "x"], [None, None, 3]]
+        self.create_pipeline("xlsx (sheet = 'Data')")
+        self.write("a.xlsx", workbook(("Cover", "visible", [["text"]]), ("Data", "visible", table)))
+        self.write("b.xlsx", sheet(["id", "name"], [4, "a"])[:-30])
+        self.write("~$a.xlsx", "the lock of an open workbook")
+        self.assertEqual(self.load(), [1, 3])
+        self.assertEqual(self.db.run("SELECT name, line FROM t ORDER BY id"), "茶|4\n|7")
+        letters = ['file "a.xlsx", row 6|22P02|,milk,x', 'file "b.xlsx", from line 1 to the end|22P04|']
+        self.assertEqual(self.letters(), letters)
+        self.write("b.xlsx", sheet(["id", "name"], [4, "a"]))
+        self.assertEqual(self.load(), [1, 3, 4])
+        self.write("c.xlsx", workbook(("Other", "visible", table)))
+        self.assertEqual(self.run_pipeline(), "failed|22023")
+
+    def test_cells_of_workbooks(self):
+        rows = [["a", datetime.date(2024, 3, 1), 1.5], ["b", datetime.date(2024, 3, 2), 2], ["Total", None, 3.5]]
+        data, columns = sheet(["name", "day", "amount"], *rows), "day date, amount numeric"
+        self.assertEqual(
+            self.select(data, "xlsx (detect_totals = false)", columns), "2024-03-01|1.5\n2024-03-02|2\n|3.5"
+        )
+        self.db.run(self.define("xlsx", columns))
+        self.assertRegex(self.db.error("SELECT * FROM s"), "^22P04 the last line is a row of totals")
+        self.assertEqual(self.select(sheet([None, 1, "a"], [None, 2]), "xlsx (header = false)"), "1|a\n2|")
+        self.assertEqual(self.select(sheet(), "xlsx"), "")
+
+    def test_a_file_above_max_bytes_is_a_dead_letter(self):
+        self.create_pipeline(options="max_bytes = '1kB'")
+        self.write("a", json_lines(*range(100)))
+        self.write("b", json_lines(200))
+        self.assertEqual(self.load(), [200])
+        self.assertRegex(self.db.run("SELECT reason FROM bad"), r"^the file has \d+ bytes, and max_bytes is 1024$")
+        self.db.run("ALTER SOURCE s RESET (max_bytes)")
+        self.rename("a", "c")
+        self.assertEqual(self.load(), [*range(100), 200])
+
     def test_reading_resumes_inside_a_file(self):
         """The last row pauses the pipeline after the first chunk, and a new reader continues."""
         ids = [*map(str, range(MANY)), "x"]
@@ -294,6 +331,7 @@ class FileSources(ServerTest):
             ("json", "rows = 'data'", json.dumps({"data": rows})),
             ("avro", "", avro_file({"id": "string", "name": "string"}, rows)),
             ("parquet", "", parquet_file(id=ids, name=ids)),
+            ("xlsx", "", sheet(["id", "name"], *([n, "a"] for n in ids))),
         ]
         self.db.run("CREATE TABLE t (id int)")
         pipeline = "CREATE OR REPLACE PIPELINE p MANUAL INTO t {} WITH (batch_size = 1000) AS SELECT id FROM s"
@@ -431,6 +469,9 @@ class FileSources(ServerTest):
             self.define(path=f"s3://{NAME}/in/*", options="tail = true"): "22023 .* not available for a bucket",
             self.define("parquet", options="tail = true"): "22023 .* not available with FORMAT parquet",
             self.define(options="on_modified = 'skip'"): "22023 .* one of pause, reload, ignore",
+            self.define(options="max_bytes = 'big'"): '22023 option "max_bytes" must be a size',
+            self.define(options="max_bytes = 9, tail = true"): "22023 .* cannot be used together",
+            self.define("xlsx (header = 'perhaps')"): '22023 option "header" of FORMAT xlsx',
             self.define(options="encoding = 'ebcdic'"): "22023 unrecognized encoding",
             self.define(settle="-1 s"): '22023 option "settle_time" must be a duration',
             self.define(columns="id int FROM '$.['"): "22023 invalid JSON path",

@@ -86,6 +86,7 @@ class Graphql(ServerTest):
         self.assertEqual((orders["schema"], orders["kind"], orders["comment"]), ("public", "table", "订单"))
         expected = [("id", "bigint", False), ("地区", "text", True), ("amount", "numeric", True)]
         self.assertEqual([tuple(column.values()) for column in orders["columns"]], expected)
+        self.assertEqual([dataset["kind"] for dataset in data["datasets"] if dataset["name"] == "sales"], ["chart"])
         [chart] = data["visualizations"]
         self.assertEqual((chart["name"], self.server.http(chart["path"])[0]), ("sales", 200))
         self.assertEqual(self.run_ok(query, Api(self.server, self.tenant, login="shop:"))["datasets"], [])

@@ -489,6 +489,45 @@ class Http(ServerTest):
             (self.api.request("DELETE", "sources/Payments").status, self.api.get("sources").data), (200, [])
         )
 
+    def test_sources_with_columns_and_their_changes(self):
+        for name, n in (("old", 1), ("new", 2)):
+            (self.server.files / f"{name}.csv").write_text(f"Unit price;名称\n{n}.5;茶\n")
+        columns = [{"name": "price", "type": "numeric(5, 2)", "path": "Unit price"}, {"name": "名称", "type": "text"}]
+        source = {"name": "s", "type": "file", "columns": columns, "format": "csv"}
+        source |= {"format_options": {"delimiter": ";"}, "options": {"path": "old.csv", "max_bytes": 1}}
+        injected = source | {"columns": [{"name": "n", "type": "int, m int"}]}
+        self.assertEqual(self.api.post("sources", injected).refusal, (400, "22023", "columns[0].type"))
+        self.assertEqual(self.api.post("sources", source | {"format": None}).refusal, (400, "22023", "format_options"))
+        self.assertEqual(self.api.post("sources", source).status, 201)
+        change = {"options": {"path": "new.csv", "max_bytes": None}, "name": "Prices"}
+        self.assertEqual(self.api.request("PATCH", "sources/s", change | {"owner": "nobody"}).refusal[1], "42704")
+        self.assertRegex(self.db.error("TABLE s"), "^22P04 .* max_bytes")
+        self.assertEqual(self.api.request("PATCH", "sources/s", change).status, 200)
+        self.assertEqual(self.db.run('TABLE "Prices"'), "2.50|茶")
+        self.assertEqual(self.api.request("PATCH", "sources/Prices", {}).refusal, (400, "22023", "body"))
+        self.assertEqual(self.api.request("PATCH", "sources/s", {"name": "t"}).status, 404)
+
+    def test_a_role_cannot_tell_which_other_tenants_exist(self):
+        self.db.run("CREATE ROLE boss LOGIN")
+        self.db.run(f'ALTER TENANT "{self.tenant}" OWNER TO boss')
+        boss = self.server.connect(self.tenant, "boss")
+        self.addCleanup(boss.close)
+        for sql in (
+            "DROP TENANT {}",
+            "ALTER TENANT {} RENAME TO x",
+            "ALTER TENANT {} OWNER TO boss",
+            "ALTER TENANT {} CONNECTION LIMIT 1",
+            "ALTER TENANT {} SET TimeZone = 'UTC'",
+            "ALTER TENANT {} RESET network_policy",
+            "GRANT CONNECT ON DATABASE {} TO boss",
+            "COMMENT ON DATABASE {} IS 'x'",
+            "CREATE QUOTA q FOR '1 hour' MAX (queries = 1) TO TENANT {}",
+            "SELECT has_database_privilege('{}', 'CONNECT')",
+        ):
+            existing, missing = (boss.error(sql.format(name)).replace(name, "") for name in ("sightline", "absent"))
+            self.assertEqual(existing, missing, sql)
+            self.assertRegex(existing, "^(3D000|42501)", sql)
+
 
 @unittest.skipUnless(SOAK, "waits for the grace of a stop")
 class Stopping(unittest.TestCase):

@@ -32,7 +32,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/activity", "activity", &["credentials", "syntax"]),
     ("sql/context", "context", &["activity", "passes", "scan"]),
     ("sql/analysis", "analysis", &["context"]),
-    ("sql/files", "files", &["context"]),
+    ("sql/files", "files", &["context", "formats"]),
     ("sql/system", "system", &["analysis"]),
     ("sql/plan", "plan", &["analysis", "files"]),
     ("sql/operators", "operators", &["plan"]),

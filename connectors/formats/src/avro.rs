@@ -1,5 +1,6 @@
 //! Avro messages, with a schema from an option or from a schema registry.
 
+mod columns;
 pub(crate) mod container;
 mod datum;
 mod registry;

@@ -44,6 +44,16 @@ const CSV_OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("date_order"),
     OptionSpec::plain("detect_totals"),
 ];
+const XLSX_OPTIONS: &[OptionSpec] = &[
+    OptionSpec::plain("sheet"),
+    OptionSpec::plain("null"),
+    OptionSpec::plain("header"),
+    OptionSpec::plain("skip"),
+    OptionSpec::plain("trim_spaces"),
+    OptionSpec::plain("decimal_separator"),
+    OptionSpec::plain("date_order"),
+    OptionSpec::plain("detect_totals"),
+];
 const AVRO_OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("schema"),
     OptionSpec::destination("registry_url"),
@@ -60,7 +70,7 @@ const PATTERN_OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("date_order"),
 ];
 
-/// Returns the options of a format; none if it is unknown. Only files can be Parquet.
+/// Returns the options of a format; none if it is unknown. Only files can be Parquet or workbooks.
 pub fn list_format_options(format: &str) -> Option<&'static [OptionSpec]> {
     match format {
         "json" => Some(JSON_OPTIONS),
@@ -68,6 +78,7 @@ pub fn list_format_options(format: &str) -> Option<&'static [OptionSpec]> {
         "avro" => Some(AVRO_OPTIONS),
         "pattern" => Some(PATTERN_OPTIONS),
         "parquet" => Some(&[]),
+        "xlsx" => Some(XLSX_OPTIONS),
         _ => None,
     }
 }
@@ -80,7 +91,7 @@ pub fn check_format(spec: &SourceSpec) -> Result<&str> {
     let format = spec.format.as_deref().unwrap_or("json");
     let Some(known) = list_format_options(format) else {
         let error = refuse_definition(format!("unrecognized format \"{format}\""));
-        return Err(error.hint("The formats are json, csv, avro, pattern and, for files, parquet."));
+        return Err(error.hint("The formats are json, csv, avro, pattern and, for files, parquet and xlsx."));
     };
     match spec.format_options.iter().find(|(name, _)| known.iter().all(|option| option.name != *name)) {
         Some((name, _)) => Err(refuse_definition(format!("FORMAT {format} has no option \"{name}\""))),

@@ -31,11 +31,11 @@ const LIMIT_MAX: u64 = 1000;
 pub(crate) const QUERIES: [&str; 3] = ["datasets", "analysis", "visualizations"];
 
 const DATASETS: &str = "SELECT n.nspname AS schema, c.relname AS name, \
-    CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind, \
+    coalesce(o.kind, CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END) AS kind, \
     obj_description(c.oid, 'pg_class') AS comment, \
     json_agg(json_build_object('name', a.attname, 'type', format_type(a.atttypid, a.atttypmod), \
     'nullable', NOT a.attnotnull, 'comment', col_description(c.oid, a.attnum)) ORDER BY a.attnum) AS columns \
-    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN sys.objects o ON o.object_id = c.oid \
     JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped";
 const IS_DATASET: &str = "c.relkind IN ('r', 'p', 'v', 'm', 'f') AND has_any_column_privilege(c.oid, 'SELECT') \
     AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'sys', 'cron')";
@@ -83,7 +83,7 @@ pub(crate) fn list_types() -> Vec<Type> {
         ),
         define("Picture", vec![text("mediaType"), text("base64")]),
         define("UploadResult", vec![row_count(), ("notices", optional(JSON_SCALAR))]),
-        Enum::new("DataFormat").items(["CSV", "JSON", "PARQUET", "XLSX"]).into(),
+        Enum::new("DataFormat").items(["CSV", "JSON", "PARQUET", "XLSX", "AVRO"]).into(),
         Enum::new("PictureFormat").items(["PNG", "SVG", "PDF"]).into(),
     ]
 }
@@ -122,7 +122,9 @@ pub(crate) fn add_mutations(mutation: Object) -> Object {
     let upload = define_root("uploadData", optional("UploadResult"), |turn, given| upload_data(turn, given).boxed())
         .description("Loads all rows of a file into a table, or none.")
         .argument(InputValue::new("table", required(TypeRef::STRING)))
-        .argument(InputValue::new("data", required(TypeRef::STRING)).description("PARQUET and XLSX are in base64."))
+        .argument(
+            InputValue::new("data", required(TypeRef::STRING)).description("PARQUET, XLSX and AVRO are in base64."),
+        )
         .argument(InputValue::new("format", required("DataFormat")))
         .argument(InputValue::new("create", optional(TypeRef::BOOLEAN)).description("Creates a missing table."))
         .argument(InputValue::new("options", optional(JSON_SCALAR)).description("Those of an upload, such as header."));
@@ -166,7 +168,7 @@ async fn list_datasets(turn: &mut Turn, mut arguments: Arguments) -> Result<Valu
             query.begin_condition().push(column).push(" = ").bind(field, Argument::Text(value));
         }
     }
-    query.push(" GROUP BY c.oid, n.nspname, c.relname, c.relkind ORDER BY 1, 2");
+    query.push(" GROUP BY c.oid, n.nspname, c.relname, c.relkind, o.kind ORDER BY 1, 2");
     fetch_page(turn, query, page).await
 }
 
@@ -237,7 +239,9 @@ async fn upload_data(turn: &mut Turn, arguments: Arguments) -> Result<Value, Fai
         fields.take_object("options")?.unwrap_or_default().into_iter().map(|(name, value)| (name, value.to_text()));
     let mut options = given.chain([("create".to_string(), create.to_string())]).collect::<HashMap<_, _>>();
     let file = match format.as_str() {
-        "parquet" | "xlsx" => BASE64_STANDARD.decode(data).map_err(|_| Failure::invalid("data", "must be base64"))?,
+        "parquet" | "xlsx" | "avro" => {
+            BASE64_STANDARD.decode(data).map_err(|_| Failure::invalid("data", "must be base64"))?
+        }
         _ => {
             options.insert("encoding".to_string(), "utf-8".to_string());
             data.into_bytes()

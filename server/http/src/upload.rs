@@ -30,7 +30,7 @@ use crate::error;
 use crate::error::answer;
 use crate::route::Route;
 use crate::router::Shared;
-use crate::schema::{boolean, choice};
+use crate::schema::{boolean, choice, string};
 
 /// What uploads need.
 #[derive(Debug)]
@@ -72,6 +72,7 @@ impl Uploads {
 
 /// What a body is called: errors name it.
 const BODY: &str = "upload";
+const AVRO: &str = "application/avro";
 const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
 /// A folder for one body, which is removed with this.
@@ -169,11 +170,12 @@ pub async fn put(
 pub fn describe(route: Route) -> Route {
     let route = route
         .describe("All rows are stored, or none. Other query parameters are options of the format's read function.")
-        .query("format", choice(&["csv", "ndjson", "json", "parquet", "xlsx"]), "Overrides the content type.")
+        .query("format", choice(&["csv", "ndjson", "json", "parquet", "avro", "xlsx"]), "Overrides the content type.")
         .query("create", boolean(), "Creates the table if it does not exist.")
         .query("on_error", choice(&["stop", "ignore"]), "With ignore, rows with invalid values are skipped.")
+        .query("reject_table", string(), "Skips rows with invalid values, and stores them in this table.")
         .query("ignore_unknown_columns", boolean(), "Skips the columns that the table lacks.");
-    let types = ["text/csv", "application/x-ndjson", "application/json", "application/vnd.apache.parquet", XLSX];
+    let types = ["text/csv", "application/x-ndjson", "application/json", "application/vnd.apache.parquet", AVRO, XLSX];
     types
         .into_iter()
         .fold(route, |route, media_type| route.body(media_type, json!({"type": "string", "format": "binary"})))
@@ -263,6 +265,7 @@ impl<'a> Upload<'a> {
             | "application/jsonl"
             | "application/x-jsonlines" => "json",
             "parquet" | "application/vnd.apache.parquet" | "application/x-parquet" => "parquet",
+            "avro" | AVRO | "application/x-avro" | "avro/binary" => "avro",
             "xlsx" | XLSX => "xlsx",
             other => return Err(Refusal::Format(other.to_string())),
         };
@@ -304,7 +307,7 @@ impl From<Refusal> for Failure {
             Refusal::Format(kind) => {
                 let text = format!("content type \"{kind}\" is no format of a table");
                 Failure::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, SqlState::INVALID_PARAMETER_VALUE, text)
-                    .with_hint("Formats are csv, ndjson, json, parquet and xlsx, by content type or ?format=.")
+                    .with_hint("Formats are csv, ndjson, json, parquet, avro and xlsx, by content type or ?format=.")
             }
             Refusal::Broken(why) => Failure::new(
                 StatusCode::BAD_REQUEST,

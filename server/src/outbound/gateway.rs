@@ -1,4 +1,4 @@
-//! SMS and WhatsApp through an HTTP gateway: one request for each recipient, from the channel's `request` template.
+//! SMS, WhatsApp, WeChat and push messages through an HTTP gateway: one request for each recipient, from the channel's `request` template.
 
 use std::collections::HashSet;
 use std::sync::atomic::Ordering;
@@ -25,6 +25,7 @@ pub(super) async fn send(outbound: &Outbound, delivery: &Delivery, now_us: i64) 
 
     let mut fields = message.fields.clone();
     (fields["subject"], fields["text"]) = (message.subject.as_str().into(), join_subject(&message).into());
+    fields["body"] = message.text.as_str().into();
     let (template, numbers) = (channel.reveal("request").unwrap_or_default().to_string(), recipients.clone());
     let bodies = tokio::task::spawn_blocking(move || {
         let body = |to: String| {

@@ -61,7 +61,7 @@ impl Outbound {
                 Ok(None)
             }
             "email" => Box::pin(mail::send(&self.guard, delivery)).await,
-            "sms" | "whatsapp" => Box::pin(gateway::send(self, delivery, now_us)).await,
+            _ if channel.object.is_gateway() => Box::pin(gateway::send(self, delivery, now_us)).await,
             "pagerduty" => Box::pin(pagerduty::send(self, delivery, now_us)).await,
             _ => Box::pin(webhook::send(self, delivery, now_us)).await.map(Some),
         };

@@ -11,6 +11,8 @@ use sightline_types::codec::datetime_input::parse_timestamptz;
 /// Codes by which chat bots report that they are busy or called too often.
 const TRANSIENT_CODES: [(&str, &[i64]); 3] =
     [("wecom", &[-1, 45_009, 45_033]), ("dingtalk", &[-1, 130_101, 410_100, 660_026]), ("feishu", &[11_232, 11_233])];
+/// WeChat's codes for the same, and for an access token that has been replaced or has expired.
+const TRANSIENT_WECHAT_CODES: [i64; 6] = [-1, 45_009, 45_011, 40_001, 40_014, 42_001];
 /// Parts of the codes by which SMS gateways report the same.
 const TRANSIENT_GATEWAY_CODES: [&str; 5] =
     ["LIMIT_CONTROL", "Throttling", "LimitExceeded", "SYSTEM_ERROR", "InternalError"];
@@ -39,9 +41,10 @@ pub(super) fn judge(channel: &Object, status: u16, body: &str) -> Result<u16, Fa
         (Verdict::Delivered, None) => match kind {
             "slack" if body.trim() != "ok" && !body.replace(' ', "").contains("\"ok\":true") => Verdict::Rejected,
             "teams" if body.contains("delivery failed") => Verdict::Retry,
+            "wechat" if let Some(verdict) = find_wechat_rejection(body) => verdict,
             _ => {
                 let unexpected = (contains("expect_text") == Some(false)).then_some(Verdict::Rejected);
-                let known = find_gateway_rejection(body).filter(|_| matches!(kind, "sms" | "whatsapp"));
+                let known = find_gateway_rejection(body).filter(|_| channel.is_gateway());
                 known.or(unexpected).unwrap_or(Verdict::Delivered)
             }
         },
@@ -79,6 +82,11 @@ fn judge_bot(by_status: Verdict, body: &str, transient: &[i64]) -> Verdict {
         None if by_status == Verdict::Delivered => Verdict::Retry,
         _ => Verdict::Rejected,
     }
+}
+
+fn find_wechat_rejection(body: &str) -> Option<Verdict> {
+    let code = serde_json::from_str::<Value>(body).ok()?["errcode"].as_i64().filter(|code| *code != 0)?;
+    Some(if TRANSIENT_WECHAT_CODES.contains(&code) { Verdict::Retry } else { Verdict::Rejected })
 }
 
 /// Recognises the rejections of Alibaba Cloud and Tencent Cloud, and an explicit `"success": false`.

@@ -55,6 +55,8 @@ pub(crate) fn list_contact_kinds(channel_type: &str) -> &'static [&'static str] 
         "email" => &["email"],
         "sms" => &["sms", "phone", "mobile"],
         "whatsapp" => &["whatsapp", "phone", "mobile"],
+        "wechat" => &["wechat", "openid"],
+        "push" => &["push"],
         _ => &[],
     }
 }

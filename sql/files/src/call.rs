@@ -68,6 +68,7 @@ impl Call {
             "csv" => Function::Csv,
             "json" => Function::Json,
             "parquet" => Function::Parquet,
+            "avro" => Function::Avro,
             "xlsx" => Function::Xlsx,
             other => {
                 let text = format!("unrecognized format: \"{other}\"");

@@ -313,13 +313,15 @@ impl<'a> Converter<'a> {
         if !source.options.skips_invalid {
             self.check_shape(row)?;
         } else if !self.try_row(row) {
-            return Ok(None);
+            return (self.skipped.bytes >= BATCH_BYTES).then(|| self.take_batch()).transpose();
         }
         let place = || format!("{}, {} {}", source.label, source.unit(), row.line);
         self.totals_line = (source.may_have_totals() && row.has_totals_label()).then_some(row.line);
         for column in &mut self.columns {
             let cell = column.field.map_or(Cell { text: "", kind: Kind::Null }, |field| row.cell(field));
             match column.append(cell, &source.options, &self.style) {
+                // Avro has NaN as a value, and not as a spelling.
+                Ok(Some(Change::NotANumber)) if source.is_avro() => {}
                 Ok(Some(change)) if !column.reported.contains(&change) => {
                     column.reported.push(change);
                     self.context.warn(column.describe(change, cell.text.trim(), &place()));
@@ -352,7 +354,7 @@ impl<'a> Converter<'a> {
     fn try_row(&mut self, row: &Row) -> bool {
         let source = self.source;
         if let Err(error) = self.check_shape(row) {
-            self.skipped.add(self.context, source.unit(), row, None, &error);
+            self.skipped.add(self.context, source, row, None, &error);
             return false;
         }
         let failure = self.trials.iter_mut().find_map(|column| {
@@ -360,7 +362,7 @@ impl<'a> Converter<'a> {
             column.append(cell, &source.options, &self.style).err().map(|error| (column.name.clone(), error))
         });
         let Some((column, error)) = failure else { return true };
-        self.skipped.add(self.context, source.unit(), row, Some(&column), &error);
+        self.skipped.add(self.context, source, row, Some(&column), &error);
         self.has_short_rows &= self.first_short_row.take().is_none();
         self.clear_trials();
         false
@@ -419,7 +421,7 @@ impl<'a> Converter<'a> {
     fn take_batch(&mut self) -> Result<RecordBatch> {
         let columns = self.columns.iter_mut().map(|column| column.builder.finish()).collect::<Result<_>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(self.rows));
-        (self.rows, self.bytes) = (0, 0);
+        (self.rows, self.bytes, self.skipped.bytes) = (0, 0, 0);
         self.clear_trials();
         Ok(RecordBatch::try_new_with_options(self.schema.clone(), columns, &options)?)
     }

@@ -31,6 +31,7 @@ pub(crate) fn guess(start: &[u8], whole: bool, name: &str) -> Result<(&'static E
         }
         return Err(unknown("it has zero bytes, which no text has").hint(match start {
             [b'P', b'K', ..] => "It is a zip archive. If it is an Excel workbook, use read_xlsx or format=xlsx.",
+            [b'O', b'b', b'j', 1, ..] => "It is an Avro file. Use read_avro or format=avro.",
             [b'P', b'A', b'R', b'1', ..] => "It is a Parquet file. Use read_parquet or format=parquet.",
             _ => "Remove the zero bytes, or name the encoding, as in encoding => 'utf-16le'.",
         }));

@@ -4,6 +4,8 @@
 
 mod csv;
 mod parquet;
+mod record;
+mod sheet;
 
 use std::fs::Metadata;
 use std::io::Read;
@@ -20,6 +22,7 @@ use sightline_types::sql_type::SqlType;
 
 pub use self::csv::{CsvOptions, CsvReader, CsvRecord};
 pub use self::parquet::ParquetReader;
+pub use self::sheet::{SheetOptions, SheetReader};
 use crate::bucket::{Stop, is_remote};
 use crate::layout::fold_name;
 use crate::{Root, bytes};

@@ -8,9 +8,11 @@
 //!
 //! A call in FROM ([`call`]) is a relation ([`table`]) of one or more files ([`source`]). [`csv`], [`json`] and [`xlsx`] read
 //! rows of text cells ([`row`]). From a sample of them, [`detect`] finds the header ([`layout`]) and the types ([`evidence`]),
-//! and [`convert`] builds the batches. [`parquet`] has types of its own. An [`upload`] takes the same path into a table.
+//! and [`convert`] builds the batches. [`parquet`] and [`avro`] have types of their own.
+//! An [`upload`] takes the same path into a table.
 //! [`export`] encodes Parquet and JSON for COPY TO. [`feed`] lists and reads files piece by piece, for sources.
 
+mod avro;
 mod bucket;
 mod bytes;
 mod call;
@@ -48,6 +50,7 @@ use self::opened::Opened;
 pub use self::root::Root;
 use self::root::Target;
 pub use self::root::folder::{Folder, NewFile, UNFINISHED_PREFIX};
+pub use self::skipped::RejectedRows;
 pub use self::table::open;
 pub use self::upload::Upload;
 

@@ -11,6 +11,7 @@ use sightline_types::codec::DateOrder;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+use crate::avro::AvroFile;
 use crate::call::Call;
 use crate::convert::Converter;
 use crate::csv::{self, Dialect};
@@ -18,6 +19,7 @@ use crate::detect::{FileColumn, Layout, Origin, detect_table};
 use crate::evidence::Locale;
 use crate::number::Separator;
 use crate::row::{Cell, DataRows, Kind, Row};
+use crate::skipped::RejectedRows;
 use crate::table::ReadContext;
 use crate::xlsx::Workbook;
 use crate::{Root, bytes, json, parquet, warning};
@@ -38,13 +40,15 @@ pub(crate) struct Options {
     pub(crate) skip_footer: Option<usize>,
     pub(crate) null_padding: Option<bool>,
     pub(crate) trim: bool,
-    null: Option<String>,
+    pub(crate) null: Option<String>,
     pub(crate) locale: Locale,
     pub(crate) sample_bytes: usize,
     /// The columns of the table that receives the file, if there is one.
     pub(crate) expected: Vec<String>,
     /// Whether a row that cannot be converted is left out, instead of failing the read.
     pub(crate) skips_invalid: bool,
+    /// Receives the rows that are left out.
+    pub(crate) rejected: Option<RejectedRows>,
 }
 
 impl Options {
@@ -79,6 +83,7 @@ impl Options {
             sample_bytes,
             expected: Vec::new(),
             skips_invalid: false,
+            rejected: None,
         })
     }
 
@@ -105,6 +110,7 @@ enum Format {
     /// With the name of the sheet.
     Xlsx(String),
     Parquet,
+    Avro(json::Shape),
 }
 
 #[derive(Debug)]
@@ -143,6 +149,10 @@ impl Source {
         if function == Function::Parquet {
             source.columns = parquet::detect(file, path, warnings)?;
             return Ok(source);
+        }
+        if function == Function::Avro {
+            let (shape, columns) = AvroFile::open(file, path)?.describe(label, warnings);
+            return Ok(Source { format: Format::Avro(shape), columns, ..source });
         }
         if function == Function::Xlsx {
             let (sheet, layout, columns) =
@@ -198,14 +208,28 @@ impl Source {
         matches!(self.format, Format::Parquet)
     }
 
+    pub(crate) fn is_avro(&self) -> bool {
+        matches!(self.format, Format::Avro(_))
+    }
+
+    /// The key of each field, if its rows are objects.
+    pub(crate) fn get_keys(&self) -> Option<&[String]> {
+        match &self.format {
+            Format::Json(json::Shape::Objects { keys, .. }) | Format::Avro(json::Shape::Objects { keys, .. }) => {
+                Some(keys)
+            }
+            _ => None,
+        }
+    }
+
     /// The word for a position in the file.
     pub(crate) fn unit(&self) -> &'static str {
-        if matches!(self.format, Format::Json(_)) { "value" } else { "line" }
+        if matches!(self.format, Format::Json(_) | Format::Avro(_)) { "value" } else { "line" }
     }
 
     pub(crate) fn may_have_totals(&self) -> bool {
         let undecided = self.options.skip_footer.is_none() && self.layout.footer_rows == 0;
-        undecided && self.columns.len() > 1 && !matches!(self.format, Format::Json(_))
+        undecided && self.columns.len() > 1 && matches!(self.format, Format::Csv(_) | Format::Xlsx(_))
     }
 
     pub(crate) fn column(&self, name: &str) -> Option<&FileColumn> {
@@ -285,11 +309,14 @@ impl Source {
                 let text = bytes::text(file, path, self.encoding)?;
                 csv::read_rows(text.reader, dialect, path, true, context.line_max, &mut visit)?;
             }
-            Format::Json(shape) => {
-                let text = bytes::text(file, path, self.encoding)?;
+            Format::Json(shape) | Format::Avro(shape) => {
+                let text: Box<dyn Read> = match self.is_avro() {
+                    true => Box::new(AvroFile::open(file, path)?),
+                    false => bytes::text(file, path, self.encoding)?.reader,
+                };
                 let is_json = |column: &&FileColumn| matches!(column.ty.base(), SqlType::Json | SqlType::Jsonb);
                 let raw = columns.iter().filter(is_json).filter_map(|column| Some(self.column(&column.name)?.field));
-                json::read_rows(text.reader, shape, path, &raw.collect::<Vec<_>>(), context.line_max, &mut visit)?;
+                json::read_rows(text, shape, path, &raw.collect::<Vec<_>>(), context.line_max, &mut visit)?;
             }
         }
         if let Some(line) = data.skipped_line.filter(|_| self.dialect().is_some()) {
@@ -309,6 +336,7 @@ fn choose_reader(function: Function, path: &str) -> Function {
     let unpacked = path.strip_suffix(".gz").or_else(|| path.strip_suffix(".zst")).unwrap_or(&path);
     match function {
         Function::Detect if path.ends_with(".parquet") => Function::Parquet,
+        Function::Detect if path.ends_with(".avro") => Function::Avro,
         Function::Detect if path.ends_with(".xlsx") => Function::Xlsx,
         Function::Detect if [".json", ".ndjson", ".jsonl"].iter().any(|end| unpacked.ends_with(end)) => Function::Json,
         Function::Detect => Function::Csv,

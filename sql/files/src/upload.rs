@@ -12,6 +12,7 @@ use crate::Root;
 use crate::call::Call;
 use crate::detect::FileColumn;
 use crate::layout::fold_name;
+use crate::skipped::RejectedRows;
 use crate::source::{Options, Source};
 use crate::table::{ReadContext, parse_columns, report_guesses, stream_rows};
 
@@ -144,6 +145,12 @@ impl Upload {
             Some(refused) => Err(Error::unsupported(format!("{refused}, which is not supported"))),
             None => Ok(()),
         }
+    }
+
+    /// Skips invalid rows as `on_error=ignore` does, and returns where they arrive.
+    pub fn collect_rejected(&mut self) -> RejectedRows {
+        self.source.options.skips_invalid = true;
+        self.source.options.rejected.get_or_insert_default().clone()
     }
 
     /// The rows of the columns that [`fit`](Upload::fit) or [`define_table`](Upload::define_table) chose.

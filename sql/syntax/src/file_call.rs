@@ -13,10 +13,11 @@ pub enum Function {
     Xlsx,
     /// `sys.detect`.
     Detect,
+    Avro,
 }
 
 #[rustfmt::skip]
-pub const FUNCTIONS: [(&str, Function, &[&str]); 5] = [
+pub const FUNCTIONS: [(&str, Function, &[&str]); 6] = [
     ("read_csv", Function::Csv, &[
         "header", "delim", "quote", "escape", "nullstr", "encoding", "columns", "union_by_name", "sample_bytes", "skip",
         "skip_footer", "null_padding", "trim_spaces", "decimal_separator", "date_order",
@@ -25,6 +26,7 @@ pub const FUNCTIONS: [(&str, Function, &[&str]); 5] = [
         "encoding", "columns", "union_by_name", "sample_bytes", "header", "nullstr", "decimal_separator", "date_order",
     ]),
     ("read_parquet", Function::Parquet, &["union_by_name"]),
+    ("read_avro", Function::Avro, &["union_by_name"]),
     ("read_xlsx", Function::Xlsx, &[
         "sheet", "header", "columns", "union_by_name", "sample_bytes", "nullstr", "skip", "skip_footer", "trim_spaces",
         "decimal_separator", "date_order",

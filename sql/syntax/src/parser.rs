@@ -346,6 +346,14 @@ pub fn parse_expr(text: &str) -> Result<ast::Expr> {
     Ok(expr)
 }
 
+/// Parses the name of a type, such as `numeric(10,2)`.
+///
+/// # Errors
+/// 42601, 54001.
+pub fn parse_type(text: &str) -> Result<ast::DataType> {
+    with_parser(text, 0, |p| p.parse_data_type())
+}
+
 /// Parses a query, such as that of a view.
 ///
 /// # Errors

@@ -218,7 +218,7 @@ pub(crate) fn check_dependents(ctx: &QueryContext, old: &Object, new: &Object) -
 /// # Errors
 /// 22023 for a channel that needs addresses and has none of its own.
 pub fn check_recipients(channel: &Object) -> Result<()> {
-    if matches!(channel.of_type(), "email" | "sms" | "whatsapp") && channel.option("recipients").is_none() {
+    if (channel.of_type() == "email" || channel.is_gateway()) && channel.option("recipients").is_none() {
         let message = format!("channel \"{}\" has no recipients", channel.def.name);
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
             .hint("Only campaigns can use it. Set the option \"recipients\" with ALTER CHANNEL."));

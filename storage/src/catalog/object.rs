@@ -47,10 +47,15 @@ impl ObjectDef {
         parents.chain([&self.named, &self.reads, self.trigger.changes_of()].into_iter().flatten().copied())
     }
 
+    pub(crate) fn is_channel_of(&self, types: &[&str]) -> bool {
+        let named = self.clauses.trim_start().strip_prefix("TYPE ").filter(|_| self.kind == ObjectKind::Channel);
+        named.is_some_and(|text| types.iter().any(|ty| text.starts_with(ty)))
+    }
+
     /// Whether it is a template or channel with a clause or option that exists only for campaigns.
     pub(crate) fn is_for_campaigns(&self) -> bool {
         let text = self.clauses.trim_start();
-        let needs_recipients = || ["TYPE email", "TYPE sms", "TYPE whatsapp"].iter().any(|ty| text.starts_with(ty));
+        let needs_recipients = || self.is_channel_of(&["email", "sms", "whatsapp"]);
         match self.kind {
             ObjectKind::Template => text.starts_with("FOR CAMPAIGN"),
             ObjectKind::Channel => {

@@ -27,7 +27,7 @@ use crate::ids::{DATA_GROUPS, GroupId};
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`] has reached it.
-pub const LEVEL: u32 = 10;
+pub const LEVEL: u32 = 11;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
@@ -52,6 +52,9 @@ pub const PRIVACY_LEVEL: u32 = 9;
 
 /// The level of ERASE.
 pub const ERASURE_LEVEL: u32 = 10;
+
+/// The level of WeChat and push channels, and of file sources with workbooks or a size limit.
+pub const GATEWAYS_LEVEL: u32 = 11;
 
 /// How many nodes hold a data group in a cluster that [spreads](ClusterDef::can_spread) them.
 pub const REPLICAS: usize = 3;

@@ -47,8 +47,12 @@ async fn replay_statements(folder: PathBuf) -> Outcome {
 /// A folder with a `master.key` is that of an encrypted server.
 fn start_server(data: &Path, folder: &Path) -> Outcome<Server> {
     let key = folder.join("master.key");
-    let settings = [("SIGHTLINE_ENCRYPTION", "true"), ("SIGHTLINE_SECRET_KEY_FILE", key.to_str().unwrap_or_default())];
-    Server::start(data, if key.exists() { &settings } else { &[] })
+    let mut settings = vec![("SIGHTLINE_FILE_ROOT", folder.to_str().unwrap_or_default())];
+    if key.exists() {
+        settings.push(("SIGHTLINE_ENCRYPTION", "true"));
+        settings.push(("SIGHTLINE_SECRET_KEY_FILE", key.to_str().unwrap_or_default()));
+    }
+    Server::start(data, &settings)
 }
 
 async fn check_output(server: &Server, folder: &Path) -> Outcome {

@@ -52,7 +52,9 @@ export function formatRelativeTime(time: Time): string {
   const distance = time == null ? NaN : new Date(time).getTime() - Date.now();
   if (Number.isNaN(distance)) return formatTime(time);
   const [unit, size] = UNITS.find(([, size]) => Math.abs(distance) >= size) ?? ["second", 1000];
-  return new Intl.RelativeTimeFormat(getLocale(), { numeric: "auto" }).format(Math.trunc(distance / size), unit);
+  // "Tomorrow" and "yesterday" name calendar days, which a distance does not determine.
+  const [numeric, count] = unit === "day" ? (["always", Math.round(distance / size)] as const) : (["auto", Math.trunc(distance / size)] as const);
+  return new Intl.RelativeTimeFormat(getLocale(), { numeric }).format(count, unit);
 }
 
 export function isNumericType(type: string): boolean {

@@ -4,7 +4,9 @@ use apache_avro::Codec;
 use sightline_connectors::memory::MESSAGE_BYTES_MAX;
 use sightline_types::codec::scalar::text_of;
 use sightline_types::error::Result;
+use sightline_types::sql_type::SqlType;
 
+use super::columns::{choose_type, list_fields};
 use super::datum::{Input, WriterSchema, is_truncation, refuse_data};
 use crate::refuse_message;
 
@@ -50,6 +52,16 @@ impl AvroContainer {
                 codec.parse().map_err(|_| refuse_message(format!("Avro codec \"{codec}\" is not supported")))?;
             Ok(AvroContainer { schema: WriterSchema::parse(schema, &[])?, codec, marker })
         })
+    }
+
+    /// The names and types of the fields, if the file's values are records.
+    pub fn list_fields(&self) -> Option<Vec<(String, SqlType)>> {
+        list_fields(&self.schema.root, &self.schema.named)
+    }
+
+    /// The type of a whole value.
+    pub fn choose_type(&self) -> SqlType {
+        choose_type(&self.schema.root, &self.schema.named)
     }
 
     /// Reads the block at the start of `data`, and returns its length. None if more input is needed.

@@ -28,8 +28,8 @@ const DAYS_MAX: i64 = 100_000_000;
 
 /// The schema with which data was written.
 pub(crate) struct WriterSchema {
-    root: Schema,
-    named: HashMap<Name, Schema>,
+    pub(super) root: Schema,
+    pub(super) named: HashMap<Name, Schema>,
     style: Style,
 }
 

@@ -18,9 +18,6 @@ use sightline_sql::parser::object::{
     Clauses, CreateObject, ObjectStatement, Parameter, Source, Verb, literal, written,
 };
 use sightline_storage::catalog::ObjectKind;
-use sqlparser::dialect::PostgreSqlDialect;
-use sqlparser::parser::Parser;
-use sqlparser::tokenizer::Token;
 
 use super::{Collection, returns_item, run_statement, to_strings};
 use crate::chart::PICTURE_POLICY;
@@ -112,8 +109,7 @@ fn parse_parameter(n: usize, value: Json) -> Result<Parameter, Failure> {
 
 fn parse_type(text: &str) -> Option<String> {
     let is_plain = text.len() <= TYPE_BYTES_MAX && text.chars().all(|c| c.is_alphanumeric() || " _.,()[]".contains(c));
-    let mut parser = Parser::new(&PostgreSqlDialect {}).try_with_sql(Some(text).filter(|_| is_plain)?).ok()?;
-    (parser.parse_data_type().is_ok() && parser.peek_token_ref().token == Token::EOF).then(|| text.to_string())
+    (is_plain && sightline_sql::parser::parse_type(text).is_ok()).then(|| text.to_string())
 }
 
 async fn delete(call: Call) -> Result<Response, Failure> {

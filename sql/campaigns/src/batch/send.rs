@@ -27,6 +27,8 @@ use crate::window::{Opening, Window};
 /// Bounds the rendered text that is held before it counts against the queue.
 const RENDERED_AT_ONCE: usize = 16;
 const PHONE_NUMBER_BYTES_MAX: usize = 64;
+/// For an OpenID, a topic or the token of a device.
+const DEVICE_ID_BYTES_MAX: usize = 1024;
 
 /// An enrolment that has passed the checks of its entity.
 struct Recipient {
@@ -323,6 +325,9 @@ fn is_address(channel_type: &str, text: &str) -> bool {
         "sms" | "whatsapp" => {
             let is_plain = |c: char| c.is_alphanumeric() || " +-().:".contains(c);
             (1..=PHONE_NUMBER_BYTES_MAX).contains(&text.len()) && text.chars().all(is_plain)
+        }
+        "wechat" | "push" => {
+            (1..=DEVICE_ID_BYTES_MAX).contains(&text.len()) && text.chars().all(|c| c.is_ascii_graphic() && c != ',')
         }
         _ => !text.is_empty(),
     }

@@ -115,17 +115,32 @@ const EXPECTED: Known = ("expect_text", Takes::Text, Nothing);
 const RETRIED: Known = ("retry_text", Takes::Text, Nothing);
 /// The receiver ignores a repeated `Idempotency-Key`, so a campaign may repeat a message that may have arrived.
 const IDEMPOTENT: Known = ("idempotent", SWITCH, Is("false"));
-const GATEWAY: &[Known] = &[
-    IDEMPOTENT,
-    EXPECTED,
-    RETRIED,
-    ("max_length", Takes::Count(1_000_000), Is("1600")),
-    URL,
-    AUTHORIZATION,
-    ("recipients", Takes::Text, Nothing),
-    ("content_type", Takes::Text, Is("application/json")),
-    ("request", Takes::Template, Is(r#"{"to": {{ to | tojson }}, "text": {{ text | tojson }}}"#)),
-];
+const PHONE: &[Known] = &list_gateway_options("1600", r#"{"to": {{ to | tojson }}, "text": {{ text | tojson }}}"#);
+/// A customer service message of an Official Account has 2,048 bytes, and a Chinese character takes three.
+const WECHAT: &[Known] = &list_gateway_options(
+    "680",
+    r#"{"touser": {{ to | tojson }}, "msgtype": "text", "text": {"content": {{ text | tojson }}}}"#,
+);
+/// The request of ntfy. Like Apple's and Google's services it takes about 4 kB.
+const PUSH: &[Known] = &list_gateway_options(
+    "1200",
+    r#"{"topic": {{ to | tojson }}, "title": {{ subject | tojson }}, "message": {{ body | tojson }}}"#,
+);
+
+const fn list_gateway_options(max_length: &'static str, request: &'static str) -> [Known; 9] {
+    [
+        IDEMPOTENT,
+        EXPECTED,
+        RETRIED,
+        ("max_length", Takes::Count(1_000_000), Is(max_length)),
+        URL,
+        AUTHORIZATION,
+        ("recipients", Takes::Text, Nothing),
+        ("content_type", Takes::Text, Is("application/json")),
+        ("request", Takes::Template, Is(request)),
+    ]
+}
+
 /// The limits of robots are those that their vendors document.
 const CHANNELS: &[(&str, &[Known])] = &[
     ("log", &[]),
@@ -170,8 +185,10 @@ const CHANNELS: &[(&str, &[Known])] = &[
             ("rate_limit", Takes::Rate, Is("120/min")),
         ],
     ),
-    ("sms", GATEWAY),
-    ("whatsapp", GATEWAY),
+    ("sms", PHONE),
+    ("whatsapp", PHONE),
+    ("wechat", WECHAT),
+    ("push", PUSH),
 ];
 const PROBES: &[(&str, &[Known])] = &[
     (
@@ -194,6 +211,11 @@ impl Object {
     /// The TYPE of a channel, probe or model.
     pub fn of_type(&self) -> &str {
         self.clauses.of_type.as_deref().unwrap_or_default()
+    }
+
+    /// Whether it is a channel that sends one HTTP request to each recipient.
+    pub fn is_gateway(&self) -> bool {
+        matches!(self.of_type(), "sms" | "whatsapp" | "wechat" | "push")
     }
 
     /// What an option says, or what holds without it; none for a secret.

@@ -1,20 +1,15 @@
 //! Reads a CSV file record by record, with the detection and the notations of `read_csv`. A bad record affects no other.
 
 use memchr::memchr2;
-use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::codec::scalar::text_of;
-use sightline_types::codec::{Cells, DateOrder, Format, Style};
-use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::sql_type::SqlType;
+use sightline_types::error::{Error, Result};
 
 use super::WantedColumns;
+use super::record::{RowConverter, catch_invalid, parse_options, refuse_totals, reword_option_error};
 use crate::call::Call;
-use crate::convert::ColumnConverter;
 use crate::csv::{self, Dialect, END_OF_FILE, find_line_end, trim_padding};
-use crate::detect::{FileColumn, Layout, Origin, detect_table};
-use crate::evidence::is_number_type;
-use crate::moment::{Moment, Order, has_short_year};
-use crate::row::{Cell, Kind, Row};
+use crate::detect::{Origin, detect_table};
+use crate::row::Row;
 use crate::source::Options;
 
 /// The options of `read_csv`, validated.
@@ -28,13 +23,8 @@ impl CsvOptions {
     /// # Errors
     /// 22023.
     pub fn new(given: Vec<(String, String)>) -> Result<CsvOptions> {
-        let reword = |error: Error| {
-            let message = error.message().replace("argument \"delim\"", "argument \"delimiter\"");
-            Error::new(error.code(), message.replace("argument", "option").replace("read_csv", "FORMAT csv"))
-        };
-        let call = Call::of_format("csv", "", given).map_err(reword)?;
-        let options = Options::new(&call, 1).map_err(reword)?;
-        Dialect::detect(b"", true, &call).map_err(reword)?;
+        let (call, options) = parse_options("csv", given)?;
+        Dialect::detect(b"", true, &call).map_err(reword_option_error)?;
         Ok(CsvOptions { call, options })
     }
 }
@@ -51,29 +41,13 @@ pub enum CsvRecord {
 
 /// The layout of one file, and the current record.
 pub struct CsvReader {
-    path: String,
     dialect: Dialect,
-    options: Options,
     /// The first line that holds data.
     first_line: u64,
     totals_line: Option<u64>,
-    /// The number of fields of a record.
-    width: usize,
-    columns: Vec<Column>,
+    converter: RowConverter,
     bytes: Vec<u8>,
     row: Row,
-    values: Row,
-    value: String,
-}
-
-struct Column {
-    name: String,
-    field: Option<usize>,
-    converter: ColumnConverter,
-    /// The type, if it has a date.
-    dated: Option<SqlType>,
-    order: Option<DateOrder>,
-    has_ambiguous_numbers: bool,
 }
 
 impl CsvReader {
@@ -109,21 +83,15 @@ impl CsvReader {
             path,
             &mut Vec::new(),
         )?;
-        let (columns, width) = match_columns(&layout, &found, wanted, &options, path)?;
         // Without a header, a line that looks like a title may be a damaged record.
         let head_lines = if layout.header { layout.last_head_line } else { 0 };
         Ok(CsvReader {
-            path: path.to_string(),
             first_line: head_lines.max(dialect.skip_lines) + 1,
             totals_line: (layout.footer_rows > 0).then_some(last_line),
             dialect,
-            options,
-            width,
-            columns,
+            converter: RowConverter::new(&layout, &found, wanted, options, path)?,
             bytes: Vec::new(),
             row: Row::default(),
-            values: Row::default(),
-            value: String::new(),
         })
     }
 
@@ -163,21 +131,14 @@ impl CsvReader {
             }
         };
         if self.totals_line == Some(line) {
-            let error = Error::new(SqlState::BAD_COPY_FILE_FORMAT, "the last line is a row of totals");
-            let error = error.hint("Set detect_totals = false to read it as data.");
-            return Ok(Some((length, lines, CsvRecord::Invalid(error))));
+            return Ok(Some((length, lines, refuse_totals())));
         }
-        match self.convert_row() {
-            Err(error) if error.code() != SqlState::INVALID_PARAMETER_VALUE => {
-                Ok(Some((length, lines, CsvRecord::Invalid(error))))
-            }
-            record => Ok(Some((length, lines, record?))),
-        }
+        Ok(Some((length, lines, catch_invalid(self.convert_row())?)))
     }
 
     /// The values of the last row, in PostgreSQL's input syntax.
     pub fn list_values(&self) -> impl Iterator<Item = Option<&str>> {
-        self.values.cells().map(|cell| (cell.kind != Kind::Null).then_some(cell.text))
+        self.converter.list_values()
     }
 
     fn convert_row(&mut self) -> Result<CsvRecord> {
@@ -185,96 +146,6 @@ impl CsvReader {
         if self.dialect.padded {
             trim_padding(&mut self.row);
         }
-        let row = &self.row;
-        if row.is_blank() {
-            return Ok(CsvRecord::Skipped);
-        }
-        if row.cells().skip(self.width).any(|cell| !cell.is_blank()) {
-            return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, "extra data after last expected column"));
-        }
-        self.values.reset(row.line);
-        for (index, column) in self.columns.iter_mut().enumerate() {
-            if column.field.is_some_and(|field| field >= row.len()) && self.options.null_padding != Some(true) {
-                let message = format!("missing data for column \"{}\"", column.name);
-                let hint = "Set null_padding = true to read missing fields as NULL.";
-                return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message).hint(hint));
-            }
-            let cell = column.field.map_or(Cell { text: "", kind: Kind::Null }, |field| row.cell(field));
-            if let Some(option) = column.find_missing_option(cell.text.trim()) {
-                let place = format!("column \"{}\" of file \"{}\", line {}", column.name, self.path, row.line);
-                let message = format!("\"{}\" in {place} is ambiguous: set {option}", cell.text);
-                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
-            }
-            self.value.clear();
-            let is_value = column.converter.write_input(cell, &self.options, &mut self.value)?;
-            column.expand_short_year(&mut self.value)?;
-            self.values.set(index, &self.value, if is_value { Kind::Plain } else { Kind::Null });
-        }
-        Ok(CsvRecord::Row)
-    }
-}
-
-/// Finds the wanted columns by name, or without a header by position. Also returns the number of fields.
-fn match_columns(
-    layout: &Layout,
-    found: &[FileColumn],
-    wanted: &WantedColumns,
-    options: &Options,
-    path: &str,
-) -> Result<(Vec<Column>, usize)> {
-    let count = wanted.columns.len();
-    let (indexes, width) = match layout.header && !found.is_empty() {
-        true => {
-            let names: Vec<&str> = found.iter().map(|column| column.name.as_str()).collect();
-            (wanted.find_fields(&names, path)?, found.last().map_or(0, |column| column.field + 1))
-        }
-        false => ((0..count).map(Some).collect(), count),
-    };
-    let build = |((name, ty), index): (&(String, SqlType), Option<usize>)| {
-        let own = index.and_then(|index| found.get(index));
-        let field = own.map(|own| own.field).or(index);
-        let evidence = own.map(|own| own.evidence.clone()).unwrap_or_default();
-        let plain = ty.base().plain();
-        Column {
-            name: name.clone(),
-            field,
-            order: options.locale.order_option.or(evidence.format().order),
-            has_ambiguous_numbers: is_number_type(&plain) && evidence.has_ambiguous_numbers(),
-            dated: matches!(plain, SqlType::Date | SqlType::Timestamp | SqlType::TimestampTz).then_some(plain),
-            converter: ColumnConverter::new(
-                &FileColumn { evidence, ..FileColumn::declared(name, 0, ty) },
-                field,
-                options,
-            ),
-        }
-    };
-    Ok((wanted.columns.iter().zip(indexes).map(build).collect(), width))
-}
-
-impl Column {
-    /// The option that is needed to read a value. A loader has nobody to warn of a guess.
-    fn find_missing_option(&self, text: &str) -> Option<&'static str> {
-        if self.has_ambiguous_numbers && text.contains(['.', ',']) {
-            return Some("decimal_separator to '.' or ','");
-        }
-        let may_be_ambiguous = self.dated.is_some() && self.order.is_none() && text.as_bytes().get(4) != Some(&b'-');
-        let has_two_readings = || Moment::parse(text).and_then(|m| m.date).is_some_and(|d| d.order == Order::Ambiguous);
-        (may_be_ambiguous && has_two_readings()).then_some("date_order to 'dmy' or 'mdy'")
-    }
-
-    /// Rewrites a date such as `3/5/24`, whose reading would otherwise depend on DateStyle.
-    fn expand_short_year(&self, value: &mut String) -> Result<()> {
-        let Some(ty) = self.dated.as_ref().filter(|_| has_short_year(value)) else { return Ok(()) };
-        let has_month_name = value.split(' ').next().is_some_and(|date| date.contains(char::is_alphabetic));
-        let Some(date_order) = self.order.or(has_month_name.then_some(DateOrder::Dmy)) else {
-            let message = format!("date \"{value}\" has no four-digit year");
-            return Err(Error::new(SqlState::INVALID_DATETIME_FORMAT, message).hint("Set the option date_order."));
-        };
-        let style = Style { date_order, ..Style::new(&Format::default()) };
-        let (mut builder, mut text) = (ColumnBuilder::new(ty), Vec::new());
-        builder.append_text(value, &style)?;
-        Cells::new(&builder.finish()?, ty)?.write_text(0, &style, &mut text);
-        *value = String::from_utf8_lossy(&text).into_owned();
-        Ok(())
+        self.converter.convert(&self.row)
     }
 }

@@ -8,7 +8,7 @@ mod export;
 mod file;
 mod options;
 mod picture;
-mod rejects;
+pub(super) mod rejects;
 
 use std::ops::ControlFlow;
 use std::sync::Arc;

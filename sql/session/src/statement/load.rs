@@ -17,6 +17,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
+use super::copy::rejects::Rejects;
 use super::{done, insert, made, names, table};
 use crate::answer::{Answer, RowsTag};
 use crate::exec::write::TableWriter;
@@ -30,6 +31,7 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     let mut options = load.options.clone();
     let create = take_flag(&mut options, "create")?;
     let ignore_unknown = take_flag(&mut options, "ignore_unknown_columns")?;
+    let reject_table = take_reject_table(&mut options)?;
     if take_flag(&mut options, "preview")? {
         let mut upload = detect_file(&ctx, load, options, Vec::new()).await?;
         let columns =
@@ -55,7 +57,7 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
     };
     let allowed = authorize(&ctx.identity, Action::Insert(&table))?;
     session.writable()?;
-    let (upload, targets) = match created {
+    let (mut upload, targets) = match created {
         Some(upload) => (upload, (0..table.columns.len()).collect()),
         None => {
             let wanted = table.columns.iter().filter(|c| c.generated.is_none());
@@ -73,9 +75,20 @@ pub(super) async fn run(session: &mut Session, load: &Load) -> Result<Answer> {
         }
     };
     let mut writer = TableWriter::new(&ctx, &table, targets)?;
+    let mut rejects = Rejects::new(session, reject_table.as_deref())?;
+    let rejected = reject_table.map(|_| upload.collect_rejected()).unwrap_or_default();
     let mut rows = Box::pin(upload.rows(&ctx));
-    while let Some(batch) = ctx.limits.race(rows.try_next()).await?? {
-        ctx.limits.race(writer.write(batch)).await??;
+    loop {
+        let batch = ctx.limits.race(rows.try_next()).await??;
+        ctx.limits.race(rejects.add(rejected.take())).await??;
+        match batch {
+            Some(batch) if batch.num_rows() == 0 => {}
+            Some(batch) => ctx.limits.race(writer.write(batch)).await??,
+            None => break,
+        }
+    }
+    if let Some(written) = rejects.finish().await? {
+        made::finish(session, allowed, written).await?;
     }
     let written = writer.finish().await?;
     ctx.database.engine.room().await?;
@@ -91,6 +104,15 @@ fn take_flag(options: &mut Vec<(String, String)>, name: &str) -> Result<bool> {
     let invalid =
         |_| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("parameter \"{name}\" takes true or false"));
     Ok(value.is_empty() || sightline_types::codec::scalar::parse_bool(&value).map_err(invalid)?)
+}
+
+fn take_reject_table(options: &mut Vec<(String, String)>) -> Result<Option<String>> {
+    let Some(at) = options.iter().position(|(key, _)| key == "reject_table") else { return Ok(None) };
+    if options.iter().any(|(key, value)| key == "on_error" && value == "stop") {
+        let message = "parameter \"reject_table\" cannot be used with on_error=stop";
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
+    }
+    Ok(Some(options.remove(at).1))
 }
 
 async fn detect_file(

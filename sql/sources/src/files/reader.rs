@@ -15,7 +15,7 @@ use sightline_connectors::stream::{Batch, Reader, Start};
 use sightline_context::database::{Database, identity_of};
 use sightline_context::query::QueryContext;
 use sightline_files::Root;
-use sightline_files::feed::{Cancellation, is_missing};
+use sightline_files::feed::{Cancellation, FileStatus, is_missing};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{RoleId, TenantId};
 use tokio::time::Instant;
@@ -184,7 +184,8 @@ impl Worker {
             None => {
                 self.files.check_unchanged(file)?;
                 cursor = self.tracker.begin(&self.files, file)?;
-                let opened = OpenFile::new(&self.files, &self.context, &self.format, due, cursor);
+                let opened = check_size(&self.files.settings, file, cursor)
+                    .and_then(|()| OpenFile::new(&self.files, &self.context, &self.format, due, cursor));
                 self.files.check_unchanged(file)?;
                 opened
             }
@@ -209,6 +210,17 @@ impl Worker {
             self.due.pop_front();
         }
         Ok(())
+    }
+}
+
+/// A file that has been read in part is finished, even if the limit has been lowered since.
+fn check_size(settings: &Settings, file: &FileStatus, cursor: Cursor) -> Result<()> {
+    match settings.max_bytes.filter(|limit| file.size > *limit && cursor == Cursor::default()) {
+        Some(limit) => {
+            let message = format!("the file has {} bytes, and max_bytes is {limit}", file.size);
+            Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message))
+        }
+        None => Ok(()),
     }
 }
 

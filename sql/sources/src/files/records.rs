@@ -7,7 +7,9 @@ use sightline_connectors::Context;
 use sightline_connectors::chunk::ChunkBuilder;
 use sightline_connectors::memory::{MESSAGE_BYTES_MAX, Reservation};
 use sightline_connectors::stream::{SourceColumn, SourceSpec};
-use sightline_files::feed::{CsvOptions, CsvReader, CsvRecord, ParquetReader, WantedColumns};
+use sightline_files::feed::{
+    CsvOptions, CsvReader, CsvRecord, ParquetReader, SheetOptions, SheetReader, WantedColumns,
+};
 use sightline_formats::{AvroBlock, AvroContainer, Decoder, check_format, find_field_name};
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -30,12 +32,14 @@ pub(super) enum Format {
     /// The decoder of the records, which are first written as JSON.
     Avro(Decoder),
     Parquet(WantedColumns),
+    Sheet(Box<SheetOptions>, WantedColumns),
 }
 
 pub(super) enum OpenFile {
     Text(Box<TextFile>),
     Avro(Box<AvroFile>),
     Parquet(Box<ParquetFile>),
+    Sheet(Box<SheetFile>),
 }
 
 /// The file and cursor from which the origins of rows are written.
@@ -70,17 +74,18 @@ pub(super) struct ParquetFile {
     reader: ParquetReader,
 }
 
+pub(super) struct SheetFile {
+    place: Place,
+    reader: SheetReader,
+}
+
 impl Format {
     pub(super) fn new(spec: &SourceSpec) -> Result<Format> {
         let options = &spec.format_options;
         Ok(match check_format(spec)? {
             "json" => Format::Json(Decoder::new(spec)?, spec.options.get("rows").map(RowsPath::parse).transpose()?),
-            "csv" => {
-                let given = options.iter().filter(|(name, _)| *name != "detect_totals");
-                let footer = (options.parse_flag("detect_totals")? == Some(false)).then_some(("skip_footer", "0"));
-                let given = given.chain(footer).map(|(name, value)| (name.to_string(), value.to_string()));
-                Format::Csv(Box::new(CsvOptions::new(given.collect())?), list_wanted(spec)?)
-            }
+            "csv" => Format::Csv(Box::new(CsvOptions::new(list_arguments(spec)?)?), list_wanted(spec)?),
+            "xlsx" => Format::Sheet(Box::new(SheetOptions::new(list_arguments(spec)?)?), list_wanted(spec)?),
             "avro" => {
                 if let Some((name, _)) = options.iter().find(|(name, _)| !matches!(*name, "epoch_unit" | "date_order"))
                 {
@@ -94,6 +99,14 @@ impl Format {
             _ => Format::Pattern(Decoder::new(spec)?),
         })
     }
+}
+
+/// The format's options as arguments of its `read_…` function.
+fn list_arguments(spec: &SourceSpec) -> Result<Vec<(String, String)>> {
+    let options = &spec.format_options;
+    let given = options.iter().filter(|(name, _)| *name != "detect_totals");
+    let footer = (options.parse_flag("detect_totals")? == Some(false)).then_some(("skip_footer", "0"));
+    Ok(given.chain(footer).map(|(name, value)| (name.to_string(), value.to_string())).collect())
 }
 
 fn list_wanted(spec: &SourceSpec) -> Result<WantedColumns> {
@@ -117,6 +130,10 @@ impl OpenFile {
             Format::Parquet(wanted) => {
                 let reader = ParquetReader::open(root, path, wanted, cursor.line as usize)?;
                 OpenFile::Parquet(Box::new(ParquetFile { place, reader }))
+            }
+            Format::Sheet(options, wanted) => {
+                let reader = SheetReader::open(root, path, options, wanted, cursor.line)?;
+                OpenFile::Sheet(Box::new(SheetFile { place, reader }))
             }
             Format::Avro(_) => {
                 let mut input = Input::new(Box::new(root.open(path)?), Some(0), memory, cancellation);
@@ -142,6 +159,7 @@ impl OpenFile {
             OpenFile::Text(file) => file.place.cursor,
             OpenFile::Avro(file) => file.place.cursor,
             OpenFile::Parquet(file) => file.place.cursor,
+            OpenFile::Sheet(file) => file.place.cursor,
         }
     }
 
@@ -152,6 +170,7 @@ impl OpenFile {
                 (OpenFile::Text(file), format) => file.read_next(format, chunk)?,
                 (OpenFile::Avro(file), Format::Avro(decoder)) => file.read_next(decoder, chunk)?,
                 (OpenFile::Parquet(file), _) => file.read_next(chunk)?,
+                (OpenFile::Sheet(file), _) => file.read_next(chunk)?,
                 (OpenFile::Avro(_), _) => return Err(Error::internal("the format of an open file has changed")),
             };
             if let Some(outcome) = end {
@@ -401,6 +420,21 @@ impl ParquetFile {
             place.cursor.line += 1;
         })?;
         Ok((!has_read).then_some(Outcome::Ended))
+    }
+}
+
+impl SheetFile {
+    fn read_next(&mut self, chunk: &mut ChunkBuilder) -> Result<Option<Outcome>> {
+        let Some((number, record)) = self.reader.read_row()? else { return Ok(Some(Outcome::Ended)) };
+        let cells = self.reader.write_cells();
+        self.place.cursor.line = number - 1;
+        match record {
+            CsvRecord::Skipped => {}
+            CsvRecord::Row => self.place.push_row(self.reader.list_values(), "row", cells.as_bytes(), chunk),
+            CsvRecord::Invalid(error) => chunk.reject(&self.place.describe("row"), cells.as_bytes(), error),
+        }
+        self.place.cursor.line = number;
+        Ok(None)
     }
 }
 

@@ -9,6 +9,7 @@ use sightline_context::s3_files::SCHEME;
 use sightline_files::feed::check_encoding;
 use sightline_formats::check_format;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::size::parse_size;
 
 pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("path").required(),
@@ -19,13 +20,14 @@ pub(super) const OPTIONS: &[OptionSpec] = &[
     OptionSpec::plain("encoding"),
     OptionSpec::plain("rows"),
     OptionSpec::plain("allow_missing_columns"),
+    OptionSpec::plain("max_bytes"),
 ];
 /// The options that only some formats have.
 const FORMATS_OF_OPTIONS: [(&str, &[&str]); 4] = [
     ("tail", &["json", "csv", "pattern"]),
     ("encoding", &["json", "csv", "pattern"]),
     ("rows", &["json"]),
-    ("allow_missing_columns", &["csv", "parquet"]),
+    ("allow_missing_columns", &["csv", "parquet", "xlsx"]),
 ];
 
 const SETTLE_TIME: Duration = Duration::from_secs(1);
@@ -42,6 +44,8 @@ pub(super) struct Settings {
     pub(super) settle_time: Duration,
     pub(super) poll_interval: Duration,
     pub(super) encoding: Option<String>,
+    /// The largest size of a stored file.
+    pub(super) max_bytes: Option<u64>,
     /// A preview reads the files as they are now, without waiting for their writers.
     pub(super) is_preview: bool,
 }
@@ -70,9 +74,16 @@ impl Settings {
         if is_tail && is_remote {
             return Err(refuse_definition("option \"tail\" is not available for a bucket, whose objects cannot grow"));
         }
-        if is_tail && options.get("on_modified").is_some() {
-            return Err(refuse_definition("options \"tail\" and \"on_modified\" cannot be used together"));
+        if let Some(name) = ["on_modified", "max_bytes"].into_iter().find(|name| is_tail && options.get(name).is_some())
+        {
+            return Err(refuse_definition(format!("options \"tail\" and \"{name}\" cannot be used together")));
         }
+        let parse_limit = |text| {
+            parse_size(text)
+                .filter(|size| *size > 0)
+                .ok_or_else(|| refuse_option("max_bytes", "a size such as '100MB'"))
+        };
+        let max_bytes = options.get("max_bytes").map(parse_limit).transpose()?;
         let on_modified = match options.choose("on_modified", &["pause", "reload", "ignore"])? {
             Some("reload") => OnModified::Reload,
             Some("ignore") => OnModified::Ignore,
@@ -85,7 +96,7 @@ impl Settings {
             if is_remote { (Duration::ZERO, BUCKET_POLL_INTERVAL) } else { (SETTLE_TIME, FOLDER_POLL_INTERVAL) };
         let settle_time = parse_duration(options, "settle_time")?.unwrap_or(settle_time);
         let poll_interval = parse_duration(options, "poll_interval")?.unwrap_or(poll_interval).max(POLL_INTERVAL_MIN);
-        Ok(Settings { path, is_tail, on_modified, settle_time, poll_interval, encoding, is_preview: false })
+        Ok(Settings { path, is_tail, on_modified, settle_time, poll_interval, encoding, max_bytes, is_preview: false })
     }
 }
 

@@ -13,8 +13,9 @@ use sightline_foreign::tables::{create_table, mark_external};
 use sightline_push::{authorize_change, run_source_statement};
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
-use sightline_session::statement::{done, names, table};
+use sightline_session::statement::{done, names, require_level, table};
 use sightline_storage::catalog::{TableDef, TableKind};
+use sightline_storage::cluster::GATEWAYS_LEVEL;
 use sightline_syntax::parser::definition::RenameTo;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::source::{CreateSource, SourceChange, SourceStatement};
@@ -180,6 +181,9 @@ async fn alter_source(session: &mut Session, table: &TableDef, change: &SourceCh
 fn store_source(session: &mut Session, table: &TableDef, source: &Source) -> Result<()> {
     let ctx = session.write_context()?;
     let (allowed, catalog) = (authorize_change(&ctx, table)?, &ctx.snapshot.catalog);
+    if source.format.as_deref() == Some("xlsx") || source.options.contains_key("max_bytes") {
+        require_level(&ctx, GATEWAYS_LEVEL, "a source with FORMAT xlsx or max_bytes")?;
+    }
     source.find_type(&ctx)?.check(&source.build_spec(table, |settings| Ok(mask_settings(settings)))?)?;
     if let Some(Setting::Secret(oid)) = source.options.get(ROTATED_OPTION)
         && let Some(secret) = catalog.object(ObjectId(*oid))

@@ -10,7 +10,7 @@ pub struct Load {
     /// The folder that the file lies in.
     pub folder: PathBuf,
     pub file: String,
-    /// `csv`, `json`, `parquet` or `xlsx`.
+    /// `csv`, `json`, `parquet`, `avro` or `xlsx`.
     pub format: String,
     /// The arguments of `read_csv` and its kin, e.g. `header`, `delim`, `encoding`, `sheet`.
     pub options: Vec<(String, String)>,

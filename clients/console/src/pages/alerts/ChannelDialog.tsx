@@ -30,6 +30,8 @@ const OPTIONS: Record<string, [Option[], Option[]]> = {
   pagerduty: [["routing_key"], []],
   sms: [["url"], ["recipients", "authorization"]],
   whatsapp: [["url"], ["recipients", "authorization"]],
+  wechat: [["url"], ["recipients", "authorization"]],
+  push: [["url"], ["recipients", "authorization"]],
   log: [[], []],
 };
 

@@ -39,7 +39,8 @@ export const en = {
   noChannels: "No channels yet", noChannelsText: "A channel delivers messages by email, chat, SMS or webhook.",
   channelTypes: {
     email: "Email", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "WeCom", dingtalk: "DingTalk",
-    feishu: "Feishu", pagerduty: "PagerDuty", sms: "SMS", whatsapp: "WhatsApp", log: "Server log",
+    feishu: "Feishu", pagerduty: "PagerDuty", sms: "SMS", whatsapp: "WhatsApp", wechat: "WeChat", push: "Push notification",
+    log: "Server log",
   },
   options: {
     host: "Mail server", port: "Port", tls: "Encryption", username: "User name", password: "Password", sender: "Sender",

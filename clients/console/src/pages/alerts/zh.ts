@@ -41,7 +41,8 @@ export const zh: typeof en = {
   noChannels: "还没有通知渠道", noChannelsText: "通知渠道通过邮件、群聊、短信或 Webhook 发送消息。",
   channelTypes: {
     email: "邮件", webhook: "Webhook", slack: "Slack", teams: "Microsoft Teams", wecom: "企业微信", dingtalk: "钉钉",
-    feishu: "飞书", pagerduty: "PagerDuty", sms: "短信", whatsapp: "WhatsApp", log: "服务器日志",
+    feishu: "飞书", pagerduty: "PagerDuty", sms: "短信", whatsapp: "WhatsApp", wechat: "微信公众号", push: "推送通知",
+    log: "服务器日志",
   },
   options: {
     host: "邮件服务器", port: "端口", tls: "加密方式", username: "用户名", password: "密码", sender: "发件人",

@@ -27,7 +27,7 @@ export const en = {
   waitDuration: (duration: string) => `Wait ${duration}`, waitUntil: (condition: string) => `Wait until ${condition}`,
   ifCondition: (condition: string) => `If ${condition}`,
   addTo: (segment: string) => `Add to “${segment}”`, removeFrom: (segment: string) => `Remove from “${segment}”`,
-  counts: { waiting: "Waiting", sent: "Sent", done: "Done", skipped: "Skipped", dead: "Failed" },
+  counts: { waiting: "Waiting", sent: "Sent", done: "Done", skipped: "Skipped", dead: "Failed or unconfirmed" },
 
   conditionKinds: { attribute: "An attribute", activity: "Something they do after enrolment", sql: "An SQL condition" },
   attribute: "Attribute", comparison: "Comparison", value: "Value", table: "A new row in", keyColumn: "Column of the person", timeColumn: "Column of the time",

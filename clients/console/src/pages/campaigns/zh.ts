@@ -29,7 +29,7 @@ export const zh: typeof en = {
   waitDuration: (duration) => `等待 ${duration}`, waitUntil: (condition) => `等待，直到 ${condition}`,
   ifCondition: (condition) => `如果 ${condition}`,
   addTo: (segment) => `加入“${segment}”`, removeFrom: (segment) => `移出“${segment}”`,
-  counts: { waiting: "等待中", sent: "已发送", done: "已完成", skipped: "已跳过", dead: "失败" },
+  counts: { waiting: "等待中", sent: "已发送", done: "已完成", skipped: "已跳过", dead: "失败或未确认" },
 
   conditionKinds: { attribute: "用户属性", activity: "参与后的行为", sql: "SQL 条件" },
   attribute: "属性", comparison: "比较方式", value: "值", table: "在此表中产生新记录", keyColumn: "用户列", timeColumn: "时间列",

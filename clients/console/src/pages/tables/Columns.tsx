@@ -34,7 +34,7 @@ LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
 LEFT JOIN sys.column_attributes s ON s.table_oid = a.attrelid AND s.column_name = a.attname
 WHERE a.attrelid = $1 AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum`;
 
-const SIZE = "SELECT sum(rows - deleted_rows) AS rows, sum(bytes) AS bytes FROM sys.parts WHERE table_oid = $1";
+const SIZE = "SELECT sum(rows) AS rows, sum(bytes) AS bytes FROM sys.parts WHERE table_oid = $1";
 
 function ColumnDialog({ table, column, onClose }: { table: CatalogObject; column: TableColumn; onClose: () => void }): JSX.Element {
   const [displayName, setDisplayName] = useState(column.displayName ?? "");

@@ -14,7 +14,7 @@ const TABLES = `
 SELECT CASE c.relkind WHEN 'v' THEN 'view' WHEN 'm' THEN 'materialized view' ELSE 'table' END AS kind, n.nspname AS schema,
        c.relname AS name, obj_description(c.oid, 'pg_class') AS comment, pg_get_userbyid(c.relowner) AS owner, p.rows, p.bytes
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-LEFT JOIN (SELECT table_oid, sum(rows - deleted_rows) AS rows, sum(bytes) AS bytes FROM sys.parts GROUP BY 1) p ON p.table_oid = c.oid
+LEFT JOIN (SELECT table_oid, sum(rows) AS rows, sum(bytes) AS bytes FROM sys.parts GROUP BY 1) p ON p.table_oid = c.oid
 WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v', 'm') AND has_any_column_privilege(c.oid, 'SELECT, INSERT')
   AND c.oid NOT IN (SELECT object_id FROM sys.objects WHERE kind <> 'materialized view')
 ORDER BY 2, 3`;

@@ -45,7 +45,7 @@ function Warnings({ warnings }: { warnings: ErrorFields[] }): JSX.Element {
 }
 
 function ReadingOptions({ format, options, onChange }: { format: Format; options: Options; onChange: (options: Options) => void }): JSX.Element | null {
-  if (format === "parquet") return null;
+  if (format === "parquet" || format === "avro") return null;
   const bind = (name: string): { value: string; onChange: (value: string) => void } => (
     { value: options[name] ?? "", onChange: (value) => onChange({ ...options, [name]: value }) }
   );

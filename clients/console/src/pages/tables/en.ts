@@ -12,7 +12,7 @@ export const en = {
   nulls: "NULLs", distinct: "Distinct", minimum: "Minimum", median: "Median", mean: "Mean", maximum: "Maximum",
   sampled: (count: string) => `These figures describe the first ${count} rows.`, profileAll: "Use all rows",
   tier: "Tier", tiers: { hot: "Recent rows", cold: "Parquet" }, partition: "Partition", deleted: "Deleted rows", created: "Created",
-  chooseFile: "Choose a file", dropHere: "Drop a file here", formats: "CSV, Excel (.xlsx), JSON or Parquet",
+  chooseFile: "Choose a file", dropHere: "Drop a file here", formats: "CSV, Excel (.xlsx), JSON, Parquet or Avro",
   otherFile: "Choose another file", options: "Reading options", automatic: "Detect",
   header: "First row has the names", delimiter: "Delimiter", encoding: "Encoding", sheet: "Sheet",
   delimiters: { ",": "Comma", ";": "Semicolon", "\t": "Tab", "|": "Vertical bar" },

@@ -5,7 +5,7 @@ import { buildApiPath, request } from "../../api/http.ts";
 import { type QualifiedName, formatName } from "../../api/quote.ts";
 import type { Column, Row } from "../../api/sql.ts";
 
-export type Format = "csv" | "json" | "parquet" | "xlsx";
+export type Format = "csv" | "json" | "parquet" | "avro" | "xlsx";
 
 /** Those with an empty value are not sent. */
 export type Options = Record<string, string>;
@@ -26,7 +26,7 @@ const COMPRESSION = /\.(gz|zst)$/i;
 
 export function detectFormat({ name }: File): Format {
   const extension = name.replace(COMPRESSION, "").split(".").at(-1)!.toLowerCase();
-  if (extension === "parquet" || extension === "xlsx") return extension;
+  if (extension === "parquet" || extension === "avro" || extension === "xlsx") return extension;
   return ["json", "jsonl", "ndjson"].includes(extension) ? "json" : "csv";
 }
 

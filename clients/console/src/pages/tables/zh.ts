@@ -14,7 +14,7 @@ export const zh: typeof en = {
   nulls: "空值", distinct: "不同值", minimum: "最小值", median: "中位数", mean: "平均值", maximum: "最大值",
   sampled: (count) => `以下数字基于前 ${count} 行。`, profileAll: "统计全部行",
   tier: "存储层", tiers: { hot: "近期数据", cold: "Parquet" }, partition: "分区", deleted: "已删除的行", created: "创建时间",
-  chooseFile: "选择文件", dropHere: "将文件拖到这里", formats: "CSV、Excel（.xlsx）、JSON 或 Parquet",
+  chooseFile: "选择文件", dropHere: "将文件拖到这里", formats: "CSV、Excel（.xlsx）、JSON、Parquet 或 Avro",
   otherFile: "换一个文件", options: "读取选项", automatic: "自动识别",
   header: "首行是列名", delimiter: "分隔符", encoding: "编码", sheet: "工作表",
   delimiters: { ",": "逗号", ";": "分号", "\t": "制表符", "|": "竖线" },

@@ -1,4 +1,4 @@
-//! `COPY … (ON_ERROR ignore, REJECT_TABLE 'name')`: rows that are wrong are left out, and kept with the reason.
+//! `COPY … (ON_ERROR ignore, REJECT_TABLE 'name')` and an upload's `reject_table`: invalid rows are stored with the reason.
 //!
 //! The table is made if it is not there. What it keeps is committed with the rows that were right, or not at all.
 
@@ -29,7 +29,7 @@ const COLUMNS: [(&str, SqlType); 4] = [
 ];
 
 /// Rows that were refused, on their way into a table if one was named.
-pub(super) struct Rejects {
+pub(crate) struct Rejects {
     writer: Option<TableWriter>,
     schema: SchemaRef,
     pub(super) count: u64,
@@ -40,7 +40,7 @@ impl Rejects {
     ///
     /// # Errors
     /// 42602 for what is no name; 42804 for a table with other columns; those of CREATE TABLE and of INSERT.
-    pub(super) fn new(session: &mut Session, named: Option<&str>) -> Result<Rejects> {
+    pub(crate) fn new(session: &mut Session, named: Option<&str>) -> Result<Rejects> {
         let fields = COLUMNS.iter().map(|(name, ty)| ty.field(name, true)).collect::<Vec<_>>();
         let writer = named.map(|name| writer(session, name)).transpose()?;
         Ok(Rejects { writer, schema: Arc::new(Schema::new(fields)), count: 0 })
@@ -50,7 +50,7 @@ impl Rejects {
     ///
     /// # Errors
     /// Those of a write.
-    pub(super) async fn add(&mut self, rejects: Vec<Reject>) -> Result<()> {
+    pub(crate) async fn add(&mut self, rejects: Vec<Reject>) -> Result<()> {
         if rejects.is_empty() {
             return Ok(());
         }
@@ -74,7 +74,7 @@ impl Rejects {
     ///
     /// # Errors
     /// Those of a write.
-    pub(super) async fn finish(self) -> Result<Option<Written>> {
+    pub(crate) async fn finish(self) -> Result<Option<Written>> {
         match self.writer {
             Some(writer) => writer.finish().await.map(Some),
             None => Ok(None),

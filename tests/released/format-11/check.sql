@@ -1,0 +1,4 @@
+SELECT name, type FROM sys.channels ORDER BY name;
+SHOW CREATE SOURCE books;
+TABLE founders;
+DROP CHANNEL phones;

@@ -1,0 +1,10 @@
+CREATE CHANNEL official TYPE wechat WITH (url = 'https://gateway.example/wechat', recipients = 'oA-1');
+CREATE CHANNEL phones TYPE push WITH (url = 'https://ntfy.example', recipients = 'oncall');
+CREATE ALERT late MANUAL NOTIFY official, phones AS SELECT 1 AS n WHERE false;
+CREATE SOURCE books (id int) TYPE file FORMAT xlsx (sheet = '销售') WITH (path = '*.xlsx', max_bytes = '10MB');
+CREATE TABLE people AS SELECT 1::bigint AS id;
+CREATE ENTITY person ON people KEY (id);
+CREATE SEGMENT everybody ON person WHERE true;
+CREATE VIEW founders AS SELECT id FROM everybody VERSION AS OF 1;
+INSERT INTO people VALUES (2);
+REFRESH SEGMENT everybody;
