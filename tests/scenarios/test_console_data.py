@@ -254,7 +254,7 @@ class DataTest(ConsoleTest):
         )
         self.db.run("OPTIMIZE TABLE sales")
         click(page, "Parts", "tab")
-        expect(page.get_by_role("row", name="Parquet")).to_contain_text("120")
+        expect(page.get_by_role("row", name="Parquet").first).to_contain_text("120")
 
     @soak_only
     def test_looks(self):

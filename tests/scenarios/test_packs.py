@@ -172,10 +172,6 @@ class ServerPackTest(PackTest):
         self.assertTrue(load["cpu"] >= 0 and 0 < load["memory"] <= 1 and 0 < load["disk"] <= 1, load)
         self.assertEqual([name for name, rows in self.draw_charts("ops").items() if rows == 0], ["probe_health"])
 
-
-if __name__ == "__main__":
-    unittest.main()
-
     def test_server_pack_sees_the_failing_jobs_of_other_tenants(self):
         self.db.run("CALL sys.install_pack('server'); PAUSE ALERT ALL")
         self.assertRegex(self.db.notices[0], "^01000 sys.metrics is empty in this database")
@@ -188,3 +184,7 @@ if __name__ == "__main__":
         for _ in range(3):
             self.db.run(f"SELECT wait_run({self.db.run('EXECUTE SCHEDULE broken')})")
         self.assertIn(f'{{"tenant": "{self.tenant}"}}|{{"jobs": 1', wait_for(lambda: operator.run(dry_run)))
+
+
+if __name__ == "__main__":
+    unittest.main()
