@@ -244,8 +244,8 @@ class Readers(ServerTest):
 
     def test_new_name_is_quoted_where_needed(self):
         self.db.run("CREATE MATERIALIZED VIEW m AS SELECT mm::text FROM weather FOR SYSTEM_TIME AS OF now()")
-        self.db.run("ALTER TABLE weather RENAME mm TO top")
-        self.assertIn('SELECT "top"::text AS mm FROM weather', self.show("MATERIALIZED VIEW m"))
+        self.db.run("ALTER TABLE weather RENAME mm TO trim")
+        self.assertIn('SELECT "trim"::text AS mm FROM weather', self.show("MATERIALIZED VIEW m"))
 
     def test_dropped_column_does_not_shift_a_view(self):
         self.db.run("CREATE TABLE t (a int, b int); CREATE VIEW v AS SELECT * FROM t; ALTER TABLE t ADD c int")

@@ -58,7 +58,7 @@ async fn strangers() -> Outcome {
         "REVOKE CONNECT ON DATABASE strangers_b FROM public",
         "COMMENT ON DATABASE strangers_b IS 'mine'",
     ] {
-        ensure_eq!(code(&mut alice, sql).await?, "42501", "{sql}");
+        ensure_eq!(code(&mut alice, sql).await?, "3D000", "{sql}");
     }
     // Neither is bob's session hers, nor does his ownership keep her from being dropped.
     let mut bob = Client::connect(server.port, "bob", "strangers_b").await?;

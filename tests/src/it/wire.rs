@@ -514,8 +514,10 @@ async fn explain_analyze_is_stopped() -> Outcome {
     let started = Instant::now();
     let sql = "EXPLAIN ANALYZE SELECT count(*) FROM generate_series(1, 1000000) a, generate_series(1, 1000000) b";
     ensure_eq!(last_error(&client.simple(sql).await?)?, "57014", "it ran {:?}", started.elapsed());
+    let write = "EXPLAIN ANALYZE CREATE TABLE stopped AS SELECT pg_sleep(60) IS NULL AS n";
+    ensure_eq!(last_error(&client.simple(write).await?)?, "57014", "a write is stopped too");
     let mut client = server::shared()?.connect().await?;
-    ensure_eq!(last_error(&client.simple("EXPLAIN ANALYZE CREATE TABLE x AS SELECT 1").await?)?, "0A000", "no write");
+    ensure_eq!(last_error(&client.simple("TABLE stopped").await?)?, "42P01", "and leaves nothing");
     Ok(())
 }
 
