@@ -13,7 +13,7 @@ script=${1:-}
 case ${1:-} in
 http) script=http_api ;;
 tpch | groups | analyst | series | events | optimize | planning | load | report | neighbours | fragments | backup | rules | checksums | policies) ;;
-ingest | dml | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign) ;;
+ingest | dml | disk | fresh | connect | point | dashboard | application | ageing | catalog | watch | cluster | campaign | encryption | erasure) ;;
 tpcds) packages+=(duckdb-extension-tpcds==2.0.0) ;;
 live) packages+=(websockets) ;;
 sources) packages+=(confluent-kafka) ;;
@@ -32,6 +32,8 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order and in time order, beside the time of loading them; or name the parts'
     echo 'checksums the share of the CPU time of first runs that goes into checking parts'
+    echo 'encryption queries on an encrypted server, beside a plain one; or name the sets'
+    echo 'erasure ERASE beside DELETE and VACUUM FULL in PostgreSQL 15, and the CPU of idle tenants; or name the parts'
     echo 'policies TPC-H under row policies, beside the owner of the tables and a role that is exempt'
     echo 'planning statements with thousands of conditions, aggregates, values or branches, beside PostgreSQL 15'
     echo 'load    1,000 connections and 1,000 statements a second for 10 minutes, then beyond capacity'
