@@ -360,6 +360,27 @@ class Sending(CampaignTest):
         )
         self.assertEqual(self.db.run(consents + " ORDER BY 1"), "1\n2")
 
+    def test_wechat_and_push_reach_one_address_each(self):
+        gateway = HttpMock(lambda request: (200, '{"errcode":45015}' if b"o-left" in request.body else '{"errcode":0}'))
+        self.addCleanup(gateway.close)
+        self.db.run(f"""
+            CREATE TABLE customers (id bigint PRIMARY KEY, name text, openid text, topic text);
+            INSERT INTO customers VALUES (1, '"李"雷', 'o-A_1', 'li'), (2, 'b', 'o-1,o-2', 'a,b'),
+                                         (3, 'c', 'o-left', NULL);
+            CREATE ENTITY customer ON customers KEY (id) CONTACT (openid = openid, push = topic);
+            CREATE SEGMENT everybody ON customer WHERE true;
+            CREATE CHANNEL wechat TYPE wechat WITH (url = '{gateway.url("wechat")}', recipients = 'oncall');
+            CREATE CHANNEL push TYPE push WITH (url = '{gateway.url("push")}');
+            CREATE TEMPLATE hello FOR CAMPAIGN SUBJECT '你好' BODY 'For {{{{ entity.name }}}}'""")
+        self.db.run(CONSENT)
+        self.start("STEP p SEND TEMPLATE hello VIA push, STEP w SEND TEMPLATE hello VIA wechat")
+        self.finish(3)
+        self.assertEqual(gateway.bodies("push"), [{"topic": "li", "title": "你好", "message": 'For "李"雷'}])
+        texts = sorted((body["touser"], body["text"]["content"]) for body in gateway.bodies("wechat"))
+        self.assertEqual(texts, [("o-A_1", '你好\n\nFor "李"雷'), ("o-left", "你好\n\nFor c")])
+        self.assertEqual(self.list_actions("state = 'sent'"), ["1|p|sent", "1|w|sent"])
+        self.assertEqual(self.db.run("SELECT step FROM sys.campaign_dead_letters WHERE entity_key = '3'"), "w")
+
     def test_privileges(self):
         self.create_shop(2)
         self.db.run("""CREATE ROLE marketer LOGIN; CREATE ROLE viewer LOGIN; GRANT CREATE ON SCHEMA public TO marketer;

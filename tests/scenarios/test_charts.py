@@ -370,6 +370,11 @@ class FirstGuesses(ChartTest):
         )
         self.assertIn("two different x values", self.draw("VALUES (1, 1), (1, 2)", "mark => 'smooth'").warnings)
 
+    def test_the_font_has_the_characters_of_names(self):
+        names = "VALUES ('王喆', 1), ('李堃', 2), ('张珺', 3)"
+        self.assertEqual(self.picture(names, "mark => 'bar'").warnings, "")
+        self.assertIn("U+20BB7", self.picture(f"{names}, ('𠮷田', 4)", "mark => 'bar'").warnings)
+
     def test_warnings_are_true(self):
         zeros = "SELECT CASE WHEN i <= 80 THEN 0 ELSE i % 50 + 1 END FROM generate_series(1, 30000) i"
         self.assertRegex(self.picture(zeros, "x_scale => 'log'").warnings, "^80 values are negative or zero")

@@ -1,6 +1,7 @@
 """Draining, replacing and upgrading nodes, crashes during a join, and recovery after the loss of a majority."""
 
 import signal
+import tempfile
 import unittest
 
 from cluster import GROUPS, LEVEL, Cluster, ClusterTest, ServerError, wait_until
@@ -70,6 +71,44 @@ class Operations(ClusterTest):
             cluster.remove(node)
         cluster.wait_settled()
         self.assertEqual(cluster.run(CHECKSUM), EXPECTED)
+
+    def test_new_channels_and_sources_wait_for_the_last_upgrade(self):
+        files = self.enterContext(tempfile.TemporaryDirectory())
+        cluster = self.enterContext(Cluster(0, file_root=files, file_root_shared="true"))
+        cluster.start_first(cluster.new_node({"SIGHTLINE_TEST_LEVEL": "10"}))
+        cluster.grow(2)
+        old, new = cluster.nodes
+        cluster.run("CREATE SOURCE plain (id int) TYPE file FORMAT csv WITH (path = '*.csv')")
+        statements = (
+            "CREATE CHANNEL w TYPE wechat WITH (url = 'https://gateway.example')",
+            "CREATE CHANNEL p TYPE push WITH (url = 'https://gateway.example')",
+            "CREATE SOURCE books (id int) TYPE file FORMAT xlsx WITH (path = '*.xlsx')",
+            "ALTER SOURCE plain SET (max_bytes = '1MB')",
+        )
+        for sql in statements:
+            with self.assertRaisesRegex(ServerError, "^55000 .*(level|upgraded)", msg=sql):
+                cluster.run_once(sql, through=new)
+        old.terminate()
+        old.environment = {}
+        old.start()
+        wait_until(lambda: (old.data / "FORMAT").read_text().split()[-1] == str(LEVEL), "the new format")
+        for sql in statements:
+            cluster.run(sql)
+
+    def test_activity_warns_of_a_silent_node(self):
+        cluster = self.enterContext(Cluster())
+        home = cluster.nodes[0]
+        cluster.move_all_groups(home)
+        db, silent = home.connect(), cluster.other(home)
+        self.addCleanup(db.close)
+        own = "SELECT count(*) FROM pg_stat_activity WHERE pid = pg_backend_pid()"
+        warning = f"01000 node {silent.id} did not answer, so its rows are missing"
+        silent.pause()
+        try:
+            self.assertEqual((db.run(own), db.notices), ("1", [warning]))
+        finally:
+            silent.resume()
+        wait_until(lambda: (db.run(own), db.notices) == ("1", []), "the answer of all nodes")
 
     @unittest.skipUnless(SOAK, "long")
     def test_rolling_upgrade(self):

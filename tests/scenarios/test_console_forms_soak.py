@@ -64,6 +64,11 @@ class OperationForms(OperationsTest):
         changed = "CRON '5 9 * * 1' TIME ZONE 'Asia/Shanghai'\n  WITH (retries = '2', priority = '3')\nDO INSERT"
         self.assertIn(changed, self.read_definition("nightly"))
 
+    def test_a_run_in_47_hours_is_not_tomorrow(self):
+        at = self.db.run("SELECT date_trunc('second', now()) + interval '47 hours'")
+        self.db.run(f"CREATE SCHEDULE later AT '{at}' DO SELECT 1")
+        expect(self.start("schedules").find_row("later")).to_contain_text("in 2 days")
+
     def test_models(self):
         self.db.run(HISTORY)
         user = self.start("models/new")
@@ -133,7 +138,9 @@ class CampaignForms(CampaignsTest):
         count = int(wait_for(lambda: self.db.run(treated)))
         wait_for(lambda: self.db.run(totals) == f"{count}|0")
 
-        user = User(self.open("campaigns/public.win_back?tab=dead"), "en")
+        user = User(self.open("campaigns"), "en")
+        expect(user.find_row("win_back")).to_contain_text(f"Failed or unconfirmed {count}")
+        user.page.goto(self.build_url("campaigns/public.win_back?tab=dead"))
         status[0] = 200
         user.find("button", "Retry").first.click()
         user.submit()

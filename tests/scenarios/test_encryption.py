@@ -11,6 +11,7 @@ from bucket import Bucket
 from damage import FLIPS, TOTAL, UNCACHED, create_table, flip_bit, overwrite, select_total
 from encrypted import EXPECTED, IS_DONE, MARKER, SUMMARY, find_marker, generate_key, load_people, read_files
 from harness import REPOSITORY, Server, ServerTest, wait_for
+from mocks import HttpMock
 
 BACKUP_KEY = "CREATE SECRET bk AS 'the key of the backup'"
 ROTATE = "ALTER SYSTEM ROTATE KEY"
@@ -215,6 +216,33 @@ class Migrations(LifecycleTest):
         self.crash_at("encryption::part_copied 2", "ALTER TENANT sightline ROTATE KEY")
         self.encrypt()
         self.assertEqual(self.execute(SUMMARY), EXPECTED)
+
+    def test_a_dropped_channel_resolves_its_incident_after_a_rotation(self):
+        receiver = HttpMock()
+        self.addCleanup(receiver.close)
+        self.start_server(encryption="true", outbound_allow="127.0.0.1")
+        self.execute(f"""CREATE SECRET url AS '{receiver.url("hook")}'; CREATE SECRET token AS 'Bearer abc';
+            CREATE CHANNEL hook TYPE webhook WITH (url = SECRET url, authorization = SECRET token);
+            CREATE ALERT a MANUAL NOTIFY hook AS SELECT 1 AS n""")
+        self.execute("SELECT wait_run(run_alert('a'))")
+        wait_for(lambda: self.execute("SELECT status FROM sys.notifications") == "delivered")
+        receiver.answers["hook"] = lambda _: (503, "")
+        self.execute("DROP ALERT a; DROP CHANNEL hook; DROP SECRET url; DROP SECRET token")
+
+        new = generate_key()
+        self.key.write_text(self.key.read_text() + new)
+        self.execute(ROTATE)
+        self.server.kill()
+        self.key.write_text(new)
+        self.server.start()
+        receiver.requests.clear()
+        request = wait_for(lambda: receiver.requests["hook"], 120)[0]
+        self.assertEqual(request.headers["Authorization"], "Bearer abc")
+        self.assertEqual(receiver.bodies("hook")[0]["event"], "resolved")
+
+    def test_a_key_command_that_hangs_refuses_the_start(self):
+        self.start_server(encryption="true")
+        self.check_refusal("did not finish within 30 s", secret_key_file="", secret_key_command="exec sleep 600")
 
     def test_a_bucket_and_its_cache(self):
         bucket = Bucket()
