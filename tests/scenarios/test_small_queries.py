@@ -373,11 +373,13 @@ class SmallQueries(ServerTest):
 
     def test_now_advances(self):
         sql = "SELECT count(*) FROM m WHERE id < 0 AND at <= now()"
+        # Not counted: after a commit or a pause, a first run is planned twice, and then runs directly too.
+        self.assertEqual(self.db.run(sql), "0")
         before = self.count("direct_queries")
         for n in range(1, 5):
             self.db.run(f"INSERT INTO m (id, at) VALUES (-{n}, now())")
             self.assertEqual(self.db.run(sql), str(n))
-        self.assertEqual(self.count("direct_queries") - before, 3)
+        self.assertEqual(self.count("direct_queries") - before, 4)
 
     def test_prepared_statements_run_directly(self):
         self.db.run(
