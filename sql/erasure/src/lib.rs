@@ -4,7 +4,7 @@
 //! | Job | Modules |
 //! |---|---|
 //! | What an erasure covers | `key`, `rules`, `names`, `scope`, `derived` |
-//! | Finding and removing rows | `query`, `rows`, `search`, `mentions`, `pass`, `sweep` |
+//! | Finding and removing rows | `query`, `rows`, `search`, `mentions`, `patterns`, `pass`, `sweep` |
 //! | After the command | `ledger`, `worker`, `purge`, `restore`, `pipelines` |
 //! | SQL | `statement`, `status` |
 
@@ -16,6 +16,7 @@ mod ledger;
 mod mentions;
 mod names;
 mod pass;
+mod patterns;
 mod pipelines;
 mod purge;
 mod query;

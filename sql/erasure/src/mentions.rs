@@ -7,7 +7,7 @@ use arrow::array::{Array, AsArray, BooleanArray, RecordBatch};
 use arrow::compute::{cast, filter};
 use arrow::datatypes::DataType;
 use futures::TryStreamExt;
-use regex::bytes::{Regex, RegexBuilder};
+use regex::bytes::Regex;
 use serde_json::Value as Json;
 use sightline_context::catalog::history::{ALERTS, LOADS, NOTIFICATIONS};
 use sightline_context::error::from_datafusion;
@@ -18,30 +18,29 @@ use sightline_storage::command::Op;
 use sightline_storage::records::RecordKind;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_storage::table::Deletes;
-use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
 use sightline_watch::alert::erasure::anonymize_instances;
 
 use crate::key::{Key, KeyType, format_values};
+use crate::patterns::{Boundary, Terms, compile_patterns};
 use crate::query::{Versions, name_places};
 use crate::rules::Action;
 use crate::scope::{Scope, convert_ids, name_columns};
 
 /// A shorter value would also be found where it means something else.
 const IDENTIFIER_BYTES_MIN: usize = 6;
-const PATTERN_BYTES_MAX: usize = 64 << 20;
-/// What separates a value from the text around it, so that `li@example.cn` is found neither in `ali@example.cn` nor in
-/// `li@example.cn.test`. JSON writes a tab or newline as a backslash and a letter.
-const START: &str = r"(?:^|(?-u:[^A-Za-z0-9_.@+-])|\\[nrt])";
-const END: &str = r"\.?(?:$|(?-u:[^A-Za-z0-9_.@+-]))";
 /// The columns by which a table of dead letters is recognised.
 const LETTER_COLUMNS: [&str; 5] = ["digest", "line", "protocol", "reason", "received_at"];
 /// The fields of a queued notification that can hold users' data, apart from its instances.
 const NOTIFICATION_FIELDS: [&str; 5] = ["annotations", "figure", "group", "message", "subject"];
 
 pub(crate) struct Mentions {
-    anywhere: Option<Regex>,
+    /// For dead letters and the instances of alerts.
+    in_fields: Option<Regex>,
+    /// For messages and histories.
+    in_prose: Option<Regex>,
     /// The key's own name may be as common as `id`, so it counts only in the dead letters of the entity's table.
     in_own_letters: Option<Regex>,
     own_sources: BTreeSet<String>,
@@ -71,18 +70,23 @@ impl Mentions {
         let own_name = BTreeSet::from_iter(scope.root.column_by_id(scope.key[0]).map(|column| column.name.clone()));
         let mut names = &list_reference_names(&ctx.snapshot.catalog, scope) | &own_name;
         names.remove("id");
-        let alone = (!identifiers.is_empty()).then(|| format!("{START}{}{END}", write_choice(&identifiers)));
+        // Text keys that differ in case are different people.
+        let ignores_case = |text: &str| scope.key_types != [KeyType::Text] || !keys.contains(text);
+        let (identifiers, values) = (Terms::new(&identifiers, ignores_case), Terms::new(&keys, ignores_case));
+        let compile = |boundary| compile_patterns([identifiers.write_alone(boundary), values.write_pair(&names)]);
         let own_writers = scope.writers.iter().filter(|(_, table)| *table == scope.root.id);
         Ok(Mentions {
-            anywhere: compile_patterns(alone.into_iter().chain(write_pair(&names, &keys)))?,
-            in_own_letters: compile_patterns(write_pair(&own_name, &keys).into_iter())?,
+            in_fields: compile(Boundary::Word)?,
+            in_prose: compile(Boundary::Ascii)?,
+            in_own_letters: compile_patterns([values.write_pair(&own_name)])?,
             own_sources: own_writers.map(|(def, _)| def.name.clone()).collect(),
         })
     }
 
     /// The stored versions of a table's rows that have a mention in any text.
     pub(crate) async fn find_rows(&self, ctx: &QueryContext, table: &TableDef) -> Result<Deletes> {
-        if self.anywhere.is_none() && self.in_own_letters.is_none() {
+        let pattern = if table.kind == TableKind::Ordinary { &self.in_fields } else { &self.in_prose };
+        if pattern.is_none() && self.in_own_letters.is_none() {
             return Ok(Deletes::default());
         }
         let is_text = |ty: &SqlType| matches!(ty, SqlType::Text | SqlType::Json | SqlType::Jsonb | SqlType::Bytea);
@@ -93,7 +97,7 @@ impl Mentions {
         let versions = Versions::new(ctx, table.id, None)?;
         let (mut rows, mut places) = (versions.select(&items, "").await?.1, versions.open_places());
         while let Some(batch) = rows.try_next().await? {
-            let found = run_blocking(true, || self.match_rows(&batch))?;
+            let found = run_blocking(true, || self.match_rows(&batch, pattern.as_ref()))?;
             places
                 .take(&filter(batch.column(0), &found)?, &filter(batch.column(1), &found)?)
                 .map_err(from_datafusion)?;
@@ -102,13 +106,13 @@ impl Mentions {
     }
 
     /// The batch has the places, the sender and the texts.
-    fn match_rows(&self, batch: &RecordBatch) -> Result<BooleanArray> {
+    fn match_rows(&self, batch: &RecordBatch, pattern: Option<&Regex>) -> Result<BooleanArray> {
         let (senders, mut found) = (format_values(batch.column(2), &SqlType::Text)?, vec![false; batch.num_rows()]);
         for column in &batch.columns()[3..] {
             let texts = cast(column, &DataType::BinaryView)?;
             for row in (0..texts.len()).filter(|row| texts.is_valid(*row)) {
                 let is_own = senders[row].as_ref().is_some_and(|sender| self.own_sources.contains(sender));
-                let mut patterns = self.anywhere.iter().chain(self.in_own_letters.iter().filter(|_| is_own));
+                let mut patterns = pattern.into_iter().chain(self.in_own_letters.iter().filter(|_| is_own));
                 found[row] |= patterns.any(|pattern| pattern.is_match(texts.as_binary_view().value(row)));
             }
         }
@@ -117,7 +121,7 @@ impl Mentions {
 
     /// One operation for each alert whose instances have a mention.
     pub(crate) fn clean_alerts(&self, snapshot: &TenantSnapshot) -> Result<Vec<Op>> {
-        let Some(pattern) = &self.anywhere else { return Ok(Vec::new()) };
+        let Some(pattern) = &self.in_fields else { return Ok(Vec::new()) };
         let alerts = snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Alert);
         let clean = |id| anonymize_instances(snapshot, id, |fields| pattern.is_match(&encode_value(fields)));
         alerts.filter_map(|def| clean(def.id).transpose()).collect()
@@ -125,14 +129,15 @@ impl Mentions {
 
     /// One operation for each queued notification with a mention. One that also reports other instances of its alert keeps those.
     pub(crate) fn clean_outbox(&self, snapshot: &TenantSnapshot) -> Result<Vec<Op>> {
-        let Some(pattern) = &self.anywhere else { return Ok(Vec::new()) };
-        let (records, has_mention) = (&snapshot.records, |value: &Json| pattern.is_match(&encode_value(value)));
+        let (Some(in_fields), Some(in_prose)) = (&self.in_fields, &self.in_prose) else { return Ok(Vec::new()) };
+        let (records, has_mention) = (&snapshot.records, |value: &Json| in_fields.is_match(&encode_value(value)));
         let is_channel = |id: &_| snapshot.catalog.object(*id).is_none_or(|def| def.kind != ObjectKind::Campaign);
         let channels = records.objects(RecordKind::Notification).filter(is_channel);
         let mut ops = Vec::new();
         for (key, record) in channels.flat_map(|id| records.of(RecordKind::Notification, id)) {
             let mut notification: Json = decode_value(&record.value)?;
-            let mut is_removed = NOTIFICATION_FIELDS.iter().any(|field| has_mention(&notification[field]));
+            let mut is_removed =
+                NOTIFICATION_FIELDS.iter().any(|field| in_prose.is_match(&encode_value(&notification[field])));
             let mut is_changed = is_removed;
             if let Some(Json::Array(instances)) = notification.get_mut("instances")
                 && instances.iter().any(has_mention)
@@ -165,23 +170,4 @@ fn list_reference_names(catalog: &TenantCatalog, scope: &Scope) -> BTreeSet<Stri
     let columns =
         references.filter_map(|r| catalog.table(TableId(r.table))?.column_by_id(ColumnId(*r.columns.first()?)));
     columns.map(|column| column.name.clone()).collect()
-}
-
-fn write_choice(texts: &BTreeSet<String>) -> String {
-    format!("(?:{})", Vec::from_iter(texts.iter().map(|text| regex::escape(text))).join("|"))
-}
-
-/// Matches `"name": 42` of JSON, also inside a string, and `name=42i` of line protocol.
-fn write_pair(names: &BTreeSet<String>, keys: &BTreeSet<String>) -> Option<String> {
-    let keys = BTreeSet::from_iter(keys.iter().filter(|key| !key.is_empty()).cloned());
-    let pair = format!(r#"{START}{}\\?"?\s*[:=]\s*\\?"?{}[iu]?{END}"#, write_choice(names), write_choice(&keys));
-    (!names.is_empty() && !keys.is_empty()).then_some(pair)
-}
-
-fn compile_patterns(patterns: impl Iterator<Item = String>) -> Result<Option<Regex>> {
-    let Some(pattern) = patterns.reduce(|all, next| format!("{all}|{next}")) else { return Ok(None) };
-    // The library's error would quote the values.
-    let too_long =
-        |_| Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the keys and contacts of the erasure are too long");
-    run_blocking(true, || RegexBuilder::new(&pattern).size_limit(PATTERN_BYTES_MAX).build()).map(Some).map_err(too_long)
 }

@@ -73,7 +73,7 @@ pub(crate) async fn purge_tenant(database: &Database, tenure: &Tenure, tenant: T
     // Not every entry is archived, but this one is.
     let index = advance_erasures(database, tenure, tenant, first, |_| {}).await?;
     while let Some(location) = list_lagging_archives(&*engine.snapshot(tenant)?, index).pop() {
-        purge.wait(format!("waiting for the archive in \"{location}\"")).await;
+        purge.wait(format!("waiting for the archive in \"{location}\"; see sys.backups")).await;
     }
     let through = engine.snapshot(tenant)?.index.0;
     let nodes = BTreeSet::from_iter(engine.meta().cluster.present().map(|node| node.id).chain([engine.node()]));
