@@ -9,7 +9,11 @@ use sightline_server_core::secret_key;
 use sightline_sql::database::Database;
 use sightline_storage::cluster::run_blocking;
 use sightline_storage::encryption::Key;
+use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
+
+use crate::node::engine_options;
+use crate::test_overrides;
 
 /// Calls a reader of [`secret_key`] outside the runtime.
 pub(crate) async fn read_keys(config: &Config, read: fn(&Config) -> Result<Vec<Key>>) -> Result<Vec<Key>> {
@@ -20,6 +24,22 @@ pub(crate) async fn read_keys(config: &Config, read: fn(&Config) -> Result<Vec<K
 /// The keys that storage needs to open: none without encryption.
 pub(crate) async fn read_storage_keys(config: &Config) -> Result<Vec<Key>> {
     if config.encryption { read_keys(config, secret_key::read).await } else { Ok(Vec::new()) }
+}
+
+/// Refuses to encrypt an existing directory with another key than that of its secrets, since encryption cannot be undone.
+pub(crate) async fn check_first_encryption(config: &Config, keys: &[Key]) -> Result<()> {
+    let directory = config.data_dir.clone();
+    let has_plain_log = move || {
+        let exists = |name| directory.join(name).exists();
+        Ok(exists("raft") && !exists("KEYS") && !exists("raft/KEYS"))
+    };
+    if !config.encryption || !run_blocking(has_plain_log).await? {
+        return Ok(());
+    }
+    let engine = Engine::open(engine_options(config, &[]), test_overrides::clock()).await?;
+    let checked = Keyring::new(&engine, keys).and_then(|keyring| keyring.check_secrets(&engine));
+    engine.close().await?;
+    checked
 }
 
 pub(crate) fn enable_rotation(database: &Database, config: &Config, keyring: Keyring, cluster: Option<&Arc<Cluster>>) {

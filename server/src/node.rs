@@ -454,6 +454,7 @@ async fn open(config: &Config) -> Result<Opened> {
         Some(membership) => membership.keys.clone(),
         None => master_keys::read_storage_keys(config).await?,
     };
+    Box::pin(master_keys::check_first_encryption(config, &keys)).await?;
     let engine = Engine::open(engine_options(config, &keys), test_overrides::clock()).await?;
     // A key in the data directory is created only once that is checked and locked.
     let keys = if keys.is_empty() { master_keys::read_keys(config, secret_key::read).await? } else { keys };

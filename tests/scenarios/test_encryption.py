@@ -134,6 +134,38 @@ class LifecycleTest(unittest.TestCase):
 
 
 class Lifecycle(LifecycleTest):
+    def test_a_wrong_key_does_not_encrypt_the_directory(self):
+        self.start_server()
+        self.execute("CREATE SECRET cards AS RANDOM")
+        decrypt = "SELECT sys.decrypt('cards', '{}'::bytea)".format(self.execute("SELECT sys.encrypt('cards', '卡')"))
+        original = self.key.read_text()
+        self.key.write_text(generate_key())
+        with self.assertRaisesRegex(RuntimeError, "the master key is not the one that sealed secret .*F0000"):
+            self.encrypt()
+        self.key.write_text(original)
+        self.server.settings["encryption"] = "false"
+        self.server.start()
+        self.assertEqual((self.execute(SUMMARY), self.execute(decrypt)), (EXPECTED, "卡"))
+
+        # The remedy for a lost key.
+        self.key.write_text(generate_key())
+        self.server.restart()
+        self.execute("ALTER SECRET cards AS 'another value'")
+        self.encrypt()
+
+    def test_the_report_finds_backups_without_a_key(self):
+        self.start_server()
+        for sql, findings in (
+            (BACKUP_KEY, "no_backup"),
+            ("BACKUP TENANT sightline TO 'plain'", "unencrypted_backup"),
+            ("BACKUP TENANT sightline TO 'encrypted' WITH (key = SECRET bk)", ""),
+            ("BACKUP TENANT sightline TO 'plain' WITH (archive = '1 hour')", "unencrypted_backup"),
+            ("STOP ARCHIVE OF TENANT sightline TO 'plain'", ""),
+        ):
+            self.execute(sql)
+            found = self.execute("SELECT finding FROM sys.compliance_report() WHERE finding LIKE '%backup'")
+            self.assertEqual(found, findings, sql)
+
     def test_encrypt_in_place_then_rotate(self):
         self.start_server()
         found = {

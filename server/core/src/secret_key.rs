@@ -18,6 +18,8 @@ use crate::config::Config;
 
 /// A peer or a token is tried against each key.
 const KEYS_MAX: usize = 16;
+const MISSING_HINT: &str =
+    "Existing data needs its original key. For a new server, make one with: openssl rand -base64 32";
 
 /// Where the key is stored.
 pub fn path(config: &Config) -> PathBuf {
@@ -34,7 +36,7 @@ pub fn is_external(config: &Config) -> bool {
 /// # Errors
 /// F0000 if they cannot be read, or are stored with the data that they encrypt.
 pub fn read(config: &Config) -> Result<Vec<Key>> {
-    read_source(config, "Make one with: openssl rand -base64 32", |path| match std::fs::read_to_string(path) {
+    read_source(config, MISSING_HINT, |path| match std::fs::read_to_string(path) {
         Err(e) if e.kind() == ErrorKind::NotFound && !is_external(config) => make(&config.data_dir, path),
         read => read,
     })
@@ -103,8 +105,7 @@ fn check_separation(config: &Config) -> Result<()> {
             own.display()
         )
     } else if config.secret_key_file.as_ref().map_or(config.secret_key_command.is_none(), is_inside) {
-        "Set secret_key_file to a file elsewhere, or set secret_key_command. Make a key with: openssl rand -base64 32"
-            .to_owned()
+        format!("Set secret_key_file to a file elsewhere, or set secret_key_command. {MISSING_HINT}")
     } else {
         return Ok(());
     };

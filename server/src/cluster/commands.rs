@@ -10,7 +10,7 @@ use sightline_storage::cluster::{Identity, RecoveryOptions};
 use sightline_storage::engine::Engine;
 use sightline_storage::error::Result;
 
-use crate::master_keys::{read_keys, read_storage_keys};
+use crate::master_keys::{check_first_encryption, read_keys, read_storage_keys};
 use crate::node::engine_options;
 use crate::{initial_password, test_overrides};
 
@@ -30,6 +30,7 @@ pub(crate) async fn initialize(config: &Config) -> Result<String> {
         engine.close().await?;
         created?
     };
+    check_first_encryption(config, &keys).await?;
     if config.initial_password_file.is_some() && Identity::read(&config.data_dir)?.is_none() {
         let engine = Engine::open(engine_options(config, &keys), test_overrides::clock()).await?;
         let applied = initial_password::apply(config, &engine).await;

@@ -2,6 +2,7 @@
 
 use arrow::array::RecordBatch;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
@@ -18,7 +19,7 @@ use sightline_storage::catalog::{RoleDef, TableDef};
 use sightline_storage::records::RecordKind;
 use sightline_types::codec::datetime::US_PER_DAY;
 use sightline_types::error::Result;
-use sightline_types::ids::ColumnId;
+use sightline_types::ids::{ColumnId, ObjectId};
 use sightline_types::keywords::quote_ident;
 
 use crate::log::may_read;
@@ -56,6 +57,7 @@ const BYPASS: Check = Check("medium", "bypasses_policies", "Row policies do not 
 const SHORT_RETENTION: Check =
     Check("medium", "short_audit_retention", "Audit events are retained for less than a year.");
 const NO_BACKUP: Check = Check("medium", "no_backup", "The database has never been backed up.");
+const PLAIN_BACKUP: Check = Check("medium", "unencrypted_backup", "An archive has no key, or no backup has one.");
 const NO_ENCRYPTION: Check = Check("medium", "no_encryption", "Stored data is not encrypted, or not all of it yet.");
 const ETERNAL_KEY: Check = Check("low", "key_without_expiry", "The API key never expires.");
 const NO_NETWORK_POLICY: Check =
@@ -98,6 +100,9 @@ fn check_tenant(ctx: &QueryContext, findings: &mut Findings) {
     findings.add(is_short, SHORT_RETENTION, &tenant.name, || format!("ALTER TENANT {name} RESET audit_retention"));
     let has_backup = ctx.snapshot.records.objects(RecordKind::Backup).next().is_some();
     findings.add(!has_backup, NO_BACKUP, &tenant.name, || format!("Run BACKUP TENANT {name} with an archive."));
+    findings.add(has_backup && !has_encrypted_backups(ctx), PLAIN_BACKUP, &tenant.name, || {
+        format!("Run BACKUP TENANT {name} with a key in a new location, and stop the archives without one.")
+    });
     let mut parts = ctx.snapshot.tables.values().flat_map(|table| table.parts.iter());
     let is_plain = ctx.database.engine.encryption().is_none() || parts.any(|part| part.meta.key.is_none());
     findings.add(is_plain, NO_ENCRYPTION, &tenant.name, || {
@@ -110,6 +115,19 @@ fn check_tenant(ctx: &QueryContext, findings: &mut Findings) {
     findings.add(!is_restricted, NO_NETWORK_POLICY, &tenant.name, || {
         format!("Create a network policy, and assign it with ALTER TENANT {name} SET network_policy.")
     });
+}
+
+/// A location that is no longer written does not count against an encrypted one, because its record outlives its files.
+fn has_encrypted_backups(ctx: &QueryContext) -> bool {
+    #[derive(Default, Deserialize)]
+    #[serde(default)]
+    struct Destination {
+        is_encrypted: bool,
+        archive: Option<IgnoredAny>,
+    }
+    let records = ctx.snapshot.records.of(RecordKind::Backup, ObjectId(0));
+    let all = Vec::from_iter(records.filter_map(|(_, record)| decode_value::<Destination>(&record.value).ok()));
+    all.iter().any(|found| found.is_encrypted) && all.iter().all(|found| found.is_encrypted || found.archive.is_none())
 }
 
 fn check_role(ctx: &QueryContext, role: &RoleDef, findings: &mut Findings) -> Result<()> {

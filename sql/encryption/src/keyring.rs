@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
-use sightline_context::secret_key::SecretKey;
+use sightline_context::secret_key::{SecretKey, is_placeholder};
 use sightline_context::stored::Stored;
-use sightline_storage::catalog::MetaCatalog;
+use sightline_storage::catalog::{MetaCatalog, ObjectKind};
 use sightline_storage::cluster::run_blocking;
 use sightline_storage::encryption::{Key, MASTER_KIND};
 use sightline_storage::engine::Engine;
@@ -77,6 +77,28 @@ impl Keyring {
         let key = SecretKey::new(self.current.reveal());
         key.replace_keys(&self.current, &self.others);
         key
+    }
+
+    /// Checks that these are the keys of the stored secrets. One that opens is enough, since others may be from a key that was replaced.
+    ///
+    /// # Errors
+    /// F0000 if the node has secrets, and none opens.
+    pub fn check_secrets(&self, engine: &Engine) -> Result<()> {
+        let (key, mut example) = (self.build_secret_key(), None);
+        for tenant in engine.meta().tenants.values() {
+            let Ok(snapshot) = engine.snapshot(tenant.id) else { continue };
+            let objects = snapshot.catalog.objects.values();
+            for secret in objects.filter(|object| object.kind == ObjectKind::Secret && !is_placeholder(object)) {
+                if key.open(tenant.id, secret).is_ok() {
+                    return Ok(());
+                }
+                example.get_or_insert_with(|| format!("secret \"{}\" of tenant \"{}\"", secret.name, tenant.name));
+            }
+        }
+        let Some(example) = example else { return Ok(()) };
+        Err(Error::new(SqlState::new("F0000"), format!("the master key is not the one that sealed {example}")).hint(
+            "Use the server's existing key, and rotate it later. If it is lost, start without encryption and run ALTER SECRET.",
+        ))
     }
 
     fn list_keys(&self) -> Vec<Key> {
