@@ -2,6 +2,8 @@
 
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from pathlib import Path
 
 import psycopg
 from harness import ServerTest, wait_for
@@ -9,6 +11,8 @@ from harness import ServerTest, wait_for
 LARGE = "SELECT sum(n) FROM numbers"
 # Stays in its slot while another session holds the lock.
 BLOCKED = "SELECT pg_advisory_lock_shared(n) FROM numbers WHERE n = 1"
+# Reads no table, so it needs no slot.
+ENDLESS = "SELECT sum(n % 7) FROM generate_series(1, 1000000000000) AS g(n)"
 
 
 class QueueTest(ServerTest):
@@ -97,6 +101,43 @@ class Refusing(QueueTest):
         self.free_slot()
         pending.result(30)
         self.assertEqual(session.run(LARGE), "5050")
+
+
+class Overloaded(QueueTest):
+    @classmethod
+    def settings(cls):
+        return super().settings() | {"threads": 2}
+
+    def has_intake_thread(self):
+        # The other tenant must be active, and the thread starts with the first query that needs it.
+        self.other.run("SELECT 1")
+        self.assertEqual(self.db.run("SELECT sum(n % 7) FROM generate_series(1, 7) AS g(n)"), "21")
+        for name in Path(f"/proc/{self.server.process.pid}/task").glob("*/comm"):
+            with suppress(OSError):
+                if name.read_text().startswith("sightline-intak"):
+                    return True
+        return False
+
+    def test_small_queries_start_on_other_threads_beside_many_computations(self):
+        self.other = self.connect_large("sightline")
+        self.db.run("CREATE TABLE people (id integer PRIMARY KEY); INSERT INTO people VALUES (3), (4), (5)")
+        self.db.run("CREATE SEGMENT odd ON people WHERE id % 2 = 1; CREATE SEQUENCE ids")
+        self.assertFalse(self.has_intake_thread())
+        sessions = [self.server.connect(self.tenant) for _ in range(3)]
+        for session in sessions:
+            self.addCleanup(session.close)
+            self.addCleanup(session.raw.cancel)
+        computations = [self.pool.submit(session.error, ENDLESS) for session in sessions]
+        wait_for(self.has_intake_thread)
+
+        self.assertEqual(self.db.run(f"{LARGE} WHERE in_segment('odd', n)"), "8")
+        self.assertEqual(self.db.run("SELECT max(nextval('ids')) FROM numbers"), "100")
+        self.assertRegex(self.db.error("SELECT sum(1 / (n - 50)) FROM numbers"), "^22012 ")
+        self.db.run("SET statement_timeout = 300")
+        self.assertRegex(self.db.error(ENDLESS), "^57014 .*timeout")
+        for session, computation in zip(sessions, computations, strict=True):
+            session.raw.cancel()
+            self.assertRegex(computation.result(30), "^57014 .*user request")
 
 
 if __name__ == "__main__":

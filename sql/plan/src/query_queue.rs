@@ -9,6 +9,7 @@
 //! set of threads, which the operating system preempts. Even that costs a short statement a time slice at each step, so a tenant
 //! that has more queries than slots leaves one core free while others are active.
 
+use std::cell::Cell;
 use std::collections::HashSet;
 use std::future::poll_fn;
 use std::sync::{Arc, OnceLock};
@@ -52,6 +53,11 @@ const BUSY_MIN: Duration = Duration::from_millis(5);
 /// A plan on its way to its first batch.
 type Work = BoxFuture<'static, PlanResult<SendableRecordBatchStream>>;
 
+thread_local! {
+    /// Whether the queue started this thread.
+    static IS_QUEUE_THREAD: Cell<bool> = const { Cell::new(false) };
+}
+
 /// The queue of a node.
 pub(crate) struct QueryQueue {
     limits: Arc<Limits>,
@@ -63,6 +69,8 @@ pub(crate) struct QueryQueue {
     holders: Mutex<HashSet<i32>>,
     /// With all threads, and with one less. Each is started on first use; none if that failed.
     overflow: [OnceLock<Option<Runtime>>; 2],
+    /// Where the small plans of an overloaded tenant start. Only long ones move on, so lookups do not wait behind those.
+    intake: OnceLock<Option<Runtime>>,
     /// The active tenants, and when they were listed.
     active: Mutex<(HashSet<TenantId>, i64)>,
 }
@@ -96,6 +104,7 @@ impl QueryQueue {
             busy: FairQueue::new(Capacity { total: usize::MAX, per_tenant: usize::MAX, guaranteed: 0 }),
             holders: Mutex::default(),
             overflow: Default::default(),
+            intake: OnceLock::new(),
             active: Mutex::default(),
         }
     }
@@ -115,7 +124,11 @@ impl QueryQueue {
             let _quota_slot = meter.acquire_slot().await.map_err(to_datafusion)?;
             let work = start_plan(plan, task).boxed();
             if parallelism == Parallelism::Serial {
-                return queue.run_small(&database, tenant, work).await;
+                let Some(intake) = queue.find_intake(&database, tenant) else {
+                    return queue.run_small(&database, tenant, work).await;
+                };
+                let queue = queue.clone();
+                return run_on(intake, async move { queue.run_small(&database, tenant, work).await }.boxed()).await;
             }
             let _slot = queue.acquire_slot(tenant, pid, &meter).await.map_err(to_datafusion)?;
             match queue.find_overflow(&database, tenant) {
@@ -182,14 +195,22 @@ impl QueryQueue {
         if self.count_demand(tenant) <= self.threads {
             return None;
         }
-        let spared = usize::from(self.threads > 1 && self.is_overloaded(tenant) && self.has_light_tenant(database));
-        let start = || {
-            let mut builder = Builder::new_multi_thread();
-            builder.worker_threads(self.threads - spared).thread_name("sightline-overflow");
-            let built = builder.thread_stack_size(STACK_BYTES).enable_all().build();
-            built.inspect_err(|error| tracing::warn!(%error, "no threads for large queries")).ok()
-        };
-        self.overflow[spared].get_or_init(start).as_ref()
+        let spared = usize::from(self.must_spare_core(database, tenant));
+        self.overflow[spared].get_or_init(|| start_runtime("sightline-overflow", self.threads - spared)).as_ref()
+    }
+
+    /// The threads for the tenant's next small plan, if many of its others have turned out long: hundreds that start together
+    /// would hold the shared threads for `BUSY_MIN` each. A query that a function runs stays with its caller.
+    fn find_intake(&self, database: &Database, tenant: TenantId) -> Option<&Runtime> {
+        let is_busy = self.busy.count_demand(tenant) > self.threads;
+        if !is_busy || IS_QUEUE_THREAD.get() || !self.must_spare_core(database, tenant) {
+            return None;
+        }
+        self.intake.get_or_init(|| start_runtime("sightline-intake", self.threads - 1)).as_ref()
+    }
+
+    fn must_spare_core(&self, database: &Database, tenant: TenantId) -> bool {
+        self.threads > 1 && self.is_overloaded(tenant) && self.has_light_tenant(database)
     }
 
     fn is_overloaded(&self, tenant: TenantId) -> bool {
@@ -220,9 +241,17 @@ impl Drop for QueryQueue {
     fn drop(&mut self) {
         self.overflow
             .iter_mut()
-            .filter_map(|overflow| overflow.take().flatten())
+            .chain([&mut self.intake])
+            .filter_map(|runtime| runtime.take().flatten())
             .for_each(Runtime::shutdown_background);
     }
+}
+
+fn start_runtime(name: &str, threads: usize) -> Option<Runtime> {
+    let mut builder = Builder::new_multi_thread();
+    builder.worker_threads(threads).thread_name(name).on_thread_start(|| IS_QUEUE_THREAD.set(true));
+    let built = builder.thread_stack_size(STACK_BYTES).enable_all().build();
+    built.inspect_err(|error| tracing::warn!(%error, "no threads for large queries")).ok()
 }
 
 async fn run_on(runtime: &Runtime, work: Work) -> PlanResult<SendableRecordBatchStream> {
