@@ -1,4 +1,14 @@
 //! The handshake: TLS, then `mysql_native_password` or `caching_sha2_password`.
+//!
+//! 1. The server's greeting has a nonce. The client answers with a *scramble*: a hash of the password and that nonce.
+//! 2. If the account uses another plugin, the server names it and sends a new nonce, and the client scrambles again.
+//! 3. `caching_sha2_password` can check a scramble only while the server has the account in its cache. Otherwise it
+//!    asks for the password itself, which is sent over TLS, or else encrypted with the server's RSA key.
+//!
+//! Nothing authenticates that key, so without TLS the password is safe only from those who merely listen.
+
+#[cfg(test)]
+mod tests;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -88,7 +98,6 @@ async fn authenticate(
     mut nonce: Vec<u8>,
     is_encrypted: bool,
 ) -> Result<()> {
-    let terminated = [password, &[0]].concat();
     // The longest exchange is a switch, a cache miss, the public key and the verdict.
     for _ in 0..4 {
         let packet = wire.read_packet().await?;
@@ -102,10 +111,10 @@ async fn authenticate(
             }
             // The server's cache had the password, and the verdict follows.
             [1, 3] => continue,
-            [1, 4] if is_encrypted => terminated.clone(),
+            [1, 4] if is_encrypted => [password, &[0]].concat(),
             // Asks for the public key.
             [1, 4] => vec![2],
-            [1, key @ ..] => encrypt_rsa(&xor(&terminated, &nonce), key)?,
+            [1, key @ ..] => encrypt_password(password, &nonce, key, &random::<SHA1_BYTES>()?)?,
             _ => break,
         };
         wire.write_packet(&reply).await?;
@@ -138,19 +147,26 @@ fn xor(bytes: &[u8], mask: &[u8]) -> Vec<u8> {
     bytes.iter().zip(mask.iter().cycle()).map(|(byte, mask)| byte ^ mask).collect()
 }
 
-/// RSAES-OAEP with SHA-1 (RFC 8017, section 7.1.1), which ring does not have.
-pub(crate) fn encrypt_rsa(message: &[u8], pem: &[u8]) -> Result<Vec<u8>> {
+/// The nonce masks the password and its terminator, so that the ciphertext is of no use in another login.
+fn encrypt_password(password: &[u8], nonce: &[u8], pem: &[u8], seed: &[u8; SHA1_BYTES]) -> Result<Vec<u8>> {
+    encrypt_rsa(&xor(&[password, &[0]].concat(), nonce), pem, seed)
+}
+
+/// RSAES-OAEP with SHA-1 (RFC 8017, section 7.1.1), which ring does not have. `seed` must be random and used once.
+pub(crate) fn encrypt_rsa(message: &[u8], pem: &[u8], seed: &[u8; SHA1_BYTES]) -> Result<Vec<u8>> {
     let (modulus, exponent) = parse_public_key(pem)?;
     let width = modulus.bits().div_ceil(8) as usize;
     let too_long = || Error::new(SqlState::INVALID_PASSWORD, "the password is too long for a login without TLS");
+    // This also refuses a modulus of zero, on which `modpow` would panic.
     let padding = width.checked_sub(message.len() + 2 * SHA1_BYTES + 2).ok_or_else(too_long)?;
+    // The RFC's mask generation function, MGF1.
     let expand = |seed: &[u8], length: usize| -> Vec<u8> {
         (0u32..).flat_map(|counter| hash(&SHA1, &[seed, &counter.to_be_bytes()])).take(length).collect()
     };
-    let seed = random::<SHA1_BYTES>()?;
     let block = [hash(&SHA1, &[]), vec![0; padding], vec![1], message.to_vec()].concat();
-    let block = xor(&block, &expand(&seed, block.len()));
-    let encoded = [xor(&seed, &expand(&block, SHA1_BYTES)), block].concat();
+    let block = xor(&block, &expand(seed, block.len()));
+    // The RFC's leading zero byte is left out, since it does not change the number.
+    let encoded = [xor(seed, &expand(&block, SHA1_BYTES)), block].concat();
     let cipher = BigUint::from_bytes_be(&encoded).modpow(&exponent, &modulus).to_bytes_be();
     Ok([vec![0; width - cipher.len()], cipher].concat())
 }
@@ -161,6 +177,7 @@ fn parse_public_key(pem: &[u8]) -> Result<(BigUint, BigUint)> {
     let text: String = String::from_utf8_lossy(pem).lines().filter(|line| !line.contains(['-', '\0'])).collect();
     let der = STANDARD.decode(text).map_err(|_| invalid())?;
     let mut info = read_der(&mut Reader(&der))?;
+    // Skips the algorithm, and then the count of unused bits that a BIT STRING starts with.
     read_der(&mut info)?;
     let mut bits = read_der(&mut info)?;
     bits.take(1)?;
@@ -173,7 +190,7 @@ fn parse_public_key(pem: &[u8]) -> Result<(BigUint, BigUint)> {
     Ok((BigUint::from_bytes_be(modulus), BigUint::from_bytes_be(exponent)))
 }
 
-/// Returns the content of the next element.
+/// Returns the content of the next element, whose tag is not checked.
 fn read_der<'a>(reader: &mut Reader<'a>) -> Result<Reader<'a>> {
     let length = match usize::from(reader.take(2)?[1]) {
         short @ ..0x80 => short,

@@ -16,7 +16,7 @@ use crate::tokens::split_tokens;
 pub fn check_packet(input: &[u8]) {
     let outcome = match input {
         [b'g', packet @ ..] => parse_greeting(packet).map(drop),
-        [b'k', pem @ ..] => encrypt_rsa(b"password", pem).map(drop),
+        [b'k', pem @ ..] => encrypt_rsa(b"password", pem, &[0; 20]).map(drop),
         [b'r', rest @ ..] => read_result(Reader(rest)),
         [b'l', rest @ ..] => read_logged_row(Reader(rest)),
         [b'j', bytes @ ..] => push_json(&mut String::new(), bytes),
