@@ -1,7 +1,19 @@
 //! Change capture: a copy in one snapshot, then the binary log from that snapshot's position.
 //!
-//! The log has no column names, so rows are decoded by the current catalog. Two checks make that safe: the position has
-//! a checksum of the column definitions, and any logged statement that changes a table, other than to add columns, is an error.
+//! 1. Without a stored position, [`start_snapshot`] opens a consistent snapshot and learns its place in the log.
+//! 2. [`TableCopy`] reads the tables one after another in that snapshot. A `Commit` with that position ends the copy.
+//! 3. [`Follower`] reads the log from there, and ends each transaction with a `Commit` that has the position after it.
+//!
+//! Nothing is stored here or on the source. The receiver commits rows together with the position of their `Commit`.
+//! After an error, a crash or a failover of the receiver, a new capture starts from the stored position: at step 1 if
+//! the copy had not committed, and otherwise at step 3. So no change is lost or applied twice.
+//!
+//! A position is a file and an offset, not a GTID, so capture does not follow a failover of the source. Nor can it keep
+//! the source from removing a log that is still needed. In both cases the subscription has to be restarted.
+//!
+//! By default the log has no column names, so rows are decoded by the current catalog. Two checks make that safe: the
+//! position has a checksum of the column definitions, and a logged statement that changes them, other than to add
+//! columns, is an error.
 
 mod follower;
 #[cfg(feature = "fuzzing")]
@@ -155,6 +167,7 @@ impl LogCapture {
         let (mut tables, mut pending) = (Vec::new(), Vec::new());
         for (index, known) in known.iter().enumerate() {
             let table = read_capturable(&mut connection, &known.name).await?;
+            // On resuming, columns that the receiver lacks are left out until the log adds them.
             let mut captured = Captured::new(known.clone(), &table)?;
             // The log will not announce the columns that were added before the snapshot.
             if stored.is_none() && captured.layout.len() < table.columns.len() {
@@ -180,6 +193,7 @@ impl LogCapture {
 
 /// Returns the current file and offset, and the lists of `binlog_do_db` and `binlog_ignore_db`.
 async fn read_log_status(connection: &mut Connection) -> Result<[String; 4]> {
+    // MySQL 8.4 knows only the first form, which MariaDB and MySQL 8.0 reject.
     let mut rows = match connection.query_rows::<4>("SHOW BINARY LOG STATUS").await {
         Err(error) if error.code() == SqlState::SYNTAX_ERROR => {
             connection.query_rows::<4>("SHOW MASTER STATUS").await?
@@ -215,11 +229,13 @@ async fn start_snapshot(connection: &mut Connection, settings: &Settings, tables
         let locks: Vec<String> = tables.iter().map(|table| format!("{} READ", quote_table(&table.name))).collect();
         locker.query("SET lock_wait_timeout = 5").await?;
         locker.query(&format!("LOCK TABLES {}", locks.join(", "))).await?;
+        // While the lock is held, no change of these tables can commit between the snapshot and the position.
         connection.query(START).await?;
         let [file, offset, ..] = read_log_status(&mut locker).await?;
+        // Dropping `locker` closes its connection, which releases the lock.
         [file, offset]
     };
-    // Blocks ALTER TABLE until the copy ends.
+    // Reading a table takes its metadata lock, which blocks ALTER TABLE until the copy ends.
     for table in tables {
         connection.query(&format!("SELECT 1 FROM {} LIMIT 1", quote_table(&table.name))).await?;
     }
@@ -249,11 +265,13 @@ impl TableCopy {
 #[async_trait]
 impl Capture for LogCapture {
     async fn read(&mut self, wait: Duration) -> Result<Vec<Event>> {
+        debug_assert!(self.copy.is_some() || self.pending.is_empty(), "pending events are delivered with the copy");
         let Some(copy) = &mut self.copy else { return self.follower.read(wait).await };
         let mut events = std::mem::take(&mut self.pending);
         if let Some(event) = copy.read(&self.follower.tables).await? {
             events.push(event);
         } else {
+            // Closes the snapshot's connection. The follower has not read yet, so its position is the snapshot's.
             self.copy = None;
             events.push(self.follower.position.to_commit(None));
         }

@@ -3,7 +3,8 @@
 //! It implements the client protocol itself. mysql_async allocates from counts that the server sends, so one invalid
 //! packet would abort the process, and it always enables multiple statements and `LOCAL INFILE` in the handshake.
 //!
-//! Rows are read as prepared statements. Their binary format has exact floats, like the binary log, so `values` formats both alike.
+//! Rows are read as prepared statements. Their binary format has exact floats, like the binary log, so `values` formats
+//! both alike.
 
 mod capture;
 mod catalog;
@@ -83,7 +84,8 @@ impl Wrapper for Mysql {
 
     async fn scan(&self, context: &Context, server: &Options, scan: &Scan) -> Result<Chunks> {
         let mut connection = connect(context, server).await?;
-        // The declared types may differ from the real ones, which decide whether a condition means the same on both sides.
+        // The declared types may differ from the real ones, which decide whether a condition means the same on both
+        // sides.
         let fields = match select::write_type_query(scan) {
             Some(query) => Statement::prepare(&mut connection, &query).await?.fields,
             None => Vec::new(),

@@ -93,8 +93,8 @@ fn write_condition(condition: &Condition, fields: Option<&[Field]>) -> Option<St
     }
 }
 
-/// Text is compared as UTF-8 bytes, since a collation may ignore case, accents and trailing spaces.
-/// An equality is also sent on the bare column, so that an index applies. That needs ASCII, which every character set has.
+/// Text is compared as UTF-8 bytes, since a collation may ignore case, accents and trailing spaces. An equality is also
+/// sent on the bare column, so that an index applies. That needs ASCII, which every character set has.
 fn write_test(column: &RemoteColumn, test: &str, is_plain_equality: bool, fields: Option<&[Field]>) -> Option<String> {
     let name = quote_name(&column.name);
     is_comparable(column, fields).then(|| match (is_text(&column.ty), is_plain_equality) {

@@ -1,4 +1,21 @@
 //! Reads the binary log as a replica does, and turns it into events.
+//!
+//! The server starts each file, and each connection, with a ROTATE that names the file and a FORMAT_DESCRIPTION. Then
+//! come transactions:
+//!
+//! 1. BEGIN, XA START or MariaDB's GTID event opens one. A statement outside of one, such as DDL, is a transaction by
+//!    itself.
+//! 2. A TABLE_MAP gives a table a number and describes how its columns are stored.
+//! 3. Row events refer to that number. Those of tables that are not captured are skipped without decoding.
+//! 4. XID or COMMIT ends the transaction, and the position moves past it.
+//!
+//! The position never points into a transaction, whose row events cannot be decoded without the table maps before them.
+//! Changes are handed on as they arrive, so a large transaction spans several reads; the receiver commits none of them
+//! before the `Commit`. After an error the follower is dropped, and the next one reads the unfinished transaction from
+//! its start.
+//!
+//! It does not guess. Where the log lacks changes or may have some that did not commit (writes logged as statements,
+//! partial rows, XA, a rollback), it fails. Only a value that cannot be converted rejects just its row.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -27,7 +44,8 @@ const REPLICA_SETTINGS: &str = "SET @master_binlog_checksum = @@global.binlog_ch
     @source_binlog_checksum = @@global.binlog_checksum, @master_heartbeat_period = 5000000000, \
     @source_heartbeat_period = 5000000000, @mariadb_slave_capability = 4";
 const SILENCE_MAX: Duration = Duration::from_secs(60);
-/// Tokens take many times the memory of their text. Only a statement that writes rows is longer, and its table comes first.
+/// Tokens take many times the memory of their text. Only a statement that writes rows is longer, and its table comes
+/// first.
 const STATEMENT_BYTES_MAX: usize = 1 << 20;
 const HEADER_BYTES: usize = 19;
 
@@ -66,18 +84,20 @@ pub(super) struct Follower {
     server: Arc<Server>,
     replica_id: u32,
     ignores_case: bool,
-    /// Is opened by the first read.
+    /// Opened by the first read.
     connection: Option<Connection>,
     has_checksums: bool,
+    /// How long reads have waited since the last packet.
     silence: Duration,
     /// The captured tables that the current transaction has announced, by the log's id.
     mapped: HashMap<u64, (usize, Vec<Format>)>,
     is_in_transaction: bool,
+    /// Whether the current transaction has changed a captured table.
     has_changes: bool,
     events: Vec<Event>,
     event_bytes: usize,
     reservation: Box<dyn Reservation>,
-    /// Is reported after the transactions that precede it.
+    /// An error that is held back until the transactions before it have been returned.
     failure: Option<Error>,
 }
 
@@ -117,6 +137,8 @@ impl Follower {
         self.event_bytes = 0;
         self.reservation.resize(0)?;
         if let Err(error) = Box::pin(self.collect_events(wait)).await {
+            // Complete transactions are returned first, so that the stored position gets as close to the error as it
+            // can.
             let Some(last) = self.events.iter().rposition(|event| matches!(event, Event::Commit { .. })) else {
                 return Err(error);
             };
@@ -133,10 +155,12 @@ impl Follower {
         };
         let (deadline, mut log_bytes) = (Instant::now() + wait, 0);
         while self.events.len() < CHUNK_ROWS && log_bytes < CHUNK_BYTES {
+            // Once there is something to return, only packets that have already arrived are read.
             let until = if self.events.is_empty() { deadline } else { Instant::now() };
             let Ok(packet) = tokio::time::timeout_at(until, connection.read_item()).await else { break };
             let packet = packet?.ok_or_else(|| report_lost_connection("the server ended the binary log"))?;
             log_bytes += packet.len();
+            // The first byte is the protocol's OK marker.
             self.apply_event(&packet[1..]).await?;
         }
         self.silence = if log_bytes == 0 { self.silence + wait } else { Duration::ZERO };
@@ -162,6 +186,7 @@ impl Follower {
             ROTATE => self.rotate(body),
             FORMAT_DESCRIPTION => self.start_file(header, body),
             MARIADB_GTID => {
+                // It replaces BEGIN, unless its flags say that a single statement without COMMIT follows.
                 let is_standalone = body.take(13)?[12] & 1 != 0;
                 self.is_in_transaction = !is_standalone;
                 Ok(())
@@ -171,6 +196,7 @@ impl Follower {
             WRITE_ROWS_V1..=DELETE_ROWS_V1 | WRITE_ROWS..=DELETE_ROWS | PARTIAL_UPDATE_ROWS => {
                 self.read_rows(header.kind, body)
             }
+            // Its changes are logged now, but a later statement decides whether they commit.
             XA_PREPARE if self.has_changes => Err(Error::unsupported("an XA transaction changed a captured table")),
             XID | XA_PREPARE => self.commit(header),
             INCIDENT => Err(Error::new(POSITION_LOST, "the source reports that its binary log lacks changes")),
@@ -203,6 +229,7 @@ impl Follower {
     fn rotate(&mut self, mut body: Reader<'_>) -> Result<()> {
         let offset = body.read_unsigned(8)? as u32;
         let file = String::from_utf8_lossy(&body.0[..body.0.len().min(512)]);
+        // The rotation that opens a connection names the current file, whose creation time must be kept.
         if file != self.position.file {
             if self.has_changes {
                 return Err(Error::new(POSITION_LOST, "a file of the binary log ends inside a transaction"));
@@ -214,6 +241,7 @@ impl Follower {
     }
 
     fn start_file(&mut self, header: Header, body: Reader<'_>) -> Result<()> {
+        // The event ends with the checksum algorithm (1 is CRC-32) and four bytes for its own checksum.
         self.has_checksums = body.0.iter().rev().nth(4) == Some(&1);
         match self.position.created.replace(header.time) {
             Some(created) if created != header.time => {
@@ -221,7 +249,8 @@ impl Follower {
             }
             Some(_) => Ok(()),
             None => {
-                // Leaves the earlier file, which may then be purged.
+                // Moves the stored position into this file, so that the source can purge the earlier one even if no
+                // transaction follows.
                 self.push_commit(None);
                 Ok(())
             }
@@ -229,6 +258,7 @@ impl Follower {
     }
 
     fn commit(&mut self, header: Header) -> Result<()> {
+        // Offsets have 32 bits, so a smaller one has wrapped around.
         if header.end < self.position.offset {
             return Err(Error::new(POSITION_LOST, "a file of the binary log is larger than 4 GiB"));
         }
@@ -240,7 +270,7 @@ impl Follower {
     }
 
     fn push_commit(&mut self, time: Option<i64>) {
-        // Transactions on other tables only move the position.
+        // Transactions on other tables only move the position, so one `Commit` stands for a run of them.
         if matches!(self.events.last(), Some(Event::Commit { .. })) {
             self.events.pop();
         }
@@ -290,6 +320,8 @@ impl Follower {
     async fn add_columns(&mut self, index: usize, columns: &[NewColumn]) -> Result<()> {
         let name = self.tables[index].known.name.clone();
         let refuse = |change: &str| report_change(&quote_table(&name), change);
+        // The types come from the catalog, by a second connection since the first is streaming. The catalog may be
+        // ahead of this statement, so the known columns are checked again.
         let table = read_capturable(&mut Connection::open(&self.context, &self.server).await?, &name).await?;
         let current = Captured::new(self.tables[index].known.clone(), &table)?;
         if compute_checksum(&[current]) != compute_checksum(&self.tables[index..=index]) {
@@ -299,6 +331,7 @@ impl Follower {
         for new in columns {
             let column = table.columns.iter().find(|column| column.name.eq_ignore_ascii_case(&new.name));
             let column = column.ok_or_else(|| refuse("a column was added, then dropped or renamed"))?;
+            // ADD COLUMN IF NOT EXISTS may name a column that is there already.
             if !self.tables[index].has_column(&column.name) {
                 let unknown =
                     || refuse(&format!("the log does not have the values of the new column `{}`", column.name));
@@ -320,6 +353,7 @@ impl Follower {
         body.take(1)?;
         let name = String::from_utf8_lossy(body.read_prefixed(1)?);
         body.take(1)?;
+        // The number may have stood for a captured table before, and now for another one.
         self.mapped.remove(&id);
         let Some(index) = (0..self.tables.len()).find(|index| self.get_target(*index).is(&schema, &name)) else {
             return Ok(());
@@ -341,10 +375,12 @@ impl Follower {
         }
         body.take(2)?;
         if kind >= WRITE_ROWS {
+            // Version 2 of the row events has extra data, whose length counts its own two bytes.
             let extra = body.read_size(2)?;
             body.take(extra.saturating_sub(2))?;
         }
         let (width, is_update) = (body.read_length()?, matches!(kind, UPDATE_ROWS | UPDATE_ROWS_V1));
+        // An update has one bitmap of columns for the old row, and one for the new.
         for _ in 0..=usize::from(is_update) {
             let present = body.take(width.div_ceil(8))?;
             if width != formats.len() || !(0..width).all(|column| is_bit_set(present, column)) {
@@ -364,6 +400,7 @@ impl Follower {
 
 /// Returns the session's default database and the statement.
 fn parse_statement(kind: u8, mut body: Reader<'_>) -> Result<(String, Vec<Token>)> {
+    // The thread id and the duration precede this length, and an error code follows it.
     let database_bytes = usize::from(body.take(11)?[8]);
     let status_bytes = body.read_size(2)?;
     body.take(status_bytes + if kind == EXECUTE_LOAD_QUERY { 13 } else { 0 })?;

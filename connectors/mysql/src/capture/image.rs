@@ -42,6 +42,7 @@ impl Format {
             code::TIME2 => fixed(3 + metadata.read_size(1)?.min(6).div_ceil(2)),
             code::TIMESTAMP2 => fixed(4 + metadata.read_size(1)?.min(6).div_ceil(2)),
             code::DATETIME2 => fixed(5 + metadata.read_size(1)?.min(6).div_ceil(2)),
+            // The metadata has the bits beyond whole bytes, then the whole bytes.
             code::BIT => fixed(metadata.read_size(1)?.div_ceil(8) + metadata.read_size(1)?),
             code::DECIMAL => {
                 let (size, scale) = (metadata.read_size(1)?, metadata.read_size(1)?);
@@ -53,6 +54,7 @@ impl Format {
             }
             code::BLOB | code::GEOMETRY | code::JSON | code::VECTOR => variable(metadata.read_size(1)?),
             code::VARCHAR => string(metadata.read_size(2)?),
+            // CHAR, BINARY, ENUM and SET share this code. The first byte of the metadata has the real type.
             code::STRING => match (metadata.read_byte()?, metadata.read_size(1)?) {
                 (real @ (code::ENUM | code::SET), width) => Format { code: real, ..fixed(width) },
                 // Two bits of the real type hold the high bits of the length, inverted.
@@ -108,6 +110,7 @@ impl Decoder {
         let out = &mut text;
         match format.code {
             code::TINY | code::SHORT | code::INT24 | code::LONG | code::LONGLONG => {
+                // The type code is the same for both, so the sign comes from the catalog.
                 if self.column.is_unsigned {
                     push_display(out, reader.read_unsigned(bytes.len())?);
                 } else {
@@ -186,6 +189,7 @@ fn count_decimal_bytes(digits: usize) -> usize {
 pub(super) fn push_decimal(out: &mut String, bytes: &[u8], precision: usize, scale: usize) -> Result<()> {
     let is_negative = Reader(bytes).read_byte()? & 0x80 == 0;
     let mut plain: Vec<u8> = bytes.iter().take(128).map(|byte| if is_negative { !byte } else { *byte }).collect();
+    // The top bit is stored flipped, so that the bytes sort as the numbers do.
     plain[0] ^= 0x80;
     let whole = precision.saturating_sub(scale);
     let nines = std::iter::repeat_n(9, whole / 9 + scale / 9);
@@ -205,12 +209,14 @@ pub(super) fn push_decimal(out: &mut String, bytes: &[u8], precision: usize, sca
 
 /// A fraction of 1, 2 or 3 bytes has 2, 4 or 6 digits.
 fn scale_fraction(fraction: u64, width: usize) -> u64 {
+    debug_assert!(width <= 3, "`Format::read` limits a fraction to six digits");
     fraction * 100u64.pow(3 - width as u32)
 }
 
 /// Converts a stored TIME or DATETIME to MySQL's packed form: the fields, then 24 bits of microseconds, with a sign.
 fn unpack_temporal(bytes: &[u8], whole_bytes: usize) -> Result<i64> {
     let fraction_bytes = bytes.len() - whole_bytes;
+    // The value is stored with half of its range added, so that the bytes sort as the times do.
     let signed = Reader(bytes).read_big_endian(bytes.len())?.wrapping_sub(1 << (8 * bytes.len() - 1)) as i64;
     let (magnitude, bits) = (signed.unsigned_abs(), 8 * fraction_bytes);
     let packed = ((magnitude >> bits) << 24) + scale_fraction(magnitude & ((1 << bits) - 1), fraction_bytes);
@@ -225,6 +231,7 @@ pub(super) fn push_packed_time(out: &mut String, packed: i64) {
 
 pub(super) fn push_packed_date(out: &mut String, packed: i64) {
     let date = packed.unsigned_abs() >> 41;
+    // The year and month are stored as `year * 13 + month`, since the month can be 0.
     push_date(out, (date >> 5) / 13, (date >> 5) % 13, date & 31);
 }
 
@@ -237,6 +244,7 @@ pub(super) fn push_packed_datetime(out: &mut String, packed: i64) {
 fn push_timestamp(out: &mut String, mut reader: Reader<'_>) -> Result<()> {
     let (seconds, width) = (reader.read_big_endian(4)?, reader.0.len());
     let microsecond = scale_fraction(reader.read_big_endian(width)?, width);
+    // Zero stands for '0000-00-00 00:00:00', not for the start of 1970.
     let is_zero = seconds == 0 && microsecond == 0;
     let (year, month, day) = if is_zero { (0, 0, 0) } else { civil_from_days((seconds / 86_400) as i64) };
     push_date(out, year as u64, u64::from(month), u64::from(day));

@@ -1,4 +1,8 @@
 //! Converts MySQL's binary JSON to the text that a query returns, apart from white space.
+//!
+//! A container has its count and size, then for an object an entry for each key (offset and length), then an entry for
+//! each value (type and offset). Offsets count from the container's start, and take two bytes in a small container and
+//! four in a large one. A value that fits is stored in place of its offset.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

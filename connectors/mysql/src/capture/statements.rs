@@ -1,4 +1,9 @@
-//! Decides what a logged statement does to a captured table. A clause of ALTER TABLE that is not known to be harmless is a change.
+//! Decides what a logged statement does to a captured table. A clause of ALTER TABLE that is not known to be harmless
+//! is a change.
+//!
+//! Even in row format, the log has DDL and TRUNCATE as SQL text, and no row events for what they do to existing rows.
+//! This module matches tokens and does not parse. In doubt it reports a change: that pauses the subscription, whereas a
+//! missed one would let the copy diverge unnoticed.
 
 use sightline_connectors::database::Cell;
 use sightline_types::sql_type::SqlType;
@@ -51,6 +56,7 @@ impl Target<'_> {
     }
 
     fn is_mentioned(&self, tokens: &[Token], database: &str) -> bool {
+        // A name after a dot is qualified, and must not be tried as a table of the default database.
         let mut starts = (0..tokens.len()).filter(|index| *index == 0 || tokens[index - 1] != Token::Symbol('.'));
         starts.any(|index| self.strip_name(&tokens[index..], database).is_some())
     }
@@ -62,7 +68,7 @@ pub(super) enum Effect {
     AddColumns(Vec<NewColumn>),
     /// The statement may have written rows, which the log does not have.
     Write,
-    /// Has a description.
+    /// A change that capture cannot follow, with its description.
     Other(String),
 }
 
@@ -74,6 +80,7 @@ pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>)
     }
     let Some((verb, rest)) = tokens.split_first() else { return Effect::None };
     if verb.is_any(&["INSERT", "REPLACE", "UPDATE", "DELETE", "LOAD", "WITH"]) {
+        // Any mention counts, since tokens do not tell a table that is written from one that is only read.
         return if target.is_mentioned(rest, database) { Effect::Write } else { Effect::None };
     }
     if verb.is("TRUNCATE") {
@@ -155,7 +162,7 @@ fn classify_clauses(tokens: &[Token]) -> Effect {
             _ => return refuse(),
         }
     }
-    // Even without columns, that makes the follower read the table again, and find a key that cascades.
+    // `AddColumns`, even without columns, makes the follower read the table again and refuse a key that cascades.
     let adds_foreign_key = tokens.iter().any(|token| token.is("REFERENCES"));
     if added.is_empty() && !adds_foreign_key { Effect::None } else { Effect::AddColumns(added) }
 }
@@ -190,6 +197,7 @@ impl NewColumn {
             Some(index) if self.definition.get(index + 1)?.is("NULL") => return Some(Cell::Null),
             Some(index) => read_literal(&self.definition[index + 1..])?,
             None if column.is_nullable => return Some(Cell::Null),
+            // A NOT NULL column without a default gets the implicit default of its type.
             None if is_number => "0".to_string(),
             None if column.type_name == "enum" => column.labels.first()?.clone(),
             None => String::new(),
@@ -226,6 +234,7 @@ impl NewColumn {
 fn read_literal(tokens: &[Token]) -> Option<String> {
     let (sign, tokens) = tokens.strip_prefix(&[Token::Symbol('-')]).map_or(("", tokens), |rest| ("-", rest));
     let number = match tokens {
+        // Adjacent strings are concatenated, so the first alone is not the value.
         [Token::Text(_), Token::Text(_), ..] => return None,
         [Token::Text(text), ..] => return Some(format!("{sign}{text}")),
         [prefix, Token::Text(bit), ..] if prefix.is("b") && bit.len() == 1 => bit.clone(),

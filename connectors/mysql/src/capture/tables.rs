@@ -47,6 +47,7 @@ impl Captured {
     ) -> Result<Event> {
         let (columns, defaults): (Vec<_>, Vec<_>) = added.into_iter().unzip();
         let mut known = self.known.clone();
+        // The receiver appends new columns, wherever the source has put them. `layout` maps the two orders.
         known.columns.extend(columns.iter().cloned());
         *self = Captured::new(known, table)?;
         Ok(Event::AddColumns { table: index, columns, defaults })
@@ -62,6 +63,7 @@ pub(super) fn compute_checksum(tables: &[Captured]) -> u32 {
         }
         hasher.finalize()
     };
+    // A sum, so that the order of the tables does not matter.
     tables.iter().map(hash_table).fold(0, u32::wrapping_add)
 }
 
@@ -98,6 +100,7 @@ pub(super) async fn read_capturable(connection: &mut Connection, name: &RemoteNa
     if !connection.query(&query).await?.is_empty() {
         return Err(Error::unsupported(format!("{quoted} cannot be captured, because it has a unique hash index")));
     }
+    // Refuses a type or character set now, and not when its first row arrives.
     for column in &table.columns {
         Decoder::new(column)?;
     }
