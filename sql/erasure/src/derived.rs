@@ -1,4 +1,5 @@
-//! What is computed from the tables of an erasure: materialized views, which are refreshed, and copies, which are only reported.
+//! What is computed from the tables of an erasure: materialized views, which are refreshed, and copies, which are only
+//! reported.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,6 +27,7 @@ pub(crate) fn list_views(snapshot: &TenantSnapshot, scope: &Scope) -> Vec<Arc<Ob
             && reads_any(catalog, &def.reads, |table| scope.changes(table))
     });
     let mut views = Vec::from_iter(views.cloned());
+    // A view has all the inputs of a view that it reads, and that view too, so it sorts later.
     views.sort_by_cached_key(|def| list_inputs(catalog, &def.reads, |_| false).len());
     views
 }
@@ -39,20 +41,21 @@ pub(crate) fn feeds_segments(catalog: &TenantCatalog, scope: &Scope, views: &[Ar
 /// The names of the tables and objects that may store something of the scope's rows, and that an erasure leaves alone.
 pub(crate) fn list_copies(snapshot: &TenantSnapshot, scope: &Scope) -> Result<BTreeSet<String>> {
     let (catalog, records) = (&snapshot.catalog, &snapshot.records);
-    let mut fillings = Vec::new();
+    // Each table that was loaded from others, with its sources.
+    let mut loads = Vec::new();
     for target in records.objects(RecordKind::Lineage) {
         let sources = records.of(RecordKind::Lineage, target).filter_map(|(key, _)| key.name.parse().ok());
-        fillings.push((catalog.find_root(TableId(target.0)), Vec::from_iter(sources)));
+        loads.push((catalog.find_root(TableId(target.0)), Vec::from_iter(sources)));
     }
     for def in catalog.objects.values().filter(|def| def.kind == ObjectKind::Pipeline) {
-        fillings.extend(find_target(catalog, def)?.map(|target| (target, def.reads.clone())));
+        loads.extend(find_target(catalog, def)?.map(|target| (target, def.reads.clone())));
     }
     let mut copies = BTreeSet::new();
-    while let Some(at) = fillings
-        .iter()
-        .position(|(_, sources)| reads_any(catalog, sources, |t| scope.changes(t) || copies.contains(&t)))
+    // A copy of a copy counts too, so this repeats until no load reads one.
+    while let Some(at) =
+        loads.iter().position(|(_, sources)| reads_any(catalog, sources, |t| scope.changes(t) || copies.contains(&t)))
     {
-        copies.insert(fillings.swap_remove(at).0);
+        copies.insert(loads.swap_remove(at).0);
     }
     let pipelines = scope.writers.iter().filter(|(def, _)| def.kind == ObjectKind::Pipeline);
     let inputs = pipelines.flat_map(|(def, _)| &def.reads).filter_map(|oid| catalog.table(TableId(*oid)));

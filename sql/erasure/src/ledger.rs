@@ -1,7 +1,10 @@
 //! The records of erasures. They are JSON: a field may be added if it has a default, and is never renamed.
 //!
-//! The ledger has a [`Header`], and an [`Entry`] for each erased key, whose name is an HMAC of that key. Until an erasure is done,
-//! a record of kind [`RecordKind::Purge`] with the same name has its [`Progress`].
+//! The ledger has a [`Header`], and an [`Entry`] for each erased key, whose name is an HMAC of that key. Until an
+//! erasure is done, a record of kind [`RecordKind::Purge`] with the same name has its [`Progress`].
+//!
+//! The [`Stage`] of an erasure only advances. Erasing a key again replaces both records, with a new id and the first
+//! stage. Entries are never removed: pipelines and restores consult them for as long as the tenant exists.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -23,7 +26,7 @@ use crate::key::Key;
 use crate::pass::report_contention;
 use crate::rules::Rules;
 
-/// Records are changed by compare-and-swap, beside writers that may change them several times a second.
+/// Records are changed by compare-and-swap, and other writers may change them several times a second.
 const TRIES_MAX: usize = 200;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -56,12 +59,13 @@ pub(crate) enum Stage {
     Removing,
     /// Only files may still have something.
     Purging,
+    /// No node has anything. The record stays until the backups have the entry.
     Purged,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Progress {
-    /// That of the entry. A key that is erased again gets a new one.
+    /// The entry's id. A key that is erased again gets a new one.
     pub(crate) id: i64,
     pub(crate) stage: Stage,
     /// Whether the tenant's backups have the entry.
@@ -84,6 +88,7 @@ fn put_record(snapshot: &TenantSnapshot, kind: RecordKind, name: &str, value: Op
 }
 
 fn list_records<T: DeserializeOwned>(snapshot: &TenantSnapshot, kind: RecordKind) -> Result<Vec<(String, T)>> {
+    // The empty name is the header, or among the progress records the marker that closes a restored tenant.
     let named = snapshot.records.of(kind, ObjectId(0)).filter(|(key, _)| !key.name.is_empty());
     named.map(|(key, record)| Ok((key.name.clone(), decode_value(&record.value)?))).collect()
 }
@@ -107,6 +112,7 @@ impl Header {
     /// Returns the position of the rules, and adds them if they are new.
     pub(crate) fn add_rules(&mut self, mut rules: Rules, catalog: &TenantCatalog) -> usize {
         let same_entity = self.rules.iter().find(|known| (known.table, &known.key) == (rules.table, &rules.key));
+        // A key must keep its HMAC when the foreign keys around its table change, or it would get a second entry.
         rules.domain = same_entity.map_or(self.rules.len(), |known| known.domain);
         rules.record_names(catalog);
         self.rules.iter().position(|known| *known == rules).unwrap_or_else(|| {
@@ -169,6 +175,7 @@ pub(crate) async fn advance_erasures(
         let mut ops = Vec::new();
         for (name, started) in pending {
             let progress = read_record::<Progress>(snapshot, RecordKind::Purge, name)?;
+            // A job that started before the key was erased again has not done the work of the new erasure.
             let Some(mut progress) = progress.filter(|progress| progress.id == started.id) else { continue };
             change(&mut progress);
             let is_done = progress.stage == Stage::Purged && progress.is_copied;
@@ -183,7 +190,8 @@ pub(crate) async fn advance_erasures(
     .await
 }
 
-/// Commits operations, and builds them again as long as others change their records first. Returns an index that includes them.
+/// Commits operations, and builds them again as long as others change their records first. Returns an index that
+/// includes them.
 pub(crate) async fn commit_records(
     database: &Database,
     tenure: &Tenure,

@@ -1,5 +1,29 @@
-//! ERASE. One command removes an entity's rows with their older versions and adds it to a ledger. Background jobs then purge the
-//! files of all nodes, and copy the ledger to the tenant's backups.
+//! ERASE: removes an entity from a tenant's tables and their history, from the files of all nodes, and from later
+//! restores.
+//!
+//! # The life of an erasure
+//!
+//! 1. `statement` plans a `pass` on one snapshot and proposes it as one command. The deletes, the records that hide the
+//!    rows from past states, the entry in the `ledger` and the audit event commit together. The erasure is now in the
+//!    stage *removing*.
+//! 2. Still within the statement, a `sweep` removes what background writers have committed meanwhile, and refreshes
+//!    materialized views. The stage becomes *purging*: no new transaction finds the rows, but files still have them.
+//! 3. In the background, `purge` rewrites parts and has every node compact its stores. The stage becomes *purged*.
+//! 4. At any time after step 1, the `worker` copies the ledger to the tenant's backups.
+//! 5. Whichever of steps 3 and 4 ends last also removes the erasure's progress record, and sets `done_at`.
+//!
+//! # Crashes and failovers
+//!
+//! Before the command of step 1 commits, nothing has happened. After it, the progress record says which steps are left,
+//! and the `worker` of the tenant's home runs each of them from its start; all can be repeated. Every command names its
+//! tenure, so a former home commits nothing. The ledger has only an HMAC of the key, so a sweep that is resumed first
+//! has to find the key among the stored rows.
+//!
+//! # What it does not do
+//!
+//! It takes no row locks: a pass that conflicts with a writer is planned again. It does not rewrite backups: `restore`
+//! repeats the erasures instead. It only reports copies that no foreign key leads to (`derived`). It keeps an erased
+//! key out of `pipelines`, but not out of INSERT or COPY.
 //!
 //! | Job | Modules |
 //! |---|---|

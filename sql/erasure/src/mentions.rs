@@ -61,8 +61,9 @@ impl Mentions {
             }
         }
         let keys = BTreeSet::from_iter(keys.iter().filter(|key| key.len() == 1).map(|key| key[0].clone()));
+        // A bare integer could be any number, so such a key counts only after the name of a column.
         identifiers.extend(keys.iter().filter(|_| scope.key_types != [KeyType::Integer]).cloned());
-        // A placeholder such as `unknown` has neither.
+        // A contact needs a digit or an `@`, or a placeholder such as `unknown` would match the texts of others.
         identifiers.retain(|text| {
             text.len() >= IDENTIFIER_BYTES_MIN
                 && (keys.contains(text) || text.contains(|c: char| c == '@' || c.is_ascii_digit()))
@@ -127,10 +128,12 @@ impl Mentions {
         alerts.filter_map(|def| clean(def.id).transpose()).collect()
     }
 
-    /// One operation for each queued notification with a mention. One that also reports other instances of its alert keeps those.
+    /// One operation for each queued notification with a mention. One that also reports other instances of its alert
+    /// keeps those.
     pub(crate) fn clean_outbox(&self, snapshot: &TenantSnapshot) -> Result<Vec<Op>> {
         let (Some(in_fields), Some(in_prose)) = (&self.in_fields, &self.in_prose) else { return Ok(Vec::new()) };
         let (records, has_mention) = (&snapshot.records, |value: &Json| in_fields.is_match(&encode_value(value)));
+        // A campaign's messages carry their entity's key, and are removed by that instead.
         let is_channel = |id: &_| snapshot.catalog.object(*id).is_none_or(|def| def.kind != ObjectKind::Campaign);
         let channels = records.objects(RecordKind::Notification).filter(is_channel);
         let mut ops = Vec::new();

@@ -1,4 +1,14 @@
 //! One pass of an erasure: the operations that remove what one snapshot has of some keys, and their commit.
+//!
+//! [`Pass::plan`] finds every stored version of the affected rows, current or not, and builds for each table:
+//!
+//! - a record that lists the versions as erased, which hides them from past states and tells the purge what to rewrite;
+//! - a delete of those that are current;
+//! - for a current row that only loses some columns, a new row with NULL in them. No version is changed in place.
+//!
+//! [`Pass::commit`] proposes these as one command, with the removal of queued messages. If another writer has changed
+//! one of the rows or records, none of it applies and the caller plans again. A row that was inserted after the
+//! snapshot causes no conflict; that is why a sweep follows.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -40,6 +50,7 @@ pub(crate) struct Effect {
 
 /// The versions of one table's rows that go.
 #[derive(Default)]
+/// The versions of one table's rows that are erased.
 struct Change {
     deleted: Deletes,
     /// Disjoint sets, whose current rows are written again without these columns.
@@ -47,6 +58,8 @@ struct Change {
 }
 
 impl Change {
+    /// Splits the sets where they overlap, so that a row which several links reach is rewritten once, without the
+    /// columns of all of them.
     fn add_nulled(&mut self, mut rows: Deletes, columns: &Columns) {
         for (known, others) in std::mem::take(&mut self.nulled) {
             let rest = subtract_rows(&known, &rows);
@@ -96,6 +109,7 @@ impl Pass {
                 add_rows(&mut changes.entry(table.id).or_default().deleted, &rows);
             }
         }
+        // Last, when all deletions are known: a row that is deleted must not come back as a copy with NULLs.
         for (table, rows, columns) in nulled {
             let change = changes.entry(table).or_default();
             change
@@ -117,13 +131,21 @@ impl Pass {
     async fn change_table(&mut self, scope: &Scope, id: TableId, change: &Change) -> Result<()> {
         let ctx = self.ctx.clone();
         let (table, catalog) = (find_table(&ctx, id)?, &ctx.snapshot.catalog);
-        let (dead, mut nulled) = (table.list_deleted(), Deletes::default());
+        let (deleted_earlier, mut nulled) = (table.list_deleted(), Deletes::default());
         change.nulled.iter().for_each(|(rows, _)| add_rows(&mut nulled, rows));
+        assert_eq!(
+            nulled.rows(),
+            change.nulled.iter().map(|(rows, _)| rows.rows()).sum::<u64>(),
+            "no row is rewritten twice"
+        );
+        assert_eq!(subtract_rows(&nulled, &change.deleted).rows(), nulled.rows(), "no deleted row is rewritten");
+        // These two only choose the lines of the result, which names a table even if it has no such row.
         let deletes = !scope.nulled.contains_key(&id) && (scope.tables.contains(&id) || !change.deleted.is_empty());
         let clears = !deletes || scope.links.iter().any(|link| link.table == id && link.cleared.is_some());
         let label = scope.labels.get(&id);
         for (action, rows, is_listed) in [("delete", &change.deleted, deletes), ("set null", &nulled, clears)] {
-            let current = subtract_rows(rows, &dead);
+            let current = subtract_rows(rows, &deleted_earlier);
+            // The count omits what an earlier pass has erased, so a repeated pass reports only what is new.
             let (count, erasure) = ctx.database.engine.plan_erasure(&ctx.snapshot, table, rows).await?.unzip();
             if is_listed && (label.is_none() || erasure.is_some()) {
                 let name = label.cloned().unwrap_or_else(|| qualify(catalog, table.def.schema, &table.def.name));
@@ -134,9 +156,10 @@ impl Pass {
         }
         let mut all = nulled;
         add_rows(&mut all, &change.deleted);
-        let rows = subtract_rows(&all, &dead);
+        // Deleting a version that is already deleted would be a conflict.
+        let rows = subtract_rows(&all, &deleted_earlier);
         let delete = Vec::from_iter((!rows.is_empty()).then_some(Op::Delete { table: id, rows }));
-        let rewritten = change.nulled.iter().map(|(rows, columns)| (subtract_rows(rows, &dead), columns));
+        let rewritten = change.nulled.iter().map(|(rows, columns)| (subtract_rows(rows, &deleted_earlier), columns));
         let rewritten = Vec::from_iter(rewritten.filter(|(rows, _)| !rows.is_empty()));
         if rewritten.is_empty() {
             self.ops.extend(delete);
@@ -181,11 +204,15 @@ impl Pass {
                 Ok(Outcome::Conflict | Outcome::Stale) => break,
                 Ok(Outcome::Moved) => {}
                 Err(error) => {
+                    // Dropping a guard deletes the new parts. After any error but a refusal the command may still
+                    // apply, and then needs them.
                     drop(error.is_refusal().then(|| OrphanPartsGuard::new(engine, &ops)));
                     return Err(error);
                 }
             }
             let now = engine.snapshot(before.tenant)?;
+            // Only deletes name rows by their place. The records of erased rows use `_row` numbers, which a flush or
+            // compaction preserves.
             for op in &mut ops {
                 if let Op::Delete { table, rows } = op
                     && let Some(moved) = engine.find_again(&before, &now, *table, rows).await?
@@ -230,7 +257,7 @@ async fn copy_without(
         for (array, _) in arrays.iter_mut().zip(&def.columns).filter(|(_, column)| nulled.contains(&column.id)) {
             *array = new_null_array(array.data_type(), array.len());
         }
-        // The detail would show the row.
+        // The error's detail would show the row.
         let written = Box::pin(writer.write(RecordBatch::try_new(schema, arrays)?)).await;
         written.map_err(|error| Error::new(error.code(), error.message().to_owned()))?;
     }

@@ -11,7 +11,8 @@ const PATTERN_BYTES_MAX: usize = 64 << 20;
 /// What separates a value from the text around it.
 #[derive(Clone, Copy)]
 pub(crate) enum Boundary {
-    /// `li@example.cn` is in neither `ali@example.cn` nor `li@example.cn.test`. Chinese may touch it, since prose has no spaces.
+    /// `li@example.cn` is in neither `ali@example.cn` nor `li@example.cn.test`. Chinese may touch it, since prose has
+    /// no spaces.
     Ascii,
     /// No letter of any script may touch it: `王芳` is not in `王芳华`.
     Word,

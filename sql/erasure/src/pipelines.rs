@@ -26,6 +26,7 @@ pub(crate) fn find_erased_rows(
         (catalog.find_root(table.id), name_columns(table, targets.iter().map(|at| &table.columns[*at].id)));
     let types = Vec::from_iter(rows.schema_ref().fields().iter().map(|field| SqlType::of_field(field)));
     for (table, key, domain) in BTreeSet::from_iter(header.rules.iter().map(|r| (r.table, r.key.clone(), r.domain))) {
+        // Only the entity is taken from the ledger. Which tables refer to it is a matter of the current catalog.
         let rules = Rules { table, key, domain, ..Rules::default() };
         let Some(scope) = Scope::of_tables(catalog, &rules)? else { continue };
         let own = (scope.root.id == root).then(|| name_columns(&scope.root, &scope.key));

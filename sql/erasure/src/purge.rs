@@ -1,4 +1,17 @@
-//! Removes erased rows from the files of all nodes.
+//! Removes erased rows from the files of all nodes. The tenant's home drives it, for all erasures in [`Stage::Purging`]
+//! at once.
+//!
+//! 1. Each table with erased rows is flushed, and the parts that store them are rewritten. Then the records that list
+//!    those rows are removed.
+//! 2. It waits until every archive has shipped the log up to here, since the tenant retains commands and parts for an
+//!    archive that lags.
+//! 3. It waits until every node has deleted the replaced parts, which older transactions may still read.
+//! 4. Each node in turn truncates its log, compacts its hot store and cleans its cache.
+//! 5. One command moves the erasures to [`Stage::Purged`].
+//!
+//! Only steps 1 and 5 record progress. After a crash, a failover or an error the purge starts over with the tables that
+//! still have such records, and asks all nodes again; the requests are idempotent. A node that is down is not skipped,
+//! since its disk still has the rows. Files are deleted, not overwritten.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -43,6 +56,7 @@ pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes>
     let (Request::ListObsoleteParts { tenant } | Request::PurgeStores { tenant, .. }) = request;
     let (group, tenant) = (find_tenant_group(tenant), TenantId(tenant));
     if engine.holds_group(group) {
+        // A replica that lags would still list a replaced part as current, and so report nothing to wait for.
         engine.barrier(&[group]).await?;
     }
     Ok(match request {
@@ -61,6 +75,7 @@ pub(crate) async fn purge_tenant(database: &Database, tenure: &Tenure, tenant: T
         // A removal in progress still needs the erased rows, to find those that refer to them.
         let _turn = Activity::of(database).take_turn(tenant).await;
         let snapshot = engine.snapshot(tenant)?;
+        // Both lists come from one snapshot, so the rows of each erasure that is marked as purged below are covered.
         let tables = snapshot.records.objects(RecordKind::Purge).filter(|table| *table != ObjectId(0));
         let erased = tables.flat_map(|table| snapshot.records.of(RecordKind::Purge, table)).map(|(key, _)| key.clone());
         (list_pending(&snapshot, |progress| progress.stage == Stage::Purging)?, Vec::from_iter(erased))
@@ -70,11 +85,13 @@ pub(crate) async fn purge_tenant(database: &Database, tenure: &Tenure, tenant: T
         purge.rewrite_table(tenure, records).await?;
     }
     let Some(first) = pending.get(..1) else { return Ok(()) };
-    // Not every entry is archived, but this one is.
+    // An archive skips some entries of the log, so it might never confirm the newest index. Writing a progress record
+    // back unchanged makes an entry that it does ship.
     let index = advance_erasures(database, tenure, tenant, first, |_| {}).await?;
     while let Some(location) = list_lagging_archives(&*engine.snapshot(tenant)?, index).pop() {
         purge.wait(format!("waiting for the archive in \"{location}\"; see sys.backups")).await;
     }
+    // Read after the wait, so that it also covers the entries in which the archives released what they retained.
     let through = engine.snapshot(tenant)?.index.0;
     let nodes = BTreeSet::from_iter(engine.meta().cluster.present().map(|node| node.id).chain([engine.node()]));
     for node in &nodes {
@@ -110,9 +127,11 @@ impl Purge<'_> {
     /// `records` list erased rows of one table.
     async fn rewrite_table(&self, tenure: &Tenure, records: &[RecordKey]) -> Result<()> {
         match self.database.engine.purge_table(self.tenant, TableId(records[0].object.0)).await {
+            // A dropped table has no parts to rewrite, but its records remain and must be removed.
             Err(error) if error.code() != SqlState::UNDEFINED_TABLE => return Err(error),
             Ok(()) | Err(_) => failpoint::pass("erasure::rewritten"),
         }
+        // Only the records listed before the rewrite: it may have missed the rows of a later one.
         commit_records(self.database, tenure, self.tenant, |snapshot| {
             Ok(records.iter().map(|key| Op::PutRecord(snapshot.records.change(key.clone(), None))).collect())
         })
@@ -130,6 +149,7 @@ impl Purge<'_> {
                 paths.len()
             ))
             .await;
+            // Files that became obsolete later are ignored, or a busy tenant would never finish.
             paths = &paths & &self.ask_node(node, request).await?;
         }
         Ok(())

@@ -116,6 +116,7 @@ pub(crate) async fn find_matches(
     }
     let pairs = items.iter().enumerate().map(|(place, item)| format!("{item} = k.c{place}"));
     let mut rest = format!("JOIN {} AS k ON {}", name_values(0), Vec::from_iter(pairs).join(" AND "));
+    // The IN list repeats the join condition for the first column, as a filter that can prune the scan.
     let ty = &values.def.columns[0].ty;
     if let Some(key_type) = KeyType::of(ty).filter(|_| values.rows() <= LISTED_MAX) {
         let mut listed = Vec::new();

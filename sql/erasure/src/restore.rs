@@ -1,4 +1,10 @@
 //! Repeats in a restored tenant the erasures that came after its state. Until then only superusers can connect to it.
+//!
+//! 1. Before the tenant is installed, [`import_ledgers`] adds the later entries in [`Stage::Removing`], and a marker
+//!    record that closes the tenant. So it never exists with the rows and without the marker.
+//! 2. RESTORE then calls [`repeat_erasures`], which sweeps as after a crash and removes the marker at the end.
+//!
+//! If step 2 fails or the server dies, the marker stays and the worker retries. The purge follows as for any erasure.
 
 use std::collections::BTreeSet;
 
@@ -30,16 +36,20 @@ pub(crate) fn import_ledgers(snapshot: &TenantSnapshot, ledgers: &[LedgerCopy]) 
     }
     let mut ops = Vec::new();
     if let Some((mut header, ledger)) = newest {
+        // Rules are only appended, so those beyond the known ones are newer than the state, and may name tables that it
+        // lacks.
         header.rules.iter_mut().skip(known.rules.len()).for_each(|rules| rules.adapt_to(&snapshot.catalog));
         ops.push(header.put(snapshot));
         for (name, entry) in ledger.iter().filter(|(name, _)| !name.is_empty()) {
             let entry: Entry = decode_value(entry.as_bytes())?;
+            // Refuses a damaged ledger now; later it would keep the tenant closed for good.
             header.get_rules(entry.rules)?;
             if entry.id > known_id {
                 ops.extend(entry.start(snapshot, name));
             }
         }
     }
+    // The backup may also have caught an erasure between its first command and the end of its sweep.
     if !ops.is_empty() || !list_pending(snapshot, |progress| progress.stage == Stage::Removing)?.is_empty() {
         ops.push(Op::PutRecord(
             snapshot.records.change(RecordKey::of_restored_erasures(), Some(Bytes::from_static(b"{}"))),

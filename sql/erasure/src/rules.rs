@@ -1,6 +1,7 @@
 //! The foreign keys and `on_erase` attributes that an erasure obeys.
 //!
-//! The ledger stores them, because a backup may be older than they are. Partitions count as their root, which stores the rows.
+//! The ledger stores them, because a backup may be older than they are. Partitions count as their root, which stores
+//! the rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,8 +52,8 @@ pub(crate) enum Action {
 }
 
 impl Rules {
-    /// Adds what a catalog says beyond these rules, and drops what it lacks. Also returns the tables whose rows are erased, each
-    /// after those that it refers to.
+    /// Adds the rules that only the catalog has, and drops those whose columns it lacks. Also returns the tables whose
+    /// rows are erased, each after those that it refers to.
     pub(crate) fn complete(mut self, catalog: &TenantCatalog) -> Result<(Rules, Vec<u32>)> {
         let has_columns = |table: u32, ids: &[u16]| {
             catalog
@@ -60,6 +61,7 @@ impl Rules {
                 .is_some_and(|def| ids.iter().all(|id| def.column_by_id(ColumnId(*id)).is_some()))
         };
         self.references.retain(|r| has_columns(r.table, &r.columns) && has_columns(r.parent, &r.parent_columns));
+        // Where the erasure deleted rows, repeating it deletes them too, whatever `on_erase` says in this catalog.
         let deleted =
             BTreeSet::from_iter(self.nulled.iter().filter(|(_, ids)| ids.is_empty()).map(|(table, _)| *table));
         let is_temporary_table = |table: &TableDef| catalog.schema(table.schema).is_none_or(|s| is_temporary(&s.name));
@@ -69,6 +71,12 @@ impl Rules {
         let mut order = self.order_tables();
         order.reverse();
         self.references.retain(|reference| order.contains(&reference.parent));
+        let place = |table: u32| order.iter().position(|other| *other == table);
+        debug_assert_eq!(place(self.table), Some(0), "the search starts at the entity's table");
+        debug_assert!(
+            self.references.iter().all(|r| r.action != Action::Follow || place(r.parent) < place(r.table)),
+            "a table is searched after those that it refers to"
+        );
         let reached = BTreeSet::from_iter(self.references.iter().map(|r| r.table).chain([self.table]));
         self.nulled.retain(|table, _| reached.contains(table));
         Ok((self, order))
@@ -91,6 +99,7 @@ impl Rules {
         }
         for key in &table.foreign_keys {
             let (columns, parent) = (map_to_root(catalog, table.id, &key.columns), catalog.find_root(key.references).0);
+            // A stored rule takes precedence: it is the one that held when the erasure ran.
             if self.references.iter().any(|r| (r.table, &r.columns, r.parent) == (root, &columns, parent)) {
                 continue;
             }
@@ -108,9 +117,10 @@ impl Rules {
         Ok(())
     }
 
-    /// A depth-first search, which returns each table after those that refer to it. A foreign key that closes a cycle leads to
-    /// the rows of others, such as the customers whom this one has referred, so it is only cleared.
+    /// A depth-first search, which returns each table after those that refer to it. A foreign key that closes a cycle
+    /// leads to the rows of others, such as the customers whom this one has referred, so it is only cleared.
     fn order_tables(&mut self) -> Vec<u32> {
+        // Each table on the path has the position of the next reference to look at.
         let (mut path, mut finished) = (vec![(self.table, 0)], Vec::new());
         while let Some((table, next)) = path.pop() {
             let is_followed = |r: &Reference| r.parent == table && r.action == Action::Follow;

@@ -1,5 +1,5 @@
-//! The tables that an erasure changes in one catalog: those of its rules, and those of the segments, campaigns and consent logs
-//! that are keyed by them.
+//! The tables that an erasure changes in one catalog: those of its rules, and those of the segments, campaigns and
+//! consent logs that are keyed by them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -103,12 +103,14 @@ impl Scope {
                 Action::Follow => None,
                 Action::Keep => return None,
                 Action::Clear(ids) => {
+                    // A reference stays valid if its target survives with the referenced columns intact.
                     let is_lost = self
                         .nulled
                         .get(&parent)
                         .is_none_or(|nulled| parent_columns.iter().any(|id| nulled.contains(id)));
                     let nullable = table.columns.iter().filter(|c| is_lost && !c.not_null && ids.contains(&c.id.0));
-                    // In a table that is erased by another way, the marked columns of these rows describe somebody else.
+                    // In a table that is erased by another way, the marked columns of these rows describe somebody
+                    // else.
                     let marked = self.nulled.get(&table.id).filter(|_| !self.tables.contains(&table.id));
                     let cleared =
                         Columns::from_iter(nullable.map(|c| c.id).chain(marked.into_iter().flatten().copied()));
@@ -150,6 +152,7 @@ impl Scope {
             self.links.push(Link { table, values, parent, parent_columns: parent_columns.clone(), cleared: None });
             self.tables.push(table);
         }
+        // An entry of the consent log only loses its key, since the log's length numbers the next entry.
         match CONSENT_LOG.find(catalog, def) {
             Some(log) => drop(self.nulled.insert(log.id, log.column("entity_key").iter().map(|c| c.id).collect())),
             None => self.objects.push(def.clone()),

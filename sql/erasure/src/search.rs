@@ -1,4 +1,8 @@
 //! Finds every stored version of the rows that belong to some keys, table by table along the links of a scope.
+//!
+//! Parents come before the tables that refer to them, so each table is visited once. Old versions count, which needs
+//! care: a value that the entity once had, such as the number of an order, may now belong to somebody else. A link is
+//! therefore followed only for the *owned* values, which no current row outside the search has.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -20,6 +24,7 @@ pub(crate) struct Search<'a> {
     keys: Values,
     /// For each of [`Scope::tables`].
     pub(crate) found: BTreeMap<TableId, Deletes>,
+    /// The owned values of these columns, which several links may refer to.
     owned: HashMap<(TableId, Vec<ColumnId>), Values>,
 }
 
@@ -81,8 +86,8 @@ impl<'a> Search<'a> {
         versions.collect_values(&sql).await
     }
 
-    /// The values of these columns in the rows, except those that a current row of somebody else has, such as the number of an
-    /// order that was transferred. Also returns all versions with these values.
+    /// The values of these columns in the rows, except those that a current row of somebody else has, such as the
+    /// number of an order that was transferred. Also returns all versions with these values.
     async fn find_owned(&self, table: TableId, columns: &[ColumnId], rows: &Deletes) -> Result<(Values, Deletes)> {
         let stored = find_table(self.ctx, table)?;
         let items = name_columns(&stored.def, columns);
@@ -90,6 +95,7 @@ impl<'a> Search<'a> {
         let all = versions.write_query(&format!("DISTINCT {}", number_items(&items)), "");
         let values = versions.collect_values(&all).await?;
         let holders = find_matches(self.ctx, table, &items, &values).await?;
+        // Only current rows can claim a value for somebody else; old versions outside the search cannot.
         let others = subtract_rows(&subtract_rows(&holders, rows), &stored.list_deleted());
         if others.is_empty() {
             return Ok((values, holders));

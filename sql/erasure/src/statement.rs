@@ -1,4 +1,7 @@
-//! The statement ERASE.
+//! The statement ERASE: the first pass, which commits with the ledger's entry, and then the sweep.
+//!
+//! A DRY RUN plans the same pass and drops it. Once the pass has committed, the erasure cannot be undone, so a failure
+//! of the sweep is only a warning and the worker takes over.
 
 use std::sync::Arc;
 
@@ -58,8 +61,11 @@ pub(crate) async fn run(session: &mut Session, statement: &Erase) -> Result<Answ
 
 async fn erase_entity(session: &mut Session, caller: &QueryContext, statement: &Erase) -> Result<Vec<Vec<Value>>> {
     let (database, tenant, tenure) = (&caller.database, caller.identity.tenant, session.tenure().clone());
+    // Held until the sweep ends. Otherwise the worker would take the new entry for an interrupted removal, or purge
+    // rows that the sweep still needs.
     let _turn = if statement.is_dry_run { None } else { Some(Activity::of(database).take_turn(tenant).await) };
     for _ in 0..TRIES_MAX {
+        // Each try resolves the entity again, since the conflict may have been a change of the catalog.
         let ctx = renew_context(caller)?;
         let (entity, scope) = resolve_entity(&ctx, statement)?;
         let keys = [parse_key(statement, &entity, &scope.key_types)?];
@@ -118,6 +124,7 @@ fn resolve_entity(ctx: &QueryContext, statement: &Erase) -> Result<(String, Scop
     };
     contacts.sort();
     let (key, contacts) = (find_ids(&mut key.iter()), find_ids(&mut contacts.iter()).into_iter().collect());
+    // `Scope::new` adds the foreign keys and the attributes of the columns.
     let rules = Rules { table: catalog.find_root(table.id).0, key, contacts, ..Rules::default() };
     let unsupported = || {
         Error::unsupported(format!("the key of \"{name}\" is not supported for ERASE"))
@@ -166,6 +173,7 @@ fn add_entry(
     let event = AuditEvent { object: entity.clone(), detail: format!("erasure {id}"), rows: Some(rows), ..event };
     let (requested_at, requested_by) = (ctx.database.engine.clock().now_us(), caller.identity.role_name.clone());
     let entry = Entry { id, rules, entity, requested_at, requested_by, rows, done_at: None };
+    // The header is written by compare-and-swap, so no two erasures commit with the same id.
     pass.ops.extend([header.put(&ctx.snapshot), audit::build_op(event)]);
     pass.ops.extend(entry.start(&ctx.snapshot, &name));
     Ok((name, Progress { id, ..Progress::default() }))

@@ -1,7 +1,20 @@
-//! Completes the removal after its first command, or after a restore or crash without one. The caller holds the tenant's turn.
+//! Completes the removal after its first command, or after a restore or crash without one. The caller holds the
+//! tenant's turn.
 //!
-//! Pipelines, refreshes and campaigns can have read a row before that command and commit after it. So those in progress are made
-//! to start again, and another pass removes what the others have committed.
+//! Pipelines, refreshes and campaigns can have read a row before that command and commit after it. So each round does
+//! this:
+//!
+//! 1. It rewrites the records that those writers commit by compare-and-swap. One that started earlier now fails, and
+//!    starts again from a newer snapshot.
+//! 2. It cleans the instances of alerts, and runs another pass for what was committed before step 1.
+//! 3. It refreshes the materialized views in full.
+//!
+//! One round is enough unless a segment reads one of those views, from which it may have got the key back before the
+//! refresh. Then rounds follow until one finds nothing, up to [`ROUNDS_MAX`]. A last command moves the erasures to
+//! [`Stage::Purging`].
+//!
+//! The steps commit separately and record no progress, so after a crash or failover the sweep starts over. It does not
+//! stop a user's transaction from inserting the key again.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
@@ -28,6 +41,7 @@ use crate::pass::{Pass, TRIES_MAX, report_contention};
 use crate::query::{Versions, find_matches, number_items, provide_keys, renew_context};
 use crate::rules::Rules;
 use crate::scope::{Scope, name_columns};
+use crate::worker::Activity;
 
 const KEYS_PER_PASS: usize = 1000;
 /// Segments and materialized views that read one another need a round for each step.
@@ -42,8 +56,11 @@ pub(crate) struct Sweep<'a> {
 impl Sweep<'_> {
     /// Completes all removals without knowing their keys, and then opens a restored tenant.
     pub(crate) async fn resume_removals(&self) -> Result<()> {
+        debug_assert!(Activity::of(self.database).is_turn_taken(self.tenant), "a sweep runs in its tenant's turn");
         let (header, groups) = {
             let (snapshot, mut groups) = (self.database.engine.snapshot(self.tenant)?, BTreeMap::<_, Vec<_>>::new());
+            // Erasures with the same rules share their passes. A missing entry gets a position that `get_rules` reports
+            // as damage.
             for pending in list_pending(&snapshot, |progress| progress.stage == Stage::Removing)? {
                 groups
                     .entry(Entry::find(&snapshot, &pending.0)?.map_or(usize::MAX, |e| e.rules))
@@ -56,6 +73,7 @@ impl Sweep<'_> {
         for (position, pending) in groups {
             let rules = header.get_rules(position)?;
             let keys = Box::pin(self.recover_keys(&header, rules, &pending)).await?;
+            // A removal that fails does not hold up those with other rules, but it keeps a restored tenant closed.
             outcome = outcome.and(Box::pin(self.finish_removal(rules, &keys, &pending)).await);
         }
         outcome?;
@@ -68,18 +86,22 @@ impl Sweep<'_> {
     }
 
     pub(crate) async fn finish_removal(&self, rules: &Rules, keys: &[Key], pending: &[Pending]) -> Result<()> {
+        debug_assert!(Activity::of(self.database).is_turn_taken(self.tenant), "a sweep runs in its tenant's turn");
         for round in 0..ROUNDS_MAX {
             let snapshot = self.database.engine.snapshot(self.tenant)?;
             let Some(scope) = Scope::new(&snapshot.catalog, rules)? else { break };
             let views = list_views(&snapshot, &scope);
             let is_last = !feeds_segments(&snapshot.catalog, &scope, &views);
             drop(snapshot);
+            // Before the passes: a writer that commits ahead of this is seen by them, and one that does not fails.
             self.restart_writers(&scope).await?;
             let mut has_found = false;
             for keys in keys.chunks(KEYS_PER_PASS) {
                 Box::pin(self.clean_alerts(rules, keys)).await?;
                 has_found |= Box::pin(self.remove_rows(rules, keys)).await?;
             }
+            // The first round refreshes the views even if it finds nothing, since they still have what the first
+            // command removed.
             if round > 0 && !has_found {
                 break;
             }
@@ -107,6 +129,7 @@ impl Sweep<'_> {
     /// Raises the versions of the records that each batch, refresh and tick writes by compare-and-swap.
     async fn restart_writers(&self, scope: &Scope) -> Result<()> {
         let pipelines = scope.writers.iter().filter(|(def, _)| def.kind == ObjectKind::Pipeline);
+        // A pipeline in its first batch has no record yet, so one is created for that batch to conflict with.
         let pipelines = pipelines.map(|(def, _)| (RecordKey::of_progress(def.id), Some(Bytes::from_static(b"{}"))));
         let others = scope.objects.iter().map(|def| (RecordKey::first(RecordKind::State, def.id), None));
         for (key, initial) in Vec::from_iter(pipelines.chain(others)) {
@@ -120,7 +143,8 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    /// Not part of a pass, which each evaluation of an alert would make start again.
+    /// Kept out of the pass: every evaluation of an alert changes its record, and would make the whole pass start
+    /// again.
     async fn clean_alerts(&self, rules: &Rules, keys: &[Key]) -> Result<()> {
         let mut session = self.open_session().await?;
         let ctx = renew_context(&*session.context()?)?;
@@ -163,12 +187,14 @@ impl Sweep<'_> {
         })
     }
 
-    /// Finds the stored keys whose entries have these names.
+    /// Finds the keys of these entries by computing the HMAC of each stored key. A key that no row has any more is not
+    /// found, and gets no pass.
     async fn recover_keys(&self, header: &Header, rules: &Rules, pending: &[Pending]) -> Result<Vec<Key>> {
         let mut session = self.open_session().await?;
         let ctx = renew_context(&*session.context()?)?;
         let Some(scope) = Scope::new(&ctx.snapshot.catalog, rules)? else { return Ok(Vec::new()) };
         let (wanted, name) = (HashSet::<&String>::from_iter(pending.iter().map(|p| &p.0)), header.build_namer(rules));
+        // The entity's own row may be purged, or never have existed, while other rows still refer to its key.
         let links = scope.list_key_links().map(|(link, values)| (link.table, values));
         let (mut keys, is_wanted) = (BTreeSet::new(), |key: &Key| wanted.contains(&name(key)));
         for (table, values) in

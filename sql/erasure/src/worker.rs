@@ -1,4 +1,11 @@
-//! Runs the jobs that finish the erasures of the tenants whose home this node is. All that a successor needs is in their records.
+//! Runs the jobs that finish the erasures of the tenants whose home this node is.
+//!
+//! The records are the queue: each poll derives a tenant's jobs from them, and starts those that are not running. A job
+//! serves all erasures that wait for it when it starts, and is retried with a growing pause until it succeeds. It is
+//! dropped wherever it stands when its tenure closes. Nothing is handed over: the next home finds the same records.
+//!
+//! A tenant's *turn* is a lock in this node's memory that lets one removal run at a time. It does not fence a former
+//! home; the tenure in each command does.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -27,7 +34,7 @@ const RETRY_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// Tenants whose removals are resumed at a time, which bounds their memory.
 const SWEEPS_MAX: usize = 2;
 
-/// The jobs of a tenant are independent, so that a node or a backup that is away holds up nothing else.
+/// The jobs of a tenant are independent, so that a node or a backup that is down holds up nothing else.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Job {
     Remove,
@@ -38,6 +45,7 @@ pub(crate) enum Job {
 /// The state of erasures on one node.
 #[derive(Default)]
 pub(crate) struct Activity {
+    /// Weak, so that a lock exists only while a task holds it or waits for it.
     turns: Mutex<HashMap<TenantId, Weak<tokio::sync::Mutex<()>>>>,
     /// What each job is doing, or why it has failed.
     details: Mutex<HashMap<(TenantId, Job), String>>,
@@ -60,6 +68,12 @@ impl Activity {
             turn
         };
         turn.lock_owned().await
+    }
+
+    /// Whether any task has the tenant's turn.
+    pub(crate) fn is_turn_taken(&self, tenant: TenantId) -> bool {
+        let turn = self.turns.lock().get(&tenant).and_then(Weak::upgrade);
+        turn.is_some_and(|turn| turn.try_lock().is_err())
     }
 
     pub(crate) fn report(&self, tenant: TenantId, job: Job, detail: Option<String>) {
@@ -104,6 +118,7 @@ fn list_jobs(snapshot: &TenantSnapshot) -> Result<Vec<Job>> {
     let pending = list_pending(snapshot, |_| true)?;
     let has_stage = |stage| pending.iter().any(|(_, progress)| progress.stage == stage);
     let is_closed = snapshot.records.get(&RecordKey::of_restored_erasures()).is_some();
+    // Object 0 has the progress records. The records of a table list its erased rows that are still stored.
     let has_erased_rows = snapshot.records.objects(RecordKind::Purge).any(|table| table != ObjectId(0));
     let jobs = [
         (has_stage(Stage::Removing) || is_closed).then_some(Job::Remove),
@@ -137,15 +152,18 @@ impl Worker {
 
     async fn attempt(&self) -> Result<()> {
         let Worker { database, tenure, tenant, .. } = self;
+        // A new home must have applied all that the previous one committed before it reads the records.
         database.engine.tenure_barrier(tenure).await?;
         match self.job {
             Job::Remove => {
+                // If an ERASE is still sweeping, this waits for it and then finds nothing left of that removal.
                 let _turn = Activity::of(database).take_turn(*tenant).await;
                 let _permit = self.sweeps.acquire().await;
                 Box::pin(Sweep { database, tenure, tenant: *tenant }.resume_removals()).await
             }
             Job::Purge => Box::pin(purge_tenant(database, tenure, *tenant)).await,
             Job::CopyLedger => {
+                // Listed before the copy, so that an entry which arrives during it is not marked as copied.
                 let pending = list_pending(&*database.engine.snapshot(*tenant)?, |progress| !progress.is_copied)?;
                 Box::pin(copy_ledger(database, *tenant)).await?;
                 advance_erasures(database, tenure, *tenant, &pending, |progress| progress.is_copied = true)
