@@ -2,6 +2,9 @@
 //!
 //! An entry's `seq` is the length of the log when it was written, so the order does not depend on any node's clock. For
 //! that reason ERASE sets the key of an entry to NULL instead of deleting it.
+//!
+//! Writers do not conflict, so concurrent entries can have the same `seq`. [`IS_GRANTED`] breaks the tie with the
+//! lowest bit of its maximum, which is set for a withdrawal.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -121,6 +124,7 @@ fn push_entries(
             .hint("Consent is stored in a transaction of its own. Commit CREATE ENTITY first."));
     }
     session.transaction().push(Vec::from_iter(CONSENT_LOG.create(&ctx, entity)?), 0, None)?;
+    // A new context, which has the log if it was just created.
     let ctx = session.context()?;
     let (first, source) =
         (CONSENT_LOG.count_rows(&ctx.snapshot, entity).cast_signed(), author.map_or("unsubscribe", |_| "sql"));

@@ -1,4 +1,8 @@
 //! What statements and dumps do to the records of a campaign.
+//!
+//! EXECUTE CAMPAIGN and triggers do no work themselves. They commit a request as a record of its own, and the tick that
+//! fulfils it removes it in the same commit. So a request survives a crash, and repeating one that still waits adds
+//! nothing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -40,9 +44,10 @@ pub(crate) fn prepare_campaign(session: &mut Session, allowed: Allowed, def: &Ar
         let uid = format!("{:016x}", uuid::Uuid::new_v4().as_u64_pair().1);
         State { uid, experiment: def.name.clone(), ..State::default() }
     });
-    // Otherwise the state is left alone, so that ALTER does not conflict with a tick.
+    // Only a new campaign or another segment writes the state, so that other ALTERs do not conflict with a tick.
     if state.segment != campaign.segment.id.0 {
         (state.segment, state.pending) = (campaign.segment.id.0, 0);
+        // The segment's earlier changes enrol nobody.
         state.consumed_version = read_segment_version(&ctx.snapshot, campaign.segment.id)?;
         ops.push(records.put_state(&state));
     }
@@ -70,6 +75,7 @@ pub(crate) fn execute_options(
         let names = match (key.as_str(), value.as_str()) {
             ("confirm", "false") => Vec::new(),
             ("confirm", "true") => {
+                // Confirming a waiting enrolment must not also request another one.
                 starts_run &= records.load_state()?.pending == 0;
                 vec![CONFIRM.to_string()]
             }

@@ -1,7 +1,17 @@
 //! Hands the queued messages of a campaign to its sender, and stores their outcomes.
 //!
-//! A campaign has one sender at a time, which records each lease before it takes the next. So a message that is found
-//! leased belongs to a sender that has ended.
+//! A message is *queued*, then *leased*, then replaced by its *outcome*. For each burst:
+//!
+//! 1. [`Sender::lease_messages`] commits the leases, together with the time at which RATE LIMIT allows the next burst.
+//! 2. It then checks PAUSE and consent once more, and returns the messages that fail to the tick, unsent.
+//! 3. The caller sends the others.
+//! 4. [`Sender::record_results`] commits their outcomes.
+//!
+//! A lease has no timeout. A campaign has one sender at a time, which ends one burst before it leases the next, and a
+//! former home can commit nothing. So a message that is found leased was abandoned between steps 1 and 4, by a crash, a
+//! failover or a failed commit. Its outcome says that it may have arrived, even if it never left.
+//!
+//! The sender never repeats a message. The tick decides on that, and renders it anew.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -53,7 +63,8 @@ impl Sender {
         self.database.engine.clock().now_us()
     }
 
-    /// Leases the messages that may be sent now. `admit` counts one against the rate limit of its channel, or refuses it.
+    /// Leases the messages that may be sent now. `admit` counts one against the rate limit of its channel, or refuses
+    /// it.
     ///
     /// # Errors
     /// Those of the log.
@@ -65,6 +76,7 @@ impl Sender {
         let (campaign, records) =
             (Campaign::load(&snapshot.catalog, self.campaign)?, Records(&snapshot, self.campaign));
         let (burst, spacing_us) = compute_pace(&campaign)?;
+        // Even when nothing may be sent, the loop settles the abandoned and expired messages at the head of the queue.
         let burst = if records.get::<i64>(PACE)?.is_some_and(|at| now_us < at && spacing_us > 0) { 0 } else { burst };
         let (mut ops, mut leases, mut refused) = (Vec::new(), Vec::new(), HashSet::new());
         for (key, record) in snapshot.records.of(RecordKind::Notification, self.campaign) {
@@ -74,6 +86,7 @@ impl Sender {
                 let failed = failed("the server stopped while it was sending the message".to_string());
                 Outcome::Failed(FailedAttempt { may_have_arrived: true, is_interrupted: true, ..failed })
             } else if campaign.def().paused.is_some() || message.expires_at <= now_us {
+                // The tick checks and renders it again when it is next due.
                 Outcome::Returned
             } else if leases.len() == burst {
                 break;
@@ -83,6 +96,7 @@ impl Sender {
                 match self.build_delivery(&snapshot, &campaign, &message) {
                     Err(error) => Outcome::Failed(failed(error.message().to_string())),
                     Ok(delivery) if admit(&delivery.channel) => {
+                        // A leased record is never sent from again, so only the delivery in memory keeps the text.
                         let message = Message { is_leased: true, content: Content::default(), ..message };
                         ops.push(Op::PutRecord(snapshot.records.change(key.clone(), Some(encode_value(&message)))));
                         leases.push(Lease { delivery, key: key.clone(), message });
@@ -96,17 +110,20 @@ impl Sender {
             };
             ops.extend(self.finish_message(&snapshot, key, &message, outcome));
         }
+        debug_assert!(leases.len() <= burst, "a burst stays within the rate limit");
         ops.extend((spacing_us > 0 && !leases.is_empty()).then(|| records.put(PACE, &(now_us + spacing_us))));
+        // After a conflict no lease is stored, so none of these messages may be sent.
         if ops.is_empty() || !try_ops(&self.database, Some(&self.tenure), &snapshot, ops).await? {
             return Ok(Vec::new());
         }
         Box::pin(self.confirm_leases(leases)).await
     }
 
-    /// Returns the leases that may still be sent, and gives the others back. Coming after the lease, it sees every
-    /// withdrawal and PAUSE that was acknowledged before the message was committed to.
+    /// Returns the leases that may still be sent, and gives the others back. It runs after the leases have committed,
+    /// so it sees every withdrawal and PAUSE that was acknowledged before them.
     async fn confirm_leases(&self, leases: Vec<Lease>) -> Result<Vec<Lease>> {
         let permitted = Box::pin(self.list_permitted_keys(&leases)).await;
+        // If the check fails, all are given back first. Left leased, they would count as possibly sent.
         let is_permitted = |lease: &Lease| permitted.as_ref().is_ok_and(|keys| keys.contains(&lease.message.key));
         let (confirmed, refused): (Vec<_>, Vec<_>) = leases.into_iter().partition(is_permitted);
         if !refused.is_empty() {
@@ -128,6 +145,7 @@ impl Sender {
         if campaign.def().paused.is_some() {
             Ok(HashSet::new())
         } else if leases.iter().all(|lease| lease.message.consent_rows == consent_rows) {
+            // The log only grows, so the same length means that the tick's check still holds.
             Ok(keys)
         } else {
             let mut session = Box::pin(open_session(&self.database, self.tenant, campaign.def())).await?;
@@ -140,6 +158,7 @@ impl Sender {
     /// # Errors
     /// Those of the log.
     pub async fn record_results(&self, results: &[(Lease, SendResult)]) -> Result<()> {
+        debug_assert!(results.iter().all(|(lease, _)| lease.message.is_leased), "only leased messages are sent");
         self.commit(|snapshot| {
             let (at, mut ops, mut statuses) = (self.now_us(), Vec::new(), BTreeMap::new());
             let Ok(campaign) = Campaign::load(&snapshot.catalog, self.campaign) else { return Ok(ops) };
@@ -173,6 +192,7 @@ impl Sender {
         .await
     }
 
+    /// Retries conflicts without a limit, since giving up would turn known outcomes into unknown ones.
     async fn commit(&self, build: impl Fn(&TenantSnapshot) -> Result<Vec<Op>>) -> Result<()> {
         loop {
             let snapshot = self.database.engine.snapshot(self.tenant)?;
@@ -191,6 +211,7 @@ impl Sender {
         message: &Message,
         outcome: Outcome,
     ) -> Vec<Op> {
+        // ERASE may have removed it meanwhile, and an outcome would store the entity's key again.
         if snapshot.records.get(key).is_none() {
             return Vec::new();
         }
@@ -201,6 +222,7 @@ impl Sender {
 
     fn build_delivery(&self, snapshot: &TenantSnapshot, campaign: &Campaign, message: &Message) -> Result<Delivery> {
         let (mut channel, content) = (Object::by_oid(&snapshot.catalog, message.channel)?, &message.content);
+        // The channel's own recipients and payload must not apply to a message for one entity.
         channel.clauses.options.retain(|(key, _)| key != "recipients" && key != "payload");
         if let Some(to) = content.to.clone().filter(|_| !list_contact_kinds(channel.of_type()).is_empty()) {
             channel.clauses.options.push(("recipients".to_string(), OptionValue::Text(to)));

@@ -1,4 +1,11 @@
 //! Enrols the entities that have entered or left the segment, or all of its members, with one query.
+//!
+//! The state has the version of the segment up to which changes are consumed. The new rows commit together with that
+//! version, with the removal of the requests, and with a copy of the steps if they have changed. So a crash neither
+//! skips a change nor enrols for it twice.
+//!
+//! If the first enrolment exceeds `confirm_above`, only its size is stored and nothing is consumed. After the
+//! confirmation the query runs again, and enrols those who qualify then.
 
 use std::sync::Arc;
 
@@ -37,11 +44,12 @@ pub(crate) fn is_enrolment_due(snapshot: &TenantSnapshot, def: &ObjectDef, state
         || read_segment_version(snapshot, ObjectId(state.segment))? != state.consumed_version)
 }
 
-/// Adds the due enrolments to the session's transaction, together with the state that says they are made.
+/// Adds the due enrolments to the session's transaction, together with the state that records them.
 pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -> Result<()> {
     let ctx = session.context()?;
     let records = Records(&ctx.snapshot, campaign.id());
     let mut state = records.load_state()?;
+    // The tick's check used an earlier snapshot.
     if !is_enrolment_due(&ctx.snapshot, campaign.def(), &state)? {
         return Ok(());
     }
@@ -51,6 +59,7 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let mut ops = Vec::from_iter(records.remove(ENROL).into_iter().chain(records.remove(CONFIRM)));
     state.is_confirmed |= records.has(CONFIRM);
 
+    // Enrolments keep the steps with which they began, so an altered definition gets a new version.
     let stored = StoredFlow { clauses: campaign.def().clauses.clone(), named: campaign.def().named.clone() };
     let is_new = records.get::<StoredFlow>(&format!("{FLOW}{}", state.version))?.is_none_or(|last| last != stored);
     let flow = Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default());
@@ -59,12 +68,14 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let groups = if sources.is_empty() { Vec::new() } else { count_groups(&ctx, &sql, &flow).await? };
     let count = groups.iter().map(|(_, count)| count).sum::<i64>();
     if !state.is_confirmed && campaign.object.number("confirm_above").is_some_and(|most: i64| count > most) {
+        // `ops` is dropped, so that the request to enrol is still there after the confirmation.
         return session.transaction().push(vec![records.put_state(&State { pending: count, ..state })], 0, None);
     }
     if count > 0 {
         Box::pin(insert_rows(session, &ctx, &Table::find(&ctx, &ENROLMENTS, campaign.def())?, &sql)).await?;
         ops.extend(is_new.then(|| records.put(&format!("{FLOW}{flow_version}"), &stored)));
         groups.iter().for_each(|(example, count)| state.counts.add_enrolment(example, *count));
+        // Time 0 makes a batch due at once, which finds the real due times.
         (state.version, state.is_confirmed, state.next_step_at) = (flow_version, true, Some(0));
         state.goal_open_until = state.goal_open_until.max(find_goal_end(campaign, ctx.now_us)?.unwrap_or_default());
     }
@@ -104,6 +115,7 @@ async fn insert_rows(session: &mut Session, ctx: &Arc<QueryContext>, table: &Tab
     let PendingWrite { ops, bytes, reservation } = writer.finish().await?.arrived;
     let parts = OrphanPartsGuard::new(&ctx.database.engine, &ops);
     session.transaction().push(ops, bytes, reservation)?;
+    // Only now does the transaction own the new parts. Had the push failed, the guard would delete them.
     parts.claim();
     Ok(())
 }
@@ -160,6 +172,8 @@ impl EnrolmentQuery<'_> {
                 format!("NOT p.is_active AND p.last_at <= {}", write_time(ctx.now_us - parse_length(length)?))
             }
         };
+        // GROUP BY leaves one row for an entity that several sources or changes yield. The arm is a function of the
+        // key, so an entity that enters again keeps it.
         let entities = format!(
             "SELECT c.entity_key, c.due, c.traits, coalesce(p.last_no, 0) + 1 AS enrolment_no, \
              split_percent(c.entity_key, {experiment}) >= {holdout:?}::float8 AS is_treated \
@@ -183,6 +197,7 @@ impl EnrolmentQuery<'_> {
             StepAction::Send { channel, .. } => (never.clone(), due.clone(), if_treated(&channel.oid.to_string())),
             _ => (due.clone(), never.clone(), "NULL".to_string()),
         };
+        // In the order of `ENROLMENTS.columns`.
         let values = [
             "entity_key".to_string(),
             "enrolment_no".to_string(),
@@ -227,6 +242,7 @@ impl EnrolmentQuery<'_> {
         let step = &self.flow.nodes[node].step;
         let StepAction::Split(shares) = &step.action else { return None };
         let sum = |count: usize| shares[..count].iter().filter_map(|share| share.parse::<f64>().ok()).sum::<f64>();
+        // The last branch ends at exactly 100, so that rounding leaves nobody without a branch.
         let (from, to) = (sum(branch), if branch + 1 == shares.len() { 100.0 } else { sum(branch + 1) });
         let place =
             format!("split_percent(entity_key, {})", literal(&format!("{}.{}", self.state.experiment, step.name)));

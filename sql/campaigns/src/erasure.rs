@@ -12,7 +12,8 @@ use sightline_types::ids::ObjectId;
 use crate::queue::Message;
 use crate::state::{OUTCOME, RECOUNT, Records};
 
-/// The operations that go with erasing the enrolments of these keys: their messages are removed, and the totals counted again.
+/// The operations that go with erasing the enrolments of these keys: their messages are removed, and the totals counted
+/// again.
 ///
 /// # Errors
 /// XX001 if a record is damaged.

@@ -62,6 +62,13 @@ impl Flow {
     pub(crate) fn new(steps: &[Step]) -> Flow {
         let mut flow = Flow { nodes: Vec::new() };
         flow.add_branch(steps, None);
+        debug_assert!(
+            flow.nodes.iter().enumerate().all(|(position, node)| {
+                let mut targets = node.branches.iter().flatten().chain(&node.next);
+                targets.all(|target| (position + 1..flow.nodes.len()).contains(target))
+            }),
+            "every edge leads to a later node"
+        );
         flow
     }
 
@@ -73,6 +80,7 @@ impl Flow {
             let branches = step.branches.iter().enumerate();
             let branches = branches.map(|(branch, steps)| self.add_branch(steps, Some((position, branch)))).collect();
             self.nodes[position].branches = branches;
+            // The nodes of its branches are added by now, so the next step gets the next position.
             self.nodes[position].next = (n + 1 < steps.len()).then_some(self.nodes.len());
         }
         (!steps.is_empty()).then_some(first)
@@ -88,7 +96,8 @@ impl Flow {
         std::iter::successors(self.nodes[node].parent, |(parent, _)| self.nodes[*parent].parent)
     }
 
-    /// The node after a finished one. None at the end, and at the end of a PARALLEL in which one of `others` still is.
+    /// The node after a finished one. None at the end of the flow, and at the end of a branch of a PARALLEL that still
+    /// contains one of `others`.
     pub(crate) fn find_successor(&self, mut node: usize, others: &[usize]) -> Option<usize> {
         while self.nodes[node].next.is_none() {
             node = self.nodes[node].parent?.0;

@@ -1,8 +1,30 @@
 //! CREATE CAMPAIGN and consent.
 //!
-//! Enrolments and finished actions are rows of hidden tables. A [`tick`] advances a batch of enrolments in one transaction, and
-//! queues their messages as records of the campaign. [`delivery`] marks a message as leased before it is sent, and replaces it
-//! with its outcome afterwards, which a later tick reads. So a message exists once, and one whose sender died is recognised.
+//! An *enrolment* is one entity's way through a campaign's steps, a *cursor* is a step at which it stands, and an
+//! *action* is a step that it has finished. Enrolments and actions are rows of hidden tables; all else is in records of
+//! the campaign.
+//!
+//! # The life of a message
+//!
+//! Each step is one commit. A [`tick`] and the sender in [`delivery`] never call each other: they share only the
+//! records.
+//!
+//! 1. A tick finds a cursor due at a SEND step. It queues the rendered message, and clears the cursor's due time, so
+//!    that no other tick queues it again.
+//! 2. The sender marks the message as leased, and only then sends it.
+//! 3. The sender replaces the message with its outcome.
+//! 4. A later tick removes the outcome. It either records the action and moves the cursor on, or makes the cursor due
+//!    again for another attempt.
+//!
+//! # Crashes and failovers
+//!
+//! After steps 1 and 3 the next home simply continues. After step 2 nobody knows whether the message arrived, so it
+//! becomes an `unknown` dead letter: delivery is at most once. Only on a channel that is declared idempotent is it sent
+//! again, with the same id, without a request to retry it. Steps that write to the database commit with their cursor,
+//! and so run exactly once.
+//!
+//! A restored campaign has no queue, and its original may have gone on sending. So each message that was due before the
+//! restore is treated as one that may have arrived.
 //!
 //! The timers and sockets are in `server/src/jobs/campaigns.rs`.
 

@@ -1,4 +1,8 @@
 //! The messages that a campaign has rendered and not yet recorded as actions.
+//!
+//! A queued or leased message is a record of kind `Notification`, in the order of sending. With its outcome it becomes
+//! a record of kind `State`, which a restore keeps while it drops the queue. The queue is short on purpose: what does
+//! not fit stays due in the table of enrolments, where it takes no memory and its text cannot go stale.
 
 use std::collections::HashMap;
 
@@ -31,7 +35,7 @@ pub(crate) struct Message {
     pub(crate) channel: u32,
     pub(crate) due_at: i64,
     pub(crate) expires_at: i64,
-    /// Before this one.
+    /// The attempts before this one.
     pub(crate) attempts: u32,
     pub(crate) is_idempotent: bool,
     /// The length of the consent log when consent was checked.
@@ -80,6 +84,7 @@ pub(crate) struct FailedAttempt {
 impl Message {
     /// Keys sort in the order of queueing.
     pub(crate) fn build_key(&self, campaign: ObjectId, queued_at: i64, position: usize) -> RecordKey {
+        debug_assert!(position < MESSAGES_MAX, "a batch queues no more messages than there is room for");
         let name = format!("{queued_at:020} {position:04} {}", self.id);
         RecordKey { kind: RecordKind::Notification, object: campaign, name }
     }
@@ -137,6 +142,7 @@ impl Room {
         struct Addressed {
             channel: u32,
         }
+        // At least one, or a limit of a few messages an hour would never let any be queued.
         let allow = |count: i64, per_us: i64| {
             usize::try_from(count.saturating_mul(LIFETIME_US / 2) / per_us.max(1)).unwrap_or(usize::MAX).max(1)
         };

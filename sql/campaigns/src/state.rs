@@ -1,6 +1,7 @@
 //! The records of a campaign. They are JSON: a field may be added if it has a default, and is never renamed.
 //!
-//! Only ticks change the [`State`] of a running campaign. Statements leave requests beside it, so they never race with a tick.
+//! Only ticks change the [`State`] of a running campaign. Statements leave requests beside it, so they never race with
+//! a tick.
 
 use std::collections::BTreeMap;
 

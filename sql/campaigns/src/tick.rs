@@ -1,7 +1,20 @@
 //! A tick: one transaction that enrols, and one that advances a batch of enrolments.
 //!
-//! Each writes the campaign's state by compare-and-swap, so of two that started from the same snapshot only one commits.
-//! The ticks of one tenant must run one after another, because CAP counts the messages of all its campaigns.
+//! Whether there is work is decided from records in memory, so an idle campaign runs no query. To advance a batch:
+//!
+//! 1. It selects the enrolments that have an outcome, a retry or a conversion, those that a restore or an altered SEND
+//!    WINDOW affects, and those that are due.
+//! 2. A `Batch` applies those events and runs the due steps. A paused campaign applies the events only.
+//! 3. The changed enrolments, their actions, the new messages, the writes of the steps, the removal of the outcomes and
+//!    requests that were consumed, and the new state commit together.
+//!
+//! A tick sends nothing. If a transaction fails or the server dies before its commit, it is as if it had not started,
+//! and the next tick finds the same work. An error of the campaign is stored in a commit of its own, and delays the
+//! next try.
+//!
+//! Each transaction writes the campaign's state by compare-and-swap, so of two that started from the same snapshot only
+//! one commits. The ticks of one tenant must run one after another, because CAP counts the messages of all its
+//! campaigns.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -74,6 +87,7 @@ pub async fn run_tick(database: &Arc<Database>, tenure: &Tenure, tenant: TenantI
     let records = Records(&snapshot, id);
     let (op, is_busy) = match enrolled.and_then(|enrolled| Ok(advanced? || enrolled)) {
         Ok(is_busy) => (records.remove(FAILURE), is_busy),
+        // A conflict or a failover is no fault of the campaign, so it is neither shown nor waited out.
         Err(error) if error.code() == SqlState::SERIALIZATION_FAILURE || database.is_interruption(tenure, &error) => {
             (None, false)
         }
@@ -95,10 +109,10 @@ pub async fn run_tick(database: &Arc<Database>, tenure: &Tenure, tenant: TenantI
 
 fn is_batch_due(snapshot: &TenantSnapshot, def: &ObjectDef, state: &State, now_us: i64) -> Result<bool> {
     let records = Records(snapshot, def.id);
-    let has_news = records.list(OUTCOME).chain(records.list(RETRY)).next().is_some()
+    let has_events = records.list(OUTCOME).chain(records.list(RETRY)).next().is_some()
         || records.has(&records.name_restore())
         || records.has(RECOUNT);
-    if has_news || state.is_goal_due(now_us) || state.is_window_outdated(def) {
+    if has_events || state.is_goal_due(now_us) || state.is_window_outdated(def) {
         return Ok(true);
     }
     if def.paused.is_some() {
@@ -108,6 +122,7 @@ fn is_batch_due(snapshot: &TenantSnapshot, def: &ObjectDef, state: &State, now_u
     if state.next_step_at.is_some_and(|at| at <= now_us) || channels.is_empty() {
         return Ok(state.next_step_at.is_some_and(|at| at <= now_us));
     }
+    // Only sends are due. Without room in the queue a tick would scan for them and change nothing.
     let room = Room::measure(snapshot, &Campaign::load(&snapshot.catalog, def.id)?, &channels)?;
     Ok(channels.iter().any(|channel| room.count_free(*channel) > 0))
 }
@@ -169,6 +184,7 @@ struct Selection {
 impl Selection {
     async fn add(&mut self, ctx: &Arc<QueryContext>, condition: &str) -> Result<()> {
         for (place, row) in Box::pin(self.table.select(ctx, condition)).await? {
+            // An enrolment can be selected for several reasons. Two copies of it would each run its steps.
             if self.places.insert(place) {
                 self.rows.push((place, Enrolment::decode(&row)?));
             }
@@ -178,6 +194,7 @@ impl Selection {
 
     /// Adds those that wait for the window of an earlier definition. Returns whether that is all of them.
     async fn add_held(&mut self, ctx: &Arc<QueryContext>, def: &ObjectDef) -> Result<bool> {
+        // `cursors` is JSON text. This finds a cursor with a window version, and none with the current one.
         let (field, before) = ("\"window_version\":", self.rows.len());
         let is_held = format!("cursors ~ '{field}' AND cursors !~ '{field}{}[,}}]'", def.version);
         self.add(ctx, &format!("next_send_at IS NOT NULL AND {is_held} LIMIT {BATCH_ROWS}")).await?;
@@ -212,6 +229,7 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         state.window_version = campaign.def().version.into();
     }
     let restored_at = records.get::<i64>(&records.name_restore())?;
+    // A dump has no totals, and ERASE deletes rows without adjusting them.
     if restored_at.is_some() || records.has(RECOUNT) {
         state.counts = Box::pin(recount(&ctx, &selection.table, &actions)).await?;
         ops.extend(records.remove(RECOUNT));
@@ -225,6 +243,7 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
     let outcomes = outcomes.collect::<Result<Vec<Message>>>()?;
     ops.extend(outcomes.iter().filter_map(|message| records.remove(&format!("{OUTCOME}{}", message.id))));
     let letters = Box::pin(take_dead_letters(&ctx, records, &actions, &mut ops)).await?;
+    // Their rows are deleted. Each retry records a new action when it ends.
     letters.iter().for_each(|letter| state.counts.steps.add(&letter.step, &letter.state, -1));
     let converted = Box::pin(find_conversions(&ctx, campaign, &selection.table, &mut state)).await?;
     let keys = outcomes.iter().map(|message| &message.key).chain(letters.iter().map(|letter| &letter.key));
@@ -240,9 +259,11 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
 
     let enrolments = selection.rows.iter().map(|(_, enrolment)| enrolment.clone()).collect::<Vec<_>>();
     let flows = load_flows(&ctx, campaign, &enrolments)?;
+    // Measured again for all channels of these flows, since the batch may reach a SEND that was not due before.
     let room = Room::measure(&ctx.snapshot, campaign, &list_channels(&flows))?;
     let mut batch = Batch::new(campaign, &state, ctx.clone(), flows, enrolments, room);
     batch.release_from_old_windows();
+    // Before the recovery, which takes every cursor that still waits for a message to have lost it.
     batch.apply_outcomes(outcomes)?;
     restored_at.map_or(Ok(()), |at| batch.recover_messages(at))?;
     batch.convert_enrolments(&converted)?;
@@ -251,10 +272,13 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         Box::pin(batch.advance(Some(&mut *session))).await?;
     }
 
+    assert_eq!(batch.enrolments.len(), selection.rows.len(), "a batch neither adds nor drops enrolments");
     let (mut counts, mut places, mut rows) = (state.counts.clone(), Vec::new(), Vec::new());
     for (n, (place, old)) in selection.rows.iter().enumerate() {
         let new = &batch.enrolments[n];
-        // The row of a dump has the OID that its channel had in the original.
+        assert!(new.key == old.key && new.number == old.number, "an enrolment replaces its own row");
+        // After a restore even an unchanged row is written again: one from a dump has the OID that its channel had in
+        // the original.
         if new != old || state.restored_at.is_some() && !new.cursors.is_empty() {
             counts.add_enrolment(old, -1);
             counts.add_enrolment(new, 1);
@@ -274,6 +298,7 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
     session.transaction().push(ops, 0, None)?;
 
     state.counts = counts;
+    // A new context sees the rows that were just pushed; `ctx` would give the due times from before the batch.
     Box::pin(find_next_times(&session.context()?, &selection.table, &mut state)).await?;
     session.transaction().push(vec![records.put_state(&state)], 0, None)?;
     Ok(is_busy)
@@ -321,6 +346,7 @@ async fn take_dead_letters(
         conditions.push(format!("state IN ('{DEAD}', '{UNKNOWN}') AND action_id IN ({})", ids.join(", ")));
     }
     let found = actions.select(ctx, &format!("{} LIMIT {}", conditions.join(" OR "), BATCH_ROWS + 1)).await?;
+    // With more dead letters than one batch takes, the requests stay for the next tick.
     if found.len() <= BATCH_ROWS {
         ops.extend(names.iter().filter_map(|name| records.remove(name)));
     }
@@ -341,6 +367,7 @@ async fn find_conversions(
     }
     let next_check = ctx.now_us + campaign.check_interval_us(None)?;
     if let Some(goal) = &campaign.clauses.goal {
+        // Compared with the last check and not with now, so that a window which has ended since gets a final check.
         let source = format!(
             "SELECT enrolment_no, entity_key, enrolled_at FROM {} WHERE goal_until > {} AND state <> '{CONVERTED}'",
             table.name(),
@@ -359,6 +386,7 @@ async fn find_conversions(
             }
             Err(error) => return Err(error),
         }
+        // There may be more, so the check stays due.
         if converted.len() == CONVERSIONS_MAX {
             return Ok(converted);
         }

@@ -191,7 +191,8 @@ fn list_readable(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
     list_visible(ctx).filter(|def| check_history(ctx, def).is_ok())
 }
 
-/// The rows that a view builds, and those of the objects' hidden tables. Its first columns are the object's OID and name.
+/// The rows that a view builds, and those of the objects' hidden tables. Its first columns are the object's OID and
+/// name.
 fn scan_tables<'a>(
     ctx: &QueryContext,
     view: &str,

@@ -43,6 +43,7 @@ impl Window {
             i64::from(time.offset().fix().local_minus_utc()) * SECOND_US
         };
         let until = |time: i64| DAY_US - (now_us + offset_at(now_us) - time).rem_euclid(DAY_US);
+        // It is open exactly if it closes before it next opens. That also holds across midnight.
         if until(self.to) < until(self.from) {
             return Opening::OpenUntil(now_us + until(self.to));
         }

@@ -17,7 +17,8 @@ use crate::rows::{Action, DONE, Enrolment};
 use crate::scope::{is_data_error, replace_calls};
 
 impl Batch<'_> {
-    /// Runs the statements for each enrolment, under a savepoint so that one entity's error undoes only its own changes.
+    /// Runs the statements for each enrolment, under a savepoint so that one entity's error undoes only its own
+    /// changes.
     pub(super) async fn run_statements(
         &mut self,
         session: Option<&mut Session>,
@@ -26,8 +27,10 @@ impl Batch<'_> {
         mut here: Vec<usize>,
     ) -> Result<()> {
         let Some(session) = session else { return self.finish_all(step, here, &Action::new(DONE)) };
+        // The rest stay due for the next tick.
         here.truncate(self.runs_left);
         self.runs_left -= here.len();
+        // The step's text in the current definition, which replaces an older text that has become invalid.
         let current = Flow::new(self.campaign.clauses.steps.as_deref().unwrap_or_default());
         let current = current.nodes.iter().find_map(|node| match &node.step.action {
             StepAction::Run(text) if node.step.name == step => Some(text.as_str()),

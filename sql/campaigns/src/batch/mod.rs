@@ -1,4 +1,22 @@
 //! Takes a batch of enrolments through the steps that are due. Each step evaluates its expressions with one query.
+//!
+//! An enrolment is `active` until its last step makes it `completed`, or it ends early as `exited`, `cancelled` or
+//! `converted`. A conversion replaces any other state, and retrying the step whose error ended an enrolment makes it
+//! `active` again.
+//!
+//! Each of its cursors is in one of three states:
+//!
+//! | `due` | The cursor |
+//! |---|---|
+//! | in the future | waits for a WAIT, for SEND WINDOW or for the next attempt |
+//! | reached | runs in this batch, or stays due if the queue or the budget for RUN is used up |
+//! | none | waits for the outcome of its message |
+//!
+//! Finishing a step removes its cursor, records an action, and adds the cursors of the next steps. All this happens in
+//! memory, and the tick stores the result; only the steps in `effects` write to its transaction themselves.
+//!
+//! An error in one entity's data makes a dead letter of that step. An error that would strike every entity, such as a
+//! missing privilege, fails the whole tick, so that it does not use up the audience.
 
 mod effects;
 mod outcomes;
@@ -28,7 +46,7 @@ const RUNS_MAX: usize = 200;
 pub(crate) struct Batch<'a> {
     pub(crate) campaign: &'a Campaign,
     pub(crate) state: &'a State,
-    /// The owner's.
+    /// The context of the campaign's owner. It is renewed after a step writes, so that later steps see the change.
     pub(crate) ctx: Arc<QueryContext>,
     /// By version.
     pub(crate) flows: BTreeMap<i64, Arc<Flow>>,
@@ -86,6 +104,7 @@ impl<'a> Batch<'a> {
 
     /// Runs all steps that are due. Without a session, those that write are only counted.
     pub(crate) async fn advance(&mut self, mut session: Option<&mut Session>) -> Result<()> {
+        assert_eq!(session.is_none(), self.is_dry, "exactly a dry run skips the steps that write");
         Box::pin(self.screen_enrolments()).await?;
         for (version, flow) in self.flows.clone() {
             // Every edge leads to a later node, so one pass reaches all that becomes due on the way.
@@ -126,6 +145,7 @@ impl<'a> Batch<'a> {
         let outputs = checks.iter().map(|(sql, ..)| sql.clone()).collect::<Vec<_>>();
         for (n, row) in self.evaluate(due.collect(), None, &outputs).await? {
             let is_goal_open = self.enrolments[n].goal_until.is_some_and(|until| until > self.ctx.now_us);
+            // The first check that holds decides, so a met goal takes precedence over the reasons to exit.
             let mut failed = checks.iter().zip(row).filter(|(_, value)| value.bool() == Some(true));
             if let Some(((_, state, reason), _)) = failed.find(|((_, state, _), _)| *state != CONVERTED || is_goal_open)
             {
@@ -159,6 +179,7 @@ impl<'a> Batch<'a> {
     ) -> Result<()> {
         let (node, name) = (&flow.nodes[at], flow.nodes[at].step.name.as_str());
         if let Some(condition) = &node.step.when {
+            // WHEN is checked on arrival only. A wait that has begun is not skipped if the condition turns false.
             let mut new = Vec::new();
             for n in std::mem::take(&mut here) {
                 if self.find_cursor(n, name)?.has_started { here.push(n) } else { new.push(n) }
@@ -189,6 +210,7 @@ impl<'a> Batch<'a> {
                 let next_check = self.ctx.now_us + self.campaign.check_interval_us(Some(&node.step))?;
                 for (n, row) in self.evaluate(here, Some(name), &[Output::Value(write_expression(until)?)]).await? {
                     let Cursor { since, due, .. } = *self.find_cursor(n, name)?;
+                    // UNTIL takes a condition or a time. While the one is not true or the other is NULL, it is polled.
                     let (end, check) = match row[0] {
                         Value::Bool(true) => (due.unwrap_or(since), next_check),
                         Value::Int(time) => (time.max(since), time.min(since + DURATION_US_MAX)),
@@ -205,6 +227,7 @@ impl<'a> Batch<'a> {
             }
             StepAction::Split(_) => {
                 for n in here {
+                    // The branch was chosen at enrolment, and is stored with it.
                     let is_assigned = |branch: &usize| self.enrolments[n].splits.contains(&name_arm(name, *branch));
                     self.take_branch(n, flow, at, (0..node.branches.len()).find(is_assigned).unwrap_or_default())?;
                 }
@@ -232,6 +255,7 @@ impl<'a> Batch<'a> {
     fn wait_until(&mut self, n: usize, step: &str, end: i64, check: i64) -> Result<()> {
         let is_over = self.is_dry || end <= self.ctx.now_us;
         let cursor = self.find_cursor(n, step)?;
+        // A finished wait leaves its end in `due`, from which `finish_step` dates the next step after a restore.
         (cursor.has_started, cursor.due) = (true, Some(if is_over { end } else { check }));
         if is_over { self.finish_step(n, step, Action::new(DONE), &[]) } else { Ok(()) }
     }
@@ -273,12 +297,15 @@ impl<'a> Batch<'a> {
     /// Records an action, and goes on to the nodes `inner`, or without any to the next step.
     fn finish_step(&mut self, n: usize, step: &str, action: Action, inner: &[usize]) -> Result<()> {
         let (cursor, flow) = (self.record_action(n, step, action)?, self.find_flow(n)?);
-        // Keeping the original's times finds the later messages that it may have sent too.
+        // After a restore, the next step is dated as the original would have reached it. So later messages that the
+        // original may have sent also count as due before the restore.
         let since = if self.precedes_restore(&cursor) { cursor.due.unwrap_or(cursor.since) } else { self.ctx.now_us };
         let enrolment = &mut self.enrolments[n];
+        // The enrolment already went past a retried step when that step first failed.
         if cursor.is_retry || enrolment.state != ACTIVE {
             return Ok(());
         }
+        // These are the other branches of a PARALLEL. Only the last one to finish goes on.
         let others = enrolment.cursors.iter().filter(|other| !other.is_retry).map(|other| flow.find(&other.step));
         let others = others.collect::<Result<Vec<_>>>()?;
         let successor = flow.find_successor(flow.find(step)?, &others);
@@ -307,6 +334,7 @@ impl<'a> Batch<'a> {
     fn fail_enrolment(&mut self, n: usize, step: Option<&str>, error: &Error) -> Result<()> {
         let is_failed = |cursor: &&Cursor| self.is_due(cursor) && step.is_none_or(|step| cursor.step == step);
         let Some(cursor) = self.enrolments[n].cursors.iter().find(is_failed).cloned() else { return Ok(()) };
+        // This reason marks the dead letter whose retry resumes the enrolment.
         let skip_reason = (!cursor.is_retry).then_some(ERROR);
         self.record_action(n, &cursor.step, Action { skip_reason, ..Action::failed(error) })?;
         if cursor.is_retry && step.is_some() { Ok(()) } else { self.end_enrolment(n, EXITED, ERROR) }

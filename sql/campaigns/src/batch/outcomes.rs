@@ -1,4 +1,13 @@
 //! Applies what has happened to enrolments since the last tick: outcomes of messages, retries, and a restore.
+//!
+//! | Outcome | The step |
+//! |---|---|
+//! | returned without an attempt | is due again, and no attempt is counted |
+//! | sent | ends as `sent` |
+//! | failed, and cannot have arrived | is due again after a backoff; `dead` if the failure is permanent or the last |
+//! | failed, but may have arrived | ends as `unknown`, unless the channel is idempotent and may be tried again |
+//!
+//! An enrolment goes on after a `dead` or `unknown` message. Retrying that dead letter adds a cursor for the one step.
 
 use std::collections::HashMap;
 
@@ -50,7 +59,9 @@ impl Batch<'_> {
         }
         let options = &self.campaign.def().options;
         let backoff = options.retry_backoff_us.saturating_mul(1 << message.attempts.min(30));
+        // A crash of the sender is no reason to back off from the receiver.
         let wait = if failed.is_interrupted { 0 } else { backoff.min(options.retry_max_backoff_us) };
+        // The receiver's own request to wait overrides the campaign's longest backoff.
         let wait = wait.max(failed.retry_after_us).min(DURATION_US_MAX);
         self.reschedule_message(n, &message.step, failed.at + wait)
     }
@@ -75,6 +86,7 @@ impl Batch<'_> {
                 (enrolment.state, enrolment.exit_reason, enrolment.ended_at) = (ACTIVE.to_string(), None, None);
             }
             enrolment.cursors.push(Cursor { is_retry: !resumes, ..Cursor::new(&letter.step, self.ctx.now_us) });
+            // For an enrolment that may no longer send, this records the step as skipped instead.
             self.reschedule_message(n, &letter.step, self.ctx.now_us)?;
         }
         Ok(())

@@ -1,4 +1,8 @@
 //! The SEND step: decides who gets a message, and renders it.
+//!
+//! The checks run in this order: consent, the address, a restore, SEND WINDOW, CAP and the template. A closed window or
+//! a full queue only postpones the step; the other checks end it. A message that comes back unsent passes all of them
+//! again.
 
 use std::collections::HashMap;
 
@@ -128,6 +132,7 @@ impl Batch<'_> {
                 locale: locale.or(channel.option("locale")).unwrap_or_default().to_string(),
                 entity: entity.unwrap_or_default().to_string(),
                 traits: traits.unwrap_or(&self.enrolments[n].traits).to_string(),
+                // A message that is still queued when its window closes is returned instead of sent.
                 expires_at: closes_at.min(self.ctx.database.engine.clock().now_us() + LIFETIME_US),
             });
         }
@@ -146,6 +151,7 @@ impl Batch<'_> {
             {
                 let actions = Table::find(&self.ctx, &ACTIONS, def)?.name();
                 scans.push(format!("SELECT entity_key FROM {actions} WHERE sent_at > {since}"));
+                // Messages without a stored action, including those whose outcome this batch has just applied.
                 for message in list_messages(&snapshot, def.id) {
                     let message = message?;
                     // An attempt that is being repeated is the same message.
@@ -203,6 +209,7 @@ impl Batch<'_> {
             let (messages, inputs): (Vec<_>, Vec<_>) = drafts.into_iter().unzip();
             let texts = run_blocking(true, || render_batch(channel.of_type(), &inputs))?;
             for ((recipient, mut message), text) in chunk.iter().zip(messages).zip(texts) {
+                // Counted as each is queued, since one batch can have several messages for the same entity.
                 let recent = self.recent_messages.get_or_insert_default().entry(message.key.clone()).or_default();
                 let refusal = match text {
                     _ if cap.is_some_and(|cap| *recent >= cap) => Action::skipped("cap"),
@@ -227,6 +234,7 @@ impl Batch<'_> {
         if self.is_dry {
             self.finish_step(n, &message.step, Action::new(SENT), &[])?;
         } else {
+            // This commits with the message, and keeps later ticks from queueing the step again.
             self.find_cursor(n, &message.step)?.due = None;
             self.room.take(message.channel, message.content.subject.len() + message.content.body.len());
         }
