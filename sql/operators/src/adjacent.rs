@@ -1,4 +1,11 @@
-//! Reads input in which equal keys are adjacent, and evaluates many whole groups at once.
+//! Reads input in which equal keys are adjacent, and evaluates many whole groups at once. Windows and sorted aggregates
+//! both run on it; for a window, a group is a partition.
+//!
+//! Each thread reads its own partition of the input. The last group of a batch may continue in the next one, so it
+//! stays *open*. All groups before it are complete, and go to the [`GroupEvaluator`] in one call as ranges of rows.
+//!
+//! A thread holds only the open group and one batch, within its share of a third of the memory limit. Nothing spills
+//! here. If they do not fit, DataFusion's operator takes over for the rest of that thread's input.
 
 use std::fmt;
 use std::ops::Range;
@@ -34,10 +41,10 @@ pub(crate) trait GroupEvaluator: fmt::Display + Send + Sync + 'static {
 
     fn list_expressions(&self) -> Vec<Expression>;
 
-    /// The working memory for each row, beside a copy of it.
+    /// The working memory for each row, in addition to the row and one copy of it.
     fn estimate_row_bytes(&self) -> usize;
 
-    /// The output for some batches. `groups` cover their rows.
+    /// The output for some batches. `groups` are consecutive ranges that cover their rows, numbered across the batches.
     fn evaluate(self: &Arc<Self>, batches: Vec<RecordBatch>, groups: &[Range<usize>]) -> Result<Batches>;
 
     /// DataFusion's operator, which takes over from the first group that does not fit into memory.
@@ -115,6 +122,7 @@ impl<E: GroupEvaluator> Reader<E> {
             let bytes = self.open.bytes + measure(&batch);
             if bytes > BYTES_MAX || !self.memory.resize(bytes) {
                 self.memory.resize(0);
+                // The open group has produced no output yet, so the fallback starts at a group boundary.
                 let mut held = std::mem::take(&mut self.open).batches;
                 held.push(batch);
                 let rest = self.execution.resume_input(self.partition, replay(held).chain(input).boxed());
@@ -125,6 +133,7 @@ impl<E: GroupEvaluator> Reader<E> {
                 continue;
             }
             let (mut groups, key) = self.find_groups(&batch)?;
+            // The last group stays open. `start` is its first row in this batch: 0 if it began in an earlier one.
             let start = groups.pop().map_or(0, |last| last.start.saturating_sub(self.open.rows));
             let mut complete = Vec::new();
             if !groups.is_empty() {
@@ -149,6 +158,7 @@ impl<E: GroupEvaluator> Reader<E> {
         let (before, mut groups) = (self.open.rows, find_runs(&keys, batch.num_rows())?);
         groups.iter_mut().for_each(|group| *group = before + group.start..before + group.end);
         if before > 0 {
+            // Comparing the two keys with the same kernel keeps NULLs and NaNs equal across a batch boundary too.
             let pair = |(old, new): (&ArrayRef, &ArrayRef)| Ok(concat(&[old.as_ref(), new.slice(0, 1).as_ref()])?);
             match find_runs(&self.open.key.iter().zip(&keys).map(pair).collect::<Result<Vec<_>>>()?, 2)?.len() {
                 1 => groups[0].start = 0,
@@ -161,6 +171,8 @@ impl<E: GroupEvaluator> Reader<E> {
     fn evaluate(&self, mut batches: Vec<RecordBatch>, groups: &[Range<usize>]) -> Result<Batches> {
         let _timer = self.execution.time.timer();
         let rows = groups.last().map_or(0, |last| last.end);
+        debug_assert_eq!(rows, batches.iter().map(RecordBatch::num_rows).sum::<usize>(), "the groups cover all rows");
+        debug_assert!(groups.windows(2).all(|pair| pair[0].end == pair[1].start), "the groups are consecutive");
         if batches.len() > 1 && rows <= 2 * self.execution.batch_rows {
             batches = vec![concat_batches(&self.execution.input.schema(), &batches)?];
         }
@@ -168,7 +180,7 @@ impl<E: GroupEvaluator> Reader<E> {
     }
 }
 
-/// The runs of equal keys among so many rows.
+/// The runs of equal keys. Without keys, all rows are one run.
 pub(crate) fn find_runs(keys: &[ArrayRef], rows: usize) -> Result<Vec<Range<usize>>> {
     Ok(if keys.is_empty() { std::iter::once(0..rows).collect() } else { partition(keys)?.ranges() })
 }
@@ -209,6 +221,7 @@ impl AggregateCall {
         };
         let arguments = self.list_arguments().iter().map(read).collect::<Result<Vec<_>>>()?;
         let Some(selected) = selected else { return self.aggregate(&arguments, groups) };
+        // The arguments have lost the rejected rows, so the ranges must shrink to match. Some may become empty.
         let mut end = 0;
         let shrink = |group: &Range<usize>| {
             let start = end;

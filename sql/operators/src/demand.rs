@@ -1,4 +1,8 @@
 //! What the operators above a node rely on, and a replacement of the node therefore has to preserve.
+//!
+//! A plan's properties say what a node provides, not what is used. The rule computes the latter from the root down. For
+//! example, a window needs each of its partitions to be adjacent and sorted, but not the partitions in order. That lets
+//! a sort into clusters replace both the exchange and the full sort below it.
 
 use datafusion::common::Result;
 use datafusion::physical_expr::expressions::Column;
@@ -19,10 +23,11 @@ use crate::{Expression, Plan, count_partitions};
 pub(crate) struct Demand {
     /// Each row must stay in its partition.
     pub(crate) partitioning: bool,
-    /// Each partition must have the order that the plan says.
+    /// Each partition must have the order that the plan declares.
     pub(crate) order: bool,
-    /// If there are any, both of the above are needed only among rows that are equal in these, which must be adjacent.
+    /// If not empty, it is enough that rows with equal values of these keys are adjacent and in order.
     pub(crate) cluster_keys: Vec<Expression>,
+    /// Set if a sort with a limit keeps only the best rows.
     pub(crate) top: Option<Top>,
 }
 
@@ -37,6 +42,7 @@ impl Demand {
         let partitioning = match node.input_distribution_requirements().child_distribution(child) {
             Some(Distribution::SinglePartition) => false,
             Some(Distribution::UnspecifiedDistribution) | None => {
+                // An interleave combines the same partition of each input. An exchange redistributes the rows anyway.
                 node.is::<InterleaveExec>() || (self.partitioning && !is_exchange(node))
             }
             Some(_) => true,
@@ -47,6 +53,7 @@ impl Demand {
 
     fn needs_order(&self, node: &Plan, child: usize) -> Result<bool> {
         if let Some(sort) = node.downcast_ref::<SortExec>() {
+            // A sort may exploit an input that is already sorted by its first keys.
             let (prefix, _) = sort.input().equivalence_properties().extract_common_sort_prefix(sort.expr().clone())?;
             return Ok(!prefix.is_empty());
         }

@@ -1,4 +1,8 @@
-//! Lets an operator that runs out of memory hand its rows, those it holds and those to come, to another plan.
+//! Lets an operator hand its rows, both those it holds and those still to come, to another plan.
+//!
+//! Input cannot be read twice. So the operator chains its buffered batches with the rest of the stream, and a leaf node
+//! serves that stream to a plan that is built during execution. The optimizer never sees such a plan, so the rule that
+//! bounds memory is applied to it here.
 
 use std::fmt;
 use std::sync::Arc;

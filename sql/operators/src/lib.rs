@@ -1,4 +1,20 @@
-//! Faster operators for GROUP BY, hash joins, sorts and windows. They replace DataFusion's once a physical plan is otherwise final.
+//! Faster operators for GROUP BY, hash joins, sorts and windows.
+//!
+//! DataFusion plans a query with its own operators. Once that plan is otherwise final, `rule` swaps in these, as far as
+//! `demand` shows that the operators above will not notice. A case that is not supported keeps DataFusion's operator.
+//!
+//! | Module | Algorithm | When memory runs out |
+//! |---|---|---|
+//! | `groups` | Hash aggregation, partitioned into buckets by hash | Spills |
+//! | `join` | Hash join with one shared build side | Fails |
+//! | `sort` | Distribution into buckets, then a radix sort of each | Spills, or falls back to DataFusion's sort |
+//! | `window` | Array loops over many sorted partitions at once | Falls back to DataFusion's window |
+//!
+//! `keys` numbers distinct keys for GROUP BY, joins and window totals. `adjacent` cuts sorted input into whole groups.
+//! `node` and `fallback` connect an algorithm to DataFusion's plans and memory pool.
+//!
+//! Comments say *thread* for the task that handles one partition of a plan. Most sizes are counted in batches, so that
+//! a test with a tiny batch size reaches every phase with few rows.
 
 mod adjacent;
 mod demand;
@@ -47,7 +63,7 @@ fn evaluate(expression: &Expression, batch: &RecordBatch) -> Result<ArrayRef> {
 
 /// One array for all rows of some batches, of which there is at least one.
 fn evaluate_in_pieces(expression: &Expression, batches: &[RecordBatch]) -> Result<ArrayRef> {
-    /// A function's output for one call is limited.
+    /// Functions limit the size of their output for one call, so a large batch is evaluated in slices.
     const PIECE_ROWS: usize = 16_384;
     let mut pieces = Vec::new();
     for batch in batches {

@@ -1,4 +1,9 @@
 //! A node of a physical plan that runs an [`Operator`].
+//!
+//! DataFusion executes each output partition separately, but these operators share work among partitions. So the first
+//! call of `execute` creates the streams of all partitions, and each call takes its own.
+//!
+//! An operator reserves memory through an [`Allotment`]. A refusal is not an error: the operator spills or falls back.
 
 use std::any::Any;
 use std::fmt;
@@ -47,7 +52,8 @@ pub(crate) struct Execution {
     pub(crate) batch_rows: usize,
     pub(crate) metrics: ExecutionPlanMetricsSet,
     pub(crate) time: Time,
-    /// The rule that keeps DataFusion's operators within the memory limit, for plans that are made during the execution.
+    /// The rule that keeps DataFusion's operators within the memory limit, for plans that are made during the
+    /// execution.
     pub(crate) bound_memory: PhysicalRule,
 }
 
@@ -60,7 +66,7 @@ impl Execution {
         SpillManager::new(self.context.runtime_env(), SpillMetrics::new(&self.metrics, 0), self.input.schema())
     }
 
-    /// An empty reservation that may grow to one of so many equal parts of the memory limit.
+    /// An empty reservation that may grow to the memory limit divided by `parts`.
     pub(crate) fn allot_memory(&self, name: &str, parts: usize) -> Allotment {
         let reservation = MemoryConsumer::new(name).with_can_spill(true).register(self.context.memory_pool());
         Allotment { reservation, limit: read_memory_limit(&self.context) / parts }
@@ -74,14 +80,14 @@ pub(crate) fn read_memory_limit(context: &TaskContext) -> usize {
     }
 }
 
-/// Memory of an operator that has another way to go on when it gets no more.
+/// A capped reservation, for an operator that can spill or fall back when it is refused.
 pub(crate) struct Allotment {
     reservation: MemoryReservation,
     pub(crate) limit: usize,
 }
 
 impl Allotment {
-    /// Returns whether the operator may hold so many bytes.
+    /// Returns whether the operator may hold `bytes`. After a refusal the reservation keeps its previous size.
     pub(crate) fn resize(&self, bytes: usize) -> bool {
         (bytes <= self.limit && self.reservation.try_resize(bytes).is_ok()) || bytes <= WORKING_BYTES.min(self.limit)
     }
@@ -100,7 +106,7 @@ pub(crate) fn defer(prepare: impl Future<Output = Result<Batches>> + Send + 'sta
     once(prepare).try_flatten().boxed()
 }
 
-/// So many streams, which one future prepares for all.
+/// Returns `count` streams that share one preparation. It starts when the first of them is polled.
 pub(crate) fn defer_all(
     count: usize,
     prepare: impl Future<Output = Result<Vec<Batches>>> + Send + 'static,
@@ -222,7 +228,7 @@ impl ExecutionPlan for OperatorExec {
         };
         let metrics = BaselineMetrics::new(&self.metrics, partition);
         let batches = batches.map_ok(move |batch| batch.record_output(&metrics));
-        // Batches that are ready never give way to a cancellation by themselves.
+        // A stream whose batches are always ready would never yield, so the statement could not be cancelled.
         Ok(make_cooperative(Box::pin(RecordBatchStreamAdapter::new(self.schema(), batches))))
     }
 }

@@ -1,4 +1,11 @@
 //! Puts the operators in place of DataFusion's, and of the exchanges that those need.
+//!
+//! The plan is rewritten from the root down, with a [`Demand`] for each node. Aggregates and sorts are matched before
+//! their inputs are rewritten, because one operator replaces several nodes. Windows and joins are matched afterwards;
+//! the choice of a window operator depends on which sort has ended up below it.
+//!
+//! No later rule restores a distribution or an order. So a replacement keeps the number of partitions, and gets a new
+//! exchange above it if the hash partitioning is needed.
 
 use std::sync::Arc;
 
@@ -132,6 +139,7 @@ impl Rewriter<'_> {
         let end = limit.and_then(|limit| Some(limit.fetch()?.saturating_add(limit.skip())));
         let end = [end, below.fetch(), sort.fetch()].into_iter().flatten().min().unwrap_or(usize::MAX);
         let wanted = limit.map_or(0, GlobalLimitExec::skip).min(end)..end;
+        // A sort with one output reads all partitions together, so it does not matter which of them has a row.
         let partitioning = demand.partitioning && count_partitions(node) > 1;
         let input = self.rewrite(input, &Demand { partitioning, ..Demand::default() })?;
         Ok(Some(self.create_node(input, RangeSort { order, wanted }, &properties)))
@@ -210,6 +218,7 @@ impl Rewriter<'_> {
         let has_exchange = [input, last.input()].into_iter().any(|plan| !Arc::ptr_eq(skip_repartition(plan), plan));
         let templates =
             Template::new(&sorted, &rewritten, "sorted_runs").zip(Template::new(node, source, "hashed_runs"));
+        // If the aggregates use an order within each group, the sort is always chosen.
         let Some((for_many, for_few)) = templates.filter(|_| has_exchange && !groups.has_order()) else {
             return Ok(Some(sorted));
         };
@@ -221,6 +230,7 @@ impl Rewriter<'_> {
         let Some(last) = node.downcast_ref::<AggregateExec>() else { return Ok(None) };
         let first = find_partial(last).unwrap_or(last);
         let partitions = count_partitions(node);
+        // Our operators emit any group in any partition, so a partitioning that is needed must be restored above them.
         let exchange = match node.output_partitioning() {
             _ if !demand.partitioning || partitions == 1 => None,
             hash @ Partitioning::Hash(..) => Some(hash.clone()),

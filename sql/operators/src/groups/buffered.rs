@@ -1,5 +1,7 @@
-//! For aggregates that have only an accumulator for one group. With many groups, a batch brings each about one row, and the calls
-//! cost far more than the work. So rows wait until each group has a few dozen.
+//! Buffers rows for aggregates that have no groups accumulator, only one accumulator for each group.
+//!
+//! With many groups, a batch brings each about one row, and the calls cost far more than the work. So rows wait until
+//! each group has a few dozen.
 
 use arrow::array::{ArrayRef, BooleanArray, BooleanBufferBuilder};
 use arrow::compute::concat;
@@ -51,6 +53,7 @@ impl GroupsAccumulator for BufferedAccumulator {
     ) -> Result<()> {
         let bytes =
             values.iter().map(|column| ARRAY_BYTES + copied_bytes(column) + shared_bytes(column)).sum::<usize>();
+        // A large batch needs no buffer, but the waiting rows go first so that each group sees its rows in order.
         if groups.len() >= ROWS_PER_GROUP * group_count || bytes >= BYTES_MAX / 2 {
             self.flush()?;
             return self.inner.update_batch(values, groups, filter, group_count);

@@ -42,6 +42,7 @@ impl GroupsChoice {
             groups += hashes.into_iter().collect::<HashSet<_>>().len();
         }
         let plan = if groups * ROWS_PER_GROUP_MIN < rows { &self.for_few } else { &self.for_many };
+        // The sampled batches go back in front of their streams. A stream that has ended must not be polled again.
         let inputs = inputs.into_iter().map(|(first, rest)| match first {
             Some(first) => replay(vec![first]).chain(rest).boxed(),
             None => replay(Vec::new()),

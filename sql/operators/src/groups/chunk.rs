@@ -26,8 +26,10 @@ impl Chunk {
         Chunk { keys, states, starts: Vec::new() }
     }
 
-    /// A sorted copy of some groups, given the hashes of their keys.
+    /// A copy of some groups in the order of their buckets, given the hashes of their keys.
     pub(crate) fn sort(keys: &KeyRows, states: &[ArrayRef], hashes: &[u64]) -> Result<Chunk> {
+        debug_assert_eq!(hashes.len(), keys.len(), "each key has a hash");
+        // The hash index uses the low bits. Taking those here would crowd the keys of a bucket into few of its slots.
         let bucket = |hash: &u64| (hash >> (u64::BITS - BUCKET_BITS)) as usize;
         let (order, starts) = order_by_bucket(hashes.iter().map(bucket), BUCKETS);
         let keys = keys.permute(&order);
@@ -41,6 +43,7 @@ impl Chunk {
 
     /// The rows of some buckets. An unsorted chunk can only be read whole.
     pub(crate) fn rows(&self, buckets: &Range<usize>) -> Range<usize> {
+        assert!(self.is_sorted() || buckets.len() == BUCKETS, "several jobs would merge the same unsorted rows");
         match self.is_sorted() {
             true => self.starts[buckets.start] as usize..self.starts[buckets.end] as usize,
             false => 0..self.keys.len(),
@@ -53,7 +56,8 @@ impl Chunk {
     }
 }
 
-/// The rows in the order of their buckets; and the first position of each bucket, followed by the number of rows.
+/// A stable counting sort. Returns the rows in the order of their buckets, and the first position of each bucket
+/// followed by the number of rows.
 #[inline]
 pub(crate) fn order_by_bucket(buckets: impl Iterator<Item = usize> + Clone, count: usize) -> (Vec<u32>, Vec<u32>) {
     let mut next = vec![0_u32; count];
@@ -72,12 +76,12 @@ pub(crate) fn order_by_bucket(buckets: impl Iterator<Item = usize> + Clone, coun
     (order, starts)
 }
 
-/// Some rows, in buffers that retain no others.
+/// Copies some rows into new buffers, which do not keep the memory of other rows alive.
 pub(crate) fn copy_rows(columns: &[ArrayRef], rows: &UInt32Array) -> Result<Vec<ArrayRef>> {
     columns.iter().map(|column| Ok(detach_text(take(column, rows, None)?))).collect()
 }
 
-/// The same values, with views that retain no other text.
+/// Compacts a view array. After `take` or `slice`, it still holds the text buffers of all the original rows.
 pub(crate) fn detach_text(values: ArrayRef) -> ArrayRef {
     match values.data_type() {
         DataType::Utf8View if !values.as_string_view().data_buffers().is_empty() => {

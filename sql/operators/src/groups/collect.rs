@@ -1,4 +1,14 @@
-//! The first phase: one thread reads its rows into a table that fits the CPU's cache, and moves full tables into chunks.
+//! The first phase: one thread reads its rows into a table that fits the CPU's cache, and moves full tables into
+//! chunks.
+//!
+//! The thread adapts to the data that it has seen:
+//!
+//! - With few groups, the table never fills, and nothing is flushed before the end.
+//! - With nearly unique keys, lookups find nothing. Rows bypass the table, which is tried again from time to time.
+//! - With many groups that recur at long distances, chunks would repeat the same keys without end. A sample of the
+//!   hashes detects that, and the table is allowed to grow beyond the cache.
+//!
+//! The same code reads spill files back. Their rows are then states instead of arguments.
 
 use std::sync::Arc;
 
@@ -23,14 +33,14 @@ use crate::node::WORKING_BYTES;
 
 /// Chunks are spilled to this many files, by bucket.
 pub(crate) const FILES: usize = 16;
-/// How often the groups of a file may be spilled again.
+/// How many times the same groups may be spilled.
 const DEPTH_MAX: u64 = 5;
 /// A table with a hash index is flushed at this many batches of groups. With 16, the next batch would double the index.
 const TABLE_BATCHES: usize = 15;
 /// Rows that bypass the table are sorted at this many batches, or bytes.
 const PENDING_BATCHES: usize = 8;
 const PENDING_BYTES: usize = 4 << 20;
-/// A table that has read fewer rows for each group is not worth its lookups.
+/// A table that has read fewer rows than this for each group is not worth its lookups.
 const REDUCTION_MIN: usize = 2;
 /// That is decided earlier if at most one row in this many has found its group in the table.
 const UNIQUE_FRACTION: usize = 16;
@@ -79,7 +89,7 @@ pub(crate) struct Collector {
     reservation: MemoryReservation,
 }
 
-/// Each depth needs other buckets.
+/// The keys of one file agree in the highest bits of their hash, so dividing them again takes another seed.
 pub(crate) fn derive_seed(depth: u64) -> u64 {
     (depth + 1).wrapping_mul(0xd6e8_feb8_6659_fd93)
 }
@@ -122,14 +132,19 @@ impl Collector {
             self.bypass(&keys.expand(None)?, inputs, rows)?;
             return self.reserve();
         }
+        debug_assert!(self.pending.states.is_empty(), "pending rows are flushed when a bypass ends");
         if !self.table.add(&keys, inputs, rows, self.groups_max / 4)? {
             self.flush_table()?;
-            self.table.add(&keys, inputs, rows, usize::MAX)?;
+            // The keys have outgrown the table's array, and no row was added. A new table can choose new ranges.
+            let is_added = self.table.add(&keys, inputs, rows, usize::MAX)?;
+            debug_assert!(is_added, "a table without a flush threshold takes every batch");
         }
         let groups = self.table.group_count();
         let rows_read = self.table.rows_read();
         let is_nearly_unique = groups >= self.groups_max / 4 && rows_read < groups + groups / UNIQUE_FRACTION;
+        // A table that is indexed by an array has a bounded number of groups and cheap lookups, so it is never full.
         if (groups >= self.groups_max || is_nearly_unique) && !self.table.keys().is_dense() {
+            // Without a groups accumulator, turning a row into a state would create an accumulator for that row.
             let may_bypass = self.run.grouping.aggregates.iter().all(|a| a.function.groups_accumulator_supported());
             if may_bypass && rows_read < REDUCTION_MIN * groups {
                 self.bypass_rows = BYPASS_FACTOR * rows_read;
@@ -137,6 +152,7 @@ impl Collector {
             let text_bytes = self.table.keys().text_bytes();
             self.flush_table()?;
             if self.bypass_rows == 0 {
+                // The next table will probably be as large, so this saves rehashing it as it grows.
                 self.table.keys().reserve(groups, text_bytes);
             }
         }
@@ -183,6 +199,7 @@ impl Collector {
 
     fn push_chunk(&mut self, keys: &KeyRows, states: &[ArrayRef]) -> Result<()> {
         let hashes = hash_rows(keys, derive_seed(self.depth));
+        // Sampling by hash picks a key either every time or never, so the sample counts keys and not rows.
         self.sample.extend(hashes.iter().filter(|hash| (*hash >> 32).is_multiple_of(SAMPLE_RATE)));
         self.flushed_rows += hashes.len();
         self.run.flushed_rows.add(hashes.len());
@@ -220,6 +237,7 @@ impl Collector {
             self.files.push(create_writer(&self.run.spills, "GROUP BY")?);
         }
         self.sort_chunks()?;
+        // Files hold Arrow batches, so the keys are unpacked here and packed again when they are read.
         let grouping = &self.run.grouping;
         for chunk in std::mem::take(&mut self.chunks) {
             for (n, write) in self.files.iter_mut().enumerate() {
@@ -251,7 +269,8 @@ impl Collector {
         &self.chunks
     }
 
-    /// Moves all groups into chunks. A few groups are left unsorted.
+    /// Moves all groups into chunks. At most a batch of groups is left unsorted: if no thread has more, one job merges
+    /// all.
     pub(crate) fn flush(&mut self) -> Result<()> {
         if self.is_whole() && (1..=self.run.batch_rows).contains(&self.table.group_count()) {
             let (keys, states) = self.take_table()?.finish(true)?;

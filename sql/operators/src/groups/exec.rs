@@ -84,6 +84,7 @@ impl GroupsExec {
             context,
         });
         let time = MetricBuilder::new(&self.metrics).elapsed_compute(0);
+        // Dictionary codes do not match the scan's declared schema, so only this private copy of the scan emits them.
         let texts = self.grouping.list_text_keys(&self.input.schema());
         let input = request_codes(&self.input, &texts).unwrap_or_else(|| self.input.clone());
         let jobs = collect_all(run.clone(), input, time).map_err(Arc::new).boxed().shared();
@@ -112,6 +113,7 @@ async fn collect(run: Arc<Run>, input: Plan, partition: usize, time: Time) -> Re
         collector.add_batch(&batch)?;
     }
     drop(batches);
+    // Flushing here runs in parallel. A single thread keeps its table, which may already be the result.
     if count_partitions(&input) > 1 {
         let _timer = time.timer();
         collector.flush()?;

@@ -28,7 +28,7 @@ pub(crate) enum Job {
     /// Groups that are complete already.
     Table(Box<Table>, MemoryReservation),
     Buckets(Arc<Chunks>, Range<usize>),
-    /// With how often their rows have been spilled.
+    /// The files of all threads for one range of buckets, and how many times their rows have been spilled.
     Files(Vec<Arc<dyn SpillFile>>, u64),
     /// The input had no rows.
     Empty,
@@ -55,10 +55,12 @@ pub(crate) fn create_jobs(run: &Run, mut collectors: Vec<Collector>, depth: u64)
         only.flush()?;
     }
     if collectors.iter().any(Collector::has_spilled) {
+        // A job must see all states of its groups, so the threads that still have theirs in memory spill too.
         let files = collectors.into_iter().map(Collector::into_files).collect::<Result<Vec<_>>>()?;
         let job = |n: usize| Job::Files(files.iter().filter_map(|own| own[n].clone()).collect(), depth + 1);
         return Ok((0..FILES).map(job).collect());
     }
+    // Unsorted chunks cannot be divided among jobs. Either all are sorted, or one job takes them all.
     let is_sorted = collectors.iter().flat_map(Collector::chunks).any(Chunk::is_sorted);
     if is_sorted {
         collectors.iter_mut().try_for_each(Collector::sort_chunks)?;
@@ -143,7 +145,7 @@ impl Merger {
             }
         }
         timer.done();
-        // Not refusable: it is small beside the chunks, which only finishing the jobs can release.
+        // This may exceed the limit. The table is small beside the chunks, and only finishing the jobs releases those.
         let reservation = MemoryConsumer::new("GROUP BY").register(self.run.context.memory_pool());
         reservation.grow(table.size());
         self.finish(table, reservation)
@@ -159,6 +161,7 @@ impl Merger {
             }
         }
         let jobs = create_jobs(&self.run, vec![collector], depth)?;
+        // `Job::Empty` stands for an empty input of the whole operator, not for an empty file.
         self.own_jobs.extend(jobs.into_iter().filter(|job| !matches!(job, Job::Empty)));
         Ok(())
     }
@@ -186,6 +189,7 @@ impl Merger {
         let rows = &output.rows[output.emitted..output.rows.len().min(output.emitted + self.run.batch_rows)];
         let mut columns = self.run.grouping.layout.decode(&output.keys, rows)?;
         if rows.len() == output.keys.len() {
+            // All groups fit into this batch, and in their original order.
             columns.append(&mut output.values);
         } else {
             // A slice would make later operators reserve the whole column for each batch.

@@ -26,8 +26,10 @@ impl Runs {
         let mut changes = vec![0_u8; rows.saturating_sub(1)];
         for column in columns {
             with_integers!(&column.values, values => mark_changes(&mut changes, values, |a, b| a != b), {
+                // Strings are compared by their views. Equal strings with different views merely start a new run.
                 mark_changes(&mut changes, column.pairs(), |a, b| (a[0] ^ b[0]) | (a[1] ^ b[1]) != 0);
             });
+            // The value under a NULL is arbitrary and may equal its neighbour, so a change of validity ends a run.
             for (start, end) in column.nulls.iter().flat_map(|nulls| nulls.valid_slices()) {
                 for row in [start, end].into_iter().filter(|row| (1..rows).contains(row)) {
                     changes[row - 1] = 1;
@@ -42,6 +44,7 @@ impl Runs {
         for (block, first) in changes.chunks(32).zip((1..).step_by(32)) {
             if block.iter().fold(0, |any, change| any | change) != 0 {
                 for (change, row) in block.iter().zip(first..) {
+                    // Without a branch: every row is written, but only a change keeps it from being overwritten.
                     bounds[next] = row;
                     next += usize::from(*change);
                 }

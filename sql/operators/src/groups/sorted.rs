@@ -1,7 +1,7 @@
 //! GROUP BY with aggregates that need all rows of a group, such as percentiles and ordered `string_agg`.
 //!
-//! A state for each group would cost an allocation and a cache miss for each row. Instead the rows are sorted into clusters, and
-//! all aggregates read whole groups.
+//! A state for each group would cost an allocation and a cache miss for each row. Instead the rows are sorted into
+//! clusters, and all aggregates read whole groups.
 
 use std::fmt;
 use std::ops::Range;
@@ -53,6 +53,7 @@ impl SortedGroups {
         }
         let input = plan.input().schema();
         let mut required = calls().map(|(call, _)| find_required_order(call)).filter(|order| !order.is_empty());
+        // Sorting for the benefit of a percentile would change the order in which these two list their rows.
         let shows_input_order = calls().any(|(call, _)| matches!(call.fun().name(), "string_agg" | "array_agg"));
         let helpful = calls().find_map(|(call, _)| find_helpful_order(call, &input)).filter(|_| !shows_input_order);
         let order = required.next().or(helpful).unwrap_or_default();
@@ -62,6 +63,7 @@ impl SortedGroups {
         let mut prepared = Vec::new();
         for (call, filter) in calls() {
             let unordered = || AggregateExprBuilder::new(Arc::new(call.fun().clone()), call.expressions());
+            // The rows arrive sorted, so `array_agg` can drop its ORDER BY.
             let function = match is_ordered_array(call) {
                 true => Arc::new(
                     unordered()

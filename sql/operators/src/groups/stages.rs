@@ -1,7 +1,7 @@
 //! Translates one of DataFusion's aggregates into one or two groupings.
 //!
-//! Grouping sets first group by all keys, so that each set reads groups instead of rows. `count(DISTINCT x)` first groups by the
-//! keys and `x`, and then counts those groups.
+//! Grouping sets first group by all keys, so that each set reads groups instead of rows. `count(DISTINCT x)` first
+//! groups by the keys and `x`, and then counts those groups.
 
 use std::sync::Arc;
 
@@ -22,7 +22,8 @@ use crate::Expression;
 /// Each row is grouped once for each DISTINCT aggregate, with a key for each, so the work is quadratic in their number.
 const DISTINCT_MAX: usize = 4;
 
-/// The groupings from `first`, which reads the input, to `last`, which may be the same operator. None if DataFusion's must stay.
+/// The groupings from `first`, which reads the input, to `last`, which may be the same operator. None if DataFusion's
+/// must stay.
 ///
 /// Two groupings are used only for large inputs: they add floats in another order, and emit groups in another.
 pub(crate) fn plan_stages(
@@ -56,6 +57,7 @@ pub(crate) fn plan_stages(
     }
     if let Some(stage) = stages.last_mut() {
         (stage.output_schema, stage.emits_states) = (schema.clone(), emits_states);
+        // Such an aggregate may return rows for an empty input. DataFusion's operator computes those.
         if keys.is_empty() || group_by.has_grouping_set() {
             let mode = if emits_states { AggregateMode::Partial } else { AggregateMode::Single };
             let (calls, filters) = (first.aggr_expr().to_vec(), first.filter_expr().to_vec());
@@ -67,7 +69,8 @@ pub(crate) fn plan_stages(
     Ok(Some(stages))
 }
 
-/// The keys without casts from views or their codes to text. Tables read all alike, and emit the type of the key's field.
+/// Removes casts to text from keys that are views or dictionary codes. A table reads those directly, and emits the type
+/// of the key's field in any case.
 fn read_views(keys: &PhysicalGroupBy, input: &Schema) -> PhysicalGroupBy {
     let forms = [DataType::Utf8View, DataType::Dictionary(DataType::UInt16.into(), DataType::Utf8View.into())];
     let is_view = |value: &Expression| value.data_type(input).is_ok_and(|ty| forms.contains(&ty));
@@ -137,6 +140,7 @@ fn plan_distinct(plan: &AggregateExec, keys: &[FieldRef], aggregates: &[Aggregat
     for count in &counts {
         let Source::Rows { arguments, filter } = &count.source else { return Ok(None) };
         let value = arguments[0].clone();
+        // The key is also NULL where the FILTER rejects a row, and where the row is grouped for another count.
         let is_nullable = counts.len() > 1 || filter.is_some() || value.nullable(&schema)?;
         fields.push(Arc::new(Field::new(count.function.name(), value.data_type(&schema)?, is_nullable)));
         distinct.push(DistinctKey { value, filter: filter.clone() });

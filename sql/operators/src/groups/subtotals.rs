@@ -1,7 +1,7 @@
 //! `count`, `sum` and `avg` of few groups, in one pass for each summed column.
 //!
-//! A group's sum and count are neighbours, so one vector addition updates both, and `count` needs no pass of its own. The
-//! accumulators get the subtotals as states at the end.
+//! A group's sum and count are neighbours, so one vector addition updates both, and `count` needs no pass of its own.
+//! The accumulators get the subtotals as states at the end.
 
 use std::sync::Arc;
 
@@ -58,12 +58,14 @@ impl Subtotals {
         self.sums.iter().map(|(_, sums)| sums.len() * size_of::<[i64; 2]>()).sum()
     }
 
-    /// Adds a batch to all aggregates that it covers. Returns false, and changes nothing, if their accumulators must take it.
+    /// Adds a batch to all aggregates that it covers. Returns false, and changes nothing, if their accumulators must
+    /// take it.
     pub(super) fn add(&mut self, inputs: &[Input], groups: &[usize], group_count: usize) -> bool {
         let is_complete = self.list_aggregates().all(|position| find_complete_values(&inputs[position]).is_some());
         if !is_complete || group_count > GROUPS_MAX.min(groups.len()) {
             return false;
         }
+        // The batch is added to copies, so that an overflow in one column leaves all of them unchanged.
         let add = |(position, sums): &(usize, Sums)| {
             Some((*position, sums.with_rows(find_complete_values(&inputs[*position])?, groups, group_count)?))
         };
@@ -78,6 +80,8 @@ impl Subtotals {
         aggregates: &[Aggregate],
         group_count: usize,
     ) -> Result<()> {
+        // All sums have seen the same rows, so any of them has the counts. Groups without rows get no state, because
+        // the sum of no rows is NULL and not 0.
         let (_, first) = &self.sums[0];
         let groups: Vec<usize> = (0..first.len()).filter(|group| first.count_rows(*group) > 0).collect();
         let counts = || groups.iter().map(|group| first.count_rows(*group));
@@ -88,6 +92,7 @@ impl Subtotals {
         for (position, sums) in &self.sums {
             let mut states = vec![sums.take(&groups)];
             if aggregates[*position].states.len() == 2 {
+                // The state of `avg` is its count followed by its sum.
                 states.insert(0, Arc::new(UInt64Array::from_iter_values(counts().map(i64::unsigned_abs))));
             }
             accumulators[*position].merge_batch(&states, &groups, group_count)?;

@@ -1,4 +1,9 @@
 //! The groups that one thread has in memory, and their accumulators.
+//!
+//! A batch is added in two steps: its keys become group numbers, and then each accumulator is updated. Two shortcuts
+//! replace that update for common aggregates: `runs` reduces adjacent rows with equal keys, and `subtotals` computes a
+//! sum and a count in one pass. Both hand their results to the accumulator as partial states, so any batch can take any
+//! of the three paths.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,8 +25,8 @@ use crate::keys::{Backoff, KeyTable};
 const RUN_ROWS_MIN: usize = 6;
 /// Shorter runs are not worth reducing.
 const REDUCED_ROWS_MIN: usize = 16;
-/// Runs and subtotals are summed after this many rows. Until then floats are added in PostgreSQL's order, which decides their
-/// last digits.
+/// Runs and subtotals are summed after this many rows. Until then floats are added in PostgreSQL's order, which decides
+/// their last digits.
 const ORDERED_ROWS: usize = 100_000;
 
 pub(crate) struct Table {
@@ -65,7 +70,7 @@ impl Table {
         self.keys.size() + accumulators + self.subtotals.as_ref().map_or(0, Subtotals::size)
     }
 
-    /// Adds rows. Returns false instead as [`KeyTable::intern`] does.
+    /// Adds rows. Returns false, without aggregating any, if the caller should flush first: see [`KeyTable::intern`].
     pub(crate) fn add(&mut self, keys: &Keys, inputs: &[Input], rows: usize, flush_from: usize) -> Result<bool> {
         let runs = self.find_runs(&keys.columns, rows);
         let is_added = match runs.as_ref().map(Runs::first_rows) {
@@ -76,6 +81,7 @@ impl Table {
             return Ok(false);
         }
         let (count, mut expanded) = (self.keys.len(), None);
+        debug_assert!(self.groups.iter().all(|group| *group < count), "each row belongs to a stored key");
         let may_reduce = self.rows_read >= ORDERED_ROWS && self.groups.len() * REDUCED_ROWS_MIN <= rows;
         let is_summed = runs.is_none() && self.add_subtotals(inputs);
         for (position, (accumulator, input)) in self.accumulators.iter_mut().zip(inputs).enumerate() {
@@ -89,6 +95,7 @@ impl Table {
                 accumulator.merge_batch(&states, &self.groups, count)?;
                 continue;
             }
+            // With runs, `self.groups` has an entry for each run, but an accumulator needs one for each row.
             let groups: &[usize] = match &runs {
                 Some(runs) => expanded.get_or_insert_with(|| runs.expand(&self.groups)),
                 None => &self.groups,
@@ -153,6 +160,7 @@ impl Table {
 
     /// The keys, and either the states or the results. There must be a group.
     pub(crate) fn finish(mut self, as_states: bool) -> Result<(KeyRows, Vec<ArrayRef>)> {
+        debug_assert!(self.group_count() > 0, "an empty table is not finished");
         if let Some(subtotals) = self.subtotals {
             subtotals.merge_into(&mut self.accumulators, &self.grouping.aggregates, self.keys.len())?;
         }

@@ -1,4 +1,7 @@
 //! Drops groups that an ORDER BY with LIMIT above would drop, before their keys are decoded.
+//!
+//! Each thread keeps a bound: a value that enough of its own groups have reached. The filter only has to be
+//! conservative, since the sort above stays in the plan.
 
 use arrow::array::{Array, ArrayRef, Scalar};
 use arrow::compute::kernels::cmp;
@@ -31,6 +34,7 @@ impl TopFilter {
     pub(crate) fn select_rows(&mut self, results: &[ArrayRef]) -> Result<Option<Vec<u32>>> {
         let Top { column, descending, rows, needs_ties } = self.top;
         let values = &results[column];
+        // NULLs may sort first, and `Top` does not say whether they do.
         if values.null_count() > 0 || rows == 0 {
             return Ok(None);
         }
@@ -48,6 +52,7 @@ impl TopFilter {
         if candidates.len() >= rows {
             let best = sort_limit(&candidates, Some(SortOptions { descending, nulls_first: false }), Some(rows))?;
             let bound = self.bound.insert(Scalar::new(best.slice(rows - 1, 1)));
+            // The new bound is the value of one of these groups, so ties with it must pass.
             selected = Some(compare(bound, true)?);
         }
         Ok(selected.map(|selected| selected.values().set_indices_u32().collect()))

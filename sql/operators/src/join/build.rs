@@ -69,6 +69,7 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
     let (index, sets) = JoinIndex::build(&join, &keys, &reservation).await?;
     let index = Arc::new(index);
     if let Some(filter) = join.dynamic_filter.as_ref().and_then(|f| f.downcast_ref::<DynamicFilterPhysicalExpr>()) {
+        // The filter would drop probe rows whose key is NULL or has no match, and these joins need them.
         if !join.nulls_match && !join.emits_unmatched_probe_rows() {
             publish(filter, &join.probe.schema(), &keys, &index, &sets)?;
         }
@@ -78,7 +79,8 @@ pub(super) async fn build(join: Arc<Join>, context: Arc<TaskContext>, time: Time
     Ok(Arc::new(BuildSide { columns, rows, index, matches, reservation }))
 }
 
-/// Reserves memory for a batch. Strings are copied if their buffers mostly have other rows.
+/// Reserves memory for a batch. Strings are copied if their buffers mostly hold the text of other rows, as after a
+/// filter.
 fn compact_strings(batch: RecordBatch, reservation: &MemoryReservation) -> Result<RecordBatch> {
     let (schema, mut columns, rows) = batch.into_parts();
     let mut bytes = 0;

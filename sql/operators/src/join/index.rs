@@ -1,4 +1,14 @@
 //! Finds the rows of a join's build side that have a key.
+//!
+//! A lookup has two steps. The key is turned into its number, by rank in a bitmap or through a hash index. That number
+//! selects a slice of `rows`. For build keys `b a b c`, numbered `b` = 0, `a` = 1 and `c` = 2:
+//!
+//! ```text
+//! starts  0 2 3 4
+//! rows    0 2 1 3
+//! ```
+//!
+//! If all keys are unique, `starts` is left out. Unless NULLs match, rows with a NULL key are not in the index.
 
 use std::sync::Arc;
 
@@ -20,7 +30,7 @@ const PIECE_ROWS: usize = 8192;
 const ROW_BYTES: usize = 32;
 /// A bitmap may have this many bits for each row. Each bit takes two in memory.
 const BITS_PER_ROW: usize = 128;
-/// It may always have this many. A large probe side pays for more.
+/// A bitmap may always have this many bits. A parallel probe side is large enough to pay for clearing more.
 const SMALL_PROBE_BITS: usize = 1 << 16;
 const LARGE_PROBE_BITS: usize = 1 << 23;
 
@@ -41,7 +51,7 @@ pub(super) struct JoinIndex {
     rows: Vec<u32>,
 }
 
-/// The rows in which no key is NULL, if there are others.
+/// The rows in which no key is NULL. None if that is all of them.
 fn find_valid(columns: &[Column]) -> Option<NullBuffer> {
     columns.iter().fold(None, |valid, column| NullBuffer::union(valid.as_ref(), column.nulls.as_ref()))
 }
@@ -72,6 +82,7 @@ impl JoinIndex {
         let bits_min = if count_partitions(&join.probe) > 1 { LARGE_PROBE_BITS } else { SMALL_PROBE_BITS };
         let bits = bits_min.max(count * BITS_PER_ROW);
         let rank = |column: &Column| if nulls_match { None } else { RankedSet::new(column, bits).map(Arc::new) };
+        // With several keys the bitmaps cannot number the rows, but each still serves as a filter for the scans.
         let sets: Vec<_> = columns.iter().map(rank).collect();
         let mut numbers = Vec::with_capacity(count);
         let numbering = if let [Some(set)] = sets.as_slice() {
@@ -104,8 +115,10 @@ impl JoinIndex {
         Ok((index, sets))
     }
 
-    /// A counting sort by key, which preserves the order of each key's rows.
+    /// A counting sort by key, which preserves the order of each key's rows. If rows with NULL keys were left out,
+    /// `originals` has the build row for each of `numbers`.
     fn list_rows(&mut self, numbers: &[u32], originals: Option<&[u32]>) {
+        debug_assert!(numbers.iter().all(|number| (*number as usize) < self.count_keys()), "each build key is indexed");
         let original = |n: usize| originals.map_or(n as u32, |originals| originals[n]);
         self.rows = vec![0; numbers.len()];
         if self.count_keys() == numbers.len() {
@@ -119,6 +132,7 @@ impl JoinIndex {
             end += *start;
             *start = end;
         }
+        // `starts` now holds the end of each key's rows. Filling backwards moves it to their start.
         for (n, number) in numbers.iter().enumerate().rev() {
             let start = &mut self.starts[*number as usize];
             *start -= 1;
@@ -163,7 +177,9 @@ impl JoinIndex {
                 index.find(stored, &encoded, &mut found);
             }
         }
+        debug_assert_eq!(found.len(), rows, "each row has been looked up");
         if let Some(valid) = valid {
+            // The arbitrary value under a NULL may have matched a key.
             (!valid.inner()).set_indices().for_each(|row| found[row] = MISSING);
         }
         Ok(found)

@@ -1,4 +1,7 @@
 //! The condition that a join passes to the scans of its probe side: that a row's key is on the build side.
+//!
+//! It may pass rows without a match, since the join looks each row up again. So testing the columns of a composite key
+//! separately is enough.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -57,6 +60,7 @@ pub(super) fn publish(
             tests.push(Arc::new(Membership { inputs: vec![input.clone()], set: Set::Integers(set.clone()) }));
         }
     }
+    // The full lookup costs as much as the join's own, so it is the last resort.
     if tests.is_empty() {
         tests.push(Arc::new(Membership { inputs, set: Set::Keys(index.clone()) }));
     }

@@ -1,7 +1,29 @@
 //! A hash join whose threads share one build side.
 //!
-//! An integer key in a small range is looked up in a bitmap, and other keys in a hash index. Scans of the probe side get the same
-//! structures as a filter. The node has the name and properties of DataFusion's join, and only runs differently.
+//! # Phases
+//!
+//! 1. `build`: one future reads the whole build side, and all partitions wait for it.
+//! 2. `index` numbers the distinct keys and lists the rows of each. `membership` then gives the scans of the probe side
+//!    a filter that uses the same structures. The probe side is started only after that.
+//! 3. `probe`: each thread joins its partition of the probe side, a batch of candidate pairs at a time.
+//! 4. A left, full, left semi or left anti join emits build rows according to whether they have matched. Each thread
+//!    records its own matches, and the last one to finish combines them and emits those rows.
+//!
+//! # Layout
+//!
+//! Each build column that is needed is concatenated into one array, so a row is a 32-bit number. A single integer key
+//! in a small range is looked up in a bitmap, and other keys in a hash index. The rows of a key are adjacent in one
+//! list, so there are no chains to follow.
+//!
+//! # Memory
+//!
+//! One reservation, owned by the build side, covers its rows, the index and each thread's match flags. The join never
+//! spills: if the pool refuses, the statement fails.
+//!
+//! # Limits
+//!
+//! DataFusion's operator stays for partitioned joins, mark joins, null-aware anti joins, joins with a limit, and keys
+//! that cannot be packed. This node has the name and properties of that operator, and only runs differently.
 
 mod build;
 mod index;
@@ -105,6 +127,7 @@ impl JoinExec {
             if data_type != probe.data_type(&right)? {
                 return Ok(node);
             }
+            // Keys need a NULL flag only if NULLs match. Otherwise the index leaves such rows out.
             keys.push(Arc::new(Field::new("key", data_type, join.null_equality() == NullEquality::NullEqualsNull)));
         }
         Ok(match Layout::new(&keys) {

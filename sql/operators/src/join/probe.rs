@@ -1,4 +1,8 @@
 //! Joins one partition of the probe side. The output is in the order of the probe rows.
+//!
+//! The keys of a batch are looked up once. Then each step lists at most a batch of candidate pairs, applies the join's
+//! filter, and copies the columns of the pairs that remain. One probe row can have more candidates than that, so a
+//! `Cursor` may stop in the middle of a row. Such a row counts as unmatched only after its last candidate.
 
 use std::sync::Arc;
 
@@ -66,6 +70,7 @@ impl Prober {
         time: Time,
     ) -> Result<Prober> {
         let batch_rows = context.session_config().batch_size();
+        // With an empty build side most joins have no output, so the probe side is not even started.
         let phase = match side.rows == 0 && !join.emits_unmatched_probe_rows() {
             true => Phase::Finishing(Vec::new().into_iter()),
             false => Phase::Probing(join.probe.execute(partition, context)?),
@@ -115,6 +120,7 @@ impl Prober {
         let keys = self.side.index.find(&keys, batch.num_rows())?;
         if self.join.filter.is_none() && matches!(self.join.kind, JoinType::LeftSemi | JoinType::LeftAnti) {
             for rows in keys.iter().filter(|key| **key != MISSING).map(|key| self.side.index.rows(*key)) {
+                // Without a filter all rows of a key match together, so the first one tells whether they are marked.
                 if !self.matched[rows[0] as usize] {
                     rows.iter().for_each(|row| self.matched[*row as usize] = true);
                 }
@@ -140,10 +146,11 @@ impl Prober {
         if self.join.emits_build_rows_last() {
             pairs.build.iter().for_each(|row| self.matched[*row as usize] = true);
         }
+        debug_assert_eq!(pairs.build.len(), pairs.probe.len(), "a pair has a row of each side");
         let pairs = match self.join.kind {
             JoinType::LeftSemi | JoinType::LeftAnti => Pairs::default(),
             JoinType::Inner | JoinType::Left => pairs,
-            kind => settle_rows(kind, &pairs, first, &mut cursor),
+            kind => resolve_probe_rows(kind, &pairs, first, &mut cursor),
         };
         if !pairs.probe.is_empty() {
             self.output.push_batch(self.gather(&self.join.schema, &self.join.output, Some(&cursor.batch), pairs)?)?;
@@ -157,18 +164,20 @@ impl Prober {
     /// The next pairs with equal keys.
     fn list_candidates(&self, cursor: &mut Cursor) -> Pairs {
         let index = &self.side.index;
-        let needs_any =
+        let needs_only_existence =
             self.join.filter.is_none() && matches!(self.join.kind, JoinType::RightSemi | JoinType::RightAnti);
-        if needs_any || index.unique_rows().is_some() {
+        if needs_only_existence || index.unique_rows().is_some() {
             let keys = &cursor.keys[cursor.row..cursor.keys.len().min(cursor.row + self.batch_rows)];
             let (mut probe, mut count) = (vec![0; keys.len()], 0);
             for (key, row) in keys.iter().zip(cursor.row as u32..) {
+                // Without a branch: every row is written, but only a match keeps it from being overwritten.
                 probe[count] = row;
                 count += usize::from(*key != MISSING);
             }
             probe.truncate(count);
-            let build = match index.unique_rows().filter(|_| !needs_any) {
+            let build = match index.unique_rows().filter(|_| !needs_only_existence) {
                 Some(rows) => probe.iter().map(|row| rows[cursor.keys[*row as usize] as usize]).collect(),
+                // A right semi or anti join reads no build column, so any row number will do.
                 None => vec![0; count],
             };
             cursor.row += keys.len();
@@ -199,6 +208,7 @@ impl Prober {
             return Vec::new();
         }
         let mut own = std::mem::take(&mut self.matched);
+        // Threads mark matches in flags of their own, so this is the only lock that they take.
         let (others, probing) = &mut *self.side.matches.lock();
         own.iter_mut().zip(others.iter()).for_each(|(own, other)| *own |= other);
         *probing = probing.saturating_sub(1);
@@ -225,6 +235,7 @@ impl Prober {
             && probe_rows.iter().zip(0..).fold(true, |is_same, (row, n)| is_same & (*row == n));
         let mut nulls = None;
         if self.join.emits_unmatched_probe_rows() && build_rows.contains(&MISSING) {
+            // A NULL index makes `take` return NULL. The number under it is set to one that is in range.
             nulls = Some(NullBuffer::new(BooleanBuffer::collect_bool(count, |n| build_rows[n] != MISSING)));
             build_rows.iter_mut().for_each(|row| *row = if *row == MISSING { 0 } else { *row });
         }
@@ -245,8 +256,10 @@ impl Prober {
     }
 }
 
-/// The output of an outer, semi or anti join for the probe rows from `first` to the cursor, given their matches.
-fn settle_rows(kind: JoinType, matches: &Pairs, first: usize, cursor: &mut Cursor) -> Pairs {
+/// The output of a right, full, right semi or right anti join for the probe rows from `first` to the cursor, given
+/// their matches.
+fn resolve_probe_rows(kind: JoinType, matches: &Pairs, first: usize, cursor: &mut Cursor) -> Pairs {
+    debug_assert!(matches.probe.is_sorted(), "matches are in the order of the probe rows");
     let capacity = matches.build.len() + cursor.row - first;
     let mut pairs = Pairs { build: Vec::with_capacity(capacity), probe: Vec::with_capacity(capacity) };
     let mut push = |build: u32, probe: usize| {

@@ -1,7 +1,7 @@
 //! Text keys that arrive as codes in a dictionary.
 //!
-//! While the dictionaries stay the same, an array remembers the group of each combination of codes and integer keys. Only rows
-//! with a new combination are expanded to strings and looked up in the table.
+//! While the dictionaries stay the same, an array remembers the group of each combination of codes and integer keys.
+//! Only rows with a new combination are expanded to strings and looked up in the table.
 
 use std::sync::Arc;
 
@@ -65,6 +65,7 @@ impl Keys {
 pub(super) struct CodeIndex {
     pub(super) array: DenseIndex,
     dictionaries: Vec<Option<ArrayRef>>,
+    /// The misses beyond the tolerated share, plus the cost of emptying the array.
     debt: usize,
     pause_rows: usize,
 }
@@ -90,6 +91,8 @@ impl CodeIndex {
         missing
     }
 
+    /// Compares addresses. That is safe because `self` keeps its dictionaries alive, so no other can have their
+    /// address.
     fn has_dictionaries_of(&self, keys: &Keys) -> bool {
         let find_address = |dictionary: &Option<ArrayRef>| dictionary.as_ref().map(|array| Arc::as_ptr(array).addr());
         self.dictionaries.iter().map(find_address).eq(keys.dictionaries.iter().map(find_address))

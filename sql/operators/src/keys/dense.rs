@@ -1,4 +1,8 @@
 //! An array of groups, indexed by integer keys that lie in small ranges.
+//!
+//! Each key has a range whose size is a power of two. A value's *code* is its distance from the start of that range,
+//! and a row's slot is the codes of its keys side by side in one integer. No hashing or comparing is needed. A batch
+//! with a value out of range changes nothing; the caller then rebuilds the array or gives it up.
 
 use arrow::buffer::NullBuffer;
 use sightline_functions::simd::vectorized;
@@ -7,7 +11,7 @@ use super::column::{Column, Values, find_range, with_integers};
 
 /// The array has at most 2 to the power of this many slots.
 const BITS_MAX: u32 = 21;
-/// No group has all these bits, and no union of groups has.
+/// Group numbers have at most 31 bits, so the bitwise OR of some slots equals this only if one of them is empty.
 const EMPTY: u32 = u32::MAX;
 /// Rows are looked up in blocks, with one test for new groups.
 const BLOCK_ROWS: usize = 16;
@@ -51,7 +55,8 @@ impl DenseIndex {
         self.ranges.iter().map(find_bounds).collect()
     }
 
-    /// Chooses ranges that cover the stored groups and a batch. Returns false if they would need more than `slots_max` slots.
+    /// Chooses ranges that cover the stored groups and a batch. Returns false if they would need more than `slots_max`
+    /// slots.
     pub(crate) fn rebuild(
         &mut self,
         stored: &[Column],
@@ -92,7 +97,8 @@ impl DenseIndex {
         true
     }
 
-    /// Sets `groups`, and returns the first row of each new group. Returns None, and changes nothing, if a key is out of range.
+    /// Sets `groups`, and returns the first row of each new group. Returns None, and changes nothing, if a key is out
+    /// of range.
     pub(crate) fn intern(
         &mut self,
         columns: &[Column],
@@ -121,6 +127,8 @@ impl DenseIndex {
         groups.resize(rows, 0);
         let mut start = 0;
         while start < rows {
+            // The fast loop stops at a block with an empty slot. That block is redone row by row, since a new group may
+            // occur in it twice.
             start += find_groups(&self.slots, &self.codes[start..], &mut groups[start..]);
             let end = rows.min(start + BLOCK_ROWS);
             for ((group, code), row) in groups[start..end].iter_mut().zip(&self.codes[start..end]).zip(start as u32..) {
@@ -135,7 +143,8 @@ impl DenseIndex {
         true
     }
 
-    /// Sets `groups` for the rows that have a slot with a group, and returns the other rows. None if a key is out of range.
+    /// Sets `groups` for the rows that have a slot with a group, and returns the other rows. None if a key is out of
+    /// range.
     pub(super) fn find(&mut self, columns: &[Column], rows: usize, groups: &mut Vec<usize>) -> Option<Vec<u32>> {
         let mut missing = Vec::new();
         self.look_up(columns, rows, groups, |_, row| missing.push(row)).then_some(missing)
@@ -166,6 +175,7 @@ fn find_groups(slots: &[u32], codes: &[u32], groups: &mut [usize]) -> usize {
     for (groups, codes) in groups.as_chunks_mut::<BLOCK_ROWS>().0.iter_mut().zip(codes.as_chunks::<BLOCK_ROWS>().0) {
         let mut union = 0;
         for (group, code) in groups.iter_mut().zip(codes) {
+            // The mask changes no code. It lets the compiler drop the bounds check.
             let slot = slots[*code as usize & mask];
             union |= slot;
             *group = slot as usize;

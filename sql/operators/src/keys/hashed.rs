@@ -1,4 +1,8 @@
 //! A hash index over key rows, with linear probing.
+//!
+//! The keys stay in a separate [`KeyRows`]. A slot is 32 bits: 0 if it is empty, and otherwise a row's number plus one
+//! below a *tag* of further hash bits. The tag rejects most collisions without reading the key. The index is at most
+//! half full, so a probe always ends and the number always fits below the tag. Keys are never removed.
 
 use std::ops::Range;
 
@@ -60,6 +64,7 @@ impl HashIndex {
         if needed <= self.slots.len() {
             return;
         }
+        // Frees the old slots before the new ones are allocated. The index is rebuilt from the keys alone.
         self.slots = Vec::new();
         self.slots = vec![EMPTY; needed];
         let mask = needed - 1;
@@ -81,6 +86,8 @@ impl HashIndex {
         rows: Range<usize>,
         groups: &mut Vec<usize>,
     ) {
+        debug_assert_eq!(stored.width(), source.width(), "both sets of rows have the same layout");
+        // Room for the case that all rows are new, so that the loop never has to grow the index.
         self.reserve(stored, rows.len());
         groups.resize(rows.len(), 0);
         self.prefetch(source, rows.clone());
@@ -94,22 +101,25 @@ impl HashIndex {
 
     /// Sets `found` to the position in `stored` of each row, or to [`MISSING`].
     pub(crate) fn find(&self, stored: &KeyRows, source: &KeyRows, found: &mut Vec<u32>) {
+        debug_assert_eq!(stored.width(), source.width(), "both sets of rows have the same layout");
         self.prefetch(source, 0..source.len());
         let (slots, mask, has_text) = (self.slots.as_slice(), self.slots.len() - 1, source.has_text());
         found.clear();
-        with_width!(source.width(), width => found.extend(source.words.chunks_exact(width).enumerate().map(|(row, key)| {
-            let hash = hash_words(key, self.seed) as usize;
-            let mut position = hash & mask;
-            while slots[position] != EMPTY {
-                if let Some(candidate) = match_words(stored, slots[position] ^ (hash & !mask) as u32, mask, key)
-                    && (!has_text || is_same_text(stored, candidate, source.text(row)))
-                {
-                    return candidate as u32;
+        with_width!(source.width(), width => {
+            found.extend(source.words.chunks_exact(width).enumerate().map(|(row, key)| {
+                let hash = hash_words(key, self.seed) as usize;
+                let mut position = hash & mask;
+                while slots[position] != EMPTY {
+                    if let Some(candidate) = match_words(stored, slots[position] ^ (hash & !mask) as u32, mask, key)
+                        && (!has_text || is_same_text(stored, candidate, source.text(row)))
+                    {
+                        return candidate as u32;
+                    }
+                    position = (position + 1) & mask;
                 }
-                position = (position + 1) & mask;
-            }
-            MISSING
-        })));
+                MISSING
+            }));
+        });
     }
 
     /// Reads the first slot of each row. Without branches, the CPU waits for many of them at once.
@@ -168,7 +178,7 @@ fn match_words(stored: &KeyRows, untagged: u32, mask: usize, key: &[u64]) -> Opt
     (known.iter().zip(key).fold(0, |bits, (a, b)| bits | (a ^ b)) == 0).then_some(row)
 }
 
-/// The words already have the lengths.
+/// For rows whose words are equal. Those include the lengths, so if one row has no long string, neither has the other.
 #[inline(always)]
 fn is_same_text(stored: &KeyRows, row: usize, text: &[u8]) -> bool {
     text.is_empty() || stored.text(row) == text

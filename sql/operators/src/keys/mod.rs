@@ -1,4 +1,18 @@
-//! Numbers the distinct keys of batches, in the order of their first rows.
+//! Numbers the distinct keys of batches, in the order of their first rows. To *intern* a key is to find its number, or
+//! to give it the next one.
+//!
+//! A [`KeyTable`] stores each key once, packed into words (`rows`). That list is the only record of the groups; the
+//! indexes over it can be dropped and rebuilt. The table tries the cheapest index first:
+//!
+//! 1. `coded`: a cache from dictionary codes to groups. Only its misses go on to the next steps.
+//! 2. `dense`: an array that is indexed by the keys, while they are integers in small ranges. `texts` maps a text key
+//!    with few values to such integers.
+//! 3. `hashed`: a hash index, for any keys. A table that has moved to it never returns to the array.
+//!
+//! `column` reduces Arrow's types to the few physical forms that these read. `ranked` is a read-only index for joins.
+//!
+//! Keys are equal if their bits are, except that -0 equals 0. NULL is a key like any other. Nothing here reserves
+//! memory: the caller accounts for `size`.
 
 pub(crate) mod coded;
 pub(crate) mod column;
@@ -96,8 +110,8 @@ impl KeyTable {
         self.stored
     }
 
-    /// Sets the group of each row. Returns false instead if at least `flush_from` groups would have to move from the array to
-    /// the hash index: with rising keys, a new table is cheaper.
+    /// Sets the group of each row. Returns false instead, and adds no key, if at least `flush_from` groups would have
+    /// to move from the array to the hash index: with rising keys, a new table is cheaper.
     pub(crate) fn intern(
         &mut self,
         columns: &[Column],
@@ -112,6 +126,7 @@ impl KeyTable {
         if self.dense.is_some() && self.len() >= flush_from {
             return Ok(false);
         }
+        // The hash index picks up the keys that are already stored when it is first sized.
         (self.dense, self.texts) = (None, Vec::new());
         if columns.iter().any(|column| column.long_strings().is_some()) && self.repeats.is_due() {
             self.intern_repeated(columns, rows, groups)?;
@@ -172,6 +187,7 @@ impl KeyTable {
         let Some(codes) = encode(columns) else { return Ok(false) };
         let mut new_rows = dense.intern(&codes, rows, count, groups);
         if new_rows.is_none() && self.rebuilds < REBUILDS_MAX {
+            // A key is out of range, or there is no array yet. New ranges change the slot of every stored key.
             self.rebuilds += 1;
             let stored = self.layout.decode(&self.stored, &(0..count as u32).collect::<Vec<_>>())?;
             let Some(stored) = encode(&Column::from_arrays(&stored)?) else { return Ok(false) };
@@ -204,6 +220,7 @@ impl KeyTable {
         if distinct.len() > rows / 2 || long_strings < rows / 2 {
             self.repeats.pause();
         }
+        // Numbers are given in the order of first rows, so a row with the next number is the first of its key.
         let mut first_rows = Vec::with_capacity(distinct.len());
         for (row, group) in groups.iter().enumerate() {
             if *group == first_rows.len() {

@@ -1,4 +1,8 @@
-//! A set of integers as a bitmap, which numbers them in ascending order. It is far smaller than a hash table or an array.
+//! A set of integers as a bitmap, which numbers them in ascending order. It is far smaller than a hash table or an
+//! array.
+//!
+//! Each block of 32 bits also stores how many members come before it. A value's number is that count plus the set bits
+//! below its own, so a lookup reads one block and has no branch.
 
 use arrow::buffer::BooleanBuffer;
 use sightline_functions::simd::vectorized;
@@ -23,6 +27,7 @@ pub(crate) struct RankedSet {
 impl RankedSet {
     /// None unless the column has integers that need fewer than `bits_max` bits. It must have no NULLs.
     pub(crate) fn new(column: &Column, bits_max: usize) -> Option<RankedSet> {
+        debug_assert!(column.nulls.is_none(), "the arbitrary value under a NULL would become a member");
         let (least, greatest) = find_range(column)?;
         let span = Some(greatest.abs_diff(least)).filter(|span| *span < bits_max as u64)?;
         let mut blocks = vec![Block::default(); (span / 32) as usize + 2];
@@ -55,6 +60,7 @@ impl RankedSet {
     /// The block of a value, shifted so that the value's bit is the highest, and the rank of the block.
     #[inline(always)]
     fn locate(&self, value: impl Into<i64>) -> (u32, u32) {
+        // A value below the least one wraps to an offset beyond the members, where no bit is set.
         let offset = value.into().wrapping_sub(self.least).cast_unsigned();
         let block = self.blocks[(offset / 32).min(self.blocks.len() as u64 - 1) as usize];
         (block.bits << (31 - offset % 32), block.rank)
@@ -72,6 +78,7 @@ impl RankedSet {
             || {
                 for (number, value) in found.iter_mut().zip(values) {
                     let (bits, rank) = self.locate(*value);
+                    // `MISSING` has all bits set, so it overrides the number if the value's own bit is clear.
                     let missing = (bits >> 31 ^ 1) * MISSING;
                     *number = (rank + bits.count_ones()).wrapping_sub(1) | missing;
                 }

@@ -1,7 +1,8 @@
 //! Keys packed into rows of 64-bit words.
 //!
-//! Small values and NULL flags share words. A string takes two: its view if it has at most 12 bytes, otherwise its length, prefix
-//! and hash. The bytes of a row's long strings are stored together, so they are only read when all words are equal.
+//! Small values and NULL flags share words. A string takes two: its view if it has at most 12 bytes, otherwise its
+//! length, prefix and hash. The bytes of a row's long strings are stored together, so they are only read when all words
+//! are equal.
 
 use std::hash::BuildHasher;
 use std::ops::Range;
@@ -81,6 +82,7 @@ impl KeyRows {
     #[inline]
     pub(crate) fn push_text(&mut self, row: usize, text: &[u8]) {
         if !text.is_empty() {
+            debug_assert!(self.ends.len() <= row, "texts are appended in the order of their rows");
             self.ends.resize(row, self.text.len());
             self.text.extend_from_slice(text);
             self.ends.push(self.text.len());
@@ -188,6 +190,7 @@ impl Layout {
             for (word, views) in &strings {
                 if words[*word] as u32 > MAX_INLINE_VIEW_LEN {
                     let bytes = views.value(row);
+                    // The second word of a view is a buffer position, which differs among equal strings.
                     words[word + 1] = hasher.hash_one(bytes);
                     target.text.extend_from_slice(bytes);
                 }
@@ -197,8 +200,10 @@ impl Layout {
         Ok(())
     }
 
-    /// Appends rows in which long strings are still views. Within one batch, equal rows are equal keys, but not the reverse.
+    /// Appends rows in which long strings are still views. Within one batch, equal rows are equal keys, but not the
+    /// reverse.
     pub(crate) fn encode_words(&self, columns: &[Column], rows: usize, target: &mut KeyRows) -> Result<()> {
+        debug_assert_eq!(target.width, self.width, "the rows have this layout");
         let (start, width) = (target.words.len(), self.width);
         target.words.resize(start + rows * width, 0);
         let words = &mut target.words[start..];
@@ -218,6 +223,7 @@ impl Layout {
                     }
                 }
             });
+            // The value under a NULL is arbitrary. It must be cleared, or two NULLs would be different keys.
             let Some(nulls) = &column.nulls else { continue };
             for row in (!nulls.inner()).set_indices() {
                 let row = &mut words[row * width..][..width];

@@ -21,7 +21,8 @@ proptest! {
         for start in (0..batch.num_rows()).step_by(size) {
             let piece = batch.slice(start, size.min(batch.num_rows() - start));
             let mut groups = Vec::new();
-            prop_assert!(table.intern(&Column::from_arrays(piece.columns())?, piece.num_rows(), usize::MAX, &mut groups)?);
+            let columns = Column::from_arrays(piece.columns())?;
+            prop_assert!(table.intern(&columns, piece.num_rows(), usize::MAX, &mut groups)?);
             found.extend(groups.into_iter().map(|group| group as u32));
         }
 

@@ -1,7 +1,7 @@
 //! Numbers the values of a text key that has few, so that an array can index the groups.
 //!
-//! Equal strings usually have equal views: short ones always, and long ones if they come from a dictionary. So rows are looked up
-//! by their views, and the bytes of a string are read once.
+//! Equal strings usually have equal views: short ones always, and long ones if they come from a dictionary. So rows are
+//! looked up by their views, and the bytes of a string are read once.
 
 use arrow::array::BinaryViewArray;
 use arrow::buffer::Buffer;
@@ -53,6 +53,8 @@ impl TextCodes {
         let buffers = texts.data_buffers();
         let is_same = |(old, new): (&Buffer, &Buffer)| old.ptr_eq(new);
         let has_moved = buffers.len() != self.buffers.len() || !self.buffers.iter().zip(buffers).all(is_same);
+        // The view of a long string is a position in the buffers, so with other buffers it means another string. Only
+        // the views are forgotten: the codes must stay, since groups are indexed by them.
         if self.slots.is_empty() || (has_moved && !buffers.is_empty()) {
             self.slots = vec![EMPTY; self.slots.len().max(SLOTS_MIN)];
             (self.views, self.buffers) = (0, buffers.to_vec());

@@ -24,7 +24,7 @@ const JOB_BATCHES: usize = 2;
 const JOB_BYTES_MAX: usize = i32::MAX as usize;
 /// The codes of a sort key, and the values that they are made from.
 const KEY_BYTES: usize = 24;
-/// A sort yields after so many rows, so that the statement can be cancelled.
+/// A sort yields after about this many rows, so that the statement can be cancelled.
 const STEP_ROWS: usize = 1 << 20;
 
 /// The bytes of a copy of a batch.
@@ -74,6 +74,7 @@ pub(super) struct Chunk {
 impl Chunk {
     /// Copies the rows, given the bucket of each.
     pub(super) fn new(batch: &RecordBatch, buckets: &[u16], count: usize) -> Result<Chunk> {
+        debug_assert_eq!(buckets.len(), batch.num_rows(), "each row has a bucket");
         let (order, starts) = order_by_bucket(buckets.iter().map(|bucket| usize::from(*bucket)), count);
         let batch = copy_batch(batch, &UInt32Array::from(order))?;
         Ok(Chunk { bytes: measure_rows(&batch) + size_of_val(starts.as_slice()), batch, starts })
@@ -104,6 +105,7 @@ impl Job {
     /// Jobs for all rows, in the order of the buckets.
     pub(super) fn list(chunks: Vec<Chunk>, batch_rows: usize) -> Vec<Job> {
         let count = chunks.first().map_or(0, Chunk::count_buckets);
+        assert!(chunks.iter().all(|chunk| chunk.count_buckets() == count), "all chunks have the same buckets");
         let (chunks, mut jobs) = (Arc::<[Chunk]>::from(chunks), Vec::<Job>::new());
         for bucket in 0..count {
             let rows = chunks.iter().map(|chunk| chunk.find_rows(&(bucket..bucket + 1)).len()).sum();
@@ -132,7 +134,7 @@ impl Job {
         (self.rows < JOB_BYTES_MAX).then_some(2 * bytes + self.rows * (Sorter::ROW_BYTES + keys * KEY_BYTES))
     }
 
-    /// The unsorted rows, in batches that retain no others.
+    /// The unsorted rows, copied so that a batch does not keep its whole chunk alive.
     pub(super) fn into_batches(self) -> impl Iterator<Item = Result<RecordBatch>> {
         (0..self.chunks.len()).filter_map(move |n| {
             let rows = Some(self.chunks[n].find_rows(&self.buckets)).filter(|rows| !rows.is_empty())?;
@@ -140,17 +142,19 @@ impl Job {
         })
     }
 
-    /// The rows at some positions of the order.
+    /// Sorts the rows, and returns those at the `wanted` positions.
     pub(super) async fn sort(
         self,
         order: &[PhysicalSortExpr],
         wanted: Range<usize>,
         execution: &Execution,
     ) -> Result<Vec<RecordBatch>> {
+        debug_assert!(wanted.end <= self.rows, "positions are relative to the job");
         let batch = {
             let _timer = execution.time.timer();
             concat_batches(&execution.input.schema(), &self.list_slices().collect::<Vec<_>>())?
         };
+        // The last job to get here frees the chunks, before its own sort needs more memory.
         drop(self);
         let rows = sort_rows(&batch, order, execution).await?;
         let mut batches = Vec::new();

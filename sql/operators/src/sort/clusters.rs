@@ -1,7 +1,13 @@
-//! A sort that keeps rows with equal keys together and in order, and emits such clusters in any order and partition.
+//! A sort that keeps rows with equal keys together and in order, and emits such clusters in any order and partition. It
+//! replaces both the hash exchange and the sort below a window or a sorted aggregate.
 //!
-//! Buckets that do not fit into memory go to files, each of which is divided again. A single cluster that does not fit goes to
-//! DataFusion's sort.
+//! A row's bucket is a hash of its keys, so each thread can build chunks while it reads. Once all input is read, the
+//! output partitions take jobs from a shared list. A cluster lies within one job, and a job's rows are emitted without
+//! a break.
+//!
+//! If any thread runs out of memory, all buckets go to 16 files. One thread then divides each file again, with another
+//! seed. DataFusion's sort takes a file that is dominated by one cluster, and a job that is too large to sort in
+//! memory.
 
 use std::fmt;
 use std::sync::Arc;
@@ -43,9 +49,9 @@ struct Run {
 }
 
 enum Task {
-    /// The memory is that of the chunks.
+    /// With the reservations of all chunks, which are released with the last task.
     Sort(Job, Arc<[Allotment]>),
-    /// With how often the rows have been divided.
+    /// With how many times the rows have been divided.
     Divide(Spilled, u64),
     SortFiles(Spilled),
 }
@@ -134,6 +140,7 @@ impl Collector {
         let keys = self.run.sort.keys.iter().map(|key| evaluate_in_pieces(key, std::slice::from_ref(&batch)));
         let mut hashes = vec![0; batch.num_rows()];
         create_hashes(&keys.collect::<Result<Vec<_>>>()?, &RandomState::with_seed(0), &mut hashes)?;
+        // The rows of a file share a few buckets of the previous depth, so the hash is mixed with a new seed.
         let seed = derive_seed(self.depth);
         let buckets: Vec<u16> =
             hashes.iter().map(|hash| (hash_words(&[*hash], seed) % BUCKETS as u64) as u16).collect();
@@ -170,12 +177,13 @@ async fn create_tasks(mut collectors: Vec<Collector>) -> Result<Vec<Task>> {
         let memory = Arc::<[Allotment]>::from(memory);
         return Ok(jobs.into_iter().map(|job| Task::Sort(job, memory.clone())).collect());
     }
+    // A cluster may have rows in every thread, so the threads that still have theirs in memory spill too.
     for collector in &mut collectors {
         collector.spill().await?;
     }
     let all = Spilled::gather(collectors.into_iter().filter_map(|collector| collector.writers))?;
     let total: usize = all.iter().map(|files| files.rows).sum();
-    // A file that has most of the rows has one large cluster.
+    // A file with most of the rows probably has one large cluster, which no seed would divide.
     let create_task = |files: Spilled| match depth < DEPTH_MAX && files.rows <= total / 2 {
         true => Task::Divide(files, depth + 1),
         false => Task::SortFiles(files),

@@ -29,6 +29,7 @@ impl Writers {
 
     /// Divides the buckets evenly among the files.
     pub(super) fn append_chunk(&mut self, chunk: &Chunk) -> Result<()> {
+        assert!(chunk.count_buckets().is_multiple_of(self.0.len()), "the last buckets would be lost");
         let step = chunk.count_buckets() / self.0.len();
         for file in 0..self.0.len() {
             let rows = chunk.find_rows(&(file * step..(file + 1) * step));
@@ -40,7 +41,7 @@ impl Writers {
     }
 }
 
-/// The files of all threads that have the same buckets.
+/// The files of all threads for one range of buckets.
 #[derive(Clone, Default)]
 pub(super) struct Spilled {
     files: Vec<Arc<dyn SpillFile>>,

@@ -1,4 +1,16 @@
 //! Normalised sort keys: each row is a sequence of 64-bit codes, and rows compare as those sequences do.
+//!
+//! Each key starts with a code that says whether it is NULL. The codes of its value follow, unless it is:
+//!
+//! | Type | Codes |
+//! |---|---|
+//! | Integers, booleans, dates, times, floats | One, transformed so that it compares as an unsigned integer |
+//! | 128-bit decimals | Two: the high half, then the low half |
+//! | Text and bytes | One for each 7 bytes, computed only when it is read |
+//! | Others | Arrow's row format, read as bytes |
+//!
+//! A descending key has the bits of its value's codes inverted. Sequences differ in length, so a [`Position`] is only
+//! meaningful among rows whose earlier codes are equal.
 
 use arrow::array::{Array, ArrayRef, AsArray, BinaryViewArray, MAX_INLINE_VIEW_LEN, RecordBatch};
 use arrow::buffer::NullBuffer;
@@ -13,7 +25,8 @@ use crate::evaluate_in_pieces;
 use crate::keys::column::{Column, with_integers};
 
 const SIGN: u64 = 1 << 63;
-/// A code of a text has this many of its bytes, and then how many were left. [`MORE`] says that another code follows.
+/// A code of a text has this many of its bytes, padded with zeros. Its lowest byte is the length that remained, which
+/// sorts `a` before `a\0`. That is capped at [`MORE`], which means that another code follows.
 const TEXT_BYTES: usize = 7;
 const MORE: u64 = 8;
 
@@ -122,6 +135,7 @@ fn encode_values(values: &ArrayRef, options: SortOptions) -> Result<Vec<Word>> {
         DataType::Float32 | DataType::Float64 => {
             let encode = |value: f64| {
                 let bits = value.to_bits().cast_signed();
+                // Negative floats are ordered by magnitude, so all their bits but the sign are inverted.
                 signed(bits ^ (bits >> 63 & i64::MAX))
             };
             let floats = cast(values, &DataType::Float64)?;
@@ -170,9 +184,10 @@ fn encode_text(views: &BinaryViewArray, row: usize, offset: usize) -> u64 {
     let view = views.views()[row];
     let left = view as u32 as usize - offset;
     let bytes = if view as u32 <= MAX_INLINE_VIEW_LEN {
+        // An inline view has the text after its 32-bit length, padded with zeros.
         ((view >> (32 + 8 * offset)) as u64).swap_bytes()
     } else {
-        // The last eight bytes stand in for a shorter rest.
+        // If fewer than eight bytes remain, the last eight are read, and those before `offset` are shifted out.
         let (text, missing) = (views.value(row), 8_usize.saturating_sub(left));
         let word = text[offset - missing..].first_chunk().copied().unwrap_or_default();
         u64::from_be_bytes(word) << (8 * missing)

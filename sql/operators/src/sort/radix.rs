@@ -1,7 +1,12 @@
-//! A stable sort by normalised keys.
+//! A stable radix sort by normalised keys.
 //!
-//! A run of rows is sorted by the highest bits in which one code varies among them: just enough bits to separate most rows.
-//! Rows that tie form shorter runs, which are sorted in the same way by the remaining bits or the next code.
+//! A *run* is a range of rows that tie so far; at first it is all rows. It is sorted by the highest bits in which one
+//! code varies among them: just enough bits to separate most rows. Rows that still tie form shorter runs, which are
+//! sorted in the same way by the remaining bits or the next code. So later keys and the ends of long texts are compared
+//! only for rows that need them.
+//!
+//! The bits and the row number are packed into one word, and only those words move. Runs wait on an explicit stack, so
+//! the caller can pause between them, and long common prefixes cause no recursion.
 
 use std::ops::Range;
 
@@ -37,7 +42,7 @@ impl Sorter {
         Sorter { keys, items: (0..u64::from(rows)).collect(), runs, codes: Vec::new(), counts: Vec::new() }
     }
 
-    /// Sorts runs of about so many rows in all. Returns whether there is more to do.
+    /// Sorts runs until about `rows` rows have been processed. Returns whether there is more to do.
     pub(super) fn advance(&mut self, mut rows: usize) -> bool {
         while rows > 0
             && let Some((run, position)) = self.runs.pop()
@@ -55,6 +60,7 @@ impl Sorter {
     fn sort_run(&mut self, run: Range<u32>, position: Position) {
         let Sorter { keys, runs, codes, counts, .. } = self;
         let items = &mut self.items[run.start as usize..run.end as usize];
+        debug_assert!(items.is_sorted_by_key(|item| *item as u32), "tied rows are in their original order");
         keys.read_codes(position, items.iter().map(|item| *item as u32 as usize), codes);
         let is_last = keys.is_last(position);
         if codes.is_sorted() {
@@ -69,6 +75,7 @@ impl Sorter {
             return;
         }
         let Some((least, greatest)) = find_bounds(codes) else { return };
+        // Subtracting the least code leaves few bits even if the range straddles a power of two, as around zero.
         let varying = u64::BITS - (greatest - least).leading_zeros();
         let wanted = if items.len() < RADIX_ROWS_MIN { u32::BITS } else { items.len().ilog2() + 1 + SPARE_BITS };
         let bits = varying.min(wanted).min(u32::BITS);
@@ -77,12 +84,14 @@ impl Sorter {
             *item = ((code - least) >> shift) << 32 | *item & u64::from(u32::MAX);
         }
         if items.len() < RADIX_ROWS_MIN {
-            // The rows of a run ascend, so this is stable.
+            // The row number in the low half breaks ties, so the result is that of a stable sort.
             items.sort_unstable();
         } else {
+            // The items have all that is needed of the codes, so their buffer serves as scratch space.
             sort_by_digits(items, codes, counts, bits);
         }
         if shift > 0 || !is_last {
+            // If low bits were cut off, tied rows may still differ in this code. Otherwise `least + bits` is the code.
             let next = |bits: u64| if shift > 0 { Some(position) } else { keys.advance(position, least + bits) };
             find_ties(items, run.start, |item| item >> 32, |tie, bits| runs.extend(next(bits).map(|next| (tie, next))));
         }
@@ -102,6 +111,7 @@ fn find_ties(values: &[u64], first: u32, key: impl Fn(u64) -> u64, mut found: im
 
 /// Sorts by the low `bits` bits of the high halves, with a counting sort for each digit from the lowest.
 fn sort_by_digits(items: &mut [u64], spare: &mut [u64], counts: &mut Vec<u32>, bits: u32) {
+    debug_assert!((1..=u32::BITS).contains(&bits), "the sorted bits fit the high half of an item");
     let passes = match bits <= ONLY_DIGIT_BITS_MAX.min(items.len().ilog2()) {
         true => 1,
         false => bits.div_ceil(DIGIT_BITS_MAX.min(items.len().ilog2() + 1)),
@@ -126,6 +136,7 @@ fn sort_by_digits(items: &mut [u64], spare: &mut [u64], counts: &mut Vec<u32>, b
         }
         (source, target) = (target, source);
     }
+    // Each pass swaps the buffers, so after an odd number the result is in `spare`.
     if passes % 2 == 1 {
         target.copy_from_slice(source);
     }

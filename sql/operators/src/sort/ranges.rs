@@ -1,7 +1,14 @@
-//! A sort into one order.
+//! A sample sort into one total order.
 //!
-//! Rows that do not fit into memory are written to disk as they come. Once the splitters are known they are divided among files,
-//! each of which is sorted in the same way. A file that cannot be divided goes to DataFusion's sort.
+//! Splitters can only be chosen once all rows have been seen, so the input is collected first. Then one of three things
+//! happens:
+//!
+//! - All rows have fitted into memory. They are divided into buckets, which are sorted in parallel a few ahead of the
+//!   reader. Buckets before an OFFSET or after a LIMIT are never sorted.
+//! - Some have not. They were sampled and written to disk as they came. All rows are now divided among files by range,
+//!   so those are written twice. The files are sorted one after another, each in the same way.
+//! - DataFusion's sort takes over: if a heap of the wanted rows is cheaper than files, if the rows have been divided
+//!   too often, or if the buckets are too large to sort in memory.
 
 use std::fmt;
 use std::ops::Range;
@@ -32,14 +39,14 @@ const BUCKETS_MAX: usize = 512;
 const SAMPLES_PER_BUCKET: usize = 16;
 /// The rows may take this fraction of the memory limit, and the buckets that are being sorted half as much.
 const LIMIT_FRACTION: usize = 2;
-/// A heap of the wanted rows is better than files if this many times as many have fitted into memory.
+/// A heap of the wanted rows is better than files if memory has held this many times their number.
 const HEAP_FACTOR: usize = 4;
 /// A file should have this fraction of the rows that have fitted into memory.
 const FILE_FRACTION: usize = 3;
 const FILES_MAX: usize = 64;
 /// How often rows may be divided among files.
 const DEPTH_MAX: usize = 3;
-/// Of rows that go to disk, one in so many is sampled.
+/// One in this many of the rows that go to disk is sampled.
 const SPILLED_STRIDE: usize = 256;
 
 /// With one output it sorts all partitions of the input together, and otherwise each by itself.
@@ -59,6 +66,7 @@ impl Operator for RangeSort {
     }
 
     fn create_streams(self: Arc<Self>, execution: &Arc<Execution>) -> Vec<Batches> {
+        debug_assert!(count_partitions(&execution.input).is_multiple_of(execution.outputs), "all input is read");
         let inputs = count_partitions(&execution.input) / execution.outputs;
         let run = Arc::new(Run {
             order: self.order.clone(),
@@ -135,7 +143,7 @@ impl Collected {
     }
 }
 
-/// Of pieces with so many rows, those that have wanted rows, each with their positions in it.
+/// Keeps those of some consecutive pieces that overlap `wanted`, each with the overlap relative to its own first row.
 fn select_wanted<T>(pieces: Vec<T>, count: impl Fn(&T) -> usize, wanted: &Range<usize>) -> Vec<(T, Range<usize>)> {
     let mut end = 0;
     let locate = |piece: T| {
@@ -147,7 +155,7 @@ fn select_wanted<T>(pieces: Vec<T>, count: impl Fn(&T) -> usize, wanted: &Range<
 }
 
 impl Run {
-    /// `depth` is how often the rows have been divided among files.
+    /// `depth` is how many times the rows have been divided among files. The future is boxed because it recurses.
     fn sort(
         self: Arc<Self>,
         inputs: Vec<Batches>,
@@ -176,7 +184,7 @@ impl Run {
         sort.boxed()
     }
 
-    /// Reads one of `inputs` streams, of whose rows the first `end` at most are wanted.
+    /// Reads one of `inputs` streams. Only the first `end` rows of the sorted result are wanted.
     async fn collect(
         self: Arc<Self>,
         mut input: Batches,
@@ -194,6 +202,7 @@ impl Run {
             (read.rows, held_rows) = (read.rows + batch.num_rows(), held_rows + batch.num_rows());
             read.fitting_rows = read.fitting_rows.max(held_rows);
             let is_full = pending.push(batch, execution, &read.memory);
+            // Pending batches count twice, because they are about to be copied.
             let fits = read.memory.resize(read.sample.bytes + bytes + 2 * pending.bytes);
             if (is_full || !fits)
                 && let Some(rows) = pending.take(execution)?
@@ -231,6 +240,7 @@ impl Run {
                 .iter()
                 .try_for_each(|batch| input.sample.add(batch, SPILLED_STRIDE, input.memory.limit / 8))?;
             samples.push(std::mem::take(&mut input.sample));
+            // `resume` would release the reservation, but the batches stay in memory until the stream has been read.
             let memory = std::mem::replace(&mut input.memory, self.execution.allot_memory("sort", 1));
             streams.push(hold_memory(input.resume(&self.spills)?, memory));
         }
@@ -249,7 +259,7 @@ impl Run {
         };
         let files = Spilled::gather(try_join_all(streams.into_iter().map(divide)).await?)?;
         let sort = move |(files, wanted): (Spilled, Range<usize>)| {
-            // A file that has nearly all the rows has equal keys.
+            // Splitters cannot separate equal keys, so a file that got nearly all rows is not divided again.
             let depth = if files.rows > rows - rows / 8 { DEPTH_MAX } else { depth + 1 };
             self.clone().sort(files.read_each(&self.spills), wanted, depth)
         };
@@ -263,6 +273,7 @@ impl Run {
             inputs.into_iter().map(|input| (input.batches, input.memory)).unzip();
         let batches: Vec<RecordBatch> = batches.into_iter().flatten().collect();
         let memory = execution.allot_memory("sort", 2 * LIMIT_FRACTION * execution.outputs);
+        // Small results show their ties in the order that PostgreSQL's quicksort leaves them in.
         let is_small =
             count_partitions(&execution.input) == 1 && wanted == (0..usize::MAX) && rows <= tie_order::ROWS_MAX;
         if is_small && memory.resize(2 * batches.iter().map(measure_rows).sum::<usize>()) {
@@ -275,9 +286,11 @@ impl Run {
         let sizes = jobs.iter().map(|(job, _)| job.estimate_bytes(self.order.len())).collect::<Option<Vec<_>>>();
         // Some are sorted ahead of the one that is being read.
         let ahead = self.threads + 1;
-        let find_most =
+        // The peak is the largest sum over the jobs that are in memory together: those ahead, and the one being read.
+        let find_peak =
             |sizes: Vec<usize>| sizes.windows(sizes.len().clamp(1, ahead + 1)).map(|some| some.iter().sum()).max();
-        if !sizes.is_some_and(|sizes| memory.resize(find_most(sizes).unwrap_or(0))) {
+        if !sizes.is_some_and(|sizes| memory.resize(find_peak(sizes).unwrap_or(0))) {
+            // Unwanted jobs are already gone, so the positions count from the first one that is left.
             let skip = jobs.first().map_or(0, |(_, own)| own.start);
             let count: usize = jobs.iter().map(|(_, own)| own.len()).sum();
             let unsorted = iter(jobs.into_iter().flat_map(|(job, _)| job.into_batches())).boxed();
@@ -322,7 +335,7 @@ impl Run {
     }
 }
 
-/// The same rows, in buffers that retain no others.
+/// A copy that does not keep the buffers of other rows alive.
 fn detach_batch(batch: &RecordBatch) -> Result<RecordBatch> {
     copy_batch(batch, &UInt32Array::from_iter_values(0..batch.num_rows() as u32))
 }

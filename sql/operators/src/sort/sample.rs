@@ -23,7 +23,8 @@ pub(super) struct Sample {
 }
 
 impl Sample {
-    /// Adds one row at random out of every `stride`. Beyond `bytes_max` it keeps every second batch's.
+    /// Adds one random row for every `stride` rows. Beyond `bytes_max`, it drops every second batch from the sample and
+    /// halves the rate for later batches, so that early and late rows stay equally represented.
     pub(super) fn add(&mut self, batch: &RecordBatch, stride: usize, bytes_max: usize) -> Result<()> {
         self.batches_seen += 1;
         if (self.batches_seen - 1).trailing_zeros() < self.halvings {

@@ -1,4 +1,8 @@
 //! Assigns rows to buckets of about equal size, so that each row of a bucket sorts before all rows of the next.
+//!
+//! A splitter is a sampled row that ends a bucket. Rows are compared with the splitters one code at a time. A binary
+//! search among the first codes places most rows; only a row that ties with a splitter descends to the next code. Equal
+//! rows always get the same bucket, so a frequent key makes its bucket large.
 
 use std::ops::Range;
 
@@ -49,6 +53,7 @@ impl Splitters {
     }
 
     fn assign(&self, keys: &SortKeys, rows: &[u32], buckets: &mut [u16]) {
+        // If the batch has no NULLs in this key and no splitter has one, all rows take the same branch.
         if let (Some(code), [only]) = (keys.find_constant(self.position), self.codes.as_slice())
             && let Some(child) = self.children[0].as_ref().filter(|_| code == *only)
         {
@@ -57,20 +62,20 @@ impl Splitters {
         let mut codes = Vec::new();
         keys.read_codes(self.position, rows.iter().map(|row| *row as usize), &mut codes);
         // The rows that have a splitter's code, and the child that decides about each.
-        let (mut tied, mut deciders) = (Vec::new(), Vec::new());
+        let (mut tied, mut child_indices) = (Vec::new(), Vec::new());
         for (rows, codes) in rows.chunks(LANES).zip(codes.chunks(LANES)) {
             for ((row, code), index) in rows.iter().zip(codes).zip(self.search(codes)) {
                 buckets[*row as usize] = self.buckets[index];
                 if self.codes.get(index) == Some(code) && self.children[index].is_some() {
                     tied.push(*row);
-                    deciders.push(index);
+                    child_indices.push(index);
                 }
             }
         }
         if tied.is_empty() {
             return;
         }
-        let (mut order, starts) = order_by_bucket(deciders.iter().copied(), self.codes.len());
+        let (mut order, starts) = order_by_bucket(child_indices.iter().copied(), self.codes.len());
         order.iter_mut().for_each(|n| *n = tied[*n as usize]);
         for (child, bounds) in self.children.iter().zip(starts.windows(2)).filter(|(_, bounds)| bounds[0] < bounds[1]) {
             child.iter().for_each(|child| child.assign(keys, &order[bounds[0] as usize..bounds[1] as usize], buckets));

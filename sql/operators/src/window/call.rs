@@ -1,4 +1,8 @@
 //! Recognises the window functions that have a vectorised form, and computes them.
+//!
+//! A function reaches the physical plan in one of three shapes: as DataFusion's aggregate over a frame, as one of
+//! DataFusion's own window functions, or as a `FramedCall`, whose frame is passed in its arguments. All become a
+//! [`Call`]. Whatever is not recognised with certainty gives None, which leaves the node to DataFusion.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -49,7 +53,7 @@ impl Partitions<'_> {
 pub(super) struct Frame {
     spec: FrameSpec,
     arguments: Vec<Expression>,
-    /// Of so many arguments only the first row is read.
+    /// How many of the first arguments are offsets. Those are constant, so only their first row is read.
     offset_count: usize,
 }
 
@@ -73,7 +77,7 @@ impl Frame {
 
 pub(super) enum Call {
     Rank(Rank),
-    /// `lag` and `lead`: the value so many rows ahead.
+    /// `lag` and `lead`: the value `offset` rows ahead, or behind if that is negative.
     Shift {
         value: Expression,
         offset: i64,
@@ -155,7 +159,8 @@ impl Call {
         })
     }
 
-    /// One of DataFusion's functions. It does not tell whether it is reversed or ignores NULLs, so its evaluator is asked.
+    /// Translates one of DataFusion's functions. It does not expose whether it is reversed or ignores NULLs, so its
+    /// evaluator is probed.
     fn create_standard(
         call: &WindowUDFExpr,
         frame: Option<Frame>,
@@ -167,6 +172,7 @@ impl Call {
         let mut evaluator = call.create_evaluator().ok().filter(|_| is_flat(&value, result, input))?;
         // Functions with EXCLUDE have more arguments, and do not use DataFusion's frames.
         if matches!(name, "first_value" | "last_value") && call.args().len() == 1 && evaluator.uses_window_frame() {
+            // Both ends of this frame are NULL, so only IGNORE NULLS finds a value.
             let probe: ArrayRef = Arc::new(Int32Array::from(vec![None, Some(1), None]));
             let respects_nulls = evaluator.evaluate(&[probe], &(0..3)).ok()?.is_null();
             let index = (name == "first_value").then_some(0);
@@ -175,6 +181,7 @@ impl Call {
         if !matches!(name, "lag" | "lead") || !evaluator.supports_bounded_execution() {
             return None;
         }
+        // The rows that the evaluator needs around a row far from both ends show its real direction.
         const ROW: usize = 1 << 40;
         let distance = call.args().get(1).map_or(Some(1), read_integer)?.unsigned_abs();
         let distance = u32::try_from(distance).ok().filter(|distance| *distance > 0)?;
@@ -244,6 +251,7 @@ impl Call {
                 }
                 let (values, is_found) = take_found(&partitions.evaluate(value)?, rows)?;
                 let Some(default) = default else { return Ok(values) };
+                // The default replaces a row outside the partition, but not a NULL value inside it.
                 Ok(zip(&is_found, &values, &partitions.evaluate(default)?)?)
             }
             Call::Pick { value, index, frame } => {
@@ -304,7 +312,7 @@ fn has_fixed_width(ty: &DataType) -> bool {
     ty.is_primitive() || *ty == DataType::Boolean
 }
 
-/// Whether an argument has the type of the result, and no parts.
+/// Whether an argument has the type of the result, and that is neither nested nor the type of NULL.
 fn is_flat(value: &Expression, result: &DataType, input: &SchemaRef) -> bool {
     !result.is_nested() && !result.is_null() && value.data_type(input).is_ok_and(|ty| ty == *result)
 }

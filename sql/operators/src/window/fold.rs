@@ -1,4 +1,9 @@
-//! `count`, `sum`, `avg`, `min` and `max` over frames, in constant time for each row however long the frames are.
+//! `count`, `sum`, `avg`, `min` and `max` over frames, in amortised constant time for each row however long the frames
+//! are.
+//!
+//! A moving sum usually subtracts the row that leaves the frame. That loses the precision of floats, never recovers
+//! from an infinity, and does not work for `min` and `max`. So this is the two-stack algorithm for sliding windows,
+//! which only combines values. Only counts are differences of prefix sums.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -47,7 +52,8 @@ impl Fold {
         }
     }
 
-    /// The result for each frame, from the rows that are `valid`. Neither end of a frame may be before that of the last.
+    /// The result for each frame, from the rows that are `valid`. Neither end of a frame may be before that of the
+    /// previous frame.
     pub(super) fn evaluate(
         self,
         values: &ArrayRef,
@@ -55,6 +61,7 @@ impl Fold {
         frames: &[Range<usize>],
         result: &DataType,
     ) -> Result<ArrayRef> {
+        debug_assert!(frames.is_sorted_by(|a, b| a.start <= b.start && a.end <= b.end), "frames only move forward");
         let rows = Rows { values, valid, frames };
         let counts = count_rows(valid.map(NullBuffer::inner), frames);
         let is_filled = BooleanBuffer::collect_bool(frames.len(), |n| counts[n] > 0);
@@ -114,6 +121,7 @@ impl Rows<'_> {
     fn add_floats(&self) -> Result<Vec<f64>> {
         let sums = self.fold(0.0, |a: f64, b| a + b, ORDERED_ROWS);
         if !sums.iter().fold(true, |all, sum| all & sum.is_finite()) {
+            // A sum that is not finite is an overflow only if all values of its frame are finite.
             let values = self.read_values(0.0_f64);
             let special = BooleanBuffer::collect_bool(values.len(), |row| !values[row].is_finite());
             if sums
@@ -136,8 +144,10 @@ impl Rows<'_> {
 
     /// Combines the values of each frame; those of at most `ordered_rows` rows from left to right.
     ///
-    /// A frame is split at a pivot. Rows behind it are combined as they enter, and the result from each row before it up to it
-    /// is stored. When the frame's start passes the pivot, the pivot moves to the frame's end. Nothing is ever subtracted.
+    /// A frame is split at a pivot. `tail` combines the rows from the pivot on, as they enter. For each row before the
+    /// pivot, `heads` has the result from that row up to the pivot, so a frame's result is one head combined with the
+    /// tail. When the frame's start passes the pivot, the pivot moves to the frame's end and the heads are rebuilt.
+    /// That takes a step for each row of the frame, and is not needed again until all those rows have left it.
     fn fold<T: ArrowNativeTypeOp>(&self, neutral: T, combine: impl Fn(T, T) -> T, ordered_rows: usize) -> Vec<T> {
         let values = self.read_values(neutral);
         let values: &[T] = &values;
@@ -146,6 +156,7 @@ impl Rows<'_> {
         let (mut pivot, mut end, mut tail) = (0, 0, neutral);
         let compute = |frame: &Range<usize>| {
             if frame.start >= end || (frame.start != pivot && frame.len() <= ordered_rows) {
+                // Nothing can be reused, or the frame is short and must be combined in order: it all goes to the tail.
                 (pivot, end, tail) = (frame.start, frame.start, neutral);
             } else if frame.start > pivot {
                 let mut head = neutral;

@@ -1,4 +1,26 @@
 //! Window functions that are computed for many partitions at once, with one loop over arrays for each function.
+//!
+//! # Phases
+//!
+//! 1. When the plan is made, `call` translates each function. If one has no form here, DataFusion's operator keeps the
+//!    whole node.
+//! 2. The input arrives sorted, and `crate::adjacent` cuts it into whole partitions.
+//! 3. If a function needs them, the *peers* are found: the runs of rows that are equal in the window's ORDER BY.
+//! 4. Each function computes one array for all these rows, which is appended to the input's columns.
+//!
+//! # Layout
+//!
+//! Partitions, peers and frames are all ranges of row numbers, counted across the batches of one call. A frame never
+//! leaves its partition, so code that reads frames need not know where partitions end. `rank` needs only the ranges,
+//! `fold` computes the common moving aggregates, and `short_frames` the others.
+//!
+//! # Memory and limits
+//!
+//! A partition must fit into its thread's memory, and is not emitted before its last row has arrived. Nothing spills:
+//! DataFusion's operator takes over from the first partition that does not fit. It also stays for a running window over
+//! input that none of our operators has materialised, which must go on streaming.
+//!
+//! `totals` is a separate operator, which computes aggregates of whole partitions without a sort.
 
 mod call;
 mod fold;
@@ -60,6 +82,7 @@ impl Window {
     }
 
     fn find_peers(&self, batches: &[RecordBatch], partitions: &[Range<usize>]) -> Result<Vec<Range<usize>>> {
+        // The last row of a partition and the first of the next may be equal in the order, but are not peers.
         let keys = self.order.iter().chain(self.keys.iter().filter(|_| partitions.len() > 1));
         let keys = keys.map(|key| evaluate_in_pieces(key, batches)).collect::<Result<Vec<_>>>()?;
         find_runs(&keys, partitions.last().map_or(0, |last| last.end))

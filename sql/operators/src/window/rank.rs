@@ -22,7 +22,7 @@ pub(super) enum Rank {
 struct Place {
     groups_before: usize,
     rows_before: usize,
-    /// With the group itself.
+    /// Including the rows of the group itself.
     rows_through: usize,
     rows: usize,
 }

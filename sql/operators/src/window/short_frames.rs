@@ -1,7 +1,7 @@
-//! Any aggregate that has a form for groups, such as `stddev`, over short moving frames.
+//! Any aggregate that has a groups accumulator, such as `stddev`, over short moving frames.
 //!
-//! Each frame is a group. The first rows of all frames are added in one call, then the second rows, and so on. So a frame gets its
-//! rows in PostgreSQL's order, and the steps of different frames overlap in the CPU.
+//! Each frame is a group. The first rows of all frames are added in one call, then the second rows, and so on. So a
+//! frame gets its rows in PostgreSQL's order, and the steps of different frames overlap in the CPU.
 
 use std::ops::Range;
 

@@ -1,4 +1,11 @@
-//! Aggregates over whole partitions without a sort: the rows wait, each with the number of its partition, until the totals are known.
+//! Aggregates over whole partitions, such as `sum(x) OVER (PARTITION BY k)`, without a sort.
+//!
+//! 1. Each thread aggregates its input in a private table. It keeps the batches, with each row's group number.
+//! 2. The tables are merged into one, which also maps each thread's group numbers to the common ones.
+//! 3. The batches are emitted with the totals of their rows appended.
+//!
+//! All rows stay in memory, within half of the memory limit. Nothing spills: if one thread exceeds its share, the
+//! totals are discarded, and the rows of all threads go to a sort and the ordinary window operator.
 
 use std::fmt;
 use std::sync::Arc;
@@ -120,6 +127,7 @@ impl Totals {
         let totals =
             all.accumulators.iter_mut().map(|total| total.evaluate(EmitTo::All)).collect::<Result<Vec<_>>>()?;
         let emit = |(batches, groups, memory): (Vec<_>, UInt32Array, Allotment)| {
+            // The rows have their thread's group numbers, so the totals are rearranged to match those.
             let (totals, schema) = (take_arrays(&totals, &groups, None)?, self.window.original.schema());
             let batches = iter(batches).map(move |(batch, groups)| attach_totals(&batch, &groups, &totals, &schema));
             Ok(hold_memory(batches.boxed(), memory))
