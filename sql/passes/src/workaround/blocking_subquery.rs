@@ -22,26 +22,26 @@ use tokio::sync::Semaphore;
 
 use crate::walk::Walk;
 
-/// Half of the threads that the runtime has for who blocks: those that wait here need the others to read files.
+/// Half of the runtime's blocking threads. The subqueries that wait here need the other half to read files.
 static THREADS: Semaphore = Semaphore::const_new(256);
 
-/// Makes the subqueries in a node's expressions functions that wait.
+/// Makes the subqueries in a node's expressions blocking.
 pub(super) fn calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    node.map_expressions(waited)
+    node.map_expressions(make_blocking)
 }
 
-/// The same for those among the arguments of what is awaited.
+/// Makes only those subqueries blocking that are arguments of another async function.
 pub(super) fn nested_calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     let within = |expr: Expr| match &expr {
-        Expr::ScalarFunction(call) if call.func.as_async().is_some() => expr.map_children(waited),
+        Expr::ScalarFunction(call) if call.func.as_async().is_some() => expr.map_children(make_blocking),
         _ => Ok(Transformed::no(expr)),
     };
     node.map_expressions(|expr| expr.transform_down(within))
 }
 
-fn waited(expr: Expr) -> Result<Transformed<Expr>> {
+fn make_blocking(expr: Expr) -> Result<Transformed<Expr>> {
     expr.transform_up(|expr| match expr {
-        // Only these give way to a cancel by themselves.
+        // A blocked thread cannot be cancelled from outside, and only subqueries check for cancellation themselves.
         Expr::ScalarFunction(call) if call.func.as_async().is_some() && call.name().ends_with("subquery") => {
             Ok(Transformed::yes(ScalarUDF::new_from_impl(BlockingSubquery(call.func)).call(call.args)))
         }

@@ -4,7 +4,7 @@
 //!   `y.a` are both `a`, so a filter on `y.a` from a join or top-k sort above removes rows by `x.a` instead.
 //! - Example: `SELECT x.a, y.a FROM t x JOIN t y ON x.a = y.b ORDER BY y.a LIMIT 3`.
 //! - Remedy: while the rule runs, a [`FilterBarrierExec`] sits wherever a name is ambiguous and stops filters that use
-//!   it. No projection passes the barrier either, which [`not_past_filters`] uses against projection pushdown bugs.
+//!   it. No projection passes the barrier either, which [`push_projections`] uses against projection pushdown bugs.
 //! - Removal test: `tests/slt/select/optimizer.slt`, "A filter stays with its column" and "is computed after WHERE".
 //! - Upstream (filters only): <https://github.com/apache/datafusion/issues/25244> (joins) and
 //!   <https://github.com/apache/datafusion/issues/25296>, fixed by <https://github.com/apache/datafusion/pull/25259>.
@@ -29,56 +29,61 @@ use super::Physical;
 use crate::walk::Walk;
 
 /// Applies one of DataFusion's rules that push filters down.
-pub(super) fn gated(
+pub(super) fn push_filters(
     rule: &Physical,
     plan: Arc<dyn ExecutionPlan>,
     config: &ConfigOptions,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let gated = plan.transform_up(|node| {
-        let names = misleading(&node);
+    let guarded = plan.transform_up(|node| {
+        let names = list_ambiguous_names(&node);
         Ok(if names.is_empty() {
             Transformed::no(node)
         } else {
             Transformed::yes(Arc::new(FilterBarrierExec { input: node, names }) as _)
         })
     });
-    ungated(rule.optimize(gated?.data, config)?)
+    remove_barriers(rule.optimize(guarded?.data, config)?)
 }
 
-/// Applies the rule that pushes projections down. It would compute `x, 10 / x` before `WHERE x <> 0`; and it takes a column above a filter
-/// that picks columns for the one of that name and place below.
-pub(super) fn not_past_filters(
+/// Applies the rule that pushes projections down, without letting them pass a filter.
+///
+/// - Bugs: the rule computes a projection before the filter that guards it. Above a filter with a projection of its
+///   own, it also mistakes a column for the one with the same name and index below.
+/// - Examples: `SELECT f, id / f + k FROM pad WHERE f <> 0`; `SELECT b.id, b.n - a.k FROM pad a FULL JOIN pad b ON true
+///   WHERE a.id IS NULL`.
+/// - Upstream: no issue is known.
+pub(super) fn push_projections(
     rule: &Physical,
     plan: Arc<dyn ExecutionPlan>,
     config: &ConfigOptions,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let gated = plan.transform_up(|node| {
+    let guarded = plan.transform_up(|node| {
         let above = node.downcast_ref::<ProjectionExec>().map(ProjectionExec::expr);
         node.clone().map_children(|input| {
             let Some(filter) = input.downcast_ref::<FilterExec>() else { return Ok(Transformed::no(input)) };
-            // One that lacks a column of the condition cannot pass; it only tells the filter which columns are wanted.
+            // A projection that lacks a column of the condition cannot pass. It only narrows the filter's output.
             Ok(match above.filter(|_| filter.projection().is_none()) {
                 Some(exprs) if update_expr(filter.predicate(), exprs, false)?.is_none() => Transformed::no(input),
                 _ => Transformed::yes(Arc::new(FilterBarrierExec { input, names: Vec::new() }) as _),
             })
         })
     });
-    ungated(rule.optimize(gated?.data, config)?)
+    remove_barriers(rule.optimize(guarded?.data, config)?)
 }
 
-fn ungated(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
-    let ungated = plan.transform_up(|node| {
+fn remove_barriers(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+    let removed = plan.transform_up(|node| {
         Ok(match node.downcast_ref::<FilterBarrierExec>() {
-            Some(gate) => Transformed::yes(gate.input.clone()),
+            Some(barrier) => Transformed::yes(barrier.input.clone()),
             None => Transformed::no(node),
         })
     });
-    ungated.data()
+    removed.data()
 }
 
-/// Names that several columns of a node have; and keys of a semi join, whose filters go to both sides, if the other side has
-/// something else of that name.
-fn misleading(node: &Arc<dyn ExecutionPlan>) -> Vec<String> {
+/// The names that several columns of a node share. A filter on the key of a semi join goes to both sides, so that key
+/// counts too if the other side has a different column of its name.
+fn list_ambiguous_names(node: &Arc<dyn ExecutionPlan>) -> Vec<String> {
     let (schema, mut seen) = (node.schema(), HashSet::new());
     let mut names =
         schema.fields().iter().map(|f| f.name()).filter(|name| !seen.insert(*name)).cloned().collect::<Vec<_>>();

@@ -5,7 +5,7 @@
 //! - Example: `SELECT host, day FROM (SELECT DISTINCT host FROM t) h, days GROUP BY 1, 2 ORDER BY 1, 2` ignores `day`.
 //! - Remedy: below the grouping, wrap each such key in an identity function.
 //! - Removal test: `tests/slt/select/repeated_keys.slt`.
-//! - Upstream: not matched to an issue.
+//! - Upstream: no issue is known.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub fn clear_group_dependencies(plan: LogicalPlan) -> Result<LogicalPlan> {
     Ok(rewritten?.data)
 }
 
-/// Their positions in the input of a grouping.
+/// The positions, in the input of a grouping, of the keys that were unique below a join.
 fn list_repeated_keys(node: &LogicalPlan) -> HashSet<usize> {
     let find_all = |keys: &[Expr], input: &LogicalPlan| keys.iter().map(|key| find_column(key, input)).collect();
     let (input, keys): (&Arc<LogicalPlan>, Vec<Option<usize>>) = match node {
@@ -65,7 +65,8 @@ fn find_column(expr: &Expr, input: &LogicalPlan) -> Option<usize> {
     }
 }
 
-/// Follows a column to its source, because the dependencies of DISTINCT and `row_number()` appear only in the optimizer.
+/// Follows a column to its source, because the dependencies of DISTINCT and `row_number()` appear only in the
+/// optimizer.
 fn is_key_below_join(mut plan: &LogicalPlan, mut n: usize) -> bool {
     let mut is_joined = false;
     loop {

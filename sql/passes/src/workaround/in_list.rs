@@ -20,25 +20,30 @@ use sightline_types::sql_type::SqlType;
 use crate::inline_udf::Kernel;
 use crate::walk::Walk;
 
-/// Each comparison has a copy of what is looked for, which may be such a list again: so many nodes may be copied.
+/// The most expression nodes that may be copied. Each comparison copies the tested value, which may itself contain a
+/// list.
 const COPIED_MAX: usize = 8192;
 
-/// Items that are no constants become comparisons of their own, which `meant` gives their meaning.
-pub(crate) fn of_constants(mut list: InList, meant: impl Fn(Expr) -> Result<Expr>) -> Result<Transformed<Expr>> {
+/// Turns the non-constant items into comparisons of their own, and passes each resulting test through `resolve`.
+pub(crate) fn of_constants(mut list: InList, resolve: impl Fn(Expr) -> Result<Expr>) -> Result<Transformed<Expr>> {
     let others = list.list.extract_if(.., |item| !is_constant(item)).collect::<Vec<_>>();
     if others.is_empty() {
         return Ok(Transformed::no(Expr::InList(list)));
     }
-    compare_each(list, others, meant).map(Transformed::yes)
+    compare_each(list, others, resolve).map(Transformed::yes)
 }
 
 /// Compares the value of a list with each of `others`, and with the items that are left in the list.
-pub(crate) fn compare_each(mut list: InList, others: Vec<Expr>, meant: impl Fn(Expr) -> Result<Expr>) -> Result<Expr> {
+pub(crate) fn compare_each(
+    mut list: InList,
+    others: Vec<Expr>,
+    resolve: impl Fn(Expr) -> Result<Expr>,
+) -> Result<Expr> {
     check_copies(&list.expr, others.len())?;
-    let compared = others.into_iter().map(|item| meant(list.expr.as_ref().clone().eq(item)));
+    let compared = others.into_iter().map(|item| resolve(list.expr.as_ref().clone().eq(item)));
     let (mut all, negated) = (compared.collect::<Result<Vec<_>>>()?, std::mem::take(&mut list.negated));
     if !list.list.is_empty() {
-        all.push(meant(Expr::InList(list))?);
+        all.push(resolve(Expr::InList(list))?);
     }
     let any = join_balanced(&mut all, Operator::Or);
     Ok(if negated { !any } else { any })
@@ -54,18 +59,20 @@ pub(crate) fn check_copies(value: &Expr, copies: usize) -> Result<()> {
     value.apply(count).map(drop)
 }
 
-/// Of two lists that have nothing in common would be made a constant, also for a NULL. Their union does no harm.
+/// Hides the second of two lists that test the same value. Disjoint lists would be folded into a constant, which is
+/// wrong for NULL. Lists that would be merged into their union are left alone.
 pub(crate) fn apart(mut both: BinaryExpr) -> Transformed<Expr> {
     let and = both.op == Operator::And;
-    let cut = matches!((sought(&both.left), sought(&both.right)), (Some(a), Some(b)) if a.0 == b.0 && (a.1, b.1) != (and, and));
-    if cut {
+    let tested = (find_tested_value(&both.left), find_tested_value(&both.right));
+    let must_hide = matches!(tested, (Some(a), Some(b)) if a.0 == b.0 && (a.1, b.1) != (and, and));
+    if must_hide {
         *both.right = Kernel::same(SqlType::Boolean.field_ref(""), std::mem::take(&mut *both.right));
     }
-    Transformed::new_transformed(Expr::BinaryExpr(both), cut)
+    Transformed::new_transformed(Expr::BinaryExpr(both), must_hide)
 }
 
-/// Filter pushdown can bring two lists together after [`apart`] has run. They merge correctly only if equal items look alike and
-/// NOT IN has no NULL.
+/// Filter pushdown can bring two lists together after [`apart`] has run. They merge correctly only if equal items look
+/// alike and NOT IN has no NULL.
 pub(super) fn normalize_items(expr: Expr) -> Transformed<Expr> {
     let Expr::InList(mut list) = expr else { return Transformed::no(expr) };
     let mut is_changed = false;
@@ -86,11 +93,11 @@ pub(super) fn normalize_items(expr: Expr) -> Transformed<Expr> {
     }
 }
 
-/// What is looked for in a list, or in what becomes one; and whether that is denied.
-fn sought(condition: &Expr) -> Option<(&Expr, bool)> {
+/// The value that a list tests, and whether the test is negated. It also recognizes conditions that will become lists.
+fn find_tested_value(condition: &Expr) -> Option<(&Expr, bool)> {
     match condition {
         Expr::InList(list) => Some((&list.expr, list.negated)),
-        Expr::Not(inner) => sought(inner).map(|(value, denied)| (value, !denied)),
+        Expr::Not(inner) => find_tested_value(inner).map(|(value, is_negated)| (value, !is_negated)),
         Expr::ScalarFunction(call) if call.name().starts_with("any_") || call.name().starts_with("all_") => {
             Some((call.args.first()?, call.name().starts_with("all_")))
         }
@@ -99,7 +106,7 @@ fn sought(condition: &Expr) -> Option<(&Expr, bool)> {
             | (Operator::And, Expr::BinaryExpr(BinaryExpr { left, op: Operator::NotEq, right })) => {
                 Some((if is_constant(left) { right } else { left }, *op == Operator::And))
             }
-            (_, other) => sought(other),
+            (_, other) => find_tested_value(other),
         },
         _ => None,
     }
@@ -110,7 +117,7 @@ fn is_constant(item: &Expr) -> bool {
     item.exists(varies).is_ok_and(|found| !found)
 }
 
-/// As a bush, since a chain would be as deep as the list is long.
+/// Builds a balanced tree, since a chain would be as deep as the list is long.
 pub(super) fn join_balanced(conditions: &mut [Expr], op: Operator) -> Expr {
     match conditions.split_at_mut(conditions.len() / 2) {
         ([], one) => std::mem::take(&mut one[0]),

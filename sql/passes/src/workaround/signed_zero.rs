@@ -1,10 +1,10 @@
 //! Makes a list of floats that has one zero find both.
 //!
 //! - Bug: DataFusion 55 turns a chain of equalities into an IN list, which compares floats by their bits.
-//! - Example: `x = 0 OR x = 5 OR x = 6 OR x = 7` misses `-0`.
+//! - Example: `SELECT x FROM t WHERE x = 0 OR x = 5 OR x = 6 OR x = 7` misses `-0`.
 //! - Remedy: after expressions are simplified, the other zero is added to the list.
 //! - Removal test: `tests/slt/types/comparisons.slt`, "Negative zero".
-//! - Upstream: no issue is known.
+//! - Upstream: <https://github.com/apache/datafusion/pull/25186> describes the bug and proposes a fix.
 
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Result, ScalarValue};

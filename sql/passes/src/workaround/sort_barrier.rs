@@ -1,14 +1,19 @@
 //! Works around three sort bugs of DataFusion 55 with operators that leave the rows unchanged.
 //!
 //! 1. A constant column still counts as constant after an outer join or a grouping set pads it with NULLs, so sorts by
-//!    it are dropped: `… LEFT JOIN (SELECT 1 AS one, id FROM t) r USING (id) ORDER BY one`. A barrier hides constants.
-//! 2. A sort is pushed below an OFFSET without LIMIT, which then skips the wrong rows:
-//!    `(… ORDER BY n OFFSET 1) s ORDER BY n DESC`. A barrier above the OFFSET stops the sort.
-//! 3. A sort that becomes redundant once a lower sort is removed is dropped together with its LIMIT:
-//!    `((… ORDER BY n OFFSET 1) s ORDER BY m) s ORDER BY n LIMIT 1`. The LIMIT gets an operator of its own.
+//!    it are dropped: `SELECT one FROM t LEFT JOIN (SELECT 1 AS one, id FROM t WHERE id < 3) r USING (id) ORDER BY 1`.
+//!    A barrier hides constants.
+//! 2. A sort is pushed below an OFFSET without LIMIT, which then skips the wrong rows: `SELECT n FROM (SELECT n FROM t
+//!    ORDER BY n OFFSET 1) s ORDER BY n DESC`. A barrier above the OFFSET stops the sort.
+//! 3. A sort that becomes redundant once a lower sort is removed is dropped together with its LIMIT: `SELECT n FROM
+//!    (SELECT * FROM (SELECT n, -n AS m FROM t ORDER BY n OFFSET 1) s ORDER BY m) s ORDER BY n LIMIT 1`. The LIMIT gets
+//!    an operator of its own.
 //!
 //! Removal test: `tests/slt/select/optimizer.slt`, under "padded with NULLs" (1), "No sort moves below an OFFSET" (2)
-//! and "leaves its LIMIT" (3). No upstream issue is known.
+//! and "leaves its LIMIT" (3).
+//!
+//! Upstream: <https://github.com/apache/datafusion/pull/25408> proposes to stop the pushdown of (2), though for the
+//! sake of speed. For (1) and (3) no issue is known.
 
 use std::fmt;
 use std::sync::Arc;
@@ -29,25 +34,26 @@ use super::Physical;
 use crate::walk::Walk;
 
 /// Applies the rule that places sorts.
-pub(super) fn screened(
+pub(super) fn place_sorts(
     rule: &Physical,
     plan: Arc<dyn ExecutionPlan>,
     config: &ConfigOptions,
 ) -> Result<Arc<dyn ExecutionPlan>> {
-    let sorted = rule.optimize(with_screens(plan)?, config)?;
-    // Later rules join a limit above to the OFFSET.
+    let sorted = rule.optimize(add_barriers(plan)?, config)?;
+    // This barrier must go again, so that later rules can combine the OFFSET with a limit above it.
     let done = sorted.transform_up(|node| match node.downcast_ref::<SortBarrierExec>() {
-        Some(screen) if screen.of == Screened::Offset => Ok(Transformed::yes(screen.input.clone())),
+        Some(barrier) if barrier.kind == BarrierKind::Offset => Ok(Transformed::yes(barrier.input.clone())),
         _ => Ok(Transformed::no(node)),
     });
     done.data()
 }
 
-/// The plan with a [`SortBarrierExec`] above each such OFFSET, and each padded input that has a constant, and with such limits.
-fn with_screens(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
+/// Adds a [`SortBarrierExec`] above each OFFSET without LIMIT and each NULL-padded input that has a constant. Adds a
+/// limit above each top-k sort that has another sort below it.
+fn add_barriers(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     let done = plan.transform_up(|node| {
         if node.downcast_ref::<GlobalLimitExec>().is_some_and(|limit| limit.fetch().is_none()) {
-            return Ok(Transformed::yes(SortBarrierExec::above(node, Screened::Offset)));
+            return Ok(Transformed::yes(SortBarrierExec::above(node, BarrierKind::Offset)));
         }
         if let Some(rows) = node.downcast_ref::<SortExec>().and_then(SortExec::fetch)
             && node.children()[0].exists(|below| Ok(below.is::<SortExec>()))?
@@ -59,7 +65,7 @@ fn with_screens(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> 
             Ok(
                 match sides.next() == Some(true) && !input.properties().equivalence_properties().constants().is_empty()
                 {
-                    true => Transformed::yes(SortBarrierExec::above(input, Screened::Padded)),
+                    true => Transformed::yes(SortBarrierExec::above(input, BarrierKind::Padded)),
                     false => Transformed::no(input),
                 },
             )
@@ -68,7 +74,7 @@ fn with_screens(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> 
     done.data()
 }
 
-/// Whether it pads its first input, and its second.
+/// Whether a node may replace the columns of its first input, and of its second, by NULLs.
 fn pads(node: &Arc<dyn ExecutionPlan>) -> [bool; 2] {
     if let Some(groups) = node.downcast_ref::<AggregateExec>() {
         return [groups.group_expr().has_grouping_set() && *groups.mode() == AggregateMode::Partial, false];
@@ -80,29 +86,29 @@ fn pads(node: &Arc<dyn ExecutionPlan>) -> [bool; 2] {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Screened {
-    /// Nothing is known of the values.
+enum BarrierKind {
+    /// Hides the input's constants, equivalences and order.
     Padded,
-    /// All is known that was, the order too.
+    /// Keeps all properties of the input, including its order.
     Offset,
 }
 
-/// The rows of its input. It does not say that it keeps their order, so that no sort passes it.
+/// Passes its input through. It does not declare that it maintains the order, so no sort is pushed below it.
 #[derive(Debug)]
 struct SortBarrierExec {
-    of: Screened,
+    kind: BarrierKind,
     input: Arc<dyn ExecutionPlan>,
     properties: Arc<PlanProperties>,
 }
 
 impl SortBarrierExec {
-    fn above(input: Arc<dyn ExecutionPlan>, of: Screened) -> Arc<dyn ExecutionPlan> {
+    fn above(input: Arc<dyn ExecutionPlan>, kind: BarrierKind) -> Arc<dyn ExecutionPlan> {
         let known = PlanProperties::clone(input.properties());
-        let properties = match of {
-            Screened::Padded => known.with_eq_properties(EquivalenceProperties::new(input.schema())),
-            Screened::Offset => known,
+        let properties = match kind {
+            BarrierKind::Padded => known.with_eq_properties(EquivalenceProperties::new(input.schema())),
+            BarrierKind::Offset => known,
         };
-        Arc::new(SortBarrierExec { of, input, properties: Arc::new(properties) })
+        Arc::new(SortBarrierExec { kind, input, properties: Arc::new(properties) })
     }
 }
 
@@ -137,7 +143,7 @@ impl ExecutionPlan for SortBarrierExec {
     }
 
     fn with_new_children(self: Arc<Self>, children: Vec<Arc<dyn ExecutionPlan>>) -> Result<Arc<dyn ExecutionPlan>> {
-        Ok(SortBarrierExec::above(children[0].clone(), self.of))
+        Ok(SortBarrierExec::above(children[0].clone(), self.kind))
     }
 
     fn execute(&self, partition: usize, context: Arc<TaskContext>) -> Result<SendableRecordBatchStream> {

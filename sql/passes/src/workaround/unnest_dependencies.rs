@@ -19,7 +19,7 @@ use datafusion::logical_expr::{Expr, LogicalPlan, Projection, Unnest};
 use crate::inline_udf::{Body, Kernel};
 use crate::walk::{Walk, WalkNested};
 
-/// What these expressions are called.
+/// The name of the identity function.
 const REPEATED: &str = "repeated";
 
 fn is_repeated(expr: &Expr) -> bool {
@@ -30,44 +30,44 @@ fn is_repeated(expr: &Expr) -> bool {
     }
 }
 
-/// The columns above an UNNEST of which such a thing is believed, or will be.
-fn believed(unnest: &Unnest) -> HashSet<usize> {
+/// The output columns of an UNNEST that DataFusion takes to be unique, or will.
+fn list_assumed_keys(unnest: &Unnest) -> HashSet<usize> {
     let known = unnest.schema.functional_dependencies().iter().flat_map(|d| d.source_indices.iter().copied());
-    // Of a window's function at hand the optimiser finds it out only later.
-    let below = unnest.dependency_indices.iter().enumerate().filter(|(_, n)| is_of_window(&unnest.input, **n));
+    // The dependencies of window functions appear only during optimization.
+    let below = unnest.dependency_indices.iter().enumerate().filter(|(_, n)| depends_on_window(&unnest.input, **n));
     known.chain(below.map(|(n, _)| n)).collect()
 }
 
-/// Whether a column is made of what a window's function answers.
-fn is_of_window(plan: &LogicalPlan, n: usize) -> bool {
+/// Whether a column is computed from the result of a window function.
+fn depends_on_window(plan: &LogicalPlan, n: usize) -> bool {
     match plan {
         LogicalPlan::Projection(projection) => projection.expr.get(n).is_some_and(|expr| {
             let schema = projection.input.schema();
             let mut places = expr.column_refs().into_iter().filter_map(|column| schema.maybe_index_of_column(column));
-            places.any(|place| is_of_window(&projection.input, place))
+            places.any(|place| depends_on_window(&projection.input, place))
         }),
-        LogicalPlan::Window(window) => n >= window.input.schema().fields().len() || is_of_window(&window.input, n),
+        LogicalPlan::Window(window) => n >= window.input.schema().fields().len() || depends_on_window(&window.input, n),
         _ => false,
     }
 }
 
-/// The plan without such beliefs. Where that is done already it stays as it is.
+/// Hides the false dependencies above each UNNEST. Does nothing to a plan that it has rewritten before.
 pub fn clear_unnest_dependencies(plan: LogicalPlan) -> Result<LogicalPlan> {
     let mut found = false;
     plan.apply_nested(|node| {
-        found |= matches!(node, LogicalPlan::Unnest(unnest) if !believed(unnest).is_empty());
+        found |= matches!(node, LogicalPlan::Unnest(unnest) if !list_assumed_keys(unnest).is_empty());
         Ok(if found { TreeNodeRecursion::Stop } else { TreeNodeRecursion::Continue })
     })?;
     if !found {
         return Ok(plan);
     }
-    // What stands above has taken over what was believed below.
+    // The schemas above a rewritten node have inherited its dependencies, so they must be recomputed.
     let stale = Cell::new(false);
     plan.transform_up_nested(|node| {
         let done = matches!(&node, LogicalPlan::Projection(projection) if projection.expr.iter().any(is_repeated));
         let changed = node.map_children(|child| match child {
-            LogicalPlan::Unnest(unnest) if !done && !believed(&unnest).is_empty() => {
-                let sources = believed(&unnest);
+            LogicalPlan::Unnest(unnest) if !done && !list_assumed_keys(&unnest).is_empty() => {
+                let sources = list_assumed_keys(&unnest);
                 hide_dependencies(LogicalPlan::Unnest(unnest), &sources).map(Transformed::yes)
             }
             other => Ok(Transformed::no(other)),

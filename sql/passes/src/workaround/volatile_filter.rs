@@ -1,6 +1,7 @@
 //! Keeps a volatile condition at the place where the query has it.
 //!
-//! - Bug: DataFusion 55 pushes a condition without columns below joins, groups, windows and `unnest`, even if it is volatile.
+//! - Bug: DataFusion 55 pushes a condition without columns below joins, groups, windows and `unnest`, even if it is
+//!   volatile.
 //! - Example: `SELECT * FROM a, b WHERE random() < 0.2` samples rows of `a` instead of pairs.
 //! - Remedy: such conditions get a filter of their own, which the rule skips. Those of ON are taken out while it runs.
 //! - Removal test: `tests/slt/select/volatile.slt`, "A volatile condition".

@@ -3,10 +3,12 @@
 //! - Bugs: a running `min` or `max` counts as sorted wherever its NULLs belong. Boolean and bitwise aggregates are
 //!   reversed to share a sort, though they cannot retract a row. The order of a key such as `a < b` is derived from
 //!   value ranges, which some types lack.
-//! - Example: `SELECT max(k) OVER (ORDER BY d, id) AS most FROM t ORDER BY most NULLS LAST` loses its final sort.
+//! - Examples: `SELECT max(k) OVER (ORDER BY d, id) AS most FROM t ORDER BY most NULLS LAST` loses its final sort. The
+//!   other two are `SELECT bool_or(k > 1) OVER (ORDER BY id), max(1) OVER (ORDER BY id DESC) FROM t` and, for a
+//!   `numeric` column, `SELECT row_number() OVER (PARTITION BY n > 0 ORDER BY id) FROM t`.
 //! - Remedy: wrap these aggregates so that they promise no order, and compute such keys as columns below the window.
 //! - Removal test: `tests/slt/select/optimizer.slt`, the three records under "Windows."
-//! - No upstream issue is known.
+//! - Upstream: no issue is known.
 
 use std::sync::Arc;
 
@@ -24,11 +26,10 @@ use sightline_syntax::column_names::hide;
 use crate::inspect::with_calls;
 use crate::walk::Walk;
 
-/// A running `min` or `max` is taken to be sorted, wherever its NULLs are wanted. The others are turned around to share a sort, though
-/// they cannot take a row back.
-const MISTAKEN: [&str; 7] = ["min", "max", "bool_and", "bool_or", "bit_and", "bit_or", "bit_xor"];
+/// The aggregates that DataFusion wrongly takes to be sorted (`min`, `max`) or reversible (the others).
+const AFFECTED: [&str; 7] = ["min", "max", "bool_and", "bool_or", "bit_and", "bit_or", "bit_xor"];
 
-/// A node of window functions, when no rule moves anything any more.
+/// Rewrites a window node after logical optimization.
 pub(super) fn finished(node: LogicalPlan) -> Result<LogicalPlan> {
     let (names, mut keys) = (NamePreserver::new(&node), Vec::new());
     let node = node.map_expressions(|expr| {
@@ -36,7 +37,7 @@ pub(super) fn finished(node: LogicalPlan) -> Result<LogicalPlan> {
         let done = expr.transform_down(|e| {
             let Expr::WindowFunction(mut call) = e else { return Ok(Transformed::no(e)) };
             if let WindowFunctionDefinition::AggregateUDF(function) = &mut call.fun
-                && MISTAKEN.contains(&function.name())
+                && AFFECTED.contains(&function.name())
             {
                 *function = Arc::new(AggregateUDF::new_from_impl(Unordered(function.clone())));
             }
@@ -50,16 +51,17 @@ pub(super) fn finished(node: LogicalPlan) -> Result<LogicalPlan> {
     let node =
         with_calls(node.data, keys.into_iter().enumerate().map(|(n, key)| key.alias(hide("window key", n))).collect())?;
     match node {
-        LogicalPlan::Projection(_) => node.map_children(|window| by_keys(window).map(Transformed::yes)).data(),
-        window => by_keys(window),
+        LogicalPlan::Projection(_) => node.map_children(|window| split_by_keys(window).map(Transformed::yes)).data(),
+        window => split_by_keys(window),
     }
 }
 
-/// The functions of one node have to have the same keys, but each copy of a subquery among them has become a column of its own.
-fn by_keys(node: LogicalPlan) -> Result<LogicalPlan> {
+/// Splits a window node by keys. Its functions must share their keys, but each copy of a subquery in them has become a
+/// column of its own.
+fn split_by_keys(node: LogicalPlan) -> Result<LogicalPlan> {
     let LogicalPlan::Window(window) = &node else { return Ok(node) };
-    let alike = |a: &Expr, b: &Expr| keys(a) == keys(b);
-    let groups = window.window_expr.chunk_by(alike).collect::<Vec<_>>();
+    let has_same_keys = |a: &Expr, b: &Expr| keys(a) == keys(b);
+    let groups = window.window_expr.chunk_by(has_same_keys).collect::<Vec<_>>();
     if groups.len() < 2 {
         return Ok(node);
     }
@@ -76,7 +78,7 @@ fn keys(call: &Expr) -> Option<(&[Expr], &[SortExpr])> {
     }
 }
 
-/// That rows are sorted by `a < b` is found out by the ranges of both, which not all types have: such a key is computed below.
+/// Replaces a key that contains an operator by a column, and adds the key to those that are computed below the window.
 fn as_column(key: &mut Expr, keys: &mut Vec<Expr>) -> Result<()> {
     if key.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_))))? {
         let n = keys.iter().position(|known| known == key).unwrap_or(keys.len());
