@@ -1,5 +1,6 @@
 # Build it from the repository's root: docker build --file packaging/Dockerfile --tag sightline .
 
+# packaging/publish.sh replaces this stage with the content of a tarball.
 FROM rust:1.95-bookworm AS build
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends libclang-dev nodejs npm python3
@@ -9,7 +10,8 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
     console=$(clients/console/build.sh) \
     && SIGHTLINE_DEV_CONSOLE=$console cargo build --locked --release --package sightline-server \
-    && install -D target/release/sightline /out/usr/bin/sightline \
+    && packaging/split_symbols.sh target/release/sightline /symbols \
+    && install -D /symbols/sightline /out/usr/bin/sightline \
     && install -D -m 644 LICENSE /out/usr/share/doc/sightline/LICENSE \
     && packaging/collect_licenses.py /out/usr/share/doc/sightline/licenses
 

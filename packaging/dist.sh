@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Packs a binary that was built on this machine as a tarball and a Debian package, and writes SHA256SUMS.
+# Packs a binary that was built on this machine as a tarball and a Debian package, its symbols as an archive of their own,
+# and writes SHA256SUMS. The symbols are those in the binary, or else in sightline.debug beside it.
 #
-# Usage: packaging/dist.sh BINARY OUT_DIR    Prints the paths of the three files. Needs dpkg-dev and Python, but not root.
+# Usage: packaging/dist.sh BINARY OUT_DIR    Prints the paths of the files. Needs dpkg-dev and Python, but not root.
 set -euo pipefail
 umask 022
 
@@ -37,6 +38,13 @@ copy_documents() {
     cp -r --no-preserve=mode "$root"/{LICENSE,*.md,docs} "$work/licenses" "$1"
 }
 
+# Unpacks into the tarball's folder. Not .tar.gz, so that a pattern for the tarball matches one file.
+make_symbols_archive() {
+    install -D -m 644 "$symbols" "$work/symbols/$tar_name/sightline.debug"
+    XZ_OPT=-2 tar --create --xz --owner=0 --group=0 --numeric-owner \
+        --file "$work/$tar_name.debug.tar.xz" --directory "$work/symbols" "$tar_name"
+}
+
 make_tarball() {
     copy_documents "$work/$tar_name"
     install -m 755 "$binary" "$work/$tar_name/sightline"
@@ -69,12 +77,23 @@ make_deb() {
     dpkg-deb --root-owner-group -Zgzip -z6 --build "$tree" "$work/$deb_name" >/dev/null
 }
 
+if [[ $(readelf --section-headers "$binary") == *.symtab* ]]; then
+    "$packaging/split_symbols.sh" "$binary" "$work/split"
+    binary=$work/split/sightline
+fi
+symbols=$(dirname "$binary")/sightline.debug
+files=("$tar_name.tar.gz" "$deb_name")
+
 "$packaging/collect_licenses.py" "$work/licenses"
 make_tarball
 make_deb
-(cd "$work" && sha256sum "$tar_name.tar.gz" "$deb_name" >SHA256SUMS)
+if [[ -f $symbols ]]; then
+    make_symbols_archive
+    files+=("$tar_name.debug.tar.xz")
+fi
+(cd "$work" && sha256sum "${files[@]}" >SHA256SUMS)
 mkdir -p "$out"
-for file in "$tar_name.tar.gz" "$deb_name" SHA256SUMS; do
+for file in "${files[@]}" SHA256SUMS; do
     mv "$work/$file" "$out"
     echo "$out/$file"
 done

@@ -47,10 +47,14 @@ class DistTest(unittest.TestCase):
         name = f"sightline-1.2.3-linux-{platform.machine()}"
         architecture = subprocess.check_output(["dpkg", "--print-architecture"], text=True).strip()
         checked = subprocess.check_output(["sha256sum", "--check", "SHA256SUMS"], cwd=out, text=True)
-        self.assertEqual(checked, f"{name}.tar.gz: OK\nsightline_1.2.3_{architecture}.deb: OK\n")
+        files = [f"{name}.tar.gz", f"sightline_1.2.3_{architecture}.deb", f"{name}.debug.tar.xz"]
+        self.assertEqual(checked.splitlines(), [f"{file}: OK" for file in files])
         with tarfile.open(out / f"{name}.tar.gz") as archive:
             self.assertLessEqual({f"{name}/{path}" for path in DOCUMENTS}, set(archive.getnames()))
             self.assertEqual(archive.getmember(f"{name}/sightline").mode, 0o755)
+            self.assertNotIn(b".symtab", archive.extractfile(f"{name}/sightline").read())
+        with tarfile.open(out / f"{name}.debug.tar.xz") as archive:
+            self.assertIn(b".symtab", archive.extractfile(f"{name}/sightline.debug").read())
 
     def test_debian_package(self):
         (deb,) = self.make_packages().glob("*.deb")
@@ -59,6 +63,7 @@ class DistTest(unittest.TestCase):
             self.assertLessEqual({f"./usr/share/doc/sightline/{path}" for path in DOCUMENTS}, set(data.getnames()))
             self.assertEqual({(member.uid, member.gid) for member in data}, {(0, 0)})
             self.assertEqual(data.getmember("./usr/bin/sightline").mode, 0o755)
+            self.assertNotIn(b".symtab", data.extractfile("./usr/bin/sightline").read())
             self.assertEqual(data.getmember("./lib/systemd/system/sightline.service").mode, 0o644)
             # dpkg would remove a folder that the package owns.
             self.assertNotIn("./var/lib/sightline", data.getnames())
