@@ -1,10 +1,12 @@
-//! Embeds the console that `./dev` has built. Without one, the server only says how to get it.
+//! Embeds the console: the one that `./dev` has built, or else one built here. Without npm, the server has none.
 
 use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
-/// The folder that `clients/console/build.sh` prints. Its name changes with its content.
+/// The folder that [`SCRIPT`] prints, whose name changes with its content. An empty value leaves the console out.
 const VARIABLE: &str = "SIGHTLINE_DEV_CONSOLE";
+const SCRIPT: &str = "../../clients/console/build.sh";
 
 fn list_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
@@ -18,10 +20,44 @@ fn list_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     Ok(())
 }
 
+fn run_script(arguments: &[&str]) -> io::Result<String> {
+    let output = Command::new("bash").arg(SCRIPT).args(arguments).output()?;
+    if !output.status.success() {
+        let errors = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!("clients/console/build.sh failed:\n{}", errors.trim())));
+    }
+    String::from_utf8(output.stdout).map_err(io::Error::other)
+}
+
+fn build_console(out: &str) -> io::Result<PathBuf> {
+    for source in run_script(&["--sources"])?.lines() {
+        println!("cargo::rerun-if-changed={source}");
+    }
+    if Command::new("npm").arg("--version").stdout(Stdio::null()).status().is_err() {
+        return Err(io::Error::other("npm was not found. Install Node.js 18 or newer with npm, and build again."));
+    }
+    Ok(run_script(&["--in", out])?.trim_end().into())
+}
+
+fn find_console(out: &str) -> Option<PathBuf> {
+    if let Some(folder) = env::var_os(VARIABLE) {
+        return (!folder.is_empty()).then(|| folder.into());
+    }
+    // Only a warning: the database works without the console, and npm may have no network.
+    build_console(out)
+        .inspect_err(|error| {
+            for line in format!("This build has no web console: {error}").lines() {
+                println!("cargo::warning={line}");
+            }
+        })
+        .ok()
+}
+
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-env-changed={VARIABLE}");
+    let out = env::var("OUT_DIR").map_err(io::Error::other)?;
     let mut entries = Vec::new();
-    if let Some(folder) = env::var_os(VARIABLE).filter(|folder| !folder.is_empty()) {
+    if let Some(folder) = find_console(&out) {
         let (folder, mut files) = (fs::canonicalize(folder)?, Vec::new());
         list_files(&folder, &mut files)?;
         files.sort();
@@ -30,6 +66,5 @@ fn main() -> io::Result<()> {
             entries.push(format!("({name:?}, include_bytes!({:?})),\n", path.to_string_lossy()));
         }
     }
-    let out = env::var_os("OUT_DIR").ok_or_else(|| io::Error::other("cargo did not set OUT_DIR"))?;
     fs::write(Path::new(&out).join("console_files.rs"), format!("&[\n{}]", entries.concat()))
 }

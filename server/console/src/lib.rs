@@ -27,8 +27,8 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self' 'u
      connect-src 'self'; frame-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 const HTML: &str = "text/html; charset=utf-8";
 const TEXT: &str = "text/plain; charset=utf-8";
-const NOT_BUILT: &str = "This server has no console. Build it with ./dev build, or set console_dir to the folder that \
-     clients/console/build.sh prints.\n";
+const NOT_BUILT: &str = "This server has no console. Build it with ./dev build, or with cargo where npm is installed, \
+     or set console_dir to the folder that clients/console/build.sh prints.\n";
 
 /// These are pages, so they are not in the API's list of routes.
 fn routes() -> Router<Arc<Shared>> {
