@@ -48,9 +48,8 @@ pub(crate) struct Effect {
     pub(crate) versions: u64,
 }
 
-/// The versions of one table's rows that go.
-#[derive(Default)]
 /// The versions of one table's rows that are erased.
+#[derive(Default)]
 struct Change {
     deleted: Deletes,
     /// Disjoint sets, whose current rows are written again without these columns.
