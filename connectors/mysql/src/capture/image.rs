@@ -173,10 +173,35 @@ impl Decoder {
             }
             _ => {
                 let text = self.encoding.decode_without_bom_handling_and_without_replacement(bytes);
-                out.push_str(&text.ok_or_else(|| report_bad_text(&self.column.character_set))?);
+                let text = text.ok_or_else(|| report_bad_text(&self.column.character_set))?;
+                if self.column.character_set == "gb18030" {
+                    push_gb18030(out, bytes, &text);
+                } else {
+                    out.push_str(&text);
+                }
             }
         }
         Ok(())
+    }
+}
+
+/// `text` is what encoding_rs made of the bytes. It follows the standard of 2022, whereas MySQL still maps 19 codes to
+/// private use, such as A6D9 to U+E78D instead of U+FE10. Changes must have the same text as the first copy.
+fn push_gb18030(out: &mut String, mut bytes: &[u8], text: &str) {
+    for decoded in text.chars() {
+        let (width, private) = match *bytes {
+            [0x81..=0xfe, b'0'..=b'9', ..] => (4, None),
+            [0xa3, 0xa0, ..] => (2, Some(0xe5e5)),
+            [0xa6, low @ 0xd9..=0xdf, ..] => (2, Some(0xe78d + u32::from(low - 0xd9))),
+            [0xa6, low @ 0xec..=0xed, ..] => (2, Some(0xe794 + u32::from(low - 0xec))),
+            [0xa6, 0xf3, ..] => (2, Some(0xe796)),
+            [0xfe, low @ (0x59 | 0x61 | 0x66 | 0x67 | 0x6d | 0x7e), ..] => (2, Some(0xe81e + u32::from(low - 0x59))),
+            [0xfe, low @ (0x90 | 0xa0), ..] => (2, Some(0xe854 + u32::from(low - 0x90))),
+            [0x81..=0xfe, ..] => (2, None),
+            _ => (1, None),
+        };
+        out.push(private.and_then(char::from_u32).unwrap_or(decoded));
+        bytes = bytes.get(width..).unwrap_or_default();
     }
 }
 

@@ -47,7 +47,7 @@ fn push_value(out: &mut String, kind: u8, mut data: Reader<'_>, depth: usize) ->
         LITERAL => out.push_str(["null", "true", "false"][data.read_size(1)?.min(2)]),
         INT16 | INT32 | INT64 => push_display(out, data.read_signed(2 << ((kind - INT16) / 2))?),
         UINT16 | UINT32 | UINT64 => push_display(out, data.read_unsigned(2 << ((kind - UINT16) / 2))?),
-        DOUBLE => push_display(out, format_args!("{:?}", f64::from_bits(data.read_unsigned(8)?))),
+        DOUBLE => push_double(out, f64::from_bits(data.read_unsigned(8)?)),
         STRING => push_string(out, parse_utf8(read_variable(&mut data)?)?),
         OPAQUE => push_opaque(out, data.read_byte()?, read_variable(&mut data)?)?,
         _ => return Err(report_bad_response("a JSON value has an unknown type")),
@@ -78,6 +78,16 @@ fn push_container(out: &mut String, kind: u8, data: Reader<'_>, depth: usize) ->
     }
     out.push(if is_object { '}' } else { ']' });
     Ok(())
+}
+
+/// Uses an exponent where MySQL does, since `jsonb` keeps the scale: `1e15` and `1000000000000000.0` print differently.
+fn push_double(out: &mut String, number: f64) {
+    let is_whole = number.fract() == 0.0;
+    match number.abs() {
+        ..1e15 if is_whole => push_display(out, format_args!("{number:.1}")),
+        1e-15.. if !is_whole => push_display(out, number),
+        _ => push_display(out, format_args!("{number:e}")),
+    }
 }
 
 /// A value of an SQL type.
