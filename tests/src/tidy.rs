@@ -301,7 +301,9 @@ fn manifests_inherit_from_the_workspace() {
         let folder = path.trim_end_matches("/Cargo.toml");
         let listed = root.contains(&format!("\"{folder}\"")) && ARROWS.iter().any(|(known, ..)| *known == folder);
         assert!(
-            listed || ["clients/samples/rust", "clients/sqlx", "fuzz", "storage/rocksdb"].contains(&folder),
+            listed
+                || ["clients/samples/rust", "clients/sqlx", "fuzz", "storage/rocksdb", "tests/oracle/binlog"]
+                    .contains(&folder),
             "{path} is no member of the workspace, or unknown to tidy"
         );
     }
