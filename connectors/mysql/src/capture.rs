@@ -32,8 +32,8 @@ use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteTa
 use sightline_connectors::failure::{POSITION_LOST, report_bad_response};
 use sightline_types::error::{Error, Result, SqlState};
 
-use self::follower::Follower;
-use self::tables::{Captured, compute_checksum, read_capturable, report_change};
+use self::follower::{Connect, Follower};
+use self::tables::{Captured, compute_checksum, has_primary_key, read_capturable, report_change};
 use crate::connection::Connection;
 use crate::rows::{Rows, Statement};
 use crate::select::{quote_table, write_select};
@@ -169,6 +169,7 @@ impl LogCapture {
             let table = read_capturable(&mut connection, &known.name).await?;
             // On resuming, columns that the receiver lacks are left out until the log adds them.
             let mut captured = Captured::new(known.clone(), &table)?;
+            captured.has_primary_key = has_primary_key(&mut connection, &captured).await?;
             // The log will not announce the columns that were added before the snapshot.
             if stored.is_none() && captured.layout.len() < table.columns.len() {
                 let added = table.columns.iter().filter(|column| !captured.has_column(&column.name));
@@ -182,7 +183,13 @@ impl LogCapture {
         } else if position.columns != compute_checksum(&tables) {
             return Err(report_change("a captured table", "the definition of a column has changed"));
         }
-        let follower = Follower::new(&connection, &settings, slot, tables, position);
+        let (context, server) = (connection.context.clone(), connection.server.clone());
+        let reservation = context.memory.open_reservation();
+        let connect: Connect = Box::new(move || {
+            let (context, server) = (context.clone(), server.clone());
+            Box::pin(async move { Connection::open(&context, &server).await })
+        });
+        let follower = Follower::new(connect, reservation, &settings, slot, tables, position);
         Ok(LogCapture {
             pending,
             copy: stored.is_none().then_some(TableCopy { connection, table: 0, rows: None }),

@@ -45,6 +45,26 @@ impl Table {
 }
 
 impl Column {
+    /// Takes a row of `information_schema.columns`.
+    pub(crate) fn parse([name, type_name, full_type, character_set, key, nullable]: [String; 6]) -> Column {
+        let tokens = split_tokens(&full_type);
+        let is_unsigned = tokens.iter().any(|token| token.is("unsigned"));
+        let sizes: Vec<u16> = tokens.iter().filter_map(|token| token.get_text()?.parse().ok()).collect();
+        let labels =
+            tokens.into_iter().filter_map(|token| if let Token::Text(text) = token { Some(text) } else { None });
+        Column {
+            ty: choose_type(&type_name, &sizes, is_unsigned),
+            labels: labels.collect(),
+            is_key: key == "PRI",
+            is_nullable: nullable == "YES",
+            name,
+            type_name,
+            full_type,
+            character_set,
+            is_unsigned,
+        }
+    }
+
     pub(crate) fn describe(&self) -> RemoteColumn {
         RemoteColumn { name: self.name.clone(), ty: self.ty.clone(), is_nullable: self.is_nullable }
     }
@@ -66,26 +86,11 @@ pub(crate) async fn read_tables(
         quote_text(schema)
     );
     let mut tables = BTreeMap::<String, Vec<Column>>::new();
-    for [table, name, type_name, full_type, character_set, key, nullable] in connection.query_rows::<7>(&query).await? {
+    for [table, definition @ ..] in connection.query_rows::<7>(&query).await? {
         if only.is_some_and(|only| !only.contains(&table)) {
             continue;
         }
-        let tokens = split_tokens(&full_type);
-        let is_unsigned = tokens.iter().any(|token| token.is("unsigned"));
-        let sizes: Vec<u16> = tokens.iter().filter_map(|token| token.get_text()?.parse().ok()).collect();
-        let labels =
-            tokens.into_iter().filter_map(|token| if let Token::Text(text) = token { Some(text) } else { None });
-        tables.entry(table).or_default().push(Column {
-            ty: choose_type(&type_name, &sizes, is_unsigned),
-            labels: labels.collect(),
-            is_key: key == "PRI",
-            is_nullable: nullable == "YES",
-            name,
-            type_name,
-            full_type,
-            character_set,
-            is_unsigned,
-        });
+        tables.entry(table).or_default().push(Column::parse(definition));
     }
     if tables.is_empty() {
         let query = format!("SELECT 1 FROM information_schema.schemata WHERE schema_name = {}", quote_text(schema));

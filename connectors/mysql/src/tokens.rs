@@ -33,6 +33,11 @@ impl Token {
 
 /// Comments are dropped, except for those that the server executes: `/*!50100 … */`.
 pub(crate) fn split_tokens(statement: &str) -> Vec<Token> {
+    split_tokens_in_mode(statement, true)
+}
+
+/// `has_escapes` is false in the SQL mode `NO_BACKSLASH_ESCAPES`.
+pub(crate) fn split_tokens_in_mode(statement: &str, has_escapes: bool) -> Vec<Token> {
     let is_word = |c: &char| c.is_ascii_alphanumeric() || matches!(c, '_' | '$') || !c.is_ascii();
     let (mut chars, mut tokens) = (statement.chars().peekable(), Vec::new());
     let mut is_in_executed_comment = false;
@@ -51,8 +56,8 @@ pub(crate) fn split_tokens(statement: &str) -> Vec<Token> {
                 }
             }
             '*' if is_in_executed_comment && chars.next_if_eq(&'/').is_some() => is_in_executed_comment = false,
-            '`' => tokens.push(Token::Name(read_quoted(&mut chars, first))),
-            '\'' | '"' => tokens.push(Token::Text(read_quoted(&mut chars, first))),
+            '`' => tokens.push(Token::Name(read_quoted(&mut chars, first, false))),
+            '\'' | '"' => tokens.push(Token::Text(read_quoted(&mut chars, first, has_escapes))),
             _ if is_word(&first) => {
                 let rest = std::iter::from_fn(|| chars.next_if(is_word));
                 tokens.push(Token::Word(std::iter::once(first).chain(rest).collect()));
@@ -64,12 +69,12 @@ pub(crate) fn split_tokens(statement: &str) -> Vec<Token> {
     tokens
 }
 
-fn read_quoted(chars: &mut Peekable<Chars<'_>>, quote: char) -> String {
+fn read_quoted(chars: &mut Peekable<Chars<'_>>, quote: char, has_escapes: bool) -> String {
     let mut text = String::new();
     while let Some(c) = chars.next() {
         match c {
             _ if c == quote && chars.next_if_eq(&quote).is_none() => break,
-            '\\' if quote != '`' => match chars.next() {
+            '\\' if has_escapes => match chars.next() {
                 Some('n') => text.push('\n'),
                 Some('r') => text.push('\r'),
                 Some('t') => text.push('\t'),

@@ -17,11 +17,13 @@
 //! It does not guess. Where the log lacks changes or may have some that did not commit (writes logged as statements,
 //! partial rows, XA, a rollback), it fails. Only a value that cannot be converted rejects just its row.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use sightline_connectors::Context;
+use futures::future::BoxFuture;
 use sightline_connectors::chunk::{CHUNK_BYTES, CHUNK_ROWS};
 use sightline_connectors::database::{Cell, Event};
 use sightline_connectors::failure::{POSITION_LOST, is_row_error, report_bad_response, report_lost_connection};
@@ -33,10 +35,10 @@ use super::image::{Format, read_formats};
 use super::statements::{Effect, NewColumn, Target, classify};
 use super::tables::{Captured, compute_checksum, read_capturable, report_change};
 use super::{Position, Settings, refuse_log};
-use crate::connection::{Connection, Server};
+use crate::connection::Connection;
 use crate::reader::{Reader, is_bit_set};
 use crate::select::quote_table;
-use crate::tokens::{Token, split_tokens};
+use crate::tokens::{Token, split_tokens_in_mode};
 
 const COM_BINLOG_DUMP: u8 = 0x12;
 /// Asks for checksums, a heartbeat every 5 seconds, and MariaDB's own events.
@@ -48,6 +50,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// first.
 const STATEMENT_BYTES_MAX: usize = 1 << 20;
 const HEADER_BYTES: usize = 19;
+/// A bit of `sql_mode`.
+const NO_BACKSLASH_ESCAPES: u64 = 1 << 20;
 
 const QUERY: u8 = 2;
 const ROTATE: u8 = 4;
@@ -68,6 +72,9 @@ const TRANSACTION_PAYLOAD: u8 = 40;
 const MARIADB_GTID: u8 = 162;
 const MARIADB_COMPRESSED: std::ops::RangeInclusive<u8> = 165..=171;
 
+/// Opens a connection to the source.
+pub(super) type Connect = Box<dyn Fn() -> BoxFuture<'static, Result<Connection>> + Send + Sync>;
+
 #[derive(Clone, Copy)]
 struct Header {
     /// In seconds since 1970.
@@ -80,8 +87,7 @@ struct Header {
 pub(super) struct Follower {
     pub(super) tables: Vec<Captured>,
     pub(super) position: Position,
-    context: Context,
-    server: Arc<Server>,
+    connect: Connect,
     replica_id: u32,
     ignores_case: bool,
     /// Opened by the first read.
@@ -103,7 +109,8 @@ pub(super) struct Follower {
 
 impl Follower {
     pub(super) fn new(
-        connection: &Connection,
+        connect: Connect,
+        reservation: Box<dyn Reservation>,
         settings: &Settings,
         slot: &str,
         tables: Vec<Captured>,
@@ -112,8 +119,7 @@ impl Follower {
         Follower {
             tables,
             position,
-            context: connection.context.clone(),
-            server: connection.server.clone(),
+            connect,
             // The server disconnects an earlier reader with the same id. Real replicas usually have small ones.
             replica_id: crc32fast::hash(slot.as_bytes()) | (1 << 31),
             ignores_case: settings.get("lower_case_table_names") != "0",
@@ -125,7 +131,7 @@ impl Follower {
             has_changes: false,
             events: Vec::new(),
             event_bytes: 0,
-            reservation: connection.context.memory.open_reservation(),
+            reservation,
             failure: None,
         }
     }
@@ -172,7 +178,7 @@ impl Follower {
     }
 
     async fn request_log(&self) -> Result<Connection> {
-        let mut connection = Connection::open(&self.context, &self.server).await?;
+        let mut connection = (self.connect)().await?;
         connection.query(REPLICA_SETTINGS).await?;
         let Position { file, offset, .. } = &self.position;
         let request = [&offset.to_le_bytes()[..], &[0, 0], &self.replica_id.to_le_bytes(), file.as_bytes()].concat();
@@ -284,7 +290,12 @@ impl Follower {
 
     fn get_target(&self, index: usize) -> Target<'_> {
         let table = &self.tables[index];
-        Target { schema: &table.schema, name: &table.known.name.name, ignores_case: self.ignores_case }
+        Target {
+            schema: &table.schema,
+            name: &table.known.name.name,
+            ignores_case: self.ignores_case,
+            has_primary_key: table.has_primary_key,
+        }
     }
 
     async fn apply_statement(&mut self, header: Header, body: Reader<'_>) -> Result<()> {
@@ -322,7 +333,7 @@ impl Follower {
         let refuse = |change: &str| report_change(&quote_table(&name), change);
         // The types come from the catalog, by a second connection since the first is streaming. The catalog may be
         // ahead of this statement, so the known columns are checked again.
-        let table = read_capturable(&mut Connection::open(&self.context, &self.server).await?, &name).await?;
+        let table = read_capturable(&mut (self.connect)().await?, &name).await?;
         let current = Captured::new(self.tables[index].known.clone(), &table)?;
         if compute_checksum(&[current]) != compute_checksum(&self.tables[index..=index]) {
             return Err(refuse("the definition of a column has changed"));
@@ -403,9 +414,15 @@ fn parse_statement(kind: u8, mut body: Reader<'_>) -> Result<(String, Vec<Token>
     // The thread id and the duration precede this length, and an error code follows it.
     let database_bytes = usize::from(body.take(11)?[8]);
     let status_bytes = body.read_size(2)?;
-    body.take(status_bytes + if kind == EXECUTE_LOAD_QUERY { 13 } else { 0 })?;
+    body.take(if kind == EXECUTE_LOAD_QUERY { 13 } else { 0 })?;
+    // Both servers begin the status variables with the session's flags (code 0) and its SQL mode (code 1).
+    let has_escapes = match body.take(status_bytes)? {
+        [0, _, _, _, _, 1, mode @ ..] => Reader(mode).read_unsigned(8)? & NO_BACKSLASH_ESCAPES == 0,
+        _ => true,
+    };
     let database = String::from_utf8_lossy(&body.take(database_bytes + 1)?[..database_bytes]).into_owned();
-    Ok((database, split_tokens(&String::from_utf8_lossy(&body.0[..body.0.len().min(STATEMENT_BYTES_MAX)]))))
+    let text = String::from_utf8_lossy(&body.0[..body.0.len().min(STATEMENT_BYTES_MAX)]);
+    Ok((database, split_tokens_in_mode(&text, has_escapes)))
 }
 
 fn read_change(

@@ -59,7 +59,7 @@ fn read_logged_row(mut reader: Reader<'_>) -> Result<()> {
 }
 
 fn classify_statement(text: &str) {
-    let target = Target { schema: "shop", name: "t", ignores_case: true };
+    let target = Target { schema: "shop", name: "t", ignores_case: true, has_primary_key: true };
     if let Effect::AddColumns(added) = classify(&split_tokens(text), "shop", target) {
         for column in list_columns() {
             added.iter().for_each(|new| drop(new.compute_default(&column)));

@@ -5,6 +5,9 @@
 //! This module matches tokens and does not parse. In doubt it reports a change: that pauses the subscription, whereas a
 //! missed one would let the copy diverge unnoticed.
 
+#[cfg(test)]
+mod tests;
+
 use sightline_connectors::database::Cell;
 use sightline_types::sql_type::SqlType;
 
@@ -12,27 +15,21 @@ use crate::catalog::Column;
 use crate::select::{is_decimal, is_iso_time};
 use crate::tokens::Token;
 
+/// The words between a verb and the kind of its object.
+const MODIFIER_WORDS: &[&str] = &["ONLINE", "IGNORE", "OR", "REPLACE", "UNIQUE", "FULLTEXT", "SPATIAL", "VECTOR"];
 /// The words after ADD or DROP that name something without rows.
 const CONSTRAINT_WORDS: &[&str] = &["INDEX", "KEY", "UNIQUE", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK", "CONSTRAINT"];
 /// The first words of clauses that change neither columns nor rows.
-const HARMLESS_WORDS: &[&str] = &[
-    "ALGORITHM",
-    "ALTER",
-    "AUTO_INCREMENT",
-    "COMMENT",
-    "DISABLE",
-    "ENABLE",
-    "FORCE",
-    "LOCK",
-    "ROW_FORMAT",
-    "STATS_PERSISTENT",
-];
+const HARMLESS_WORDS: &[&str] =
+    &["ALGORITHM", "AUTO_INCREMENT", "COMMENT", "DISABLE", "ENABLE", "FORCE", "LOCK", "ROW_FORMAT", "STATS_PERSISTENT"];
 
 #[derive(Clone, Copy)]
 pub(super) struct Target<'a> {
     pub(super) schema: &'a str,
     pub(super) name: &'a str,
     pub(super) ignores_case: bool,
+    /// If not, a unique index of any name may be the key.
+    pub(super) has_primary_key: bool,
 }
 
 impl Target<'_> {
@@ -50,15 +47,29 @@ impl Target<'_> {
             [schema, Token::Symbol('.'), name, rest @ ..] => {
                 self.is(schema.get_text()?, name.get_text()?).then_some(rest)
             }
-            [name, rest @ ..] => self.is(database, name.get_text()?).then_some(rest),
+            // MariaDB reads `.t` as a table of the default database.
+            [Token::Symbol('.'), name, rest @ ..] | [name, rest @ ..] => {
+                self.is(database, name.get_text()?).then_some(rest)
+            }
             [] => None,
         }
     }
 
     fn is_mentioned(&self, tokens: &[Token], database: &str) -> bool {
-        // A name after a dot is qualified, and must not be tried as a table of the default database.
-        let mut starts = (0..tokens.len()).filter(|index| *index == 0 || tokens[index - 1] != Token::Symbol('.'));
-        starts.any(|index| self.strip_name(&tokens[index..], database).is_some())
+        // The rest of a qualified name must not be tried as a table of the default database.
+        let continues_name = |index: usize| match &tokens[..=index] {
+            [.., Token::Symbol('.'), _] => true,
+            [.., schema, Token::Symbol('.')] => schema.get_text().is_some(),
+            _ => false,
+        };
+        (0..tokens.len()).any(|index| !continues_name(index) && self.strip_name(&tokens[index..], database).is_some())
+    }
+
+    /// Whether the index that the tokens name may be the one that identifies the rows.
+    fn may_name_key(&self, tokens: &[Token]) -> bool {
+        // The names of indexes ignore case.
+        !self.has_primary_key
+            || tokens.iter().filter_map(Token::get_text).any(|name| name.eq_ignore_ascii_case("PRIMARY"))
     }
 }
 
@@ -75,7 +86,7 @@ pub(super) enum Effect {
 /// `database` is the default of the session that ran the statement.
 pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>) -> Effect {
     // MariaDB's SET STATEMENT … FOR statement.
-    if tokens.first().is_some_and(|first| first.is("SET")) {
+    while tokens.first().is_some_and(|first| first.is("SET")) {
         tokens = tokens.iter().position(|token| token.is("FOR")).map_or(&[][..], |index| &tokens[index + 1..]);
     }
     let Some((verb, rest)) = tokens.split_first() else { return Effect::None };
@@ -87,14 +98,20 @@ pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>)
         return target.strip_name(skip_words(rest, &["TABLE"]), database).map_or(Effect::None, |_| Effect::Truncate);
     }
     let has_modifier = |word: &str| rest.iter().take(2).any(|token| token.is(word));
-    let Some((object, rest)) = skip_words(rest, &["ONLINE", "IGNORE", "OR", "REPLACE"]).split_first() else {
+    let Some((object, rest)) = skip_words(rest, MODIFIER_WORDS).split_first() else {
         return Effect::None;
     };
     let (rest, is_table) = (skip_words(rest, &["IF", "EXISTS"]), object.is_any(&["TABLE", "TABLES"]));
     let replaces = verb.is("CREATE") && has_modifier("REPLACE");
+    if object.is("INDEX") && (verb.is("DROP") || replaces) {
+        return classify_dropped_index(rest, database, target);
+    }
     let is_removed = if object.is_any(&["DATABASE", "SCHEMA"]) {
         let name = rest.first().and_then(Token::get_text);
         (verb.is("DROP") || replaces) && name.is_some_and(|name| target.is_same(name, target.schema))
+    } else if object.is("SEQUENCE") {
+        // In MariaDB a sequence is a table, and can replace one.
+        replaces && target.strip_name(rest, database).is_some()
     } else if !is_table {
         false
     } else if verb.is("ALTER") {
@@ -102,7 +119,7 @@ pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>)
             Some(_) if has_modifier("IGNORE") => {
                 return Effect::Other("ALTER IGNORE TABLE may delete rows".to_string());
             }
-            Some(clauses) => return classify_clauses(clauses),
+            Some(clauses) => return classify_clauses(clauses, target),
             // EXCHANGE PARTITION … WITH TABLE.
             None => {
                 (1..rest.len()).any(|at| rest[at - 1].is("TABLE") && target.strip_name(&rest[at..], database).is_some())
@@ -113,6 +130,29 @@ pub(super) fn classify(mut tokens: &[Token], database: &str, target: Target<'_>)
             || (replaces && target.strip_name(rest, database).is_some())
     };
     if is_removed { Effect::Other("it was dropped, renamed or replaced".to_string()) } else { Effect::None }
+}
+
+/// The tokens are `index … ON table …`.
+fn classify_dropped_index(tokens: &[Token], database: &str, target: Target<'_>) -> Effect {
+    let Some(on) = tokens.iter().position(|token| token.is("ON")) else { return Effect::None };
+    if target.strip_name(&tokens[on + 1..], database).is_some() && target.may_name_key(&tokens[..on]) {
+        return Effect::Other("an index that may be its key was dropped".to_string());
+    }
+    Effect::None
+}
+
+/// Table options need no commas between them, so these can follow a harmless one.
+fn changes_storage(options: &[Token]) -> bool {
+    let mut words = options.iter().filter(|token| **token != Token::Symbol('='));
+    while let Some(word) = words.next() {
+        let is_innodb = |engine: &str| engine.eq_ignore_ascii_case("InnoDB");
+        if word.is("VERSIONING")
+            || (word.is("ENGINE") && !words.next().and_then(Token::get_text).is_some_and(is_innodb))
+        {
+            return true;
+        }
+    }
+    false
 }
 
 fn skip_words<'t>(tokens: &'t [Token], words: &[&str]) -> &'t [Token] {
@@ -129,11 +169,15 @@ fn split_list(tokens: &[Token]) -> Vec<&[Token]> {
     tokens.split(is_separator).collect()
 }
 
-fn classify_clauses(tokens: &[Token]) -> Effect {
+fn classify_clauses(tokens: &[Token], target: Target<'_>) -> Effect {
     let mut added = Vec::new();
     for clause in split_list(tokens) {
-        let changes_key =
-            clause.iter().any(|token| token.is("PRIMARY") || *token == Token::Name("PRIMARY".to_string()));
+        let changes_key = match clause {
+            [verb, object, name @ ..] if verb.is("DROP") && object.is_any(&["INDEX", "KEY", "CONSTRAINT"]) => {
+                target.may_name_key(name)
+            }
+            _ => clause.iter().any(|token| token.is("PRIMARY") || *token == Token::Name("PRIMARY".to_string())),
+        };
         let refuse = || {
             let words: Vec<&str> = clause.iter().take(3).filter_map(Token::get_text).collect();
             Effect::Other(format!("ALTER TABLE … {}", words.join(" ")))
@@ -145,9 +189,12 @@ fn classify_clauses(tokens: &[Token]) -> Effect {
             [verb, ..] if verb.is("ALTER") && added.iter().any(|new: &NewColumn| new.is_named_in(clause)) => {
                 return refuse();
             }
-            [verb, ..] if verb.is_any(HARMLESS_WORDS) => {}
+            [verb, ..] if verb.is("ALTER") => {}
+            [verb, ..] if verb.is_any(HARMLESS_WORDS) && !changes_storage(clause) => {}
             [verb, .., engine] if verb.is("ENGINE") && engine.is("InnoDB") => {}
             [verb, object, ..] if verb.is_any(&["ADD", "DROP", "RENAME"]) && object.is_any(CONSTRAINT_WORDS) => {}
+            // The server deletes the rows whose values the new lists omit.
+            [verb, ..] if verb.is("REORGANIZE") && clause.iter().any(|token| token.is("IN")) => return refuse(),
             [verb, object, ..] if verb.is_any(&["ADD", "REORGANIZE"]) && object.is("PARTITION") => {}
             [verb, rest @ ..] if verb.is("ADD") => {
                 let definitions = match skip_words(rest, &["COLUMN", "IF", "NOT", "EXISTS"]) {

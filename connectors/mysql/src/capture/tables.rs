@@ -15,6 +15,8 @@ pub(super) struct Captured {
     /// What the receiver has.
     pub(super) known: RemoteTable,
     pub(super) schema: String,
+    /// See [`has_primary_key`]. False until that has been asked.
+    pub(super) has_primary_key: bool,
     /// The columns in the order of the log, each with its position in `known`.
     /// The catalog may be ahead of the log, so this omits columns that the log has not added yet.
     pub(super) layout: Vec<(Decoder, usize)>,
@@ -31,7 +33,7 @@ impl Captured {
         if layout.len() != known.columns.len() {
             return Err(report_change(&quote_table(&known.name), "a column was dropped or renamed"));
         }
-        Ok(Captured { known, schema: table.schema.clone(), layout })
+        Ok(Captured { known, schema: table.schema.clone(), has_primary_key: false, layout })
     }
 
     pub(super) fn has_column(&self, name: &str) -> bool {
@@ -49,7 +51,7 @@ impl Captured {
         let mut known = self.known.clone();
         // The receiver appends new columns, wherever the source has put them. `layout` maps the two orders.
         known.columns.extend(columns.iter().cloned());
-        *self = Captured::new(known, table)?;
+        *self = Captured { has_primary_key: self.has_primary_key, ..Captured::new(known, table)? };
         Ok(Event::AddColumns { table: index, columns, defaults })
     }
 }
@@ -93,7 +95,8 @@ pub(super) async fn read_capturable(connection: &mut Connection, name: &RemoteNa
     }
     // MariaDB adds a hidden column for a unique key on long text.
     let query = format!(
-        "SELECT 1 FROM information_schema.statistics WHERE table_schema = {} AND table_name = {} AND index_type = 'HASH'",
+        "SELECT 1 FROM information_schema.statistics \
+         WHERE table_schema = {} AND table_name = {} AND index_type = 'HASH'",
         quote_text(&schema),
         quote_text(&name.name)
     );
@@ -112,6 +115,20 @@ pub(super) async fn read_capturable(connection: &mut Connection, name: &RemoteNa
         );
     }
     Ok(table)
+}
+
+/// Whether the receiver's key is the index PRIMARY. In a table without that index, the catalog reports a unique index
+/// on NOT NULL columns as the key.
+pub(super) async fn has_primary_key(connection: &mut Connection, table: &Captured) -> Result<bool> {
+    let RemoteTable { name, columns, key } = &table.known;
+    let query = format!(
+        "SELECT column_name FROM information_schema.statistics \
+         WHERE table_schema = {} AND table_name = {} AND index_name = 'PRIMARY'",
+        quote_text(&table.schema),
+        quote_text(&name.name)
+    );
+    let indexed = connection.query(&query).await?.concat();
+    Ok(indexed.len() == key.len() && key.iter().all(|index| indexed.contains(&columns[*index].name)))
 }
 
 /// `information_schema` hides constraints from a user who may only SELECT.
