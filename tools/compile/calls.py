@@ -25,7 +25,7 @@ def read_compilations(log: Path, step: Step) -> list[Call]:
     for line in log.read_text().replace(",", ".").split("\n")[:-1]:
         match line.split():
             case ["start", process, time, package, version, crate, mode, is_wrapped, is_incremental]:
-                profile = step.profile if is_wrapped == "0" else "clippy" if step.text == "clippy" else "coverage"
+                profile = step.profile if is_wrapped == "0" else "clippy" if step.text == "clippy" else "wrapped"
                 call = Call(Unit(package, version, crate, mode), profile, float(time))
                 call.is_incremental = is_incremental == "1"
                 by_process[process] = call

@@ -7,7 +7,8 @@
 [[ -n ${CARGO_CRATE_NAME:-} && -n ${SIGHTLINE_COMPILE_LOG:-} ]] || exec ${SIGHTLINE_RUSTC_WRAPPER:+"$SIGHTLINE_RUSTC_WRAPPER"} "$@"
 
 arguments=("$@") previous='' folder='' suffix='' mode=build incremental_at=0 is_wrapped=0 index=0
-[[ $1 != "${RUSTC_WORKSPACE_WRAPPER:-}" ]] || is_wrapped=1
+# A workspace wrapper comes before rustc, whose own arguments start with an option or an @file.
+[[ ${2:-} == [-@]* ]] || is_wrapped=1
 for argument; do
     case "$previous $argument" in
     "--out-dir "*) folder=$argument ;;

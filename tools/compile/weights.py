@@ -55,8 +55,8 @@ def main() -> None:
     parser.add_argument("--table", type=Path, default=TABLE)
     arguments = parser.parse_args()
     history = read_history(arguments.target)
-    # The estimate weighs an instrumented build like an ordinary one.
-    measured = {key: each.full for key, each in history.items() if each.full is not None and key.profile != "coverage"}
+    # Under another workspace wrapper, such as that of coverage, a crate does not cost what it ordinarily does.
+    measured = {key: each.full for key, each in history.items() if each.full is not None and key.profile != "wrapped"}
     if not measured:
         sys.exit(f"weights: no build by ./dev is on record in {arguments.target}")
     packages = set(re.findall(r'^name = "(.*)"$', Path("Cargo.lock").read_text(), re.M))
