@@ -81,6 +81,14 @@ class Server:
         self.folder.cleanup()
         assert "panic" not in log, log
 
+    def is_idle(self):
+        """Whether every thread sleeps. One that computes counts even while it waits for a core."""
+        try:
+            threads = [path.read_text() for path in Path(f"/proc/{self.process.pid}/task").glob("*/stat")]
+        except (FileNotFoundError, ProcessLookupError):
+            return False
+        return all(thread.rpartition(") ")[2][0] != "R" for thread in threads)
+
     def connect(self, database="sightline", user="sightline", password=None, **options):
         return Connection(host=self.host, port=self.port, dbname=database, user=user, password=password, **options)
 

@@ -11,7 +11,7 @@ from zoneinfo import ZoneInfo
 
 import psycopg
 from behaviour_cases import CALLS, OVERLAPPING, STEPS, digest_answers, generate_events
-from harness import ServerTest
+from harness import ServerTest, wait_for
 
 EXPECTED = json.loads(Path(__file__).with_name("behaviour_expected.json").read_text())["digests"]
 
@@ -237,8 +237,18 @@ class Limits(ServerTest):
         self.assertRegex(self.db.error(f"SELECT * FROM sessions((SELECT * FROM {events}), 1, at, 5)"), "^53200")
 
     def test_a_timeout_stops_a_relation_function(self):
+        # Few rows, which take the function quadratic time: the timeout can only strike in the function's own loop.
+        self.db.run("CREATE TABLE noise AS SELECT n, sin(n * n) AS y FROM generate_series(1::bigint, 20000) n")
+        self.db.run("SET statement_timeout = '1s'")
+        self.assertEqual(self.db.run("SELECT count(*) FROM detect_anomalies((TABLE noise), n, y)"), "20000")
+        self.assertRegex(self.db.error("SELECT count(*) FROM change_points((TABLE noise), n, y)"), "^57014")
+        # The client gets its error even if the thread goes on.
+        wait_for(self.server.is_idle, seconds=3)
+
+    def test_a_timeout_stops_the_input_of_a_relation_function(self):
         self.db.run("SET statement_timeout = '200ms'")
         with self.assertRaises(psycopg.errors.QueryCanceled):
             self.db.run("""SELECT count(*) FROM funnel((SELECT n % 9 AS id, n FROM generate_series(1, 10000000000) n),
                                                        id, n, n % 1000, ARRAY[1, 2])""")
+        wait_for(self.server.is_idle, seconds=10)
         self.assertEqual(self.db.run("SELECT 1"), "1")
