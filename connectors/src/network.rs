@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -38,6 +39,7 @@ pub trait Socket: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Socket for T {}
 
 /// Connects to the first address of the host that accepts.
+#[boxed]
 pub async fn connect(network: &dyn Network, host: &str, port: u16) -> Result<TcpStream> {
     let attempt = async {
         let addresses = network.resolve(host, port).await?;

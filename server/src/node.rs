@@ -21,6 +21,7 @@ use futures::TryFutureExt;
 use sightline_auth::network::NetworkOptions;
 use sightline_auth::sessions::Lifetimes;
 use sightline_encryption::Keyring;
+use sightline_macros::boxed;
 use sightline_replication::Cluster;
 pub use sightline_server_core::VERSION;
 use sightline_server_core::authenticate::Door;
@@ -92,6 +93,7 @@ pub struct Node {
 ///
 /// # Errors
 /// Those of [`start`], and of a stop that could not close its files.
+#[boxed]
 pub async fn run(config: Config) -> Result<()> {
     let _log = logging::start_with(&config)?;
     let mut terminate = signal(SignalKind::terminate())?;
@@ -127,6 +129,7 @@ pub async fn run(config: Config) -> Result<()> {
 /// # Errors
 /// 58030 naming the address if a port cannot be had, 55006 if another process has the directory, and what
 /// [`Engine::open`] says of a damaged or full one.
+#[boxed]
 pub async fn start(config: Config) -> Result<Node> {
     warn_of(&config);
     let zones = sightline_types::zone::load_rules(config.timezone_dir.as_deref())?;
@@ -276,6 +279,7 @@ impl Node {
     ///
     /// # Errors
     /// From closing the files.
+    #[boxed]
     pub async fn stop(self) -> Result<()> {
         let Node {
             pg_address: _,

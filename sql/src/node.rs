@@ -7,6 +7,7 @@ use sightline_context::database::{Database as SharedState, DatabaseOptions};
 use sightline_context::identity::Startup;
 use sightline_context::login::Login;
 use sightline_fragments::Channel;
+use sightline_macros::boxed;
 use sightline_plan::PlannerRuntime;
 use sightline_session::chart::{Request, token};
 use sightline_session::session::{Session, temporary};
@@ -43,6 +44,7 @@ impl Database {
     /// # Errors
     /// With PostgreSQL's texts, which clients match: 3D000, 28000, 42501 for CONNECT, 53300. 57P03 unless this node is the
     /// tenant's home and reaches a majority.
+    #[boxed]
     pub async fn connect(self: &Arc<Self>, startup: Startup) -> Result<Session> {
         let name = if startup.database.is_empty() { &startup.user } else { &startup.database };
         self.pass_login_barrier(name, startup.wants_replica()).await?;
@@ -50,6 +52,7 @@ impl Database {
     }
 
     /// As [`connect`](Database::connect), for a client that has presented this credential.
+    #[boxed]
     pub async fn connect_with(&self, startup: Startup, login: Arc<Login>) -> Result<Session> {
         let name = if startup.database.is_empty() { &startup.user } else { &startup.database };
         self.pass_login_barrier(name, startup.wants_replica()).await?;
@@ -60,6 +63,7 @@ impl Database {
     ///
     /// # Errors
     /// 08006 if that node has closed the channel.
+    #[boxed]
     pub async fn serve_fragment(&self, request: &[u8], channel: &mut dyn Channel) -> Result<()> {
         sightline_fragments::serve_request(&self.state, request, channel).await
     }
@@ -68,6 +72,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn open_tenure(&self, tenure: &Tenure) -> Result<()> {
         let meta = self.engine.meta();
         let tenants = meta.tenants.values().filter(|t| t.group == tenure.group).map(|t| t.id).collect::<Vec<_>>();
@@ -84,6 +89,7 @@ impl Database {
     }
 
     /// Drops the temporary relations that sessions left behind before the last stop.
+    #[boxed]
     pub async fn drop_leftovers(&self) {
         temporary::drop_leftovers(&self.state).await;
     }
@@ -100,6 +106,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of its statements; 40001 if it kept losing races, or its lease is over.
+    #[boxed]
     pub async fn work(self: &Arc<Self>, work: &Work) -> Result<Worked> {
         work::run_work(&self.state, work).await
     }
@@ -108,6 +115,7 @@ impl Database {
     ///
     /// # Errors
     /// 3D000 or 42704 if the tenant or channel is gone; those of the disk.
+    #[boxed]
     pub async fn next_delivery(self: &Arc<Self>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
         outbox::next_delivery(&self.state, tenant, channel).await
     }
@@ -116,6 +124,7 @@ impl Database {
     ///
     /// # Errors
     /// As for [`next_delivery`](Database::next_delivery).
+    #[boxed]
     pub async fn delivered(&self, delivery: &Delivery, result: &Result<Option<u16>, Failure>) -> Result<()> {
         outbox::record_delivery(&self.state, delivery, result).await
     }
@@ -124,6 +133,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn try_ops(&self, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
         outbox::try_ops(&self.state, None, snapshot, ops).await
     }
@@ -132,6 +142,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log; 57P01 or 08007 if the tenure closes.
+    #[boxed]
     pub async fn try_ops_within(&self, tenure: &Tenure, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
         outbox::try_ops(&self.state, Some(tenure), snapshot, ops).await
     }
@@ -140,6 +151,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn note_samples(&self, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
         samples::record_samples(&self.state, tenant, samples).await
     }

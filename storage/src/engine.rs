@@ -17,6 +17,7 @@ use std::time::Duration;
 use arrow::array::ArrayRef;
 use object_store::ObjectStore;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{oneshot, watch};
 
@@ -143,6 +144,7 @@ impl Engine {
     ///
     /// # Errors
     /// 55006 if another process has the directory, XX001 if it is damaged, 58030 and 53100 from the disk.
+    #[boxed]
     pub async fn open(options: Options, clock: Arc<dyn Clock>) -> Result<Arc<Engine>> {
         Engine::start(options, clock, None).await
     }
@@ -152,6 +154,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`open`](Engine::open).
+    #[boxed]
     pub async fn open_mirrored(
         options: Options,
         mirror_dir: PathBuf,
@@ -306,6 +309,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`Log::propose`].
+    #[boxed]
     pub async fn propose_meta_at(&self, version: u64, ops: Vec<Op>) -> Result<Outcome> {
         self.log.propose(META_GROUP, Command { catalog_version: Some(version), ..self.meta_command(ops) }).await
     }
@@ -319,6 +323,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`Log::propose`]; 3D000 if there is no such tenant.
+    #[boxed]
     pub async fn propose(&self, command: Command) -> Result<Outcome> {
         let group = command.tenant.map_or(Ok(META_GROUP), |t| self.log.group(t))?;
         self.log.propose(group, command).await
@@ -376,6 +381,7 @@ impl Engine {
     }
 
     /// Deletes parts of a bulk load that was finished and then not published, sooner or later.
+    #[boxed]
     pub async fn discard(&self, parts: Vec<PartMeta>) {
         // Boxed: it is a large future in the midst of every statement that writes.
         Box::pin(self.parts.discard(parts)).await;
@@ -406,6 +412,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 from the store; XX001 if a part is damaged.
+    #[boxed]
     pub async fn find_again(
         &self,
         before: &TenantSnapshot,
@@ -423,6 +430,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 from the store; XX001 if a part is damaged.
+    #[boxed]
     pub async fn may_have_keys(
         &self,
         table: &TableSnapshot,
@@ -438,6 +446,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`may_have_keys`](Engine::may_have_keys).
+    #[boxed]
     pub async fn row_by_key(
         &self,
         table: &TableSnapshot,
@@ -453,6 +462,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`may_have_keys`](Engine::may_have_keys).
+    #[boxed]
     pub async fn find_rows_by_keys(
         &self,
         table: &TableSnapshot,
@@ -467,6 +477,7 @@ impl Engine {
     ///
     /// # Errors
     /// 3D000 or 42P01 if it is gone; those of the store.
+    #[boxed]
     pub async fn flush(&self, tenant: TenantId, table: TableId) -> Result<()> {
         self.flusher.flush(tenant, table).await
     }
@@ -476,6 +487,7 @@ impl Engine {
     ///
     /// # Errors
     /// 3D000 or 42P01 if it is gone; those of the store.
+    #[boxed]
     pub async fn optimize(&self, tenant: TenantId, table: TableId) -> Result<()> {
         let _urgency = self.ager.pace.hurry();
         self.ask(tenant, table, Wish::All).await
@@ -572,6 +584,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 or 53100 from the disk; the files are closed all the same.
+    #[boxed]
     pub async fn close(&self) -> Result<()> {
         let Background { writer, tasks } = std::mem::take(&mut *self.background.lock());
         let Some(writer) = writer else { return Ok(()) };

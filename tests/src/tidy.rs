@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 /// Each crate's folder, its name, and the crates directly below it. A crate may depend on those, and on whatever they
 /// may depend on (ARCHITECTURE.md).
 const ARROWS: &[(&str, &str, &[&str])] = &[
+    ("macros", "macros", &[]),
     ("numeric", "numeric", &[]),
-    ("types", "types", &["numeric"]),
+    ("types", "types", &["macros", "numeric"]),
     ("storage/cipher", "cipher", &["types"]),
     ("storage/objects", "objects", &["types"]),
     ("storage", "storage", &["cipher", "objects"]),

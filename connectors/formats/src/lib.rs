@@ -17,6 +17,7 @@ use sightline_connectors::Context;
 use sightline_connectors::chunk::ChunkBuilder;
 use sightline_connectors::options::OptionSpec;
 use sightline_connectors::stream::SourceSpec;
+use sightline_macros::boxed;
 use sightline_types::codec::scalar::text_of;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -138,6 +139,7 @@ impl Decoder {
     ///
     /// # Errors
     /// Those of a registry that is down or refuses the request.
+    #[boxed]
     pub async fn prepare(&mut self, context: &Context, message: &[u8]) -> Result<()> {
         match &mut self.format {
             Format::Avro(avro) => avro.fetch_schema(context, message).await,

@@ -7,6 +7,7 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_t
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -58,6 +59,7 @@ impl Tls {
     }
 
     /// Performs the handshake.
+    #[boxed]
     pub async fn encrypt(&self, socket: TcpStream, host: &str) -> Result<TlsStream<TcpStream>> {
         let fail = |cause: String| Error::new(SqlState::UNABLE_TO_CONNECT, format!("TLS with {host} failed: {cause}"));
         let name = ServerName::try_from(host.to_string()).map_err(|cause| fail(cause.to_string()))?;
@@ -66,6 +68,7 @@ impl Tls {
         finished.map_err(|cause| fail(cause.to_string()))
     }
 
+    #[boxed]
     pub async fn build_config(&self) -> Result<Arc<ClientConfig>> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let algorithms = provider.signature_verification_algorithms;

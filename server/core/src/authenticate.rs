@@ -15,6 +15,7 @@ use rustls::pki_types::PrivateKeyDer;
 use rustls::pki_types::pem::PemObject;
 use sightline_auth::sessions::Lifetimes;
 use sightline_auth::tokens::TokenSigner;
+use sightline_macros::boxed;
 use sightline_sql::database::Credential;
 use sightline_sql::password::{self, Verifier};
 use sightline_storage::error::{Error, Result, SqlState};
@@ -120,6 +121,7 @@ impl Door {
     }
 
     /// Tells of a wrong password, and returns when it may be answered: the longer, the more there were from that address.
+    #[boxed]
     pub async fn failed(&self, peer: SocketAddr) {
         let delay = self.throttle.count_address(peer.ip().to_canonical());
         tokio::time::sleep(delay).await;

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_sql::database::Database;
 use sightline_sql::live::LiveQueries;
 use sightline_sql::session::Session;
@@ -90,6 +91,7 @@ pub fn render_totals(phase: Phase, statements: &Statements, database: Option<&Ar
 ///
 /// # Errors
 /// None: what goes wrong is in the log.
+#[boxed]
 pub async fn sample_every(
     interval: Option<Duration>,
     database: Arc<Database>,
@@ -107,6 +109,7 @@ pub async fn sample_every(
 }
 
 /// Writes what the page shows to `sys.metrics` of the default tenant.
+#[boxed]
 pub async fn sample(database: &Arc<Database>, statements: &Statements) {
     /// The hot tier may be full while the bucket is away: a start does not wait for that.
     const PATIENCE: Duration = Duration::from_secs(1);

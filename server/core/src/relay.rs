@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_replication::peer::{PeerStream, Peers};
 use sightline_sql::database::Database;
 use sightline_storage::cluster::{Home, Homes, NodeId, Phase, no_majority};
@@ -127,6 +128,7 @@ impl Relay {
     }
 
     /// Connects to a service of the home; none if that fails or the home is lost meanwhile.
+    #[boxed]
     pub async fn open(&self, home: &RemoteHome, service: &'static str, header: Bytes) -> Option<PeerStream> {
         tokio::select! {
             opened = Box::pin(self.peers.open(home.node, service, header)) => {
@@ -137,6 +139,7 @@ impl Relay {
     }
 
     /// Returns when the node falls silent or, unless it serves as a replica, the group's term or leader changes.
+    #[boxed]
     pub async fn wait_for_loss(&self, home: &RemoteHome) {
         let moved = self.wait_for_home(home.group, |now| {
             home.term.is_some_and(|term| (now.leader, now.term) != (Some(home.node), term))
@@ -158,6 +161,7 @@ impl Relay {
     ///
     /// # Errors
     /// 57P03 if the database's tenure is not open here or, with `on_replica`, this node does not hold it.
+    #[boxed]
     pub async fn admit(&self, database: &str, on_replica: bool) -> Result<()> {
         if let Some(group) = self.database.home_group(database).filter(|_| !on_replica) {
             let me = self.database.engine.node();
@@ -169,6 +173,7 @@ impl Relay {
     }
 
     /// Passes a CancelRequest to the node of its session. As in PostgreSQL, the client learns nothing of the result.
+    #[boxed]
     pub async fn forward_cancel(&self, node: NodeId, pid: i32, secret: &[u8]) {
         let request = [&pid.to_be_bytes()[..], secret].concat();
         if let Err(e) = Box::pin(self.peers.call(node, CANCEL_SERVICE, request.into())).await {
@@ -221,6 +226,7 @@ impl HomeSearch<'_> {
     ///
     /// # Errors
     /// 57P03 when the time is up, or the node stops.
+    #[boxed]
     pub async fn next(&mut self) -> Result<Route> {
         let (relay, deadline) = (self.relay, self.deadline);
         let mut groups = std::iter::once(META_GROUP).chain(relay.database.home_group(self.database));

@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use bytes::Bytes;
 use flate2::write::MultiGzDecoder;
 use futures::StreamExt;
+use sightline_macros::boxed;
 use sightline_storage::error::{Error, Result, SqlState};
 
 use crate::envelope::Failure;
@@ -60,6 +61,7 @@ impl BodyReader {
     ///
     /// # Errors
     /// 413 beyond the limit, 408 if the client stalls, 400 if the body breaks off or is not valid gzip.
+    #[boxed]
     pub async fn read_chunk(&mut self) -> Result<Option<Bytes>, Failure> {
         if self.pending.is_empty() {
             let Some(chunk) = self.receive().await? else {

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use percent_encoding::percent_decode_str;
+use sightline_macros::boxed;
 use sightline_sql::chart;
 use sightline_sql::live::RetainedMemory;
 use sightline_sql::meter::Size;
@@ -179,11 +180,13 @@ impl Call {
     }
 
     /// Authenticates the request, and opens a session for statements. It ends if the client hangs up.
+    #[boxed]
     pub async fn open_session(&self) -> Result<Session> {
         Ok(self.adopt(Box::pin(self.caller()?.open_sql_session()).await?))
     }
 
     /// As [`open_session`](Call::open_session), and also for a key whose scope allows no SQL.
+    #[boxed]
     pub async fn open_any_session(&self) -> Result<Session> {
         let caller = self.caller()?;
         let verified = Box::pin(caller.authenticate()).await?;
@@ -191,6 +194,7 @@ impl Call {
     }
 
     /// Opens the session of the role that has signed this request. No other credential counts.
+    #[boxed]
     pub async fn open_signed_session(&self, signature: &str, request: &chart::Request) -> Result<Session> {
         let caller = self.caller()?;
         let verified = caller.visit().verify_pass(signature, Some(request))?;
@@ -274,6 +278,7 @@ impl Call {
     }
 
     /// Runs the request's statements as one transaction, and sends the result. Headers can make that a task, or idempotent.
+    #[boxed]
     pub async fn respond(self, mut session: Session, work: Work) -> Result<Response, Failure> {
         let is_task = tasks::is_preferred(&self.headers);
         match idempotency::claim_key(&self, &mut session, &work, is_task).await? {

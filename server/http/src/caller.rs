@@ -9,6 +9,7 @@ use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
 use sightline_auth::keys;
 use sightline_auth::oidc::ExternalUser;
 use sightline_auth::sessions::{Lifetimes, SessionIssuer};
+use sightline_macros::boxed;
 use sightline_server_core::authenticate::visit::{Verified, Visit};
 use sightline_server_core::authenticate::{Door, is_this_machine};
 use sightline_server_core::metrics::Statements;
@@ -95,6 +96,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Verifies the request's credential.
+    #[boxed]
     pub async fn authenticate(&self) -> Result<Verified> {
         let visit = self.visit();
         if let Some(token) = self.authorization("bearer") {
@@ -117,6 +119,7 @@ impl<'a> Caller<'a> {
     }
 
     /// As [`authenticate`](Caller::authenticate), for a chart: it also accepts a chart token, or a signature of the address.
+    #[boxed]
     pub async fn authenticate_viewer(&self, signature: Option<&str>, request: &Request) -> Result<Verified> {
         let is_chart_token = |token: &&str| !token.contains('.') && keys::read_tenant(token).is_none();
         match (signature, self.authorization("bearer").filter(is_chart_token)) {
@@ -127,6 +130,7 @@ impl<'a> Caller<'a> {
     }
 
     /// Opens a login session for a user of an identity provider. Returns an access token that lasts as long as the session.
+    #[boxed]
     pub async fn start_external_session(&self, user: ExternalUser, lifetime: Duration) -> Result<String> {
         let visit = Visit { action: LoginAction::Login, ..self.visit() };
         let issuer = SessionIssuer { lifetimes: Lifetimes { access: lifetime, session: lifetime }, ..visit.issuer() };
@@ -154,11 +158,13 @@ impl<'a> Caller<'a> {
     }
 
     /// It counts as a connection.
+    #[boxed]
     pub async fn session(&self, verified: Verified) -> Result<Session> {
         Ok(self.statements.observe(self.visit().open_session(self.startup(), verified).await?))
     }
 
     /// Authenticates the request, and opens a session for statements.
+    #[boxed]
     pub async fn open_sql_session(&self) -> Result<Session> {
         Ok(self.statements.observe(self.visit().open_sql_session(self.startup(), self.authenticate().await?).await?))
     }

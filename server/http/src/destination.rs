@@ -13,6 +13,7 @@ use axum::response::Response;
 use bytes::Bytes;
 use serde::Deserialize;
 use sightline_auth::{delegated, keys, sessions, tokens};
+use sightline_macros::boxed;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::error::Result;
 use sightline_storage::ids::{META_GROUP, TenantId};
@@ -32,6 +33,7 @@ struct Hints {
     refresh_token: Option<String>,
 }
 
+#[boxed]
 pub async fn read_body(body: Body) -> std::result::Result<Bytes, Response> {
     let too_large = format!("the body is incomplete, or has more than {BODY_BYTES_MAX} bytes");
     match tokio::time::timeout(BODY_TIMEOUT, axum::body::to_bytes(body, BODY_BYTES_MAX)).await {
@@ -41,6 +43,7 @@ pub async fn read_body(body: Body) -> std::result::Result<Bytes, Response> {
 }
 
 /// The middleware that adds a [`Destination`].
+#[boxed]
 pub async fn find(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
     let (mut parts, body) = request.into_parts();
     // A relay can repeat a request at another home only while its body is unread.
@@ -67,6 +70,7 @@ async fn name_tenant(shared: &Shared, parts: &Parts, hints: Hints) -> Result<Str
 }
 
 /// The tenant that a request's API key or access token claims to belong to.
+#[boxed]
 pub async fn find_bearer_tenant(shared: &Shared, headers: &HeaderMap) -> Result<Option<String>> {
     let token = read_authorization(headers, "bearer").unwrap_or_default();
     let of_key = keys::restored::find_tenant(&find_open(shared)?.0.engine.meta(), keys::strip_secret(token));

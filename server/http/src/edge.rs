@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use ipnet::IpNet;
+use sightline_macros::boxed;
 use sightline_server_core::config::Config;
 use sightline_sql::chart::pass::SIGNATURE;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -39,6 +40,7 @@ pub struct Edge {
 }
 
 /// The middleware.
+#[boxed]
 pub async fn guard(
     State(edge): State<Arc<Edge>>,
     ConnectInfo(remote): ConnectInfo<Remote>,

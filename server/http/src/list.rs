@@ -5,6 +5,7 @@ use arrow::datatypes::Int64Type;
 use axum::response::Response;
 use futures::TryStreamExt;
 use serde_json::{Value, json};
+use sightline_macros::boxed;
 use sightline_sql::session::Session;
 use sightline_storage::ids::TableId;
 use sightline_storage::types::SqlType;
@@ -71,6 +72,7 @@ impl Listing {
     }
 
     /// Responds with the page that the request asks for.
+    #[boxed]
     pub async fn respond(self, call: Call, mut session: Session) -> Result<Response, Failure> {
         let (presentation, mut page) = (call.present()?, Page::parse(&call)?);
         let mut query = Template::default();
@@ -111,6 +113,7 @@ impl Listing {
 
 /// Without a total order, pages could repeat or skip rows. Returns the positions of the primary key among the selected columns,
 /// or else terms for all of them. JSON has no order, and may be nested in arrays and rows.
+#[boxed]
 pub async fn choose_tie_breakers(session: &mut Session, query: Template) -> Result<Vec<String>, Failure> {
     let columns = query.into_step(session)?.describe(session).await?.unwrap_or_default();
     let catalog = session.database.engine.snapshot(session.identity().tenant)?.catalog.clone();
@@ -154,6 +157,7 @@ pub fn push_order(query: &mut Template, call: &Call, tie_breakers: &[String]) ->
 }
 
 /// The first value of a query that returns `bigint`.
+#[boxed]
 pub async fn fetch_integer(session: &mut Session, step: &Step) -> Result<Option<i64>, Failure> {
     let Output { rows, tag, .. } = step.run(session).await?;
     let batches = rows.try_collect::<Vec<_>>().await.inspect_err(|e| session.count_error(e))?;

@@ -13,6 +13,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use futures::StreamExt;
 use http_body_util::{BodyStream, StreamBody};
+use sightline_macros::boxed;
 use sightline_server_core::logging;
 use sightline_server_core::metrics::requests::RequestClass;
 use sightline_sql::trace::{Origin, Span, TraceContext};
@@ -71,6 +72,7 @@ pub fn inherit<F: Future>(work: F) -> impl Future<Output = F::Output> {
 }
 
 /// The outermost middleware of the listener.
+#[boxed]
 pub async fn observe(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
     serve(shared, request, next, false).await
 }

@@ -21,6 +21,7 @@ use futures::{FutureExt, Stream, StreamExt};
 use http_body::Frame;
 use http_body_util::{BodyStream, StreamBody};
 use serde::{Deserialize, Serialize};
+use sightline_macros::boxed;
 use sightline_replication::peer::{PeerStream, read_frame, write_frame};
 use sightline_server_core::relay::{LAST_RESPONSE_TIMEOUT, Relay, RemoteHome, Route, home_lost, response_lost};
 use sightline_storage::error::{Error, Result, SqlState};
@@ -90,6 +91,7 @@ pub fn start(shared: &Arc<Shared>, relay: &Arc<Relay>, endpoints: Router) {
 }
 
 /// The middleware of routes with `{tenant}`: runs the endpoint at the tenant's home, after the barrier of a login.
+#[boxed]
 pub async fn route(State(shared): State<Arc<Shared>>, mut request: Request, next: Next) -> Response {
     let Some(relay) = shared.relay.get() else { return next.run(request).await };
     let parameters = request.extract_parts::<RawPathParams>().await.ok();

@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use serde_json::{Value, json};
+use sightline_macros::boxed;
 use sightline_sql::answer::{Notice, RowStream, RowsTag};
 use sightline_sql::session::Session;
 use sightline_storage::error::{Error, Result, SqlState};
@@ -57,6 +58,7 @@ pub(crate) async fn run_work(mut session: Session, work: Work) -> Result<Respons
 ///
 /// # Errors
 /// Those of the statements; 54000 if the response exceeds `max_bytes`.
+#[boxed]
 pub async fn render(session: &mut Session, work: &Work, max_bytes: usize) -> Result<Reply, Failure> {
     let output = work.run(session).await?;
     let mut renderer = Renderer::new(session, output, work.presentation.clone())?;
@@ -165,6 +167,7 @@ impl Renderer {
     }
 
     /// Encodes rows until the buffer exceeds a size. Returns true, and counts the statement, if none is left.
+    #[boxed]
     pub async fn fill(&mut self, session: &mut Session, bytes: usize) -> Result<bool, Failure> {
         while self.buffer.len() <= bytes {
             match self.chunks.try_next().await.inspect_err(|e| session.count_error(e))? {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use sightline_macros::boxed;
 use sightline_sql::database::Database;
 use tokio::time::{sleep, timeout};
 
@@ -10,6 +11,7 @@ const STOP_GRACE: Duration = Duration::from_secs(5);
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Ends the sessions of HTTP requests before the engine closes. The other listeners end their own within the same grace.
+#[boxed]
 pub async fn end_requests(database: &Database) {
     let mut clients = database.list_sessions();
     clients.retain(|session| session.info.peer.is_some());

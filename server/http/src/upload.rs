@@ -15,6 +15,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use futures::StreamExt;
 use serde_json::{Value as Json, json};
+use sightline_macros::boxed;
 use sightline_sql::answer::{Column, Notice};
 use sightline_sql::meter::{Meter, Size};
 use sightline_sql::session::Session;
@@ -128,6 +129,7 @@ impl From<Error> for Refusal {
 }
 
 /// The endpoint.
+#[boxed]
 pub async fn put(
     State(shared): State<Arc<Shared>>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
@@ -213,6 +215,7 @@ impl<'a> Upload<'a> {
     }
 
     /// Receives the file and loads it. Returns the number of rows.
+    #[boxed('a)]
     pub async fn load(self, session: &mut Session, body: Body, notices: &mut Vec<Notice>) -> Result<u64, Refusal> {
         let (load, spooled) = self.receive(session, body).await?;
         let rows = session.load(load).await;
@@ -226,6 +229,7 @@ impl<'a> Upload<'a> {
     }
 
     /// Receives the file, and returns its detected columns and its first rows.
+    #[boxed('a)]
     pub async fn preview(
         self,
         session: &mut Session,

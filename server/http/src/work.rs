@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use futures::TryStreamExt;
+use sightline_macros::boxed;
 use sightline_sql::answer::{Answer, Column, RowStream, RowsTag};
 use sightline_sql::codec::input::ScalarValue;
 use sightline_sql::parser::plan_slot::PlanSlot;
@@ -80,6 +81,7 @@ impl Output {
     }
 
     /// Computes and discards the rows, and counts the statement. Returns the number in its tag, or 0.
+    #[boxed]
     pub async fn drain(mut self, session: &mut Session) -> Result<u64> {
         let mut count = 0;
         while let Some(batch) = self.rows.try_next().await.inspect_err(|e| session.count_error(e))? {
@@ -98,6 +100,7 @@ impl Work {
 
     /// Begins a transaction if there are rows to return, so that a write can be undone if they turn out to be too many. Any other
     /// statement by itself commits at once, and runs again if it loses a race. Returns whether it has begun one.
+    #[boxed]
     pub async fn defer_commit(&self, session: &mut Session) -> Result<bool, Failure> {
         let returns_rows = match self.steps.as_slice() {
             [step] => step.describe(session).await?.is_some(),
@@ -111,6 +114,7 @@ impl Work {
 
     /// Runs the statements in the session's current transaction, if it has one, and returns the result of the last. The caller
     /// reads its rows and counts it.
+    #[boxed]
     pub async fn run(&self, session: &mut Session) -> Result<Output, Failure> {
         let Some((last, earlier)) = self.steps.split_last() else { return Ok(Output::without_rows(String::new())) };
         for step in earlier {
@@ -145,16 +149,19 @@ impl Step {
     }
 
     /// Its columns, without running it.
+    #[boxed]
     pub async fn describe(&self, session: &mut Session) -> Result<Option<Arc<[Column]>>, Failure> {
         Ok(self.prepare(session).await?.columns)
     }
 
     /// Analyses it, without running it.
+    #[boxed]
     pub async fn prepare(&self, session: &mut Session) -> Result<Prepared, Failure> {
         Box::pin(session.prepare(self.statement.clone(), self.list_declared())).await.map_err(|e| self.locate(e.into()))
     }
 
     /// Runs it. A failure is counted.
+    #[boxed]
     pub async fn run(&self, session: &mut Session) -> Result<Output, Failure> {
         session.begin_statement(&self.statement);
         let output = Box::pin(self.execute(session)).await;

@@ -32,6 +32,7 @@ use axum::http::{HeaderMap, Method, Uri};
 use axum::response::Response;
 use futures::StreamExt;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_server_core::config::Config;
 use sightline_server_core::logging;
 use sightline_server_core::relay::{Relay, Route};
@@ -105,6 +106,7 @@ impl Sockets {
 }
 
 /// Closes all sockets, and waits until their statements have ended.
+#[boxed]
 pub async fn stop(shared: &Shared) {
     Sockets::of(shared).stop.cancel();
     let Some(database) = shared.database.get() else { return };

@@ -6,6 +6,7 @@ use std::io::{IsTerminal, Write};
 use std::path::Path;
 use std::time::Instant;
 
+use sightline_macros::boxed;
 use sightline_server_core::config::Config;
 use sightline_sql::answer::Answer;
 use sightline_sql::session::{Session, Startup};
@@ -25,6 +26,7 @@ const TENANT: &str = "demo";
 ///
 /// # Errors
 /// Those of starting a node, of a statement, and of writing the output.
+#[boxed]
 pub async fn run() -> Result<()> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let mut hangup = signal(SignalKind::hangup())?;
@@ -49,6 +51,7 @@ impl Demo {
     ///
     /// # Errors
     /// Those of [`node::start`].
+    #[boxed]
     pub async fn start() -> Result<Demo> {
         let folder = tempfile::Builder::new().prefix("sightline-demo-").tempdir()?;
         let flags = [
@@ -102,6 +105,7 @@ impl Demo {
     ///
     /// # Errors
     /// Those of [`Node::stop`] and of deleting.
+    #[boxed]
     pub async fn stop(self) -> Result<()> {
         self.node.stop().await?;
         Ok(self.folder.close()?)

@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use sightline_macros::boxed;
 use sightline_server_core::homes::{list_tenants_at_home, read_at_home};
 use sightline_sql::database::Database;
 use sightline_sql::trigger::{Times, is_at_start};
@@ -58,6 +59,7 @@ const RUNS_OF_TENANT_MAX: usize = 8;
 ///
 /// # Errors
 /// None: what goes wrong is in the runs, and in the log.
+#[boxed]
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
     if !database.engine.is_clustered() {
         sightline_sql::trigger::set_start_time(database.engine.clock().now_us());
@@ -120,6 +122,7 @@ impl Scheduler {
     }
 
     /// Begins what is due, and answers when something is due next.
+    #[boxed]
     pub async fn tick(&mut self) -> Option<i64> {
         self.let_go();
         let (engine, mut before) = (self.database.engine.clone(), std::mem::take(&mut self.tenants));
@@ -139,6 +142,7 @@ impl Scheduler {
 
     /// Runs whatever is due at this moment, and what hangs on it, until there is nothing more to do. For tests, which move the clock by
     /// hand.
+    #[boxed]
     pub async fn settle(&mut self) -> Option<i64> {
         loop {
             let next = self.tick().await;
@@ -157,6 +161,7 @@ impl Scheduler {
     }
 
     /// Stops what goes on.
+    #[boxed]
     pub async fn stop(&mut self) {
         let running = std::mem::take(&mut self.running);
         running.values().for_each(JoinHandle::abort);

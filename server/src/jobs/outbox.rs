@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_macros::boxed;
 use sightline_sql::database::Database;
 use sightline_sql::watch::outbox::{Delivery, Failure, Next, load_recent_sends};
 use sightline_sql::work::tenant_name;
@@ -31,6 +32,7 @@ const REST_MAX: Duration = Duration::from_secs(300);
 ///
 /// # Errors
 /// None: what goes wrong is in `sys.notifications`, and in the log.
+#[boxed]
 pub async fn serve(database: Arc<Database>, outbound: Outbound, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut channels) = (JoinSet::new(), HashMap::<_, (AbortHandle, Arc<Notify>)>::new());
     let limiter = Arc::new(RateLimiter::default());

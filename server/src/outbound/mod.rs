@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
+use sightline_macros::boxed;
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
 use tokio::sync::OnceCell;
@@ -53,6 +54,7 @@ impl Outbound {
     ///
     /// # Errors
     /// Why it has failed, without a secret in it.
+    #[boxed]
     pub async fn send(&self, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
         let Delivery { channel, message, .. } = delivery;
         let sent = match channel.object.of_type() {

@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use reqwest::Method;
+use sightline_macros::boxed;
 use sightline_sql::watch::outbox::Failure;
 use sightline_sql::watch::samples::Probed;
 use sightline_sql::watch::secret::Endpoint;
@@ -22,6 +23,7 @@ type Answer = (Option<String>, Option<String>);
 
 impl Outbound {
     /// Asks the target of a probe once.
+    #[boxed]
     pub async fn probe(&self, target: &Endpoint) -> Probed {
         let timeout = target.object.def.options.timeout_us.filter(|us| *us > 0).map_or(TIMEOUT, microseconds);
         let began = Instant::now();

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
+use sightline_macros::boxed;
 use sightline_replication::peer::PeerStream;
 use sightline_server_core::authenticate::Door;
 use sightline_server_core::logging;
@@ -73,6 +74,7 @@ pub(crate) struct LoginOptions {
 ///
 /// # Errors
 /// None so far: what fails fails for one connection.
+#[boxed]
 pub async fn serve(
     listener: TcpListener,
     database: Arc<Database>,

@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_storage::audit::{AuditBatch, AuditEvent};
 use sightline_storage::cluster::no_majority;
 use sightline_storage::command::{Command, Op, Outcome};
@@ -122,6 +123,7 @@ pub fn new_event(engine: &Engine, event_type: &str, error: Option<&Error>) -> Au
 ///
 /// # Errors
 /// Those of the log. The events stay queued.
+#[boxed]
 pub async fn write_queued(engine: &Engine, all: &AuditQueue, tenant: TenantId, overdue_us: i64) -> Result<()> {
     let queue = all.find(tenant);
     let mut unconfirmed = queue.unconfirmed.lock().await;

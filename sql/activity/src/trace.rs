@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_storage::clock::{Clock, SystemClock};
 use sightline_types::error::{Result, SqlState};
 use tokio::sync::Notify;
@@ -251,6 +252,7 @@ impl Tracer {
     }
 
     /// Returns when a full batch is queued.
+    #[boxed]
     pub async fn wait_for_batch(&self) {
         while self.queue.lock().len() < BATCH_SPANS_MAX {
             self.batch_ready.notified().await;

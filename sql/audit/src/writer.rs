@@ -9,6 +9,7 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use sightline_context::audit::{self, queue};
 use sightline_context::database::Database;
+use sightline_macros::boxed;
 use sightline_storage::audit::Link;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{META_GROUP, TenantId};
@@ -33,6 +34,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// None: failures are logged, and the work is retried.
+#[boxed]
 pub async fn run_writer(database: Arc<Database>, stop: CancellationToken) -> Result<()> {
     let mut heads = HeadReporter::new(&database);
     let work =

@@ -4,6 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{Stored, decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
@@ -129,6 +130,7 @@ pub fn is_required(database: &Database, realm: Option<&Realm>, role: RoleId) -> 
 ///
 /// # Errors
 /// Those of the log.
+#[boxed]
 pub async fn consume_code(database: &Database, tenant: TenantId, role: RoleId, code: &str) -> Result<bool> {
     let code = normalize_code(code);
     for _ in 0..TRIES_MAX {

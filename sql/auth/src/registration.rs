@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::authorize::members::roles_of;
 use sightline_context::database::{Database, identity_of};
 use sightline_context::stored::{Stored, decode_value};
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::RoleDef;
 use sightline_types::error::{Error, Result, SqlState};
@@ -81,6 +82,7 @@ pub(crate) fn quote_name(name: &str) -> String {
 ///
 /// # Errors
 /// 42501 if registration is off or the tenant unknown, 53400 if it is full, 42710 for a name that is taken, 22023, 42939.
+#[boxed]
 pub async fn register_user(database: &Arc<Database>, tenant: &str, name: &str, password: Secret) -> Result<()> {
     let disabled = || Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "registration is not enabled");
     let realm = Realm::find(database, tenant)?.ok_or_else(disabled)?;

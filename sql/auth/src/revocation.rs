@@ -5,6 +5,7 @@ use sightline_context::login::{
     Claims, Delegation, Login, Method, Scope, list_logouts, list_sessions, make_logout_key,
 };
 use sightline_context::stored::decode_value;
+use sightline_macros::boxed;
 use sightline_session::delegation::digest_roles;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
@@ -72,6 +73,7 @@ pub fn read_account(realm: &Realm, role: RoleId, login: &Login) -> Result<Option
 ///
 /// # Errors
 /// Those of the log.
+#[boxed]
 pub async fn remove_ended(database: &Database, tenant: TenantId) -> Result<()> {
     let realm = Realm::load(database, tenant)?;
     let mut ops = Vec::from_iter(factor::remove_old_steps(&realm));

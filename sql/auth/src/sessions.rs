@@ -10,6 +10,7 @@ use sightline_context::database::Database;
 use sightline_context::digest::identity;
 use sightline_context::login::{Claims, External, Login, Method, list_sessions, make_session_key, make_session_prefix};
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
@@ -173,6 +174,7 @@ impl SessionIssuer<'_> {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn open(&self, verified: &Realm, proof: &Proof, device: Option<String>) -> Result<Tokens> {
         let Proof { role, login } = proof;
         // The users of a provider share a role, and each has a limit of its own.
@@ -265,6 +267,7 @@ impl SessionIssuer<'_> {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn close(&self, tenant: TenantId, id: &str) -> Result<()> {
         for _ in 0..TRIES_MAX {
             let realm = Realm::load(self.database, tenant)?;

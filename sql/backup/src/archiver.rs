@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use sightline_context::database::{Database, identity_of};
+use sightline_macros::boxed;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::failpoint;
 use sightline_types::codec::datetime::US_PER_DAY;
@@ -42,6 +43,7 @@ const BASE_INTERVAL_US: i64 = US_PER_DAY;
 ///
 /// # Errors
 /// None: failures are in `sys.backups` and in the log.
+#[boxed]
 pub async fn run_archives(database: Arc<Database>, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut running) = (JoinSet::new(), HashMap::<(TenantId, String), AbortHandle>::new());
     let permits = Arc::new(Semaphore::new(WRITERS_MAX));

@@ -6,6 +6,7 @@ use futures::future::BoxFuture;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_macros::boxed;
 use sightline_storage::command::Op;
 use sightline_storage::records::RecordKind;
 use sightline_storage::snapshot::TenantSnapshot;
@@ -53,6 +54,7 @@ pub(crate) async fn read_ledger(repository: &Repository) -> Result<LedgerCopy> {
 ///
 /// # Errors
 /// That of the first location that fails. The others are written all the same.
+#[boxed]
 pub async fn copy_ledger(database: &Database, tenant: TenantId) -> Result<()> {
     let destinations = Vec::from_iter(
         Destination::list(&*database.engine.snapshot(tenant)?).map(|(location, found)| (location.to_owned(), found)),

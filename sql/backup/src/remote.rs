@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::catalog::TenantDef;
 use sightline_storage::cluster::{NodeId, no_majority};
 use sightline_types::error::{Error, Result, SqlState};
@@ -116,6 +117,7 @@ async fn call<T: DeserializeOwned>(database: &Database, node: NodeId, request: &
 ///
 /// # Errors
 /// Those of the task.
+#[boxed]
 pub async fn serve_call(database: Arc<Database>, request: Bytes) -> Result<Bytes> {
     let find_task = |id: &str| database.extension::<ServedTasks>().0.lock().get(id).cloned();
     match decode_value(&request)? {

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
@@ -68,6 +69,7 @@ impl Sender {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn lease_messages(&self, admit: &mut (dyn FnMut(&Endpoint) -> bool + Send)) -> Result<Vec<Lease>> {
         let (snapshot, now_us) = (self.database.engine.snapshot(self.tenant)?, self.now_us());
         if snapshot.records.of(RecordKind::Notification, self.campaign).next().is_none() {
@@ -157,6 +159,7 @@ impl Sender {
     ///
     /// # Errors
     /// Those of the log.
+    #[boxed]
     pub async fn record_results(&self, results: &[(Lease, SendResult)]) -> Result<()> {
         debug_assert!(results.iter().all(|(lease, _)| lease.message.is_leased), "only leased messages are sent");
         self.commit(|snapshot| {

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray};
 use arrow::datatypes::DataType;
-use async_trait::async_trait;
 use datafusion::common::Result as PlanResult;
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
 use datafusion::logical_expr::{ColumnarValue, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility};
@@ -18,6 +17,7 @@ use sightline_context::object::find;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{FunctionDescriptions, FunctionFamily, Registry};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_session::session::Session;
 use sightline_syntax::parser::object::literal;
 use sightline_types::codec::Cells;
@@ -215,7 +215,7 @@ impl ScalarUDFImpl for Function {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for Function {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> PlanResult<ColumnarValue> {
         let calls = self.read_calls(&args).map_err(to_datafusion)?;

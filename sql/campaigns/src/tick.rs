@@ -26,6 +26,7 @@ use sightline_context::meter::Weight;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::cluster::Tenure;
@@ -66,6 +67,7 @@ const FAILURE_WAIT_US: i64 = 10_000_000;
 ///
 /// # Errors
 /// Those of the log. An error of the campaign itself is stored for `sys.campaigns`.
+#[boxed]
 pub async fn run_tick(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId, id: ObjectId) -> Result<bool> {
     let (snapshot, now_us) = (database.engine.snapshot(tenant)?, database.engine.clock().now_us());
     let Some(def) = snapshot.catalog.object(id) else { return Ok(false) };

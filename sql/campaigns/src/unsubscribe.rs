@@ -7,6 +7,7 @@ use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use sightline_context::database::{Database, find_tenant};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
@@ -113,6 +114,7 @@ impl Subscription {
     ///
     /// # Errors
     /// Those of a commit.
+    #[boxed]
     pub async fn withdraw(&self, database: &Arc<Database>) -> Result<()> {
         let Link { key, purpose, .. } = &self.link;
         let mut session = Box::pin(open_session(database, self.tenant, &self.entity)).await?;

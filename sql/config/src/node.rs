@@ -9,6 +9,7 @@ use sightline_context::database::Database;
 use sightline_context::notify::Pending;
 use sightline_context::settings::system::{Parameter, SessionDefault, Source, check_session_default};
 use sightline_context::stored::Stored;
+use sightline_macros::boxed;
 use sightline_storage::catalog::Definition;
 use sightline_types::error::Result;
 use sightline_types::ids::META_GROUP;
@@ -154,6 +155,7 @@ pub fn attach_node(database: &Database, server: Arc<dyn NodeSettings>) {
 }
 
 /// Applies the changes that reach this node through the log, until the engine closes.
+#[boxed]
 pub async fn follow_changes(database: &Database) {
     let mut applied = database.engine.log().applied(META_GROUP);
     // Parts of the server may have started since the last change.

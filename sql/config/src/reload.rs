@@ -4,6 +4,7 @@ use sightline_context::answer::Notice;
 use sightline_context::audit::{self, AuditEvent, Origin};
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_types::error::{Error, Result};
 use sightline_types::privileges::privilege;
@@ -30,6 +31,7 @@ pub(crate) async fn reload_node(database: &Database) -> Result<Report> {
 }
 
 /// Reloads this node, and reports that to the audit log of the default tenant.
+#[boxed]
 pub async fn reload_on_signal(database: &Database) {
     let failure = reload_node(database).await.err();
     let event = AuditEvent {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::answer::Notice;
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::cluster::{NodeId, no_majority};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::META_GROUP;
@@ -30,6 +31,7 @@ pub(crate) enum Request {
 ///
 /// # Errors
 /// 57P03 without a majority; those of a reload.
+#[boxed]
 pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes> {
     Ok(encode_value(&run_request(database, decode_value(request)?).await?))
 }

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 use tokio::sync::oneshot;
@@ -368,6 +369,7 @@ impl Locks {
     ///
     /// # Errors
     /// 40P01 if it would wait for itself, 55P03 after `timeout`, 53200.
+    #[boxed]
     pub async fn lock(&self, request: Request, timeout: Option<Duration>, now_us: i64) -> Result<()> {
         let asked: Result<Option<_>> = self.with(|state| {
             if state.try_lock(request)? {

@@ -6,6 +6,7 @@ mod objects;
 pub mod queue;
 pub mod reads;
 
+use sightline_macros::boxed;
 use sightline_storage::audit::AuditBatch;
 pub use sightline_storage::audit::AuditEvent;
 use sightline_storage::cluster::DEFINITIONS_LEVEL;
@@ -129,6 +130,7 @@ impl<'a> Origin<'a> {
     ///
     /// # Errors
     /// Those of the log, if it has to wait; 57014.
+    #[boxed('a)]
     pub async fn record(self, event: AuditEvent, rows: Option<RowCount>) -> Result<()> {
         let (database, tenant) = (self.database, self.identity.tenant);
         if !is_enabled(database) {

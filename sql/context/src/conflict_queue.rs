@@ -9,6 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_types::ids::{TableId, TenantId};
 use tokio::sync::{Mutex as Lock, OwnedMutexGuard};
 
@@ -30,6 +31,7 @@ pub struct Turn {
 
 impl ConflictQueue {
     /// Waits for the turn at a table: if `lost`, or if others wait for theirs. None if nobody has to.
+    #[boxed]
     pub async fn take(self: &Arc<ConflictQueue>, tenant: TenantId, table: TableId, lost: bool) -> Option<Turn> {
         let table = (tenant, table);
         let lock = {
@@ -45,6 +47,7 @@ impl ConflictQueue {
     }
 
     /// As [`take`](ConflictQueue::take), at several tables: all take them in one order, so that nobody waits for who waits for him.
+    #[boxed]
     pub async fn take_all(
         self: &Arc<ConflictQueue>,
         tenant: TenantId,

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
 use serde::de::DeserializeOwned;
+use sightline_macros::boxed;
 pub use sightline_passes::interrupt::run_blocking;
 use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, TenantDef, ViewDef};
 use sightline_storage::command::Op;
@@ -247,6 +248,7 @@ impl QueryContext {
 ///
 /// # Errors
 /// 40P01, 55P03 after `timeout`, 53200; those of the barrier.
+#[boxed]
 pub async fn acquire_lock(
     database: &Database,
     session: &SessionHandle,

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::secret_key::{SecretKey, is_placeholder};
 use sightline_context::stored::Stored;
+use sightline_macros::boxed;
 use sightline_storage::catalog::{MetaCatalog, ObjectKind};
 use sightline_storage::cluster::run_blocking;
 use sightline_storage::encryption::{Key, MASTER_KIND};
@@ -135,6 +136,7 @@ pub fn attach_node(database: &Database, keyring: Keyring, host: Arc<dyn KeyHost>
 }
 
 /// Finishes rotations whose statement was interrupted. It runs until it is dropped.
+#[boxed]
 pub async fn follow_rotations(database: &Database) {
     let Ok(node) = Node::of(database) else { return };
     let engine = &database.engine;

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::cluster::{NodeId, all_groups};
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -31,6 +32,7 @@ pub(crate) enum Request {
 ///
 /// # Errors
 /// 57P03 without a majority; those of the key source and the disk.
+#[boxed]
 pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes> {
     let (node, engine) = (Node::of(database)?, &database.engine);
     let groups = all_groups().filter(|group| engine.holds_group(*group)).collect::<Vec<_>>();

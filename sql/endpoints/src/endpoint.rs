@@ -8,6 +8,7 @@ use sightline_context::object::Object;
 use sightline_context::object::endpoint::EndpointCall;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
+use sightline_macros::boxed;
 use sightline_plan::plan_query;
 use sightline_session::chart::full_name;
 use sightline_session::session::Session;
@@ -58,6 +59,7 @@ impl Endpoint {
     ///
     /// # Errors
     /// 42704, 42501; those of [`Session::pass_barrier`].
+    #[boxed]
     pub async fn find(session: &mut Session, name: &str) -> Result<Endpoint> {
         session.pass_barrier().await?;
         let load = |ctx: Arc<QueryContext>| Endpoint::load(&ctx, &build_signed_request(name, &[]).object(&ctx)?);

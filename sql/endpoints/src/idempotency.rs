@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::digest::{digest, identity};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::cluster::run_blocking;
 use sightline_storage::command::Op;
@@ -92,6 +93,7 @@ impl KeyClaim {
     ///
     /// # Errors
     /// 22023 for a malformed key; 55000 until all nodes of a cluster are upgraded.
+    #[boxed]
     pub async fn acquire(session: &mut Session, key: &[u8], head: &str, body: Bytes) -> Result<KeyClaim> {
         if !(1..=KEY_BYTES_MAX).contains(&key.len()) {
             let message = format!("an idempotency key must have 1 to {KEY_BYTES_MAX} bytes");
@@ -115,6 +117,7 @@ impl KeyClaim {
     ///
     /// # Errors
     /// Those of reading a table.
+    #[boxed]
     pub async fn look_up(&mut self, session: &mut Session) -> Result<KeyUse> {
         // The deadline of an earlier attempt must not stop the lookup.
         session.resume_statement();
@@ -146,6 +149,7 @@ impl KeyClaim {
     ///
     /// # Errors
     /// Those of reading a table.
+    #[boxed]
     pub async fn store_response(&self, response: &StoredResponse) -> Result<Vec<Op>> {
         // Apply remembers only recent keys, and the request may have run for long.
         let engine = &self.proposer.database.engine;

@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::command::Op;
 use sightline_storage::records::{Record, RecordChange, RecordKey, RecordKind};
@@ -193,6 +194,7 @@ async fn load_own(session: &mut Session, id: Option<&str>) -> Result<Vec<Task>> 
 ///
 /// # Errors
 /// Those of [`Session::pass_barrier`].
+#[boxed]
 pub async fn list_tasks(session: &mut Session) -> Result<Vec<Task>> {
     let mut tasks = load_own(session, None).await?;
     tasks.sort_by_key(|task| std::cmp::Reverse(task.created_us));
@@ -201,6 +203,7 @@ pub async fn list_tasks(session: &mut Session) -> Result<Vec<Task>> {
 
 /// # Errors
 /// 42704, also for a task that has expired or belongs to another client.
+#[boxed]
 pub async fn find_task(session: &mut Session, id: &str) -> Result<Task> {
     let missing = || Error::new(SqlState::UNDEFINED_OBJECT, format!("task \"{id}\" does not exist"));
     load_own(session, Some(id)).await?.pop().ok_or_else(missing)
@@ -210,6 +213,7 @@ pub async fn find_task(session: &mut Session, id: &str) -> Result<Task> {
 ///
 /// # Errors
 /// As for [`find_task`].
+#[boxed]
 pub async fn cancel_task(session: &mut Session, id: &str) -> Result<Task> {
     let (task, proposer) = (find_task(session, id).await?, Proposer::new(session));
     if task.state != TaskState::Running {
@@ -229,6 +233,7 @@ pub async fn cancel_task(session: &mut Session, id: &str) -> Result<Task> {
 ///
 /// # Errors
 /// As for [`find_task`].
+#[boxed]
 pub async fn delete_task(session: &mut Session, id: &str) -> Result<Task> {
     let (task, proposer) = (cancel_task(session, id).await?, Proposer::new(session));
     proposer.propose(vec![task.remove()]).await?;
@@ -246,6 +251,7 @@ pub async fn delete_task(session: &mut Session, id: &str) -> Result<Task> {
 ///
 /// # Errors
 /// Those of reading a table.
+#[boxed]
 pub async fn read_result(session: &mut Session, result: &TaskResult) -> Result<BoxStream<'static, Result<Bytes>>> {
     TASK_RESULTS.read(&session.context()?, &result.key).await
 }
@@ -264,6 +270,7 @@ impl ActiveTask {
     ///
     /// # Errors
     /// 53400 if there are too many tasks; 55000 until all nodes of a cluster are upgraded.
+    #[boxed]
     pub async fn admit(session: &mut Session, request: String) -> Result<ActiveTask> {
         session.pass_barrier().await?;
         let (proposer, role) = (Proposer::new(session), session.identity().role);
@@ -338,6 +345,7 @@ impl ActiveTask {
     ///
     /// # Errors
     /// Those of a commit. The task then counts as interrupted.
+    #[boxed]
     pub async fn fail(self, error: &Error) -> Result<()> {
         let failed = self.task.clone().end_with(TaskState::Failed, error, Some(self.proposer.now_us()));
         self.proposer.propose(vec![failed.put()]).await.map(drop)
@@ -375,6 +383,7 @@ pub struct ResultWriter<'a> {
 impl ResultWriter<'_> {
     /// # Errors
     /// 54000 if the response is too large, 53400 if the tenant's responses are; those of a commit.
+    #[boxed]
     pub async fn write(&mut self, bytes: &[u8]) -> Result<()> {
         self.bytes += bytes.len() as u64;
         if self.bytes > RESULT_BYTES_MAX {

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use sightline_backup::list_lagging_archives;
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::catalog::tenant::find_tenant_group;
 use sightline_storage::cluster::{NodeId, Tenure};
 use sightline_storage::command::Op;
@@ -51,6 +52,7 @@ enum Request {
 ///
 /// # Errors
 /// 57P03 without a majority; those of the disk and the bucket.
+#[boxed]
 pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes> {
     let (engine, request) = (&database.engine, decode_value(request)?);
     let (Request::ListObsoleteParts { tenant } | Request::PurgeStores { tenant, .. }) = request;

@@ -14,6 +14,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use sightline_backup::copy_ledger;
 use sightline_context::database::Database;
+use sightline_macros::boxed;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -92,6 +93,7 @@ impl Activity {
 ///
 /// # Errors
 /// None: failures are in `sys.erasures` and in the log.
+#[boxed]
 pub async fn run_erasures(database: Arc<Database>, stop: CancellationToken) -> Result<()> {
     let (mut tasks, mut running) = (JoinSet::new(), HashMap::<(TenantId, Job), AbortHandle>::new());
     let sweeps = Arc::new(Semaphore::new(SWEEPS_MAX));

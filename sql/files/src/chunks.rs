@@ -3,6 +3,7 @@
 use std::io::Read;
 
 use bytes::Bytes;
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::sync::mpsc;
 
@@ -35,6 +36,7 @@ impl Chunks {
     ///
     /// # Errors
     /// Those of opening and reading. Nothing follows.
+    #[boxed]
     pub async fn next(&mut self) -> Result<Option<Bytes>> {
         self.0.recv().await.transpose()
     }
@@ -91,6 +93,7 @@ impl Sink {
     ///
     /// # Errors
     /// Those of writing what came before. The file is gone then.
+    #[boxed]
     pub async fn write(&mut self, bytes: Vec<u8>) -> Result<()> {
         if self.sender.send(Some(bytes)).await.is_err() {
             (&mut self.written).await.map_err(ended)??;
@@ -102,6 +105,7 @@ impl Sink {
     ///
     /// # Errors
     /// Those of writing.
+    #[boxed]
     pub async fn finish(self) -> Result<()> {
         // Should it have ended before, it says why.
         drop(self.sender.send(None).await);

@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::Result as DfResult;
 use datafusion::execution::{SendableRecordBatchStream, TaskContext};
@@ -24,6 +23,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
 use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_syntax::file_call::Function;
 use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
@@ -228,7 +228,7 @@ fn common_type(a: &SqlType, b: &SqlType) -> Option<SqlType> {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for FileTable {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

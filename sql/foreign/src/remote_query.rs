@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use arrow::datatypes::{Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::datasource::provider_as_source;
 use datafusion::logical_expr::{Expr, LogicalPlan, LogicalPlanBuilder, TableType};
@@ -16,6 +15,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::Registry;
 use sightline_context::user_types::sql_type_in;
+use sightline_macros::async_impl;
 use sightline_plan::relation_function::{RelationCall, RelationFunction};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
@@ -122,7 +122,7 @@ struct QueryProvider {
     schema: SchemaRef,
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for QueryProvider {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableType};
 use datafusion::physical_plan::ExecutionPlan;
@@ -13,6 +12,7 @@ use sightline_context::external::{ExternalRows, ForeignTable, build_schema};
 use sightline_context::query::QueryContext;
 use sightline_context::registry::Registry;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::{async_impl, boxed};
 use sightline_storage::catalog::{ColumnDef, TableDef, TableKind};
 use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::error::{Error, Result, SqlState};
@@ -35,6 +35,7 @@ pub(crate) fn register(registry: &mut Registry) {
 ///
 /// # Errors
 /// 42501 if the table's owner has no USAGE on the server; those of the connector.
+#[boxed]
 pub async fn read_table(ctx: &QueryContext, table: &TableDef, from: Option<(&str, &str)>) -> Result<Chunks> {
     let target = Target::find(ctx, table)?;
     let conditions =
@@ -129,7 +130,7 @@ impl ForeignProvider {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for ForeignProvider {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock};
 
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::partition::is_in_tree;
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_session::statement::names;
 use sightline_storage::catalog::{TableDef, TableKind};
@@ -19,6 +20,7 @@ use sqlparser::ast::{ColumnDef, Ident, ObjectName};
 ///
 /// # Errors
 /// Those of CREATE TABLE.
+#[boxed]
 pub async fn create_table(
     session: &mut Session,
     name: &ObjectName,

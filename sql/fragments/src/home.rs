@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::stats::Precision;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
@@ -18,6 +17,7 @@ use futures::future::BoxFuture;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::walk::Walk;
 use sightline_plan::distribute::Source;
 use sightline_plan::refine::refine;
@@ -335,7 +335,7 @@ fn wrap_physical(fragment: &LogicalPlan, physical: Plan) -> PlanResult<LogicalPl
 #[derive(Debug)]
 struct Gathered(Plan);
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Gathered {
     fn schema(&self) -> SchemaRef {
         Arc::new(Schema::empty())

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::{DFSchema, DFSchemaRef, Result, internal_datafusion_err};
 use datafusion::execution::session_state::SessionState;
@@ -15,6 +14,7 @@ use datafusion::physical_planner::{DefaultPhysicalPlanner, ExtensionPlanner, Phy
 use parking_lot::Mutex;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::workaround::finished;
 use sightline_plan::refine::{list_node_planners, refine};
 
@@ -90,7 +90,7 @@ impl UserDefinedLogicalNodeCore for Marker {
 #[derive(Default)]
 struct Capture(Mutex<Option<Plan>>);
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for Capture {
     async fn plan_extension(
         &self,

@@ -1,6 +1,7 @@
 //! Runs a fragment for another node.
 
 use sightline_context::meter::ReadMeter;
+use sightline_macros::boxed;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -38,6 +39,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 ///
 /// # Errors
 /// 08006 if the home has closed the channel, which is how it cancels.
+#[boxed]
 pub async fn serve_request(database: &Arc<Database>, request: &[u8], channel: &mut dyn Channel) -> Result<()> {
     let fragments = Fragments::of(database);
     let last = match fragments.slots.try_acquire() {

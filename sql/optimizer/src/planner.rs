@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::Result;
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
 use datafusion::logical_expr::{LogicalPlan, UserDefinedLogicalNode};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_planner::{ExtensionPlanner, PhysicalPlanner};
+use sightline_macros::async_impl;
 use sightline_plan::refine::rename_columns;
 
 use crate::join::size_hint::SizeHint;
@@ -16,7 +16,7 @@ use crate::top_rows::{TopRows, TopRowsExec};
 
 pub(crate) struct Planner;
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for Planner {
     async fn plan_extension(
         &self,

@@ -9,6 +9,7 @@ use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_macros::boxed;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -80,6 +81,7 @@ pub(crate) async fn plan_distributed(
 ///
 /// # Errors
 /// Those of evaluating constants.
+#[boxed]
 pub async fn optimize_plan(
     ctx: &Arc<QueryContext>,
     planned: Planned,

@@ -21,6 +21,7 @@ use sightline_context::audit::reads::may_need_event;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::session_handle::SessionHandle;
+use sightline_macros::boxed;
 use sightline_passes::walk::WalkNested;
 use sightline_scan::table::Table;
 use sightline_types::column::Column;
@@ -39,6 +40,7 @@ use crate::{Planned, PlannerRuntime};
 ///
 /// # Errors
 /// 57014 once the statement is cancelled or `statement_timeout` is over, also from the stream.
+#[boxed]
 pub async fn run(ctx: &Arc<QueryContext>, planned: Planned, parameters: Vec<ScalarValue>) -> Result<RowStream> {
     let results = &PlannerRuntime::of(&ctx.database).results;
     // Hidden parameters tell apart the results of sessions that share a plan.
@@ -74,6 +76,7 @@ async fn run_direct(ctx: &QueryContext, planned: &Planned, parameters: &[ScalarV
 ///
 /// # Errors
 /// As [`run`].
+#[boxed]
 pub async fn explain(
     ctx: &Arc<QueryContext>,
     planned: Planned,

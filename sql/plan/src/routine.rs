@@ -23,6 +23,7 @@ use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::registry::{self, ExtensionPoint};
 use sightline_context::routine::{BoundCall, Lookup, Routine, has_routines, visit_call_names};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::boxed;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_storage::catalog::ViewDef;
 use sightline_types::column::Column;
@@ -198,6 +199,7 @@ impl CallScope {
     ///
     /// # Errors
     /// Those of the query.
+    #[boxed]
     pub async fn run_plan(&self, plan: LogicalPlan, values: Vec<ScalarValue>) -> Result<SendableRecordBatchStream> {
         let values = values.into_iter().map(|value| ScalarAndMetadata { value, metadata: None }).collect();
         let plan = materialized_cte::with_parameters(plan, &ParamValues::List(values)).map_err(from_datafusion)?;

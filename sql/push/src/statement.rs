@@ -8,6 +8,7 @@ use sightline_context::meter::Size;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::registry::Registry;
 use sightline_context::resolve::is_temporary;
+use sightline_macros::boxed;
 use sightline_session::answer::Answer;
 use sightline_session::hooks::FeatureStatements;
 use sightline_session::session::Session;
@@ -111,6 +112,7 @@ pub(crate) fn register(registry: &mut Registry) {
 ///
 /// # Errors
 /// 3F000, 42501, 22P03 for broken compression, 54000 for a limit, and those of an INSERT. Nothing is stored then.
+#[boxed]
 pub async fn write_lines(
     session: &mut Session,
     schema: &str,
@@ -124,6 +126,7 @@ pub async fn write_lines(
 ///
 /// # Errors
 /// As for [`write_lines`].
+#[boxed]
 pub async fn write_samples(session: &mut Session, schema: &str, table: &str, payload: Payload) -> Result<Outcome> {
     check_name(table)?;
     execute(session, schema, Format::Samples(table.to_string()), (payload, Compression::Snappy)).await

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::{FutureExt, StreamExt, stream};
 use sightline_context::database::Database;
+use sightline_macros::boxed;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::cluster::{DEFINITIONS_LEVEL, no_majority};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -33,6 +34,7 @@ const TENANTS_AT_ONCE: usize = 64;
 const WAIT_MAX: Duration = Duration::from_secs(3);
 
 /// Runs until `stop`, and then once more. Without an interval nothing is saved.
+#[boxed]
 pub async fn record_usage(database: &Database, interval: Option<Duration>, stop: CancellationToken) {
     let quotas = Quotas::of(database);
     quotas.is_saving.store(interval.is_some(), Ordering::Relaxed);
@@ -58,6 +60,7 @@ pub async fn record_usage(database: &Database, interval: Option<Duration>, stop:
 }
 
 /// Saves the usage and the windows of a group's tenants, before another node becomes their home.
+#[boxed]
 pub async fn save_group(database: &Database, group: GroupId) {
     save_promptly(Quotas::of(database), Some(group)).await;
 }

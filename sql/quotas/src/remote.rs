@@ -7,6 +7,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::cluster::no_majority;
 use sightline_types::error::{Result, SqlState};
 use sightline_types::ids::{RoleId, TenantId};
@@ -42,6 +43,7 @@ pub(crate) enum Request {
 ///
 /// # Errors
 /// 57P03 unless this node is the home; nothing has been done then.
+#[boxed]
 pub async fn serve_request(database: &Database, request: &[u8]) -> Result<Bytes> {
     let quotas = Quotas::of(database);
     let response = match decode_value(request)? {

@@ -8,6 +8,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::FunctionDescriptions;
+use sightline_macros::boxed;
 use sightline_session::answer::Answer;
 use sightline_session::chart::{Request, full_name, token};
 use sightline_session::session::Session;
@@ -126,6 +127,7 @@ pub(crate) fn build_path(ctx: &QueryContext, name: &Name) -> String {
 ///
 /// # Errors
 /// 42704, 42501, 22023, and those of the blocks.
+#[boxed]
 pub async fn download(session: &mut Session, address: &Address) -> Result<ReportFile> {
     let (def, name) = {
         let ctx = session.context()?;

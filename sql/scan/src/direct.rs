@@ -12,6 +12,7 @@ use arrow::datatypes::SchemaRef;
 use datafusion::common::{Result, ScalarValue, internal_datafusion_err};
 use datafusion::physical_expr::PhysicalExpr;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::boxed;
 use sightline_storage::column_cache::chunks::{Chunk, chunks, place};
 use sightline_storage::column_cache::{CHUNK_ROWS, EncodedColumn, Values};
 pub use sightline_storage::keys::index::FirstRows;
@@ -77,6 +78,7 @@ impl DirectScan<'_> {
     ///
     /// # Errors
     /// As for [`read`](DirectScan::read).
+    #[boxed]
     pub async fn search(&self, order: Option<(usize, FirstRows)>) -> Result<Option<DirectRows>> {
         let (bounds, hot) = (Bounds::all(self.conditions, self.schema), self.snapshot.hot().map_err(to_datafusion)?);
         let parts = self.select_parts(bounds.as_ref());

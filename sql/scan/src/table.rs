@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::catalog::{ScanArgs, ScanResult, Session, TableProvider};
 use datafusion::common::stats::Precision;
 use datafusion::common::{DFSchema, Result, Statistics};
@@ -14,6 +13,7 @@ use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_plan::ExecutionPlan;
 use object_store::ObjectStore;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::{async_impl, boxed};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::column_cache::ColumnCache;
 use sightline_storage::engine::Engine;
@@ -113,6 +113,7 @@ impl Table {
     ///
     /// # Errors
     /// Those of [`Engine::as_of`].
+    #[boxed]
     pub async fn as_of(&self, def: &Arc<TableDef>, at_us: i64) -> sightline_types::error::Result<Arc<Table>> {
         let Some(engine) = &self.options.engine else { return Err(Error::internal("the table has no past")) };
         let snapshot = engine.as_of(self.tenant, def, at_us).await?;
@@ -215,7 +216,7 @@ impl Table {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Table {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

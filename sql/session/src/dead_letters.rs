@@ -9,6 +9,7 @@ use arrow::compute::cast;
 use arrow::datatypes::Schema;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::digest::digest;
+use sightline_macros::boxed;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_syntax::parser;
 use sightline_types::error::{Error, Result, SqlState};
@@ -61,6 +62,7 @@ pub struct Sender<'a> {
 ///
 /// # Errors
 /// 42804 for a table with other columns, 42501; those of CREATE TABLE.
+#[boxed]
 pub async fn prepare_table(session: &mut Session, name: &ObjectName) -> Result<Arc<TableDef>> {
     let is_added = |table: &TableDef| COLUMNS[FIRST_ADDED..].iter().any(|(name, _)| table.column(name).is_some());
     let found = names::table(&*session.write_context()?, name);
@@ -90,6 +92,7 @@ pub async fn prepare_table(session: &mut Session, name: &ObjectName) -> Result<A
 ///
 /// # Errors
 /// 42P01 if the table is gone, 42804 if its columns have changed; those of an INSERT.
+#[boxed]
 pub async fn store(session: &mut Session, table: TableId, sender: &Sender<'_>, letters: &[DeadLetter]) -> Result<u64> {
     if letters.is_empty() {
         return Ok(0);

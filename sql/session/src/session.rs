@@ -58,6 +58,7 @@ use sightline_context::sequence::SessionSequences;
 use sightline_context::session_handle::SessionHandle;
 use sightline_context::settings::{self, Acting, Actor, Settings};
 use sightline_context::statement_stats::Measured;
+use sightline_macros::boxed;
 use sightline_plan::{Planned, PlannerRuntime};
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::cluster::Tenure;
@@ -419,6 +420,7 @@ impl Session {
     ///
     /// # Errors
     /// Whatever the statement finds wrong; 25P02 in a failed block; 57014 if it was cancelled or took too long.
+    #[boxed]
     pub async fn execute(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
         self.text_bytes = prepared.statement.text.len();
         self.adopt_configuration();
@@ -459,6 +461,7 @@ impl Session {
     ///
     /// # Errors
     /// Those of a commit, 40001 among them.
+    #[boxed]
     pub async fn end_implicit(&mut self, failed: bool) -> Result<()> {
         self.end_pipeline(failed, false).await.map(drop)
     }
@@ -468,6 +471,7 @@ impl Session {
     ///
     /// # Errors
     /// As for [`end_implicit`](Session::end_implicit).
+    #[boxed]
     pub async fn end_pipeline(&mut self, failed: bool, unsent: bool) -> Result<Option<Answer>> {
         self.implicit = false;
         let repeatable = std::mem::replace(&mut self.repeatable, Repeatable::Nothing);
@@ -604,6 +608,7 @@ impl Session {
     ///
     /// # Errors
     /// 40P01, 55P03, 53200.
+    #[boxed]
     pub async fn take_turn(&mut self, table: TableId) -> Result<()> {
         self.share_table(table).await?;
         if self.in_explicit_block() || self.turn.is_some() {

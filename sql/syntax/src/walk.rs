@@ -1,29 +1,63 @@
 //! Walks over syntax trees.
 //!
 //! sqlparser's walk is generic over its visitor, and reaches every type of the tree: thousands of functions are compiled for
-//! each visitor, also for each closure. Here all visitors go behind `dyn`, so that the walk is compiled once for reading and
-//! once for changing. `clippy.toml` keeps sqlparser's own entry points out of the rest of the crate.
+//! each visitor, in each crate. Here all visitors go behind `dyn`, and the walk is compiled in this crate, once for reading and
+//! once for changing. `clippy.toml` bans sqlparser's own entry points elsewhere.
 
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{
-    Expr, ObjectName, Query, Select, Statement, TableFactor, ValueWithSpan, Visit, VisitMut, Visitor, VisitorMut,
+    Assignment, Cte, Distinct, Expr, FunctionArg, FunctionArguments, GroupByExpr, Insert, LimitClause, ObjectName,
+    OrderBy, Query, Select, SelectItem, SetExpr, Statement, TableFactor, TableWithJoins, ValueWithSpan, Visit,
+    VisitMut, Visitor, VisitorMut, With,
 };
 
 /// Shows the visitor all of a tree, until it breaks.
-#[expect(clippy::disallowed_methods, reason = "the one walk that reads")]
 pub fn tree<V: Visitor>(tree: &impl Visit, visitor: &mut V) -> ControlFlow<V::Break> {
     let mut keeping = Keeping { visitor, flow: ControlFlow::Continue(()) };
-    let _: ControlFlow<()> = tree.visit(&mut Erased::<dyn Visitor<Break = ()>>(&mut keeping));
+    read_tree(tree, &mut keeping);
     keeping.flow
 }
 
 /// Lets the visitor change all of a tree, until it breaks.
-#[expect(clippy::disallowed_methods, reason = "the one walk that changes")]
 pub fn tree_mut<V: VisitorMut>(tree: &mut impl VisitMut, visitor: &mut V) -> ControlFlow<V::Break> {
     let mut keeping = Keeping { visitor, flow: ControlFlow::Continue(()) };
-    let _: ControlFlow<()> = tree.visit(&mut Erased::<dyn VisitorMut<Break = ()>>(&mut keeping));
+    change_tree(tree, &mut keeping);
     keeping.flow
+}
+
+#[expect(clippy::disallowed_methods, reason = "the one walk that reads")]
+#[inline(never)]
+fn read_tree<T: Visit>(tree: &T, visitor: &mut dyn Visitor<Break = ()>) {
+    let _: ControlFlow<()> = tree.visit(&mut Erased::<dyn Visitor<Break = ()>>(visitor));
+}
+
+#[expect(clippy::disallowed_methods, reason = "the one walk that changes")]
+#[inline(never)]
+fn change_tree<T: VisitMut>(tree: &mut T, visitor: &mut dyn VisitorMut<Break = ()>) {
+    let _: ControlFlow<()> = tree.visit(&mut Erased::<dyn VisitorMut<Break = ()>>(visitor));
+}
+
+// An optimised crate reuses another's instance of a generic function only if that is `#[inline(never)]`. Add a type here when
+// a walk starts at it: a crate that uses any other compiles the whole walk again.
+macro_rules! instantiate_walks {
+    ($($root:ty,)+) => {$(
+        const _: () = {
+            #[used]
+            static READ: fn(&$root, &mut dyn Visitor<Break = ()>) = read_tree;
+            #[used]
+            static CHANGE: fn(&mut $root, &mut dyn VisitorMut<Break = ()>) = change_tree;
+        };
+    )+};
+}
+
+instantiate_walks! {
+    Assignment, Cte, Expr, FunctionArg, FunctionArguments, GroupByExpr, Insert, Query, Select, SelectItem, SetExpr,
+    Statement, TableFactor, TableWithJoins,
+    Box<Query>, Box<Select>, Box<SetExpr>,
+    Vec<Assignment>, Vec<Cte>, Vec<Expr>, Vec<SelectItem>, Vec<TableWithJoins>,
+    Option<Distinct>, Option<Expr>, Option<LimitClause>, Option<OrderBy>, Option<With>,
+    Option<Box<Query>>, Option<Vec<Assignment>>, Option<Vec<SelectItem>>,
 }
 
 /// Each expression of a tree, before those that it holds.

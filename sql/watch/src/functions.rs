@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Int64Array, StringViewArray};
 use arrow::datatypes::{DataType, Int64Type};
-use async_trait::async_trait;
 use datafusion::common::{Result as PlanResult, exec_err};
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
 use datafusion::logical_expr::expr::ScalarFunction;
@@ -23,6 +22,7 @@ use sightline_context::registry::FunctionDescriptions;
 use sightline_context::settings::Settings;
 use sightline_functions::error::to_datafusion;
 use sightline_functions::numeric::cast_array;
+use sightline_macros::async_impl;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_syntax::parser::object::{literal, written};
@@ -375,7 +375,7 @@ impl ScalarUDFImpl for Control {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for Control {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> PlanResult<ColumnarValue> {
         let rows = args.number_rows;

@@ -15,6 +15,7 @@ use sightline_context::catalog::history;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_macros::boxed;
 use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
@@ -210,6 +211,7 @@ fn split_parameters(parameters: &[u8]) -> Vec<Vec<ArrayRef>> {
 ///
 /// # Errors
 /// 55000 if they are missing or incomplete, as after the restore of a dump without data.
+#[boxed]
 pub async fn read_parameters(ctx: &Arc<QueryContext>, def: &ObjectDef, state: &ModelState) -> Result<Vec<u8>> {
     let missing = || {
         Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("model \"{}\" has no parameters", def.name))

@@ -11,6 +11,7 @@ mod recipients;
 mod retired;
 
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_types::object_kind::ObjectKind;
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -398,6 +399,7 @@ impl<'a> Outbox<'a> {
 ///
 /// # Errors
 /// 3D000, 42704 if tenant or channel are gone; those of the disk.
+#[boxed]
 pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
     let group = database.engine.group(tenant)?;
     loop {
@@ -439,6 +441,7 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
 ///
 /// # Errors
 /// As for [`next_delivery`].
+#[boxed]
 pub async fn record_delivery(
     database: &Database,
     delivery: &Delivery,
@@ -550,6 +553,7 @@ fn suppressor(
 ///
 /// # Errors
 /// Those of the log.
+#[boxed]
 pub async fn try_ops(
     database: &Database,
     tenure: Option<&Tenure>,

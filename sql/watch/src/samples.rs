@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use sightline_context::catalog::history;
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::Database;
+use sightline_macros::boxed;
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
@@ -56,6 +57,7 @@ impl Probed {
 ///
 /// # Errors
 /// Those of the log.
+#[boxed]
 pub async fn create_metrics_table(database: &Database, tenure: &Tenure, tenant: TenantId) -> Result<()> {
     let snapshot = database.engine.snapshot(tenant)?;
     if let Some(create) = history::METRICS.create(&snapshot, database.engine.clock().now_us()) {
@@ -68,6 +70,7 @@ pub async fn create_metrics_table(database: &Database, tenure: &Tenure, tenant: 
 ///
 /// # Errors
 /// 57P03 unless this node is the tenant's home; those of the log.
+#[boxed]
 pub async fn record_samples(database: &Database, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
     let (tenure, at) = (database.find_tenure(tenant)?, database.engine.clock().now_us());
     create_metrics_table(database, &tenure, tenant).await?;

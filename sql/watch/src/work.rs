@@ -8,6 +8,7 @@
 use crate::alert::schedule::report_run;
 use crate::outbox::try_ops;
 use sightline_context::meter::Weight;
+use sightline_macros::boxed;
 use sightline_storage::records::RecordKind;
 use sightline_types::alert::Event;
 use std::collections::BTreeMap;
@@ -128,6 +129,7 @@ impl Work {
 ///
 /// # Errors
 /// Whatever its statements find wrong; 40001 if others were always faster, or if the attempt is over for everybody else.
+#[boxed]
 pub async fn run_work(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     let mut tries = 1;
     loop {
@@ -189,6 +191,7 @@ pub fn tenant_name(database: &Database, tenant: TenantId) -> String {
 ///
 /// # Errors
 /// Those of the log.
+#[boxed]
 pub async fn record_end(database: &Arc<Database>, work: &Work, end: RunEnd) -> Result<()> {
     let tenure = work.find_tenure(database)?;
     let reports =

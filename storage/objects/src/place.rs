@@ -14,6 +14,7 @@ use object_store::{ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 use super::fault::{Fault, Kind};
 use super::stale::abort_uploads;
 use super::{Bucket, Location, S3Options, S3Url, connect, connect_at};
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 
 /// The object that names the directory.
@@ -72,6 +73,7 @@ pub fn directory_id(directory: &Path) -> Result<Option<String>> {
 ///
 /// # Errors
 /// As for [`connect`].
+#[boxed]
 pub async fn locate(directory: &Path, url: &S3Url, options: &S3Options) -> Result<Bucket> {
     let known = Remembered::read(directory)?.filter(|known| known.place == url.to_string());
     locate_marker(known.as_ref().map(|known| known.id.as_str()), url, options).await
@@ -95,6 +97,7 @@ async fn locate_marker(id: Option<&str>, url: &S3Url, options: &S3Options) -> Re
 /// # Errors
 /// 55000 if they lie elsewhere, or if the bucket is somebody else's; those of the bucket, in words for whoever starts a
 /// server.
+#[boxed]
 pub async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts: bool) -> Result<()> {
     let place = bucket.map_or(LOCAL.to_string(), |b| b.url.to_string());
     let known = Remembered::read(directory)?;
@@ -118,6 +121,7 @@ pub async fn settle(directory: &Path, bucket: Option<&Bucket>, has_parts: bool) 
 ///
 /// # Errors
 /// 55000 if the parts are elsewhere, or if the bucket is not the cluster's; those of the bucket.
+#[boxed]
 pub async fn settle_member(
     directory: &Path,
     parts: Option<&(S3Url, S3Options)>,
@@ -217,6 +221,7 @@ fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
 ///
 /// # Errors
 /// Those of the bucket.
+#[boxed]
 pub async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
     match abort_uploads(bucket, FOLDER, &|_| true).await {
         Ok(0) => {}
@@ -249,6 +254,7 @@ pub async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
 ///
 /// # Errors
 /// 58030 from the store; some objects may be left.
+#[boxed]
 pub async fn delete_objects(objects: &dyn ObjectStore, bucket: Option<&Bucket>, paths: &[String]) -> Result<()> {
     let locations = paths.iter().map(|path| Ok(ObjectPath::parse(path)?)).collect::<Vec<_>>();
     let mut deleted = objects.delete_stream(futures::stream::iter(locations).boxed());

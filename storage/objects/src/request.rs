@@ -6,6 +6,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::traffic::Counting;
 use super::{Bucket, client_options};
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 
 /// What S3's signature requires to be escaped: all but the unreserved characters of RFC 3986.
@@ -40,6 +41,7 @@ impl Bucket {
     ///
     /// # Errors
     /// 58030 at the first object that cannot be deleted.
+    #[boxed]
     pub async fn delete_each(&self, paths: &[String]) -> Result<()> {
         let client = self.create_client()?;
         for path in paths {

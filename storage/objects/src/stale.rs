@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::Bucket;
 use super::request::RESERVED;
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 
 /// Answers read, each of up to 1000 uploads: more is left to the next sweep.
@@ -20,6 +21,7 @@ const ROUNDS_MAX: usize = 20;
 ///
 /// # Errors
 /// Those of the store, e.g. if the key may not list uploads.
+#[boxed]
 pub async fn abort_uploads(bucket: &Bucket, folder: &str, is_stale: &(dyn Fn(&str) -> bool + Sync)) -> Result<usize> {
     let client = bucket.create_client()?;
     let prefix = bucket.location.key(&format!("{folder}/"));

@@ -8,6 +8,7 @@ use object_store::{MultipartUpload, ObjectStore, ObjectStoreExt, PutPayload};
 use tokio::task::JoinSet;
 
 use super::pause;
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 
 /// Bytes of a piece. S3 wants at least 5 MiB, and some servers that all are of one size.
@@ -66,6 +67,7 @@ impl Upload {
     ///
     /// # Errors
     /// Those of the store. The upload cannot go on then.
+    #[boxed]
     pub async fn write(&mut self, mut bytes: Bytes) -> Result<()> {
         while self.gathered_bytes + bytes.len() > piece_bytes(self.pieces_sent) {
             let piece = bytes.split_to(piece_bytes(self.pieces_sent) - self.gathered_bytes);
@@ -121,6 +123,7 @@ impl Upload {
     ///
     /// # Errors
     /// Those of the store.
+    #[boxed]
     pub async fn finish(mut self) -> Result<()> {
         if self.multipart.is_none() {
             self.completing = true;
@@ -141,6 +144,7 @@ impl Upload {
     }
 
     /// Gives the object up and returns when nothing of it is left, or when that could not be done once.
+    #[boxed]
     pub async fn abort(mut self) {
         self.done = true;
         let rest = self.rest();

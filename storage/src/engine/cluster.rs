@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use sightline_macros::boxed;
+
 use super::{Engine, expect_applied};
 use crate::backup::reservation::is_reserved;
 use crate::cluster::parts::ClusterParts;
@@ -53,6 +55,7 @@ impl Engine {
     ///
     /// # Errors
     /// 57P03 without a majority.
+    #[boxed]
     pub async fn barrier(&self, groups: &[GroupId]) -> Result<()> {
         self.log.barrier(groups).await
     }
@@ -61,6 +64,7 @@ impl Engine {
     ///
     /// # Errors
     /// 57P03 without a majority, 57P01 if the tenure has closed.
+    #[boxed]
     pub async fn tenure_barrier(&self, tenure: &Tenure) -> Result<()> {
         if self.is_clustered() {
             let groups = [META_GROUP, tenure.group];
@@ -86,6 +90,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`Log::propose`](crate::log::Log::propose).
+    #[boxed]
     pub async fn reconcile_tenants(&self, tenure: &Tenure) -> Result<()> {
         // Listed before the barrier: a tenant created after it must not look dropped.
         let held = self.published.tenants().into_iter().filter(|tenant| tenant.group == tenure.group);

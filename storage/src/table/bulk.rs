@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
+use sightline_macros::boxed;
 use tokio::task::JoinHandle;
 
 use super::PartMeta;
@@ -99,6 +100,7 @@ impl BulkWriter {
     ///
     /// # Errors
     /// 54000 for too many partitions, 58030 or 53100 from the store; the load cannot go on then.
+    #[boxed]
     pub async fn write(&mut self, rows: RecordBatch) -> Result<()> {
         if rows.num_rows() == 0 {
             return Ok(());
@@ -122,6 +124,7 @@ impl BulkWriter {
     ///
     /// # Errors
     /// As for [`write`](BulkWriter::write); no part is left then.
+    #[boxed]
     pub async fn finish(mut self) -> Result<Vec<PartMeta>> {
         if let Some(rows) = self.coalescer.flush()? {
             self.append(rows);

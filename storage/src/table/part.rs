@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::{Array, RecordBatch};
 use arrow::datatypes::SchemaRef;
 use futures::future::join_all;
+use sightline_macros::boxed;
 
 use super::PartMeta;
 use super::encode::{Cancel, Encoder, write_run};
@@ -40,6 +41,7 @@ pub struct WrittenPart {
 ///
 /// # Errors
 /// 58030 or 53100 from the store.
+#[boxed]
 pub async fn write_parts(
     store: &PartStore,
     tenant: TenantId,

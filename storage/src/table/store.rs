@@ -10,6 +10,7 @@ use std::time::Duration;
 use object_store::ObjectStore;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path as ObjectPath;
+use sightline_macros::boxed;
 
 use super::PartMeta;
 use crate::budget::Budget;
@@ -143,6 +144,7 @@ impl PartStore {
     ///
     /// # Errors
     /// 58030 or 53100 from the disk.
+    #[boxed]
     pub async fn sync(&self, paths: Vec<String>) -> Result<()> {
         let Some(root) = self.local_root.clone() else { return Ok(()) };
         let work = move || sync_files(&root, &paths);
@@ -209,6 +211,7 @@ impl PartStore {
     ///
     /// # Errors
     /// 58030 from the store; parts after the failing one may be left.
+    #[boxed]
     pub async fn remove(&self, parts: &[PartMeta]) -> Result<()> {
         let paths = parts.iter().map(|part| part.path.clone()).collect::<Vec<_>>();
         let paths = match &self.ledger {

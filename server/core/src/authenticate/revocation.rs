@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sightline_auth::{Realm, network, revocation};
+use sightline_macros::boxed;
 use sightline_sql::database::Database;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::error::Result;
@@ -22,6 +23,7 @@ const UNCONFIRMED_MAX: Duration = Duration::from_millis(3500);
 const CLEANUP_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Runs until `stop`.
+#[boxed]
 pub async fn watch(database: Arc<Database>, stop: CancellationToken) -> Result<()> {
     let both = async { tokio::join!(watch_sessions(&database), remove_records(&database)) };
     stop.run_until_cancelled(Box::pin(both)).await;

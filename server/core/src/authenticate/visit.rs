@@ -6,6 +6,7 @@ use std::sync::Arc;
 use sightline_auth::oidc::{self, ExternalUser};
 use sightline_auth::sessions::{SessionIssuer, Tokens};
 use sightline_auth::{Proof, Realm, delegated, factor, keys, network, report_login, revocation, tokens};
+use sightline_macros::boxed;
 use sightline_sql::chart::Request;
 use sightline_sql::chart::pass::{open_pass, refuse_pass};
 use sightline_sql::database::Database;
@@ -70,6 +71,7 @@ impl Challenge {
     }
 
     /// As [`check_password`](Challenge::check_password), and fast for a password that was right a moment ago.
+    #[boxed]
     pub async fn check_repeated_password(&self, door: &Door, password: String) -> Result<bool> {
         // Where the right password does not suffice, the time of the refusal must not reveal that it was right.
         let Some(verifier) = self.verifier.as_ref().filter(|_| self.accepts_password()) else {
@@ -177,6 +179,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// 28P01 after a delay; 28000 if the address is not admitted for a key's role.
+    #[boxed]
     pub async fn conclude(&self, challenge: Challenge, proved: bool) -> Result<Verified> {
         if challenge.verifier.is_none() {
             return Ok(challenge.outcome);
@@ -211,6 +214,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// 28P01, whichever of them is wrong; those of LOGIN, CONNECT and network policies.
+    #[boxed]
     pub async fn log_in(
         &self,
         issuer: &SessionIssuer<'_>,
@@ -256,6 +260,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// Those of CONNECT and of network policies.
+    #[boxed]
     pub async fn log_in_external(&self, user: ExternalUser, issuer: &SessionIssuer<'_>) -> Result<Tokens> {
         let Proof { role, login } = describe_external(user);
         let realm = Realm::find(self.database, self.tenant)?.ok_or_else(refuse_token)?;
@@ -284,6 +289,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// That of [`refuse_token`]; those of CONNECT and of network policies.
+    #[boxed]
     pub async fn refresh(&self, token: &str) -> Result<Tokens> {
         let mut replayed_role = String::new();
         let refreshing = async {
@@ -305,6 +311,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// That of [`refuse_token`]; 28000 if the address is not admitted.
+    #[boxed]
     pub async fn verify_token(&self, token: &str) -> Result<Verified> {
         let is_delegated = delegated::read_tenant(token).is_some();
         let method = match (keys::read_tenant(token), tokens::read_tenant(token)) {
@@ -353,6 +360,7 @@ impl Visit<'_> {
     }
 
     /// As [`open_session`](Visit::open_session), for a client that will send statements of its own.
+    #[boxed]
     pub async fn open_sql_session(&self, startup: Startup, verified: Verified) -> Result<Session> {
         self.check_sql(&verified)?;
         self.open_session(startup, verified).await
@@ -373,6 +381,7 @@ impl Visit<'_> {
     ///
     /// # Errors
     /// Those of [`Database::connect`].
+    #[boxed]
     pub async fn open_session(&self, startup: Startup, verified: Verified) -> Result<Session> {
         let Verified { user, role, login } = verified;
         let login = Arc::new(login);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use sightline_macros::boxed;
 use sightline_sql::database::Database;
 use sightline_sql::database::home::find_largest_lag;
 use sightline_sql::fragments::Fragments;
@@ -83,6 +84,7 @@ pub(super) async fn store_samples(database: &Database, tenant: &TenantDef, sampl
 }
 
 /// Stores the samples of another node.
+#[boxed]
 pub async fn receive_samples(database: &Database, request: &[u8]) -> Result<Bytes> {
     let encoded: Vec<EncodedSample> = serde_json::from_slice(request)
         .map_err(|e| Error::new(SqlState::PROTOCOL_VIOLATION, "invalid samples from another node").source(e))?;

@@ -6,6 +6,7 @@ use arrow::array::AsArray;
 use futures::TryStreamExt;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::stored::Stored;
+use sightline_macros::boxed;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_session::statement::{change_meta, changes_node};
@@ -83,6 +84,7 @@ impl Request<'_> {
 ///
 /// # Errors
 /// Those of the statement.
+#[boxed]
 pub async fn enroll(session: &mut Session) -> Result<Vec<String>> {
     run_for_own_role(session, "ENROLL TOTP").await
 }
@@ -91,6 +93,7 @@ pub async fn enroll(session: &mut Session) -> Result<Vec<String>> {
 ///
 /// # Errors
 /// Those of the statement.
+#[boxed]
 pub async fn confirm(session: &mut Session, code: &str) -> Result<Vec<String>> {
     if !code.bytes().all(|byte| byte.is_ascii_digit() || byte == b' ') {
         return Err(report_invalid("the code is not valid"));

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sightline_context::database::Database;
 use sightline_context::stored::{Stored, decode_value, encode_value};
+use sightline_macros::boxed;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
@@ -59,6 +60,7 @@ pub struct Callback<'a> {
 ///
 /// # Errors
 /// 42704 for an unknown tenant or provider, 08001 if the provider cannot be used.
+#[boxed]
 pub async fn start_login(
     database: &Database,
     tenant: &str,
@@ -98,6 +100,7 @@ pub async fn start_login(
 ///
 /// # Errors
 /// 28000; 42704 and 08001 as for [`start_login`]; 55000 if the client's secret cannot be opened.
+#[boxed]
 pub async fn finish_login(
     database: &Database,
     tenant: &str,

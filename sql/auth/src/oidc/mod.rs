@@ -19,6 +19,7 @@ use sightline_context::database::{Database, find_tenant};
 use sightline_context::login::Claims;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_context::stored::{Stored, decode_value};
+use sightline_macros::boxed;
 use sightline_session::hooks::{BeforeDrop, FeatureStatements};
 use sightline_storage::catalog::{RoleDef, TenantCatalog};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -86,6 +87,7 @@ pub fn is_current(catalog: &TenantCatalog, provider: u32) -> bool {
 ///
 /// # Errors
 /// 28000, which does not say what is wrong; the log does. 57P03 if the provider's keys cannot be fetched.
+#[boxed]
 pub async fn verify_token(database: &Database, tenant: &str, token: &str) -> Result<ExternalUser> {
     let refuse = |reason: &str| refuse_token(tenant, reason);
     let snapshot = find_snapshot(database, tenant)?.ok_or_else(|| refuse("there is no such tenant"))?;

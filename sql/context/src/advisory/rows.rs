@@ -9,6 +9,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use sightline_macros::boxed;
 use sightline_storage::engine::Engine;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_storage::table::Deletes;
@@ -301,6 +302,7 @@ impl Locks {
     ///
     /// # Errors
     /// Those of reading parts, if maintenance has moved locked rows; 3D000 if the tenant is gone.
+    #[boxed]
     pub async fn lock_rows(
         &self,
         engine: &Engine,

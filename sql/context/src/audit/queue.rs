@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use sightline_activity::audit::{self, write_queued};
 pub use sightline_activity::audit::{AuditQueue, RowCount, SERVICE};
+use sightline_macros::boxed;
 use sightline_types::error::Result;
 use sightline_types::ids::TenantId;
 
@@ -15,6 +16,7 @@ const COUNT_WAIT_US: i64 = 500_000;
 ///
 /// # Errors
 /// Those of the log. The events stay queued.
+#[boxed]
 pub async fn flush(database: &Database, tenant: TenantId) -> Result<()> {
     write_queued(&database.engine, &database.audit, tenant, i64::MAX).await
 }
@@ -23,6 +25,7 @@ pub async fn flush(database: &Database, tenant: TenantId) -> Result<()> {
 ///
 /// # Errors
 /// As for [`flush`].
+#[boxed]
 pub async fn flush_ready(database: &Database, tenant: TenantId) -> Result<()> {
     write_queued(&database.engine, &database.audit, tenant, database.engine.clock().now_us() - COUNT_WAIT_US).await
 }
@@ -31,6 +34,7 @@ pub async fn flush_ready(database: &Database, tenant: TenantId) -> Result<()> {
 ///
 /// # Errors
 /// Those of [`audit::receive_events`].
+#[boxed]
 pub async fn receive_events(database: &Database, request: &[u8]) -> Result<Bytes> {
     audit::receive_events(&database.engine, request, |tenant| database.find_tenure(tenant).map(drop)).await
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use sightline_macros::boxed;
 use sightline_storage::catalog::TableDef;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId};
@@ -26,6 +27,7 @@ pub fn may_need_event(ctx: &QueryContext) -> bool {
 ///
 /// # Errors
 /// As for [`Origin::record`].
+#[boxed]
 pub async fn record_reads(ctx: &QueryContext, scans: &Scans, policies: BTreeSet<String>) -> Result<()> {
     let mut reads = Vec::new();
     for (id, (table, columns)) in scans {

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::Result;
 use datafusion::datasource::memory::MemorySourceConfig;
 use datafusion::logical_expr::{Expr, TableType};
 use datafusion::physical_plan::ExecutionPlan;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_types::error::{Error, SqlState};
@@ -46,7 +46,7 @@ pub fn rows(ctx: &QueryContext, relation: &'static Relation) -> sightline_types:
     })
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for SystemTable {
     fn schema(&self) -> SchemaRef {
         self.relation.arrow.clone()
@@ -85,7 +85,7 @@ pub fn unpopulated(ctx: &QueryContext, table: &Arc<TableDef>) -> Arc<dyn TablePr
 #[derive(Debug)]
 struct Unpopulated(Arc<TableDef>);
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Unpopulated {
     fn schema(&self) -> SchemaRef {
         self.0.arrow_schema()

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use sightline_macros::boxed;
 use sightline_storage::cluster::{NodeId, no_majority};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{RoleId, TenantId};
@@ -56,6 +57,7 @@ impl Database {
     ///
     /// # Errors
     /// 08006 if that node cannot be reached.
+    #[boxed]
     pub async fn find_session_owner(&self, pid: i32) -> Result<Option<SessionOwner>> {
         let found: Option<(u32, u32, bool)> = self.call(self.node_of_pid(pid), Request::FindSession { pid }).await?;
         Ok(found.map(|(tenant, role, superuser)| SessionOwner {
@@ -69,6 +71,7 @@ impl Database {
     ///
     /// # Errors
     /// 08006 if that node cannot be reached.
+    #[boxed]
     pub async fn has_session_user(&self, pid: i32, user: Option<&str>) -> Result<bool> {
         match self.call(self.node_of_pid(pid), Request::HasUser { pid, user: user.map(str::to_string) }).await {
             // The node runs an older release.
@@ -81,6 +84,7 @@ impl Database {
     ///
     /// # Errors
     /// 08006 if that node cannot be reached.
+    #[boxed]
     pub async fn signal_session(&self, pid: i32, terminate: bool) -> Result<bool> {
         self.call(self.node_of_pid(pid), Request::Signal { pid, terminate }).await
     }
@@ -89,6 +93,7 @@ impl Database {
     ///
     /// # Errors
     /// 57P03 if its group has no leader, 08006 if the leader cannot be reached.
+    #[boxed]
     pub async fn count_sessions_at_home(&self, tenant: TenantId) -> Result<usize> {
         let group = self.engine.group(tenant)?;
         if let Some(def) = self.engine.meta().tenant(tenant).filter(|_| !self.engine.holds_group(group)) {
@@ -103,6 +108,7 @@ impl Database {
     ///
     /// # Errors
     /// 08006 if it cannot be reached.
+    #[boxed]
     pub async fn fetch_start_time(&self, node: NodeId) -> Result<i64> {
         self.call(Some(node), Request::StartTime).await
     }

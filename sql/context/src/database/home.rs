@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use sightline_macros::boxed;
 use sightline_storage::cluster::{
     ClusterStatus, GroupStatus, LEVEL, Members, NodeDef, NodeId, NodeStatus, Phase, ReplicaStatus, Tenure, all_groups,
 };
@@ -70,6 +71,7 @@ impl Database {
     ///
     /// # Errors
     /// 57P03 without a majority, or unless this node is the database's home or, with `on_replica`, holds it.
+    #[boxed]
     pub async fn pass_login_barrier(&self, database_name: &str, on_replica: bool) -> Result<()> {
         if !self.engine.is_clustered() {
             return Ok(());
@@ -132,6 +134,7 @@ impl Database {
 
     /// Prepares a handover: ends each session of the group once it is idle or its time is up, then returns the unused numbers
     /// of sequences.
+    #[boxed]
     pub async fn drain_group(self: &Arc<Self>, tenure: &Tenure) {
         let deadline = Instant::now() + DRAIN_GRACE;
         while !self.is_group_idle(tenure.group) && !tenure.closed.is_cancelled() {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use sightline_macros::boxed;
 use sightline_storage::catalog::{TenantCatalog, TenantDef};
 use sightline_storage::cluster::no_majority;
 use sightline_storage::command::{Command, Op, Outcome};
@@ -60,6 +61,7 @@ impl Database {
     ///
     /// # Errors
     /// 3D000 if the tenant is gone; 57P03 or 57P01 unless this node is its home.
+    #[boxed]
     pub async fn serve_question(&self, request: &[u8]) -> Result<Bytes> {
         let (tenant, question): (u32, Question) = decode(request)?;
         let (engine, tenant) = (&self.engine, TenantId(tenant));
@@ -81,6 +83,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log; 57P03 if its home cannot be reached.
+    #[boxed]
     pub async fn prepare_rename(&self, _allowed: Allowed, tenant: &TenantDef) -> Result<()> {
         if self.find_tenure(tenant.id).is_ok() {
             return self.remove_qualifiers(tenant.id, &tenant.name).await;
@@ -107,6 +110,7 @@ impl Database {
     ///
     /// # Errors
     /// Those of the log; 57P03 if its home cannot be reached.
+    #[boxed]
     pub async fn create_default_roles(&self, _allowed: Allowed, tenant: &TenantDef) -> Result<()> {
         if self.engine.snapshot(tenant.id).is_ok() {
             default_roles::create_in_tenant(self, tenant.id).await

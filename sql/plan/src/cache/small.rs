@@ -6,6 +6,7 @@ use datafusion::scalar::ScalarValue;
 use sightline_context::answer::RowStream;
 use sightline_context::audit::reads::may_need_event;
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_types::column::Column;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -26,6 +27,7 @@ impl PlanCache {
     ///
     /// # Errors
     /// 57014.
+    #[boxed]
     pub async fn run_small(
         &self,
         ctx: &QueryContext,

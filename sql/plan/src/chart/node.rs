@@ -1,6 +1,7 @@
 //! The chart in a plan. Its input is one row: the sketch of each layer, then the options that were no literals.
 
 use sightline_context::memory::find_pool_tenant;
+use sightline_macros::async_impl;
 use std::cell::LazyCell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -11,7 +12,6 @@ use std::sync::{Arc, LazyLock};
 use arrow::array::{Array, ArrayRef, AsArray, BinaryArray, RecordBatch, StringViewArray, new_null_array};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Schema};
-use async_trait::async_trait;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use datafusion::catalog::Session;
 use datafusion::common::tree_node::TreeNodeRecursion;
@@ -222,7 +222,7 @@ impl UserDefinedLogicalNodeCore for Node {
 #[derive(Debug)]
 pub(crate) struct Planner;
 
-#[async_trait]
+#[async_impl]
 impl QueryPlanner for Planner {
     async fn create_physical_plan(&self, plan: &LogicalPlan, session: &dyn Session) -> Result<Arc<dyn ExecutionPlan>> {
         let planners = crate::refine::list_node_planners().chain([Arc::new(Planner) as _]);
@@ -232,7 +232,7 @@ impl QueryPlanner for Planner {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for Planner {
     async fn plan_extension(
         &self,

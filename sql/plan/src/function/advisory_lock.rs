@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, StringViewArray};
 use arrow::datatypes::{DataType, FieldRef, Int32Type, Int64Type};
-use async_trait::async_trait;
 use datafusion::common::{Result, exec_err};
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
 use datafusion::logical_expr::{
@@ -17,6 +16,7 @@ use sightline_context::answer::Notice;
 use sightline_context::catalog::rows::void_field;
 use sightline_context::query::{QueryContext, acquire_lock};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_types::error::SqlState;
 use sightline_types::sql_type::SqlType;
 
@@ -179,7 +179,7 @@ impl ScalarUDFImpl for AdvisoryLock {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for AdvisoryLock {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let requests = self.requests(&args)?;

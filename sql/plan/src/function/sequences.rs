@@ -11,7 +11,6 @@ use arrow::array::{
     Array, ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, RecordBatchOptions, new_null_array,
 };
 use arrow::datatypes::{DataType, Int64Type, Schema, SchemaRef, UInt32Type};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Column, Result as PlanResult};
@@ -28,6 +27,7 @@ use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve;
 use sightline_context::sequence::{self, SEQUENCE_COLUMNS, may_draw};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_storage::catalog::SequenceDef;
 use sightline_types::error::{Error, Result, SqlState};
@@ -309,7 +309,7 @@ impl std::fmt::Debug for SequenceRelation {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for SequenceRelation {
     fn schema(&self) -> SchemaRef {
         Arc::new(Schema::new(SEQUENCE_COLUMNS.iter().map(|(name, ty)| ty.field(name, false)).collect::<Vec<_>>()))

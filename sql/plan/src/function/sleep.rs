@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use arrow::array::{Array, ArrayRef, AsArray, StringViewArray};
 use arrow::datatypes::{DataType, FieldRef, Float64Type, IntervalMonthDayNanoType, TimestampMicrosecondType};
-use async_trait::async_trait;
 use datafusion::common::{Result, exec_err};
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
 use datafusion::logical_expr::{
@@ -16,6 +15,7 @@ use datafusion::logical_expr::{
 use sightline_context::catalog::rows::void_field;
 use sightline_context::query::QueryContext;
 use sightline_functions::numeric::cast_array;
+use sightline_macros::async_impl;
 use sightline_types::sql_type::SqlType;
 
 /// The names of the functions.
@@ -115,7 +115,7 @@ impl ScalarUDFImpl for Sleep {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for Sleep {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let rows = args.number_rows;

@@ -5,7 +5,6 @@
 use std::fmt;
 use std::sync::Arc;
 
-use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, DFSchemaRef, Result};
@@ -18,6 +17,7 @@ use datafusion::optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule};
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_planner::{ExtensionPlanner, PhysicalPlanner};
 use sightline_context::registry::{LogicalRule, OptimizerRules, Registry};
+use sightline_macros::async_impl;
 
 pub use super::barrier_exec::{BarrierExec, hides_figures};
 use super::leakproof::find_computed_constants;
@@ -166,7 +166,7 @@ impl OptimizerRule for GuardedPushdown {
 
 struct BarrierPlanner;
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for BarrierPlanner {
     async fn plan_extension(
         &self,

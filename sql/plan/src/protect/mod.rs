@@ -13,7 +13,6 @@ pub(crate) mod session_values;
 use std::sync::Arc;
 
 use arrow::datatypes::{Field, FieldRef, Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Result, TableReference, internal_datafusion_err, internal_err};
@@ -30,6 +29,7 @@ use sightline_context::protect::{list_row_filters, may_protect, name_select_poli
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::stored_column_name;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_scan::table::Table;
 use sightline_storage::catalog::{ColumnDef, TableDef, ViewDef};
@@ -172,7 +172,7 @@ impl std::fmt::Debug for Protected {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Protected {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use arrow::array::{RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{DataType, Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::{DFSchema, Result, exec_err};
 use datafusion::datasource::{provider_as_source, source_as_provider};
@@ -23,6 +22,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::{TableFactor, TableVersion};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::walk::Walk;
 use sightline_scan::table::Table;
 use sightline_storage::catalog::{ColumnDef, TableDef};
@@ -122,7 +122,7 @@ impl PastTable {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for PastTable {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -8,7 +8,6 @@ use std::sync::atomic::Ordering;
 
 use arrow::array::{ArrayRef, AsArray, StringViewArray};
 use arrow::datatypes::{Int64Type, Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::{DFSchema, Result, TableReference, plan_err};
 use datafusion::datasource::{provider_as_source, source_as_provider};
@@ -18,6 +17,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::physical_plan::projection::ProjectionExec;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::inline_udf::Kernel;
 use sightline_scan::Place;
 use sightline_scan::table::Table;
@@ -121,7 +121,7 @@ fn text(row: u64, first_own: u64, own_block: u64) -> String {
     format!("({},{})", block + n / BLOCK_ROWS, FIRST_OFFSET + n % BLOCK_ROWS)
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Identified {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

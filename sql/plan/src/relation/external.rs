@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::Result;
 use datafusion::datasource::provider_as_source;
@@ -16,6 +15,7 @@ use sightline_context::external::ExternalRows;
 use sightline_context::protect::policy::Command;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
@@ -77,7 +77,7 @@ pub(crate) struct ExternalTable {
     rows: Arc<dyn TableProvider>,
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for ExternalTable {
     fn schema(&self) -> SchemaRef {
         self.rows.schema()

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use arrow::datatypes::{FieldRef, Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{Result, TableReference, internal_err};
@@ -17,6 +16,7 @@ use datafusion::physical_plan::ExecutionPlan;
 use sightline_context::partition::{build_constraint, find_root};
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::walk::WalkNested;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
@@ -98,7 +98,7 @@ impl std::fmt::Debug for PartitionRows {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for PartitionRows {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -5,7 +5,6 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use arrow::datatypes::Schema;
-use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::{DFSchema, DFSchemaRef, Result};
 use datafusion::logical_expr::physical_planning_context::PhysicalPlanningContext;
@@ -15,6 +14,7 @@ use datafusion::physical_planner::{ExtensionPlanner, PhysicalPlanner};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 
 use super::exec::ProcessorExec;
 use super::{Feed, Processor};
@@ -121,7 +121,7 @@ impl UserDefinedLogicalNodeCore for ProcessorNode {
 
 pub(super) struct Planner;
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for Planner {
     async fn plan_extension(
         &self,

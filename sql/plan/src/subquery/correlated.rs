@@ -18,7 +18,6 @@ use arrow::array::{Array, ArrayRef, AsArray, ListArray, StructArray, new_empty_a
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{cast, concat};
 use arrow::datatypes::{DataType, Field, FieldRef};
-use async_trait::async_trait;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
 use datafusion::common::{Column, DFSchema, JoinType, Result, exec_err};
 use datafusion::execution::SendableRecordBatchStream;
@@ -37,6 +36,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, FunctionFamily};
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::datatype::intervals::is_interval;
 use sightline_passes::inspect::{aggregates, has_subquery, named_by, with_calls};
 use sightline_passes::lower::outer_references::{Outer, bound, free};
@@ -583,7 +583,7 @@ impl ScalarUDFImpl for Dependent {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for Dependent {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let (mut known, mut bytes) = std::mem::take(&mut *self.known.lock());

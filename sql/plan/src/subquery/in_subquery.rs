@@ -9,7 +9,6 @@ use arrow::array::{Array, ArrayRef, AsArray, BooleanArray};
 use arrow::compute::cast;
 use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::row::{RowConverter, SortField};
-use async_trait::async_trait;
 use datafusion::common::{DFSchema, Result, exec_err};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use datafusion::logical_expr::async_udf::{AsyncScalarUDF, AsyncScalarUDFImpl};
@@ -21,6 +20,7 @@ use datafusion::scalar::ScalarValue;
 use futures::TryStreamExt;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::lower::outer_references::{Outer, bound};
 use tokio::sync::Mutex;
 
@@ -170,7 +170,7 @@ impl ScalarUDFImpl for Membership {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl AsyncScalarUDFImpl for Membership {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let count = args.number_rows;

@@ -13,7 +13,6 @@ use std::sync::{Arc, OnceLock};
 
 use arrow::array::RecordBatch;
 use arrow::datatypes::{Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::cte_worktable::CteWorkTable;
 use datafusion::catalog::{Session, TableProvider};
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
@@ -37,6 +36,7 @@ use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
+use sightline_macros::async_impl;
 use sightline_passes::interrupt::Check;
 use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_passes::walk::WalkNested;
@@ -382,7 +382,7 @@ impl SharedQuery {
     }
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for Shared {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

@@ -10,6 +10,7 @@ use sightline_context::object;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{is_temporary, resolve_creation, resolve_temporary};
 use sightline_context::stored::Stored;
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_session::statement::{names, table};
 use sightline_storage::catalog::TableDef;
@@ -34,6 +35,7 @@ const DEFAULT_RETENTION: &str = "7 days";
 ///
 /// # Errors
 /// 0A000 for another type, 42P01 or 42809 for a name that is no webhook source; 42501, 22023.
+#[boxed]
 pub async fn run_source_statement(session: &mut Session, statement: &SourceStatement) -> Result<()> {
     match statement {
         SourceStatement::Create(create) => create_source(session, create).await?,

@@ -15,6 +15,7 @@ use sightline_context::login::{Login, Scope};
 use sightline_context::memory::Owner;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::settings::Settings;
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_types::codec::json::normalize;
@@ -211,6 +212,7 @@ impl Webhook {
     ///
     /// # Errors
     /// 28000 for the signature; class 22 for the body or the id; those of an INSERT.
+    #[boxed]
     pub async fn deliver(
         &self,
         headers: &(dyn Fn(&str) -> Option<String> + Sync),

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, BooleanArray, Int64Array, RecordBatch, RecordBatchOptions, UInt64Array};
 use arrow::compute::{SortOptions, cast, concat_batches, partition, take};
 use arrow::datatypes::{DataType, Field, FieldRef, Int64Type, Schema, SchemaRef};
-use async_trait::async_trait;
 use datafusion::catalog::Session;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::common::{DFSchema, Result, ScalarValue, internal_datafusion_err};
@@ -26,6 +25,7 @@ use datafusion::physical_planner::{ExtensionPlanner, PhysicalPlanner};
 use futures::TryStreamExt;
 use futures::stream::{once, try_unfold};
 use sightline_functions::comparable::{is_plain, ordered_bytes};
+use sightline_macros::async_impl;
 use sightline_passes::inline_udf::{Body, Kernel};
 use sightline_plan::refine::rename_columns;
 
@@ -34,7 +34,7 @@ use super::node::{GapFill, build_output_fields};
 
 pub(super) struct GapFillPlanner;
 
-#[async_trait]
+#[async_impl]
 impl ExtensionPlanner for GapFillPlanner {
     async fn plan_extension(
         &self,

@@ -9,6 +9,7 @@ mod panel;
 pub mod token;
 
 use sightline_context::meter::{Metric, Weight};
+use sightline_macros::boxed;
 use std::sync::Arc;
 
 use arrow::array::{AsArray, RecordBatch};
@@ -132,6 +133,7 @@ impl Session {
     ///
     /// # Errors
     /// 42704, 42501, 22023, and those of a chart's query; a dashboard shows those of its panels in their places.
+    #[boxed]
     pub async fn draw(&mut self, request: &Request, known: &str) -> Result<Picture> {
         self.draw_with_assets(request, known, PageAssets::standard()).await
     }
@@ -140,6 +142,7 @@ impl Session {
     ///
     /// # Errors
     /// As `draw`.
+    #[boxed]
     pub async fn draw_with_assets(
         &mut self,
         request: &Request,

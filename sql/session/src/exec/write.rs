@@ -14,6 +14,7 @@ pub(crate) mod unique;
 
 use sightline_context::meter::{Metric, Size, estimate_batch_bytes};
 use sightline_context::protect::policy::Command;
+use sightline_macros::boxed;
 use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, RecordBatch, RecordBatchOptions};
@@ -215,6 +216,7 @@ impl TableWriter {
     ///
     /// # Errors
     /// 22003, 22001, 23502, 23514, 42804 for rows that do not fit; 53200 without memory; those of a load.
+    #[boxed]
     pub async fn write(&mut self, batch: RecordBatch) -> Result<()> {
         if batch.num_rows() == 0 {
             return Ok(());
@@ -313,6 +315,7 @@ impl TableWriter {
     ///
     /// # Errors
     /// 54000 for too many partitions, 58030 or 53100 from the disk; no part is left then.
+    #[boxed]
     pub async fn finish(self) -> Result<Written> {
         self.finish_after(Vec::new()).await
     }
@@ -336,6 +339,7 @@ impl TableWriter {
     ///
     /// # Errors
     /// As for [`finish`](TableWriter::finish).
+    #[boxed]
     pub async fn finish_after(mut self, deletes: Vec<Op>) -> Result<Written> {
         let (changed, held) = (self.changed.take(), std::mem::take(&mut self.held));
         let (distinct, is_exclusive) = (self.distinct.take().map(Distinct::look), self.is_exclusive);

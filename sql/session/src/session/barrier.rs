@@ -5,6 +5,7 @@
 
 use std::time::{Duration, Instant};
 
+use sightline_macros::boxed;
 use sightline_syntax::parser::Body;
 use sightline_types::error::Result;
 
@@ -35,6 +36,7 @@ impl Session {
     ///
     /// # Errors
     /// 57P03 without a majority, 57P01 if the tenure has closed, 57014.
+    #[boxed]
     pub async fn pass_barrier(&mut self) -> Result<()> {
         if self.database.engine.is_clustered() && !self.is_covered() {
             let began = (!self.input.lag.is_zero()).then(Instant::now);

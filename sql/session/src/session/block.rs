@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use sightline_context::answer::Notice;
 use sightline_context::settings::Settings;
+use sightline_macros::boxed;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::utility::{Modes, Transaction as Control};
 use sightline_types::error::{Error, Result, SqlState};
@@ -15,6 +16,7 @@ use crate::exec::write::unique;
 
 impl Session {
     /// Runs a statement that controls the transaction.
+    #[boxed]
     pub async fn control(&mut self, control: &Control) -> Result<Answer> {
         let done = |tag: &str| Ok(Answer::Done { tag: tag.to_string() });
         match control {

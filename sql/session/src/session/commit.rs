@@ -1,5 +1,6 @@
 //! How a transaction ends: with all that belongs to it besides its operations.
 
+use sightline_macros::boxed;
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -14,6 +15,7 @@ impl Session {
     ///
     /// # Errors
     /// 25001 in a transaction block; those of a commit.
+    #[boxed]
     pub async fn commit_with(&mut self, ops: Vec<Op>) -> Result<bool> {
         (self.implicit, self.repeatable) = (false, Repeatable::Nothing);
         let added = match self.in_explicit_block() {

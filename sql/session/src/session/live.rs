@@ -6,6 +6,7 @@ use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use sightline_context::error::from_datafusion;
 use sightline_context::live::{InputRecorder, Inputs, LiveQueries, LiveQuery, LiveQueryEntry};
 use sightline_context::settings::Settings;
+use sightline_macros::boxed;
 use sightline_storage::catalog::MetaCatalog;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
@@ -63,6 +64,7 @@ impl Session {
     ///
     /// # Errors
     /// Those of [`pass_barrier`](Session::pass_barrier); 3D000 if the tenant is gone.
+    #[boxed]
     pub async fn begin_live_run(&mut self, number: u64) -> Result<LiveRun> {
         self.note_input(number);
         self.adopt_configuration();
@@ -76,6 +78,7 @@ impl Session {
     }
 
     /// Ends a run, even one that failed or was dropped halfway, and returns what it has read.
+    #[boxed]
     pub async fn end_live_run(&mut self, LiveRun { meta, snapshot, settings }: LiveRun) -> Inputs {
         self.implicit = false;
         self.roll_back().await;

@@ -2,6 +2,7 @@
 
 use sightline_context::advisory::{Key, LockScope, Request};
 use sightline_context::query::acquire_lock;
+use sightline_macros::boxed;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 
@@ -45,6 +46,7 @@ impl Session {
     ///
     /// # Errors
     /// As for [`take_turn`](Session::take_turn).
+    #[boxed]
     pub async fn take_exclusive_turn(&mut self, table: TableId) -> Result<bool> {
         self.share_table(table).await?;
         if self.in_explicit_block() || self.turn.is_some() {

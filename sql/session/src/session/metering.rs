@@ -7,6 +7,7 @@ use datafusion::scalar::ScalarValue;
 use futures::{StreamExt, TryStreamExt};
 use sightline_context::answer::RowStream;
 use sightline_context::meter::{Meter, Metric, ReadMeter, Size, Weight, estimate_batch_bytes};
+use sightline_macros::boxed;
 use sightline_syntax::parser::Body;
 use sightline_types::error::{Error, Result};
 
@@ -24,6 +25,7 @@ impl Session {
     ///
     /// # Errors
     /// 53400; 57P03 if only the tenant's home can decide, and there is none.
+    #[boxed]
     pub async fn admit_work(&mut self, weight: Weight) -> Result<()> {
         let meter = &self.registered.meter;
         meter.set_timed(false);

@@ -12,6 +12,7 @@ use datafusion::execution::memory_pool::MemoryConsumer;
 use datafusion::scalar::ScalarValue;
 use sightline_context::answer::RowStream;
 use sightline_context::session_handle::CursorInfo;
+use sightline_macros::boxed;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use tokio::sync::Mutex;
@@ -175,6 +176,7 @@ impl Session {
     /// # Errors
     /// 34000 for an unknown name, 55000 for a portal that cannot be run again, 0A000 if what it answers has changed since
     /// it was described; those of the statement.
+    #[boxed]
     pub async fn execute_portal(&mut self, name: &str, max_rows: u64) -> Result<Answer> {
         self.portal(name)?;
         let Some(mut portal) = self.portals.remove(name) else { return Ok(Answer::Empty) };

@@ -8,6 +8,7 @@ use sightline_analysis::{check_change, check_index, check_merge, check_query, ch
 use sightline_context::query::Relation;
 use sightline_context::resolve::resolve_relation;
 use sightline_context::session_handle::{NOTICES_MAX, PreparedStatementInfo};
+use sightline_macros::boxed;
 use sightline_plan::{PlanCache, plan_query};
 use sightline_syntax::parser::copy::CopySource;
 use sightline_syntax::parser::function::FunctionStatement;
@@ -95,6 +96,7 @@ impl Session {
     ///
     /// # Errors
     /// Whatever analysis finds wrong; 25P02 in a failed block; 26000 for EXECUTE of an unknown name.
+    #[boxed]
     pub async fn prepare(&mut self, statement: Arc<Statement>, declared: &[Option<SqlType>]) -> Result<Prepared> {
         self.prepare_text(statement, declared, None).await
     }
@@ -103,6 +105,7 @@ impl Session {
     ///
     /// # Errors
     /// As for [`prepare`](Session::prepare).
+    #[boxed]
     pub async fn prepare_shared(&mut self, shared: Prepared) -> Result<Prepared> {
         self.prepare_text(shared.statement, &[], shared.shared).await
     }
@@ -175,6 +178,7 @@ impl Session {
     ///
     /// # Errors
     /// That of the first statement that fails; what ran before it in the same string is undone.
+    #[boxed]
     pub async fn run_simple(&mut self, sql: &str) -> Result<Vec<Answer>> {
         let statements = self.parse_for_client(sql, true)?;
         let implicit = statements.len() > 1;
@@ -229,6 +233,7 @@ impl Session {
     ///
     /// # Errors
     /// Those of the statement.
+    #[boxed]
     pub async fn run_nested(&mut self, statement: Statement) -> Result<Answer> {
         let outer = (self.command, std::mem::replace(&mut self.nested, true));
         let prepared = self.prepare_nested(&Arc::new(statement), &[]).await;

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::database::Database;
 use sightline_context::resolve::{TEMPORARY, is_temporary};
+use sightline_macros::boxed;
 use sightline_storage::catalog::{SchemaDef, TenantCatalog};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
@@ -131,6 +132,7 @@ impl Session {
 }
 
 /// Drops the temporary relations that a crash has left behind. To be called before the first session.
+#[boxed]
 pub async fn drop_leftovers(database: &Database) {
     for tenant in database.engine.meta().tenants.values() {
         if let Some(tenure) = database.engine.homes().tenure(tenant.group) {
@@ -143,6 +145,7 @@ pub async fn drop_leftovers(database: &Database) {
 ///
 /// # Errors
 /// Those of the log; 40001 if the catalog keeps changing.
+#[boxed]
 pub async fn drop_all_schemas(database: &Database, tenure: &Tenure, tenant: TenantId) -> Result<()> {
     drop_schemas(&database.engine, tenure, tenant, is_temporary).await
 }

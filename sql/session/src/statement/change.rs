@@ -24,6 +24,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::partition::{find_root, is_partitioned};
 use sightline_context::protect::policy::Command;
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_plan::{Planned, plan_query, run as run_plan};
 use sightline_scan::Places;
 use sightline_storage::catalog::TableDef;
@@ -104,6 +105,7 @@ fn refuse_only(ctx: &QueryContext, table: &TableDef, text: &str) -> Result<()> {
 ///
 /// # Errors
 /// Those of the query, and whatever is wrong with a new row.
+#[boxed]
 pub async fn make(ctx: &Arc<QueryContext>, change: &Change, (types, parameters): Parameters<'_>) -> Result<DmlResult> {
     if change.cursor().is_some() {
         return Err(Error::unsupported("WHERE CURRENT OF is not supported with WITH queries that write"));

@@ -22,6 +22,7 @@ use sightline_context::catalog::is_system_view;
 use sightline_context::progress::{Progress, Shown as ShownProgress};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
+use sightline_macros::boxed;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::copy::{Copy, CopySource, Endpoint};
@@ -364,6 +365,7 @@ impl CopyIn {
     /// # Errors
     /// 22P04 and those of the columns' types for bad data, with the line as context; 23502, 23514; 57014; those of a
     /// load. The COPY is over then.
+    #[boxed]
     pub async fn write(&mut self, data: Bytes) -> Result<()> {
         let meter = self.ctx.limits.meter().clone();
         let _timing = meter.start_timing();
@@ -419,6 +421,7 @@ impl CopyIn {
     ///
     /// # Errors
     /// As [`write`](CopyIn::write), and those of a commit.
+    #[boxed]
     pub async fn finish(mut self) -> Result<Copied> {
         let (end, ctx) = (std::mem::replace(&mut self.end, End::Own), self.ctx.clone());
         let _timing = ctx.limits.meter().start_timing();

@@ -11,6 +11,7 @@ use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
 use sightline_files::{Root, Upload};
+use sightline_macros::boxed;
 use sightline_syntax::parser::load::Load;
 use sightline_syntax::parser::{self, Body};
 use sightline_types::column::Column;
@@ -144,6 +145,7 @@ impl Session {
     /// # Errors
     /// 42P01, 42501, 42703 for a column that the table has not; 22P04 and those of the types for what the file holds; those
     /// of a write.
+    #[boxed]
     pub async fn load(&mut self, load: Load) -> Result<u64> {
         match self.execute_load(load).await? {
             Answer::Done { tag } => {
@@ -161,6 +163,7 @@ impl Session {
     ///
     /// # Errors
     /// 22P04 and those of the types for what the file holds.
+    #[boxed]
     pub async fn preview_load(&mut self, mut load: Load) -> Result<(Arc<[Column]>, Option<RecordBatch>)> {
         load.options.push(("preview".to_string(), "true".to_string()));
         match self.execute_load(load).await? {

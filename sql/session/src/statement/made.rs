@@ -3,6 +3,7 @@
 use datafusion::scalar::ScalarValue;
 use sightline_context::authorize::Allowed;
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
@@ -28,6 +29,7 @@ impl DmlResult {
     ///
     /// # Errors
     /// Those of queries in the list; what was written is deleted then.
+    #[boxed]
     pub async fn new(
         ctx: &QueryContext,
         allowed: Allowed,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
 use sightline_context::registry;
+use sightline_macros::boxed;
 use sightline_syntax::parser::restore::RestoreStatement;
 use sightline_syntax::parser::{self, Body, Statement};
 use sightline_types::error::{Error, Result};
@@ -51,6 +52,7 @@ pub(super) async fn run_intercepted(
 ///
 /// # Errors
 /// Those of the statement. They do not fail the transaction.
+#[boxed]
 pub async fn run_nested(session: &mut Session, statement: &Arc<Statement>) -> Result<()> {
     let prepared = session.prepare_nested(statement, &[]).await?;
     let run: crate::session::audit::Runner = |session, prepared, values| Box::pin(dispatch(session, prepared, values));

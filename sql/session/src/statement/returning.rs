@@ -9,6 +9,7 @@ mod masks;
 
 use sightline_context::protect::may_protect;
 use sightline_context::protect::policy::Command;
+use sightline_macros::boxed;
 use sightline_plan::protect::check::{RowCheck, Subject};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -248,6 +249,7 @@ impl Returning {
     ///
     /// # Errors
     /// Those of the queries in the list.
+    #[boxed]
     pub async fn finish(self) -> Result<Returned> {
         match self.asked {
             Some(asked) => asked.answer(self.returned).await,

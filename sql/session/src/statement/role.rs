@@ -2,6 +2,7 @@
 //! that may more than a tenant has, SUPERUSER or CREATEDB, is an operator's and known in every tenant.
 
 use sightline_context::protect::policy::{Bypass, has_bypass, store_unless};
+use sightline_macros::boxed;
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
@@ -395,6 +396,7 @@ fn find_predefined(ctx: &QueryContext, name: &str) -> Option<&'static Arc<RoleDe
 ///
 /// # Errors
 /// 42501 unless the session is the tenant's owner or a superuser; 25001 in a block, if `super_admin` has to be created.
+#[boxed]
 pub async fn create_default_roles(session: &mut Session) -> Result<Answer> {
     let ctx = session.write_context()?;
     let manager = predefined_roles().iter().find(|role| role.id == MANAGE_TENANT).expect("it is predefined");

@@ -11,6 +11,7 @@ use sightline_context::catalog::objects::find_visible_tenant;
 use sightline_context::database::tenants::Question;
 use sightline_context::database::{ALIAS, PendingCommit, find_tenant};
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_storage::catalog::access::{Acl, EVERYBODY};
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantDef};
@@ -175,6 +176,7 @@ fn role_of(ctx: &QueryContext, tenant: &TenantDef, name: &str) -> Result<RoleId>
 ///
 /// # Errors
 /// 40001 if another node has meanwhile changed a definition that the operations replace.
+#[boxed]
 pub async fn change_meta(ctx: &QueryContext, allowed: Allowed, ops: Vec<Op>) -> Result<Applied> {
     ctx.set_pending_commit(PendingCommit::Own);
     let (engine, ops) = (&ctx.database.engine, audit::attach(ctx, ops));

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use arrow::array::{Array, StringArray};
 use arrow::datatypes::SchemaRef;
-use async_trait::async_trait;
 use datafusion::catalog::{self, TableProvider};
 use datafusion::logical_expr::{Expr, TableType};
 use datafusion::physical_plan::ExecutionPlan;
@@ -18,6 +17,7 @@ use sightline_context::catalog::rows::{Value, batch};
 use sightline_context::external::build_schema;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_foreign::convert::build_table_exec;
+use sightline_macros::async_impl;
 use sightline_session::answer::{Answer, RowsTag};
 use sightline_session::session::Session;
 use sightline_session::statement::names;
@@ -46,7 +46,7 @@ pub(super) fn open_provider(ctx: &Arc<QueryContext>, table: &Arc<TableDef>) -> R
     Ok(Arc::new(SourceTable { ctx: ctx.clone(), table: table.clone(), schema: build_schema(table) }))
 }
 
-#[async_trait]
+#[async_impl]
 impl TableProvider for SourceTable {
     fn schema(&self) -> SchemaRef {
         self.schema.clone()

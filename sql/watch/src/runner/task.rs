@@ -8,6 +8,7 @@ use std::sync::Arc;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_context::settings::Settings;
+use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectDef, Paused};
 use sightline_storage::cluster::{Tenure, home_moved};
@@ -89,6 +90,7 @@ impl Task {
     ///
     /// # Errors
     /// 57P03 if this node has lost the tenant.
+    #[boxed]
     pub async fn open_session(&self) -> Result<Session> {
         let def = &self.object.def;
         let mut settings = self.work.as_ref().map(Work::settings).unwrap_or_default();
@@ -111,6 +113,7 @@ impl Task {
     ///
     /// # Errors
     /// 40001 if it has lost a race, and may be repeated; 55006 if the task is outdated; those of a commit.
+    #[boxed]
     pub async fn commit(&mut self, session: &mut Session, progress: Progress) -> Result<()> {
         self.commit_batch(session, progress, None).await
     }
@@ -119,6 +122,7 @@ impl Task {
     ///
     /// # Errors
     /// The same.
+    #[boxed]
     pub async fn finish(&mut self, session: &mut Session, progress: Progress) -> Result<()> {
         let (at, rows) = (self.read_clock(), Some(progress.rows.saturating_sub(self.initial_rows)));
         let end = self.work.as_ref().map(|work| RunEnd { rows, ..work.lease.ends(RunStatus::Succeeded, at) });
@@ -150,6 +154,7 @@ impl Task {
     ///
     /// # Errors
     /// The same.
+    #[boxed]
     pub async fn redefine(&mut self, session: &mut Session, progress: Progress, def: ObjectDef) -> Result<()> {
         let is_committed = session.commit_with(vec![self.build_put(&progress), Op::PutObject(def)]).await?;
         if is_committed { Ok(()) } else { Err(self.report_refusal()) }
@@ -159,6 +164,7 @@ impl Task {
     ///
     /// # Errors
     /// 55006 if the task is outdated; those of the log.
+    #[boxed]
     pub async fn report_healthy(&mut self, lag: Option<u64>) -> Result<()> {
         self.publish_lag(lag);
         if self.progress.last_error.is_none() {
@@ -296,6 +302,7 @@ pub(crate) async fn run_once(database: &Arc<Database>, tenure: Tenure, work: &Wo
 }
 
 /// Runs a follower until it stops. Dropping the future stops it too.
+#[boxed]
 pub async fn follow_source(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId, def: &ObjectDef) -> Followed {
     let started = async {
         Ok::<_, Error>((

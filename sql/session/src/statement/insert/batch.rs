@@ -15,6 +15,7 @@ use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::objects::schema_name;
 use sightline_context::login::Scope;
 use sightline_context::query::QueryContext;
+use sightline_macros::boxed;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_storage::keys::KeySearch;
 use sightline_syntax::parser::conflict::{Conflict, Target};
@@ -98,6 +99,7 @@ impl BatchWriter {
     ///
     /// # Errors
     /// Those of an INSERT with ON CONFLICT.
+    #[boxed]
     pub async fn finish(
         mut self,
         session: &mut Session,

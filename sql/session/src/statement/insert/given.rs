@@ -7,6 +7,7 @@ use arrow::array::RecordBatch;
 use sightline_context::authorize::Allowed;
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_macros::boxed;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::change::Change;
 use sightline_syntax::parser::conflict::conflict;
@@ -39,6 +40,7 @@ pub fn check_insert(ctx: &Arc<QueryContext>, insert: &Insert, width: usize) -> R
 ///
 /// # Errors
 /// Those of an INSERT.
+#[boxed]
 pub async fn insert_rows(
     session: &mut Session,
     insert: &Insert,
@@ -60,6 +62,7 @@ pub async fn insert_rows(
 ///
 /// # Errors
 /// Those of a DELETE.
+#[boxed]
 pub async fn delete_rows(session: &mut Session, delete: &Change, rows: &Arc<TransientRelation>) -> Result<u64> {
     let mut attempts = Attempts::default();
     loop {

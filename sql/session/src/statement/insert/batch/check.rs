@@ -7,6 +7,7 @@ use roaring::RoaringBitmap;
 use sightline_context::login::Scope;
 use sightline_context::masking::list_masked;
 use sightline_context::query::run_blocking;
+use sightline_macros::boxed;
 use sightline_plan::column_default;
 use sightline_syntax::parser::conflict::{Conflict, Target};
 use sightline_types::error::{Error, Result, SqlState};
@@ -31,6 +32,7 @@ impl BatchWriter {
     ///
     /// # Errors
     /// 42501 from a row policy; those of reading the table.
+    #[boxed]
     pub async fn check(
         &mut self,
         records: &RecordBatch,
