@@ -17,6 +17,7 @@ pub mod math;
 pub mod numeric;
 pub mod postgres;
 mod repeats;
+pub mod scalars;
 pub mod set;
 pub mod simd;
 pub mod text;

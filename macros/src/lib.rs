@@ -8,8 +8,8 @@ use proc_macro::TokenStream;
 use proc_macro2::Span;
 use quote::{format_ident, quote};
 use syn::{
-    Error, FnArg, Generics, Ident, ImplItem, ImplItemFn, ItemImpl, Lifetime, Pat, PatIdent, Result, ReturnType, Signature, Type,
-    parse_macro_input, parse_quote,
+    Error, FnArg, Generics, Ident, ImplItem, ImplItemFn, ItemImpl, Lifetime, Pat, PatIdent, Result, ReturnType,
+    Signature, Type, parse_macro_input, parse_quote,
 };
 
 use crate::lifetimes::name_lifetimes;

@@ -1,8 +1,5 @@
 //! What runs and listens: the parts of the `sightline` binary, as a library so that tests can start a node in process.
 
-// That a delivery is `Send` is proved through all futures of the query that draws its chart.
-#![recursion_limit = "256"]
-
 mod allocator;
 pub mod cli;
 pub mod cluster;

@@ -100,7 +100,7 @@ pub async fn run(config: Config) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut hangup = signal(SignalKind::hangup())?;
     let node = tokio::select! {
-        node = Box::pin(start(config)) => node?,
+        node = start(config) => node?,
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
@@ -108,7 +108,7 @@ pub async fn run(config: Config) -> Result<()> {
         let _ready = tokio::time::timeout(CLUSTER_READY_TIMEOUT, node.wait_for_cluster()).await;
         say_ready(&node)?;
         while hangup.recv().await.is_some() {
-            Box::pin(sightline_config::reload_on_signal(&node.database)).await;
+            sightline_config::reload_on_signal(&node.database).await;
         }
         std::future::pending::<Result<()>>().await
     };
@@ -228,7 +228,7 @@ pub async fn start(config: Config) -> Result<Node> {
     }
     let configured = Arc::clone(&database);
     let configurator = Service::start(|stop| async move {
-        let rotations = Box::pin(sightline_encryption::follow_rotations(&configured));
+        let rotations = sightline_encryption::follow_rotations(&configured);
         stop.run_until_cancelled(futures::future::join(sightline_config::follow_changes(&configured), rotations)).await;
         Ok(())
     });
@@ -509,7 +509,7 @@ async fn resize_engine(engine: Arc<Engine>, own: &Config, config: &Config, keys:
 }
 
 async fn record_usage(database: Arc<Database>, interval: Option<Duration>, stop: CancellationToken) -> Result<()> {
-    Box::pin(sightline_quotas::record_usage(&database, interval, stop)).await;
+    sightline_quotas::record_usage(&database, interval, stop).await;
     Ok(())
 }
 

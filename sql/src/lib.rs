@@ -1,9 +1,6 @@
 //! Sightline's SQL as one library: it assembles the crates in the folders beside `src`, and is what the server and other
 //! programs depend on. Start at [`database::Database`].
 
-// Proving that a delivery is `Send` goes through all futures of the query that draws its chart.
-#![recursion_limit = "256"]
-
 mod exports;
 mod node;
 mod system_catalog;

@@ -518,6 +518,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`optimize`](Engine::optimize).
+    #[boxed]
     pub async fn drop_partition(&self, tenant: TenantId, table: TableId, partition: &str) -> Result<bool> {
         let (ager, partition) = (self.ager.clone(), partition.to_string());
         // To its end, whoever waits: a flush that is dropped leaves files.

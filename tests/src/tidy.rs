@@ -524,6 +524,46 @@ fn layout_can_fail() {
     assert_eq!(check("[lib]\ndoctest = false\ntest = false\nbench = false", 1, ""), 0);
 }
 
+/// The mistakes with async functions that cost most build time: see `macros`.
+fn check_futures(path: &str, text: &str) -> Vec<String> {
+    let mut complaints = Vec::new();
+    for (at, _) in text.match_indices("pub async fn ") {
+        let signature = text[at..].split('{').next().unwrap_or_default();
+        let (head, output) = signature.split_once(") -> ").unwrap_or((signature, ""));
+        let name = head.split('(').next().unwrap_or_default();
+        let can_be_boxed = !name.contains('<') && !head.contains("impl ") && !output.contains("'_");
+        let attribute = text[..at].trim_end().lines().last().unwrap_or_default();
+        if can_be_boxed && !attribute.trim_start().starts_with("#[boxed") {
+            complaints.push(format!("{path}: `{name}` needs #[boxed], or each crate that awaits it compiles it"));
+        }
+    }
+    for name in ["AsyncScalarUDFImpl", "ExtensionPlanner", "QueryPlanner", "TableProvider"] {
+        if text.contains(&format!("async_trait]\nimpl {name} for")) {
+            complaints.push(format!("{path}: implement {name} with #[async_impl], which compiles seconds faster"));
+        }
+    }
+    complaints
+}
+
+#[test]
+fn async_functions_are_compiled_once() {
+    let files = files();
+    let is_above_storage = |path: &str| path.starts_with("sql/") || path.starts_with("server/");
+    let sources = with_extension(&files, "rs").into_iter().filter(|(path, _)| is_above_storage(path));
+    assert_none(sources.flat_map(|(path, text)| check_futures(path, text)).collect());
+}
+
+#[test]
+fn futures_can_fail() {
+    let check = |text| check_futures("sql/src/lib.rs", text).len();
+    assert_eq!(check("/// Runs.\npub async fn run(rows: Vec<Row<'_>>) -> Result<()> {}"), 1);
+    assert_eq!(check("    #[boxed]\n    pub async fn run(&self) {}"), 0);
+    assert_eq!(check("pub async fn race<T>(work: T) {}\npub async fn start(work: impl Fn()) {}"), 0);
+    assert_eq!(check("pub async fn lock(&self) -> Guard<'_> {}"), 0);
+    assert_eq!(check("#[async_trait]\nimpl TableProvider for Table {}"), 1);
+    assert_eq!(check("#[async_impl]\nimpl TableProvider for Table {}"), 0);
+}
+
 /// Each fixed OID is written once in the sources, and reserved in `sql/oids.tsv`.
 fn check_oids(ledger: &str, sources: &[(&str, &str)]) -> Vec<String> {
     let reserved = Vec::from_iter(ledger.lines().filter_map(|line| line.split_once('\t')?.0.parse::<u32>().ok()));

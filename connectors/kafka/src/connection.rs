@@ -39,7 +39,7 @@ impl Connection {
         let socket: Box<dyn Socket> = if settings.tls.mode == TlsMode::Disable {
             Box::new(plain)
         } else {
-            Box::new(Box::pin(settings.tls.encrypt(plain, &address.host)).await?)
+            Box::new(settings.tls.encrypt(plain, &address.host).await?)
         };
         let versions = BTreeMap::from([(ApiKey::ApiVersions as i16, 0..=0)]);
         let mut connection = Connection { socket, memory: context.memory.clone(), versions, correlation_id: 0 };

@@ -121,7 +121,7 @@ impl Connection {
         let socket: Box<dyn Socket> = if server.tls.mode == TlsMode::Disable {
             Box::new(plain)
         } else {
-            let encrypted = Box::pin(server.tls.encrypt(plain, &address.0)).await;
+            let encrypted = server.tls.encrypt(plain, &address.0).await;
             Box::new(
                 encrypted.map_err(|error| error.hint("If the server does not use TLS, set sslmode to 'disable'."))?,
             )

@@ -53,7 +53,7 @@ impl Endpoint {
         socket.write_all(&request).await.map_err(|cause| self.report_unreachable(cause))?;
         // Reads exactly one byte, so that nothing sent before the handshake counts as encrypted.
         match socket.read_u8().await.map_err(|cause| self.report_unreachable(cause))? {
-            b'S' => Ok(Box::new(Box::pin(self.tls.encrypt(socket, &self.host)).await?)),
+            b'S' => Ok(Box::new(self.tls.encrypt(socket, &self.host).await?)),
             b'N' if self.tls.mode == TlsMode::Prefer => Ok(Box::new(socket)),
             b'N' => Err(self.report_unreachable("the server does not support TLS")),
             _ => Err(self.report_unreachable("the response is not from a PostgreSQL server")),

@@ -214,7 +214,7 @@ async fn log_in(call: Call) -> Outcome {
     let caller = call.caller(LoginAction::Login)?;
     let visit = caller.visit();
     let issuer = if cookie { cookie::adapt_issuer(visit.issuer()) } else { visit.issuer() };
-    let tokens = Box::pin(visit.log_in(&issuer, &user, password, code.as_deref(), device)).await?;
+    let tokens = visit.log_in(&issuer, &user, password, code.as_deref(), device).await?;
     if !cookie {
         return Ok(respond_with_tokens(StatusCode::OK, tokens));
     }
@@ -234,10 +234,7 @@ async fn register(call: Call) -> Outcome {
         registration::register_user(database, &call.tenant, &user, Secret::new(password.as_str())).await
     };
     Box::pin(creating).await.map_err(|e| visit.refuse(&user, Method::Password, e))?;
-    Ok(respond_with_tokens(
-        StatusCode::CREATED,
-        Box::pin(visit.log_in(&visit.issuer(), &user, password, None, device)).await?,
-    ))
+    Ok(respond_with_tokens(StatusCode::CREATED, visit.log_in(&visit.issuer(), &user, password, None, device).await?))
 }
 
 async fn refresh(call: Call) -> Outcome {
@@ -247,18 +244,18 @@ async fn refresh(call: Call) -> Outcome {
     }
     let Body { refresh_token } = call.parse("the string refresh_token")?;
     let caller = call.caller(LoginAction::Refresh)?;
-    Ok(respond_with_tokens(StatusCode::OK, Box::pin(caller.visit().refresh(&refresh_token)).await?))
+    Ok(respond_with_tokens(StatusCode::OK, caller.visit().refresh(&refresh_token).await?))
 }
 
 async fn log_out(call: Call) -> Outcome {
     let caller = call.caller(LoginAction::Logout)?;
     let visit = caller.visit();
-    let verified = Box::pin(visit.verify_token(caller.authorization("bearer").unwrap_or_default())).await?;
+    let verified = visit.verify_token(caller.authorization("bearer").unwrap_or_default()).await?;
     let Some(session) = &verified.login.session else {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "only an access token can log out").into());
     };
     let tenant = Realm::find(caller.database, &call.tenant)?.ok_or_else(refuse_token)?.tenant();
-    Box::pin(visit.issuer().close(tenant, session)).await?;
+    visit.issuer().close(tenant, session).await?;
     visit.report(&verified.user, &verified.login, None);
     let mut response = StatusCode::NO_CONTENT.into_response();
     if cookie::find(&call.headers, cookie::SESSION) == caller.authorization("bearer") {
@@ -269,7 +266,7 @@ async fn log_out(call: Call) -> Outcome {
 
 async fn describe_caller(call: Call) -> Outcome {
     let caller = call.caller(LoginAction::Request)?;
-    let Verified { user, role, login } = Box::pin(caller.authenticate()).await?;
+    let Verified { user, role, login } = caller.authenticate().await?;
     let realm = Realm::find(caller.database, &call.tenant)?.ok_or_else(refuse_token)?;
     let role = role.and_then(|role| realm.find_role_by_id(role)).cloned().ok_or_else(refuse_token)?;
     let identity = realm.admit(&Proof { role, login: login.clone() });
@@ -293,8 +290,8 @@ async fn describe_caller(call: Call) -> Outcome {
 
 async fn enroll(call: Call) -> Outcome {
     let caller = call.caller(LoginAction::Request)?;
-    let mut session = Box::pin(caller.open_sql_session()).await?;
-    let values = Box::pin(second_factor::enroll(&mut session)).await?;
+    let mut session = caller.open_sql_session().await?;
+    let values = second_factor::enroll(&mut session).await?;
     Ok(respond(StatusCode::OK, &json!({"secret": values.first(), "uri": values.get(1)})))
 }
 
@@ -304,9 +301,9 @@ async fn confirm(call: Call) -> Outcome {
         code: String,
     }
     let caller = call.caller(LoginAction::Request)?;
-    let mut session = Box::pin(caller.open_sql_session()).await?;
+    let mut session = caller.open_sql_session().await?;
     let Body { code } = call.parse("the string code")?;
-    let codes = Box::pin(second_factor::confirm(&mut session, &code)).await?;
+    let codes = second_factor::confirm(&mut session, &code).await?;
     Ok(respond(StatusCode::OK, &json!({"recovery_codes": codes})))
 }
 

@@ -50,7 +50,7 @@ fn describe_get(id: &str, summary: &str) -> Route {
 
 async fn list_endpoints(call: Call) -> Result<Response, Failure> {
     let session = call.open_any_session().await?;
-    Box::pin(Listing::new("sys.endpoints", &["schema_name", "name"]).respond(call, session)).await
+    Listing::new("sys.endpoints", &["schema_name", "name"]).respond(call, session).await
 }
 
 async fn get_endpoint(mut call: Call) -> Result<Response, Failure> {
@@ -98,7 +98,7 @@ async fn call_endpoint(
     mut session: Session,
     arguments: Vec<(String, Argument)>,
 ) -> Result<Response, Failure> {
-    let endpoint = Box::pin(Endpoint::find(&mut session, call.path("endpoint"))).await?;
+    let endpoint = Endpoint::find(&mut session, call.path("endpoint")).await?;
     endpoint.apply_settings(&mut session)?;
     let (presentation, mut page) = (call.present()?, Page::parse(&call)?);
     let named = arguments.into_iter().map(|(name, value)| (name.clone(), (name, value))).collect();
@@ -111,7 +111,7 @@ async fn call_endpoint(
     push_source(query.push("SELECT ").push_columns("select", call.argument("select").unwrap_or("*"))?);
     // Without `sort`, the rows keep the order of the endpoint's own query.
     let tie_breakers = match call.argument("sort") {
-        Some(_) => Box::pin(choose_tie_breakers(&mut session, query.clone())).await?,
+        Some(_) => choose_tie_breakers(&mut session, query.clone()).await?,
         None => Vec::new(),
     };
     if call.argument("sort").is_none() && call.argument("order") == Some("desc") {
@@ -125,7 +125,7 @@ async fn call_endpoint(
         push_source(count.push("SELECT count(*)"));
         count.push_filters(&call)?;
         let step = count.into_step(&session)?;
-        page.total = Box::pin(fetch_integer(&mut session, &step)).await?.map(i64::cast_unsigned);
+        page.total = fetch_integer(&mut session, &step).await?.map(i64::cast_unsigned);
     }
     let work = Work::new(query.into_step(&session)?, Presentation { page: Some(page), ..presentation });
     call.respond(session, work).await

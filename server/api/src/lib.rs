@@ -1,8 +1,5 @@
 //! The HTTP API: SQL, rows and resources in envelopes; pictures, logins and health checks; and the OpenAPI document.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 mod auth;
 mod chart;
 mod dashboard;

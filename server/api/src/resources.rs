@@ -46,7 +46,7 @@ impl Collection {
     async fn list(&self, call: Call) -> Result<Response, Failure> {
         let session = call.open_session().await?;
         let key: &[&str] = if self.has_schemas { &["schema_name", "name"] } else { &["name"] };
-        Box::pin(Listing::new(self.relation, key).respond(call, session)).await
+        Listing::new(self.relation, key).respond(call, session).await
     }
 
     async fn get(&self, call: Call) -> Result<Response, Failure> {

@@ -90,7 +90,7 @@ async fn finish_statement(
 async fn list_rows(call: Call) -> Result<Response, Failure> {
     let session = call.open_session().await?;
     let relation = parse_table(&call)?.iter().map(Identifier::quote).collect::<Vec<_>>().join(".");
-    Box::pin(Listing { field: Some("table"), ..Listing::new(relation, &[]) }.respond(call, session)).await
+    Listing { field: Some("table"), ..Listing::new(relation, &[]) }.respond(call, session).await
 }
 
 async fn insert_rows(mut call: Call) -> Result<Response, Failure> {
@@ -264,11 +264,10 @@ async fn load_file(mut call: Call) -> Result<Response, Failure> {
     let (file, mut notices) = (Body::from_stream(chunks), Vec::new());
     let mut explain = |refusal: upload::Refusal| failure.try_recv().unwrap_or_else(|_| refusal.into());
     let mut body = if is_preview {
-        let (columns, batch) =
-            Box::pin(upload.preview(&mut session, file, &mut notices)).await.map_err(&mut explain)?;
+        let (columns, batch) = upload.preview(&mut session, file, &mut notices).await.map_err(&mut explain)?;
         write_preview(&session, &columns, batch.as_ref())?
     } else {
-        let rows = Box::pin(upload.load(&mut session, file, &mut notices)).await.map_err(&mut explain)?;
+        let rows = upload.load(&mut session, file, &mut notices).await.map_err(&mut explain)?;
         format!("{{\"columns\":[],\"data\":[],\"command\":\"COPY\",\"row_count\":{rows},").into_bytes()
     };
     if !notices.is_empty() {

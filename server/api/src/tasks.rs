@@ -74,13 +74,13 @@ async fn get_task(call: Call) -> Result<Response, Failure> {
 
 async fn cancel_task(call: Call) -> Result<Response, Failure> {
     let mut session = call.open_any_session().await?;
-    let task = Box::pin(task::cancel_task(&mut session, call.path("task"))).await?;
+    let task = task::cancel_task(&mut session, call.path("task")).await?;
     Ok(succeed(StatusCode::OK, describe_task(&call.tenant, &task)))
 }
 
 async fn delete_task(call: Call) -> Result<Response, Failure> {
     let mut session = call.open_any_session().await?;
-    let task = Box::pin(task::delete_task(&mut session, call.path("task"))).await?;
+    let task = task::delete_task(&mut session, call.path("task")).await?;
     Ok(succeed(StatusCode::OK, describe_task(&call.tenant, &task)))
 }
 
@@ -92,7 +92,7 @@ async fn get_result(call: Call) -> Result<Response, Failure> {
         let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
         return Err(task.error().into_iter().fold(error, |error, cause| error.detail(cause.message())).into());
     };
-    let mut chunks = Box::pin(task::read_result(&mut session, result)).await?;
+    let mut chunks = task::read_result(&mut session, result).await?;
     // The first chunk is awaited here, so that an error has its status.
     let first = chunks.try_next().await?.ok_or_else(|| Error::internal("the result of a task is missing"))?;
     let (sender, receiver) = mpsc::channel(1);

@@ -1,8 +1,5 @@
 //! What every listener needs from its node: settings, logs, TLS, logins, metrics, and the way to a tenant's home.
 
-// Proving that a task is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 pub mod authenticate;
 pub mod config;
 pub mod homes;

@@ -244,7 +244,7 @@ fn find_type(session: &mut Session, oid: u32, modifier: i64) -> Result<SqlType> 
 /// The whole result of a query, with these types.
 async fn fetch_columns(session: &mut Session, query: Template, types: &[DataType]) -> Result<Vec<ArrayRef>, Failure> {
     let step = query.into_step(session)?;
-    let Output { rows, tag, .. } = Box::pin(step.run(session)).await?;
+    let Output { rows, tag, .. } = step.run(session).await?;
     let batches = rows.try_collect::<Vec<_>>().await.inspect_err(|e| session.count_error(e))?;
     let Some(first) = batches.first() else {
         session.count_statement(&Output::format_tag(&tag, 0));

@@ -60,10 +60,10 @@ pub(crate) async fn ingest_batches(
     }
     let upload = Upload::new(uploads, table.into_iter().map(String::from).collect(), options, None)?;
     let (failed, mut failure) = oneshot::channel();
-    let loaded = Box::pin(upload.load(session, encode_file(reader, failed), &mut Vec::new())).await;
+    let loaded = upload.load(session, encode_file(reader, failed), &mut Vec::new()).await;
     let rows =
         loaded.map_err(|refusal| failure.try_recv().map_or_else(|_| replace_hint(refusal.into()), Failure::from))?;
-    Box::pin(session.end_implicit(false)).await?;
+    session.end_implicit(false).await?;
     Ok(rows.cast_signed())
 }
 
@@ -98,7 +98,7 @@ async fn check_absence(session: &mut Session, table: &[Identifier]) -> Result<()
     let mut query = Template::default();
     query.push("SELECT count(to_regclass(").bind("table", Argument::Text(name.clone())).push("::text))");
     let step = query.into_step(session)?;
-    if Box::pin(fetch_integer(session, &step)).await? == Some(0) {
+    if fetch_integer(session, &step).await? == Some(0) {
         return Ok(());
     }
     Err(Error::new(SqlState::new("42P07"), format!("relation {name} already exists")).into())

@@ -3,9 +3,6 @@
 //! A call is an HTTP/2 request, so it passes the same edge, relay and login as one to the HTTP API, and has a session of its own.
 //! Nothing is stored between calls: tickets, prepared statements and tokens are sealed values that any node accepts.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 mod catalog;
 mod decode;
 mod ingest;
@@ -109,7 +106,7 @@ async fn run_call(shared: Arc<Shared>, request: Request) -> Result<Response> {
     let (ConnectInfo(peer), Destination(tenant)) = found.ok_or_else(|| Error::internal("a request was not routed"))?;
     // Before the body is read: an unauthenticated client must not make the node buffer one, and a relay can still retry.
     let caller = Caller::new(&shared, peer, &tenant, &parts.headers)?;
-    let mut session = Box::pin(caller.open_sql_session()).await?;
+    let mut session = caller.open_sql_session().await?;
     session.note_input(0);
     let token = parts.uri.path().ends_with("/Handshake").then(|| login::issue_token(&caller)).transpose()?;
     let (end, call) = (session.end_token().clone(), Call::new(Arc::clone(&shared), session, token));

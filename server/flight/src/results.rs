@@ -52,7 +52,7 @@ pub(crate) async fn stream_query(mut session: Session, work: Work) -> Result<Dat
 async fn commit_if_complete(session: &mut Session, filled: Result<bool, Failure>) -> Result<bool, Failure> {
     let is_complete = filled?;
     if is_complete {
-        Box::pin(session.end_implicit(false)).await?;
+        session.end_implicit(false).await?;
     }
     Ok(is_complete)
 }

@@ -134,7 +134,7 @@ async fn run_to_end(session: &mut Session, work: Work) -> Result<Option<Vec<u8>>
     let output = work.run(session).await?;
     if output.columns.is_none() {
         output.drain(session).await?;
-        Box::pin(session.end_implicit(false)).await?;
+        session.end_implicit(false).await?;
         return Ok(None);
     }
     let mut renderer = Renderer::new(session, output, work.presentation)?;
@@ -144,7 +144,7 @@ async fn run_to_end(session: &mut Session, work: Work) -> Result<Option<Vec<u8>>
         session.count_error(&error);
         return Err(error.into());
     }
-    Box::pin(session.end_implicit(false)).await?;
+    session.end_implicit(false).await?;
     Ok(Some(renderer.take_buffer()))
 }
 
@@ -196,7 +196,7 @@ pub(crate) async fn run_update(session: &mut Session, handle: Handle, reader: Ba
         }
         tokio::task::consume_budget().await;
     }
-    Box::pin(session.end_implicit(false)).await?;
+    session.end_implicit(false).await?;
     drop(memory);
     Ok(count.cast_signed())
 }

@@ -249,7 +249,7 @@ async fn upload_data(turn: &mut Turn, arguments: Arguments) -> Result<Value, Fai
     };
     options.insert("format".to_string(), format);
     let (upload, mut notices) = (Upload::new(&turn.call.caller()?.open.uploads, table, options, None)?, Vec::new());
-    let rows = Box::pin(upload.load(&mut turn.session, file.into(), &mut notices)).await;
+    let rows = upload.load(&mut turn.session, file.into(), &mut notices).await;
     let rows = rows.map_err(|refusal| match Failure::from(refusal) {
         failure if failure.error.code() == SqlState::UNDEFINED_TABLE => {
             failure.with_hint("Pass create: true to create it.")

@@ -2,9 +2,6 @@
 //!
 //! A request has one session. Its root fields run one after another, each as a transaction of its own.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 mod endpoints;
 mod fields;
 mod limits;

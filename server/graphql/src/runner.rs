@@ -81,7 +81,7 @@ impl Runner {
         }
         let (settings, bytes, values) = (Arc::clone(&turn.session.settings), turn.bytes, turn.values);
         let outcome = resolve(&mut turn, arguments).await;
-        let ended = Box::pin(turn.session.end_implicit(outcome.is_err())).await;
+        let ended = turn.session.end_implicit(outcome.is_err()).await;
         turn.session.settings = settings;
         let outcome = ended.map_err(Failure::from).and(outcome);
         let (bytes, values) = ((turn.bytes - bytes) / turn.copies, (turn.values - values) / turn.copies);
@@ -167,7 +167,7 @@ impl Turn {
         let returns_rows = work.defer_commit(&mut self.session).await?;
         let room =
             if returns_rows { RESULT_BYTES_MAX.saturating_sub(self.bytes) / self.copies } else { RESULT_BYTES_MAX };
-        let reply = Box::pin(render(&mut self.session, &work, room)).await?;
+        let reply = render(&mut self.session, &work, room).await?;
         if returns_rows {
             self.charge(reply.body.len(), 0)?;
         }

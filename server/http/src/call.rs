@@ -182,15 +182,15 @@ impl Call {
     /// Authenticates the request, and opens a session for statements. It ends if the client hangs up.
     #[boxed]
     pub async fn open_session(&self) -> Result<Session> {
-        Ok(self.adopt(Box::pin(self.caller()?.open_sql_session()).await?))
+        Ok(self.adopt(self.caller()?.open_sql_session().await?))
     }
 
     /// As [`open_session`](Call::open_session), and also for a key whose scope allows no SQL.
     #[boxed]
     pub async fn open_any_session(&self) -> Result<Session> {
         let caller = self.caller()?;
-        let verified = Box::pin(caller.authenticate()).await?;
-        Ok(self.adopt(Box::pin(caller.session(verified)).await?))
+        let verified = caller.authenticate().await?;
+        Ok(self.adopt(caller.session(verified).await?))
     }
 
     /// Opens the session of the role that has signed this request. No other credential counts.
@@ -198,7 +198,7 @@ impl Call {
     pub async fn open_signed_session(&self, signature: &str, request: &chart::Request) -> Result<Session> {
         let caller = self.caller()?;
         let verified = caller.visit().verify_pass(signature, Some(request))?;
-        Ok(self.adopt(Box::pin(caller.session(verified)).await?))
+        Ok(self.adopt(caller.session(verified).await?))
     }
 
     /// Lets the sessions that are open outlive the client's connection.

@@ -100,7 +100,7 @@ impl<'a> Caller<'a> {
     pub async fn authenticate(&self) -> Result<Verified> {
         let visit = self.visit();
         if let Some(token) = self.authorization("bearer") {
-            return Box::pin(visit.verify_token(token)).await;
+            return visit.verify_token(token).await;
         }
         let names_nobody = !self.headers.contains_key(header::AUTHORIZATION);
         let (user, password) = match self.basic() {
@@ -134,7 +134,7 @@ impl<'a> Caller<'a> {
     pub async fn start_external_session(&self, user: ExternalUser, lifetime: Duration) -> Result<String> {
         let visit = Visit { action: LoginAction::Login, ..self.visit() };
         let issuer = SessionIssuer { lifetimes: Lifetimes { access: lifetime, session: lifetime }, ..visit.issuer() };
-        Ok(Box::pin(visit.log_in_external(user, &issuer)).await?.access_token.reveal().to_string())
+        Ok(visit.log_in_external(user, &issuer).await?.access_token.reveal().to_string())
     }
 
     /// Reports that a login at an identity provider has failed.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use sightline_sql::chart::{Format as ChartFormat, wrap_query};
 use sightline_sql::parser::{Body, Statement};
 use sightline_sql::session::Session;
+use sightline_syntax::copy::copy_tree;
 use sqlparser::ast::{Expr, Query, Value};
 
 use crate::envelope::Failure;
@@ -19,7 +20,7 @@ pub const IMAGE_FORMATS: [(&str, ChartFormat); 3] =
 pub fn take_query(session: &Session, fields: &mut Fields) -> Result<(Arc<Statement>, Box<Query>), Failure> {
     let statements = session.parse(&fields.require_text("sql")?).map_err(|e| Failure::from(e).with_field("sql"))?;
     match statements.as_slice() {
-        [statement] if let Body::Query(query) = &statement.body => Ok((statement.clone(), query.clone())),
+        [statement] if let Body::Query(query) = &statement.body => Ok((statement.clone(), copy_tree(query))),
         _ => Err(Failure::invalid("sql", "must be one query")),
     }
 }
@@ -41,7 +42,7 @@ pub fn build_drawing(session: &Session, request: Json) -> Result<(Step, &'static
     };
     let options = options.into_iter().map(to_argument).collect::<Result<Vec<_>, Failure>>()?;
     let body = Body::Query(Box::new(wrap_query(&query, "image", false, options)?));
-    let statement = Arc::new(Statement { body, ..Statement::clone(&statement) });
+    let statement = Arc::new(Statement { body, ..copy_tree(&*statement) });
     let values = Values::Listed { prefix: String::new(), params: fields.take_array("params")?.unwrap_or_default() };
     Ok((Step { statement, values }, format.mime()))
 }

@@ -34,7 +34,7 @@ pub(crate) async fn claim_key(
     };
     let target = call.uri.path_and_query().map_or("", |target| target.as_str());
     let head = format!("{} {target} {} {is_task}", call.method, work.presentation.format.media_type());
-    match Box::pin(KeyClaim::acquire(session, key, &head, call.body_bytes.clone())).await {
+    match KeyClaim::acquire(session, key, &head, call.body_bytes.clone()).await {
         Err(e) if e.code() == SqlState::INVALID_PARAMETER_VALUE => Err(Failure::from(e).with_field(KEY_HEADER)),
         claim => Ok(Some(claim?)),
     }
@@ -45,7 +45,7 @@ pub(crate) async fn claim_key(
 /// # Errors
 /// 422 if another request has used it.
 pub(crate) async fn find_replay(claim: &mut KeyClaim, session: &mut Session) -> Result<Option<Response>, Failure> {
-    match Box::pin(claim.look_up(session)).await? {
+    match claim.look_up(session).await? {
         KeyUse::Unused => Ok(None),
         KeyUse::Same(stored) => {
             let mut response = restore_response(stored);
@@ -65,7 +65,7 @@ pub(crate) async fn run_once(mut session: Session, work: Work, mut claim: KeyCla
             return Ok(response);
         }
         session.begin_implicit(work.steps.len() > 1);
-        let reply = Box::pin(render(&mut session, &work, RESPONSE_BYTES_MAX)).await.map_err(explain_size)?;
+        let reply = render(&mut session, &work, RESPONSE_BYTES_MAX).await.map_err(explain_size)?;
         let stored = capture_response(reply.into_response()).await?;
         let ops = claim.store_response(&stored).await?;
         if session.commit_with(ops).await.inspect_err(|e| session.count_error(e))? {

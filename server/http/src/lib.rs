@@ -4,9 +4,6 @@
 //! ([`call`]), translates the request to statements ([`work`], [`template`]) and hands them to [`respond`]. It checks no privilege
 //! itself.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 pub mod body;
 pub mod call;
 pub mod caller;

@@ -79,7 +79,7 @@ pub(crate) async fn stream_output(
 ) -> Result<Response, Failure> {
     let mut renderer = Renderer::new(&mut session, output, presentation)?;
     if renderer.fill(&mut session, HELD_BYTES).await? {
-        Box::pin(session.end_implicit(false)).await?;
+        session.end_implicit(false).await?;
         renderer.close(&mut session, None);
         return Ok(renderer.into_reply().into_response());
     }
@@ -113,7 +113,7 @@ async fn send_rest(mut session: Session, mut renderer: Renderer, sender: mpsc::S
         };
         match filled {
             Ok(false) => {}
-            Ok(true) => break Box::pin(session.end_implicit(false)).await.map_err(Failure::from),
+            Ok(true) => break session.end_implicit(false).await.map_err(Failure::from),
             Err(failure) => break Err(failure),
         }
     };

@@ -112,7 +112,7 @@ pub(crate) async fn start_task(
             return Ok(response);
         }
         let request = format!("{} {}", call.method, call.uri.path());
-        let active = Box::pin(ActiveTask::admit(&mut session, request)).await.map_err(report_refusal)?;
+        let active = ActiveTask::admit(&mut session, request).await.map_err(report_refusal)?;
         let accepted = capture_response(accept_task(&call.tenant, active.status())).await?;
         let mut ops = vec![active.announce()];
         if let Some(claim) = &claim {

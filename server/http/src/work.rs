@@ -157,7 +157,7 @@ impl Step {
     /// Analyses it, without running it.
     #[boxed]
     pub async fn prepare(&self, session: &mut Session) -> Result<Prepared, Failure> {
-        Box::pin(session.prepare(self.statement.clone(), self.list_declared())).await.map_err(|e| self.locate(e.into()))
+        session.prepare(self.statement.clone(), self.list_declared()).await.map_err(|e| self.locate(e.into()))
     }
 
     /// Runs it. A failure is counted.

@@ -4,9 +4,6 @@
 //! passes them to `editor` or `subscriptions`. Each of those has a task and a session of its own, so that an editor's
 //! transaction neither delays a subscription nor shows in it.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 mod connection;
 mod editor;
 mod link;

@@ -121,7 +121,7 @@ impl Sessions {
         let (caller, Verified { user, role, login }) = (self.caller()?, &self.verified);
         let startup = Startup { parameters: self.settings.clone().into_iter().collect(), ..caller.startup() };
         let verified = Verified { user: user.clone(), role: *role, login: login.clone() };
-        let mut session = Box::pin(caller.visit().open_session(startup, verified)).await?;
+        let mut session = caller.visit().open_session(startup, verified).await?;
         session.rest();
         Ok(session)
     }

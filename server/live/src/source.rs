@@ -88,7 +88,7 @@ impl Source {
                 run_query(session, statement, &params, options, id, delivered).await
             }
             Source::Picture(request) => {
-                let picture = Box::pin(session.draw(request, "")).await?;
+                let picture = session.draw(request, "").await?;
                 compare_picture(session, id, request.format, &picture, delivered)
             }
         }
@@ -114,9 +114,9 @@ async fn run_query(
     delivered: Option<&Delivered>,
 ) -> Result<Option<Update>> {
     session.begin_statement(&statement);
-    let prepared = Box::pin(session.prepare(statement, &[])).await?;
+    let prepared = session.prepare(statement, &[]).await?;
     let values = bind_json(&prepared, params, session.settings().style()).map_err(|failure| failure.error)?;
-    let Answer::Rows { columns, rows, .. } = Box::pin(session.execute(&prepared, values)).await? else {
+    let Answer::Rows { columns, rows, .. } = session.execute(&prepared, values).await? else {
         return Err(Error::internal("a query has returned no rows"));
     };
     let (style, memory) = (session.settings().style().clone(), [session.retain_memory(), session.retain_memory()]);

@@ -288,7 +288,7 @@ impl Subscription {
             Some(drawing) => drawing,
             None => {
                 let run = session.begin_live_run(number).await?;
-                let outcome = token.run_until_cancelled(Box::pin(session.draw(request, ""))).await;
+                let outcome = token.run_until_cancelled(session.draw(request, "")).await;
                 let outcome = outcome.unwrap_or_else(|| Err(cancelled())).inspect_err(|e| session.count_error(e));
                 let inputs = Arc::new(session.end_live_run(run).await);
                 self.inputs = Some(Arc::clone(&inputs));

@@ -1,8 +1,5 @@
 //! The routes that other systems push to. Each responds after the commit.
 
-// Proving that a handler is `Send` goes through all futures of its query.
-#![recursion_limit = "256"]
-
 mod influx;
 mod prometheus;
 mod webhook;

@@ -46,7 +46,7 @@ impl TenureHooks for Hooks {
 }
 
 fn open_tenure<'a>(hooks: &'a Hooks, tenure: &'a Tenure) -> BoxFuture<'a, Result<()>> {
-    Box::pin(hooks.database.open_tenure(tenure))
+    hooks.database.open_tenure(tenure)
 }
 
 fn drain_tenure<'a>(hooks: &'a Hooks, tenure: &'a Tenure) -> BoxFuture<'a, ()> {

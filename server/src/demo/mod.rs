@@ -134,7 +134,7 @@ impl Demo {
 
 /// Runs one statement, and returns its rows or its command tag as lines of text.
 async fn run_statement(session: &mut Session, sql: &str) -> Result<Vec<String>> {
-    match Box::pin(session.run_simple(sql)).await?.pop() {
+    match session.run_simple(sql).await?.pop() {
         Some(Answer::Rows { columns, rows, .. }) => {
             table::format_rows(&columns, rows, session.settings().style()).await
         }

@@ -87,7 +87,7 @@ async fn run_ticks(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId) 
         }
         let mut wait = TICK_INTERVAL;
         for campaign in campaigns {
-            match Box::pin(run_tick(database, tenure, tenant, campaign)).await {
+            match run_tick(database, tenure, tenant, campaign).await {
                 Ok(true) => wait = Duration::ZERO,
                 Ok(false) => {}
                 Err(error) => {
@@ -140,7 +140,7 @@ async fn send_burst(sender: &Sender, outbound: &Outbound, limiter: &RateLimiter)
         return Ok(SEND_INTERVAL);
     }
     failpoint::pass("campaigns::leased");
-    let sends = leases.iter().map(|lease| Box::pin(outbound.send(&lease.delivery, started_us))).collect::<Vec<_>>();
+    let sends = leases.iter().map(|lease| outbound.send(&lease.delivery, started_us)).collect::<Vec<_>>();
     let results = join_all(sends).await;
     failpoint::pass("campaigns::sent");
     for Lease { delivery, .. } in &leases {

@@ -136,7 +136,7 @@ async fn update_followers(
 async fn follow(database: &Arc<Database>, tenure: &Tenure, tenant: TenantId, def: &ObjectDef) {
     let mut wait = RETRY_MIN;
     loop {
-        wait = match Box::pin(follow_source(database, tenure, tenant, def)).await {
+        wait = match follow_source(database, tenure, tenant, def).await {
             Followed::Interrupted | Followed::Failed { has_committed: true } => RETRY_MIN,
             Followed::Failed { has_committed: false } => RETRY_MAX.min(wait * 2),
         };

@@ -39,7 +39,7 @@ impl Connection {
         let copy = attend(&mut self.reader, &self.link, intake.end()).await;
         received?;
         let copy = copy?;
-        let done = attend(&mut self.reader, &self.link, Box::pin(copy.finish())).await?;
+        let done = attend(&mut self.reader, &self.link, copy.finish()).await?;
         done.notice.into_iter().for_each(|notice| self.session.notice(notice));
         self.complete(format!("COPY {}", done.rows))
     }

@@ -239,7 +239,7 @@ async fn open(
         action: LoginAction::Login,
     };
     let verified = match by_token {
-        true => Box::pin(visit.verify_token(&sasl::request_token(reader, writer).await?)).await?,
+        true => visit.verify_token(&sasl::request_token(reader, writer).await?).await?,
         false => authenticate(reader, writer, login, &visit, &startup.user).await?,
     };
     Ok(Admitted::Session(Box::new(visit.open_sql_session(startup, verified).await?), version))

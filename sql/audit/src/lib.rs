@@ -31,7 +31,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(logins::RecentClients::default())));
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<CreateDefaultRoles>().is_some(),
-        run: |session, _| Box::pin(sightline_session::statement::create_default_roles(session)),
+        run: |session, _| sightline_session::statement::create_default_roles(session),
         columns: |_| None,
     });
 }

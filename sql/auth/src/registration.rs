@@ -98,5 +98,5 @@ pub async fn register_user(database: &Arc<Database>, tenant: &str, name: &str, p
     let (name, group) = (quote_name(name), quote_name(&role.name));
     let sql = format!("CREATE ROLE {name} LOGIN PASSWORD '{}' IN ROLE {group}", verifier.reveal());
     let mut session = Session::open_internal(database, realm.tenant(), owner, Vec::new())?;
-    Box::pin(session.run_simple(&sql)).await.map(drop)
+    session.run_simple(&sql).await.map(drop)
 }

@@ -67,7 +67,7 @@ pub(crate) async fn swap_tenants(session: &mut Session, statement: &SwapTenants)
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "a database cannot be swapped with itself"));
     }
     for tenant in [original, replacement] {
-        Box::pin(ctx.database.prepare_rename(allowed, tenant)).await?;
+        ctx.database.prepare_rename(allowed, tenant).await?;
     }
     let rename = |tenant: &TenantDef, name: &str| Op::PutTenant(TenantDef { name: name.to_string(), ..tenant.clone() });
     let interim = choose_free_name("swap", |name| ctx.meta.tenants.contains_key(name));

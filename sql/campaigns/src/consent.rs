@@ -104,7 +104,7 @@ pub(crate) async fn append_consents(
     loop {
         session.begin_implicit(true);
         let pushed = push_entries(session, entity, entries, author);
-        let ended = Box::pin(session.end_implicit(pushed.is_err())).await;
+        let ended = session.end_implicit(pushed.is_err()).await;
         match pushed.and(ended) {
             Err(e) if tries < TRIES_MAX && e.code() == SqlState::SERIALIZATION_FAILURE => tries += 1,
             result => return result,

@@ -111,7 +111,7 @@ impl Function {
         if identity.scope.is_read_only() {
             return Err(identity.scope.refuse(self.name));
         }
-        Box::pin(session.pass_barrier()).await?;
+        session.pass_barrier().await?;
         ctx.set_pending_commit(PendingCommit::Nested);
         let results = match self.name {
             SET_CONSENT => Box::pin(self.set_consents(&mut session, &calls)).await,
@@ -177,7 +177,7 @@ impl Function {
             session.apply(allowed, names.map(|name| records.put(&name, &ctx.now_us)).collect())?;
             found.extend(own);
         }
-        Box::pin(session.end_implicit(false)).await?;
+        session.end_implicit(false).await?;
         Ok(calls.iter().map(|call| call[0].as_ref().is_some_and(|id| found.contains(id))).collect())
     }
 }

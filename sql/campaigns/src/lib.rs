@@ -28,8 +28,6 @@
 //!
 //! The timers and sockets are in `server/src/jobs/campaigns.rs`.
 
-#![recursion_limit = "256"]
-
 mod batch;
 mod campaign;
 mod check;

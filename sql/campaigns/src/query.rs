@@ -30,7 +30,7 @@ pub(crate) type RowPlace = (i64, i64);
 
 pub(crate) async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {
     let planned = sightline_plan::plan_query(ctx, &parser::query(sql)?, &[])?;
-    Ok((planned.columns.clone(), Box::pin(sightline_plan::run(ctx, planned, Vec::new())).await?))
+    Ok((planned.columns.clone(), sightline_plan::run(ctx, planned, Vec::new()).await?))
 }
 
 pub(crate) fn decode_rows(batch: &RecordBatch) -> impl Iterator<Item = Row> {

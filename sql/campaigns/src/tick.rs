@@ -141,7 +141,7 @@ pub(crate) async fn open_session(database: &Arc<Database>, tenant: TenantId, def
         ("application_name".to_string(), format!("{} {}", def.kind.noun(), def.name)),
     ];
     let mut session = Session::open_internal(database, tenant, def.owner, settings)?;
-    Box::pin(session.pass_barrier()).await?;
+    session.pass_barrier().await?;
     Ok(session)
 }
 
@@ -154,9 +154,9 @@ enum Work {
 async fn run_transaction(database: &Arc<Database>, tenant: TenantId, def: &ObjectDef, work: Work) -> Result<bool> {
     let transaction = Box::pin(async {
         let mut session = Box::pin(open_session(database, tenant, def)).await?;
-        Box::pin(session.run_simple("BEGIN ISOLATION LEVEL REPEATABLE READ")).await?;
+        session.run_simple("BEGIN ISOLATION LEVEL REPEATABLE READ").await?;
         let result = Box::pin(run_work(&mut session, def.id, work)).await;
-        let ended = Box::pin(session.run_simple(if result.is_ok() { "COMMIT" } else { "ROLLBACK" })).await;
+        let ended = session.run_simple(if result.is_ok() { "COMMIT" } else { "ROLLBACK" }).await;
         result.and_then(|is_busy| ended.map(|_| is_busy))
     });
     let timeout =

@@ -382,7 +382,7 @@ fn propose(engine: &Engine, tenure: &Tenure, tenant: TenantId, op: Op) -> Result
         clippy::disallowed_methods,
         reason = "the thread was given leave to wait, and numbers are asked for in kernels"
     )]
-    let wait = || futures::executor::block_on(Box::pin(engine.propose(command)));
+    let wait = || futures::executor::block_on(engine.propose(command));
     let outcome = run_blocking(true, wait)?;
     Ok(matches!(outcome, Outcome::Applied(_)))
 }

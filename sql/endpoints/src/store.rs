@@ -146,7 +146,7 @@ impl ChunkTable {
                 opened.map(Bytes::from).ok_or_else(report_other_key)
             }))
         };
-        Ok(Box::pin(sightline_plan::run(ctx, planned, Vec::new())).await?.map(open_batch).try_flatten().boxed())
+        Ok(sightline_plan::run(ctx, planned, Vec::new()).await?.map(open_batch).try_flatten().boxed())
     }
 
     fn describe_purpose(self, key: &str) -> Vec<u8> {

@@ -32,8 +32,6 @@
 //! | After the command | `ledger`, `worker`, `purge`, `restore`, `pipelines` |
 //! | SQL | `statement`, `status` |
 
-#![recursion_limit = "256"]
-
 mod derived;
 mod key;
 mod ledger;

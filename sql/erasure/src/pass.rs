@@ -169,7 +169,7 @@ impl Pass {
         for (rows, columns) in &rewritten {
             copy_without(&ctx, id, rows, columns, &mut writer).await?;
         }
-        let written = Box::pin(writer.finish_after(delete)).await?.arrived;
+        let written = writer.finish_after(delete).await?.arrived;
         self.written_parts.push(OrphanPartsGuard::new(&ctx.database.engine, &written.ops));
         self.ops.extend(written.ops);
         self.memory.extend(written.reservation);
@@ -257,7 +257,7 @@ async fn copy_without(
             *array = new_null_array(array.data_type(), array.len());
         }
         // The error's detail would show the row.
-        let written = Box::pin(writer.write(RecordBatch::try_new(schema, arrays)?)).await;
+        let written = writer.write(RecordBatch::try_new(schema, arrays)?).await;
         written.map_err(|error| Error::new(error.code(), error.message().to_owned()))?;
     }
     Ok(())

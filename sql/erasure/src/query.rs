@@ -141,7 +141,7 @@ pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyT
 
 async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {
     let planned = sightline_plan::plan_query(ctx, &parser::query(sql)?, &[])?;
-    Ok((planned.columns.clone(), Box::pin(sightline_plan::run(ctx, planned, Vec::new())).await?))
+    Ok((planned.columns.clone(), sightline_plan::run(ctx, planned, Vec::new()).await?))
 }
 
 async fn collect_values(ctx: &Arc<QueryContext>, sql: &str) -> Result<Values> {

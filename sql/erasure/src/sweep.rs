@@ -123,7 +123,7 @@ impl Sweep<'_> {
             [("application_name", "erasure"), ("statement_timeout", "0"), ("default_transaction_read_only", "off")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
         let mut session = Session::open_internal(self.database, self.tenant, SUPERUSER, settings)?;
-        Box::pin(session.pass_barrier()).await.map(|()| session)
+        session.pass_barrier().await.map(|()| session)
     }
 
     /// Raises the versions of the records that each batch, refresh and tick writes by compare-and-swap.
@@ -181,7 +181,7 @@ impl Sweep<'_> {
             return Ok(());
         };
         let sql = format!("REFRESH MATERIALIZED VIEW {}.{} FULL", ident(&schema.name), ident(&view.name));
-        Box::pin(self.open_session().await?.run_simple(&sql)).await.map(drop).map_err(|error| {
+        self.open_session().await?.run_simple(&sql).await.map(drop).map_err(|error| {
             let message = format!("could not refresh materialized view \"{}\": {}", view.name, error.message());
             Error::new(error.code(), message).hint("Repair it, drop it, or empty it with REFRESH … WITH NO DATA.")
         })

@@ -167,7 +167,7 @@ impl Worker {
             Job::CopyLedger => {
                 // Listed before the copy, so that an entry which arrives during it is not marked as copied.
                 let pending = list_pending(&*database.engine.snapshot(*tenant)?, |progress| !progress.is_copied)?;
-                Box::pin(copy_ledger(database, *tenant)).await?;
+                copy_ledger(database, *tenant).await?;
                 advance_erasures(database, tenure, *tenant, &pending, |progress| progress.is_copied = true)
                     .await
                     .map(drop)

@@ -7,6 +7,7 @@ use datafusion::sql::sqlparser::ast::{
     Array, DataType, Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, TableAlias, TableFactor, UnaryOperator,
     Value,
 };
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::file_call::{FUNCTIONS, Function};
 use sightline_syntax::words::fold;
 use sightline_types::codec::array::{self, Element};
@@ -46,7 +47,7 @@ pub fn relation(factor: &TableFactor) -> Result<Option<TableFactor>> {
     let named = || TableAlias { explicit: true, name: Ident::new(function.name()), columns: vec![], at: None };
     Ok(Some(TableFactor::Table {
         name: ObjectName::from(vec![Ident::with_quote('"', call.relation_name())]),
-        alias: Some(alias.clone().unwrap_or_else(named)),
+        alias: Some(copy_tree(alias).unwrap_or_else(named)),
         args: None,
         with_hints: vec![],
         version: None,

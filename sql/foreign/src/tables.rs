@@ -89,5 +89,5 @@ pub(crate) async fn run_nested(session: &mut Session, text: String, body: Body) 
     let (source, plans, shape) = (text.as_str().into(), PlanSlot::default(), OnceLock::new());
     let statement =
         Statement { text, offset: 0, before: String::new(), source, body, plans, shape, long_names: Vec::new() };
-    Box::pin(session.run_nested(statement)).await.map(drop)
+    session.run_nested(statement).await.map(drop)
 }

@@ -94,7 +94,7 @@ impl ModelHandle {
             }
             let (ctx, control) = (&self.ctx, Control::new(&self.ctx));
             control.reserve(self.state.bytes.min(1 << 40) as usize)?;
-            let bytes = ctx.wait_for(Box::pin(read_parameters(ctx, &self.def, &self.state)))?;
+            let bytes = ctx.wait_for(read_parameters(ctx, &self.def, &self.state))?;
             let model = Arc::new(Model::decode(&bytes, self.signature(), &control)?);
             let (key, budget) = ((ctx.identity.tenant, self.def.id), ctx.database.engine.memory());
             drop((bytes, control));

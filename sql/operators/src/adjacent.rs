@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, BooleanArray, RecordBatch};
 use arrow::compute::{concat, concat_batches, filter, partition};
-use datafusion::common::{Result, ScalarValue};
+use datafusion::common::Result;
 use datafusion::logical_expr::{ColumnarValue, EmitTo};
 use datafusion::physical_expr::aggregate::AggregateFunctionExpr;
 use datafusion::physical_expr::expressions::Literal;
@@ -21,6 +21,7 @@ use futures::stream::try_unfold;
 use futures::{StreamExt, TryStreamExt};
 use sightline_context::query::run_blocking;
 use sightline_functions::aggregate::adjacent::evaluate_groups;
+use sightline_functions::scalars::collect_scalars;
 
 use crate::node::{Allotment, Batches, Execution, Operator, defer, replay};
 use crate::sort::measure_rows;
@@ -254,6 +255,6 @@ impl AggregateCall {
             }
             accumulator.evaluate()
         };
-        ScalarValue::iter_to_array(groups.iter().map(evaluate).collect::<Result<Vec<_>>>()?)
+        collect_scalars(groups.iter().map(evaluate).collect::<Result<Vec<_>>>()?)
     }
 }

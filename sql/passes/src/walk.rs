@@ -97,10 +97,19 @@ pub trait WalkNested: Into<LogicalPlan> + std::borrow::Borrow<LogicalPlan> {
     ) -> Result<Transformed<LogicalPlan>> {
         rewrite_nested(self.into(), &mut f)
     }
+
+    /// As `LogicalPlan::transform_down_with_subqueries`.
+    fn transform_down_nested(
+        self,
+        mut f: impl FnMut(LogicalPlan) -> Result<Transformed<LogicalPlan>>,
+    ) -> Result<Transformed<LogicalPlan>> {
+        rewrite_nested_down(self.into(), &mut f)
+    }
 }
 
 impl WalkNested for LogicalPlan {}
 
+#[expect(clippy::disallowed_methods, reason = "the one instance")]
 #[inline(never)]
 fn visit_nested(
     plan: &LogicalPlan,
@@ -109,7 +118,20 @@ fn visit_nested(
     plan.apply_with_subqueries(visitor)
 }
 
+#[expect(clippy::disallowed_methods, reason = "the one instance")]
 #[inline(never)]
 fn rewrite_nested(plan: LogicalPlan, rewriter: Rewriter<'_, LogicalPlan>) -> Result<Transformed<LogicalPlan>> {
     plan.transform_up_with_subqueries(|node| check_interrupt().and_then(|()| rewriter(node)))
+}
+
+#[expect(clippy::disallowed_methods, reason = "the one instance")]
+#[inline(never)]
+fn rewrite_nested_down(plan: LogicalPlan, rewriter: Rewriter<'_, LogicalPlan>) -> Result<Transformed<LogicalPlan>> {
+    plan.transform_down_with_subqueries(rewriter)
+}
+
+/// As `clone()`, which reaches sqlparser's whole tree through a wildcard's options, and compiles that in the calling crate.
+#[inline(never)]
+pub fn copy_expr(expr: &Expr) -> Expr {
+    expr.clone()
 }

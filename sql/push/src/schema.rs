@@ -8,6 +8,7 @@ use sightline_session::session::Session;
 use sightline_session::statement::names;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::table::partition::hash_bytes;
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::definition::{AlterAction, AlterTable, CreateTable};
 use sightline_syntax::parser::plan_slot::PlanSlot;
 use sightline_syntax::parser::{self, Body, NAME_BYTES_MAX, Statement};
@@ -65,7 +66,7 @@ pub(crate) fn build_statement(text: String, body: Body) -> Statement {
 
 fn parse_definition(template: &str) -> Result<Box<CreateTable>> {
     match parser::parse(template)?.first().map(|statement| &statement.body) {
-        Some(Body::CreateTable(create)) => Ok(create.clone()),
+        Some(Body::CreateTable(create)) => Ok(copy_tree(create)),
         _ => Err(Error::internal("a template is not CREATE TABLE")),
     }
 }
@@ -93,7 +94,7 @@ pub(crate) async fn create_table(
     let mut added = define_columns(columns)?;
     added.retain(|column| create.columns.iter().all(|fixed| fixed.name.value != column.name.value));
     create.columns.extend(added);
-    create.name = name.clone();
+    create.name = copy_tree(name);
     let text = format!("CREATE TABLE {name} ({})", join_columns(&create.columns));
     session.run_nested(build_statement(text, Body::CreateTable(create))).await.map(drop)
 }
@@ -119,6 +120,6 @@ pub(crate) async fn alter_table(
     text: String,
     actions: Vec<AlterAction>,
 ) -> Result<()> {
-    let alter = AlterTable { name: name.clone(), if_exists: false, only: false, actions };
+    let alter = AlterTable { name: copy_tree(name), if_exists: false, only: false, actions };
     session.run_nested(build_statement(text, Body::AlterTable(Box::new(alter)))).await.map(drop)
 }

@@ -136,12 +136,12 @@ pub async fn download(session: &mut Session, address: &Address) -> Result<Report
         (def, name)
     };
     let zone = literal(address.find_zone().unwrap_or(&def.time_zone));
-    Box::pin(session.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}"))).await?;
+    session.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}")).await?;
     let arguments = String::from_iter(address.list_call_arguments().map(|(name, value)| {
         format!(", {} => {}", ident(&name), value.as_deref().map_or("NULL".to_string(), literal))
     }));
     let sql = format!("SELECT content, warnings FROM sys.report({name}{arguments})");
-    let Some(Answer::Rows { rows, .. }) = Box::pin(session.run_simple(&sql)).await?.pop() else {
+    let Some(Answer::Rows { rows, .. }) = session.run_simple(&sql).await?.pop() else {
         return Err(Error::internal("a SELECT returns no rows"));
     };
     let batches = rows.try_collect::<Vec<_>>().await?;

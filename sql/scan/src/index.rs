@@ -11,6 +11,7 @@ use arrow::datatypes::DataType;
 use datafusion::common::{Result, ScalarValue};
 use datafusion::logical_expr::Operator;
 use sightline_functions::error::to_datafusion;
+use sightline_functions::scalars::collect_scalars;
 use sightline_storage::catalog::{IndexDef, TableDef};
 use sightline_storage::column_cache::CHUNK_ROWS;
 use sightline_storage::keys::index::{Condition, Probe, Search};
@@ -169,7 +170,7 @@ impl<'a> Lookup<'a> {
     pub(crate) fn build_probe(&self, def: &Arc<TableDef>) -> Result<Probe> {
         let build_array = |values: &Vec<&ScalarValue>| match values[..] {
             [value] => value.to_array(),
-            _ => ScalarValue::iter_to_array(values.iter().copied().cloned()),
+            _ => collect_scalars(values.iter().copied().cloned().collect()),
         };
         let build_bound = |bound: Bound<&ScalarValue>| -> Result<_> {
             Ok(match bound {

@@ -13,6 +13,7 @@ use datafusion::physical_expr::PhysicalExpr;
 use datafusion::physical_expr_common::physical_expr::snapshot_generation;
 use datafusion::physical_optimizer::pruning::{PruningPredicate, PruningPredicateBuilder};
 use parking_lot::Mutex;
+use sightline_functions::scalars::collect_scalars;
 
 /// Up to so many hot rows strings get bounds for the planner, too: more would make planning slow the first time.
 pub(crate) const TEXT_ROWS_MAX: usize = 64 * 1024;
@@ -262,5 +263,5 @@ pub(crate) fn bounds_array<'a>(
     if !known {
         return Some(new_null_array(t, count));
     }
-    ScalarValue::iter_to_array(values).ok()
+    collect_scalars(values).ok()
 }

@@ -78,7 +78,7 @@ pub async fn prepare_table(session: &mut Session, name: &ObjectName) -> Result<A
     if let Some(change) = change {
         let statement = parser::parse(&change)?.pop().and_then(Arc::into_inner);
         let statement = statement.ok_or_else(|| Error::internal("a table of dead letters cannot be defined"))?;
-        Box::pin(session.run_nested(statement)).await?;
+        session.run_nested(statement).await?;
     }
     let ctx = session.write_context()?;
     let table = names::table(&ctx, name)?;
@@ -103,7 +103,7 @@ pub async fn store(session: &mut Session, table: TableId, sender: &Sender<'_>, l
     let mut writer = BatchWriter::new(&ctx, table, find_key(table)?, find_targets(table)?)?;
     let rows = writer.shape(build_batch(sender, letters, ctx.now_us)?)?;
     let suspects = (0..).take(rows.num_rows()).collect();
-    Box::pin(writer.finish(session, rows, suspects, OnConflict::Skip)).await
+    writer.finish(session, rows, suspects, OnConflict::Skip).await
 }
 
 /// Returns one row for each distinct letter.

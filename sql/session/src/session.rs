@@ -531,7 +531,7 @@ impl Session {
         self.command = body.command();
         self.refuse_in_failed_block(body)?;
         if let Body::Transaction(control) = body {
-            return Box::pin(self.control(control)).await;
+            return self.control(control).await;
         }
         let needs_barrier = self.needs_barrier(body);
         if needs_barrier {
@@ -540,7 +540,7 @@ impl Session {
             {
                 return Ok(answer);
             }
-            Box::pin(self.pass_barrier()).await?;
+            self.pass_barrier().await?;
         }
         if self.implicit {
             self.repeatable = match std::mem::replace(&mut self.repeatable, Repeatable::Many) {

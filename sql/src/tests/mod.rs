@@ -1,6 +1,7 @@
 //! Unit tests of the large crates. They are here so that those crates are compiled only once.
 
 mod analysis;
+mod boxed_futures;
 mod catalog;
 mod key_names;
 mod merged_operations;

@@ -80,7 +80,7 @@ impl Batch {
             copied_at: if self.is_copy { Some(now_us) } else { task.progress.copied_at },
             ..Progress::default()
         };
-        Box::pin(task.commit(&mut self.session, progress)).await
+        task.commit(&mut self.session, progress).await
     }
 
     /// Returns what the transaction sees, if its role owns the table.
@@ -118,13 +118,13 @@ impl Batch {
         let mut done = 0;
         loop {
             let rest = batch.slice(done, batch.num_rows() - done);
-            let error = match Box::pin(loader.writer.write(rest.clone())).await {
+            let error = match loader.writer.write(rest.clone()).await {
                 Ok(()) => break,
                 Err(error) if is_row_error(&error) => error,
                 Err(error) => return Err(error),
             };
             let (good, error) = loader.writer.first_wrong(&rest).ok_or(error)?;
-            Box::pin(loader.writer.write(rest.slice(0, good))).await?;
+            loader.writer.write(rest.slice(0, good)).await?;
             let row = rows.as_ref().map_or(done + good, |rows| rows[done + good] as usize);
             let values = chunk.columns.iter().map(|texts| texts.is_valid(row).then(|| texts.value(row)));
             rejects.push((write_json(&loader.schema, values), error));
@@ -137,7 +137,7 @@ impl Batch {
     }
 
     pub(crate) async fn close_loader(&mut self, loader: Loader) -> Result<()> {
-        let written = Box::pin(loader.writer.finish()).await?;
+        let written = loader.writer.finish().await?;
         self.take(written)
     }
 
@@ -161,7 +161,7 @@ impl Batch {
         let letters = rejects.into_iter().map(|(raw, error)| DeadLetter { position: position.clone(), raw, error });
         let letters = letters.collect::<Vec<_>>();
         let sender = Sender { protocol: "subscription", name: &self.object.def.name, oid: self.object.def.id.0 };
-        let stored = Box::pin(dead_letters::store(&mut self.session, TableId(table.oid), &sender, &letters)).await?;
+        let stored = dead_letters::store(&mut self.session, TableId(table.oid), &sender, &letters).await?;
         self.dead_letters += stored;
         Ok(())
     }

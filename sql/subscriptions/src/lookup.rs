@@ -82,7 +82,7 @@ impl Lookup {
         let Some(Body::Change(delete)) = statement.first().map(|statement| &statement.body) else {
             return Err(Error::internal("a DELETE was parsed as another statement"));
         };
-        Ok(Box::pin(change::make(&self.ctx, delete, (&[], Vec::new()))).await?.written)
+        Ok(change::make(&self.ctx, delete, (&[], Vec::new())).await?.written)
     }
 
     /// Returns, for each key that is stored, its position among the keys and the remote columns at `positions`.
@@ -92,7 +92,7 @@ impl Lookup {
         let text =
             format!("SELECT wanted.c{number}, {columns} FROM {} JOIN {} ON {}", self.keys, self.table, self.condition);
         let planned = plan_query(&self.ctx, &parser::query(&text)?, &[])?;
-        Box::pin(run(&self.ctx, planned, Vec::new())).await
+        run(&self.ctx, planned, Vec::new()).await
     }
 }
 

@@ -277,5 +277,5 @@ fn write_key(table: &RemoteTable) -> String {
 async fn run_statement(session: &mut Session, text: String) -> Result<()> {
     let statement = parser::parse(&text)?.pop().and_then(Arc::into_inner);
     let statement = statement.ok_or_else(|| Error::internal("the statement of a subscription is empty"))?;
-    Box::pin(session.run_nested(statement)).await.map(drop)
+    session.run_nested(statement).await.map(drop)
 }

@@ -3,6 +3,7 @@
 
 pub mod chart_call;
 pub mod column_names;
+pub mod copy;
 pub mod file_call;
 pub mod fingerprint;
 pub mod inspect;

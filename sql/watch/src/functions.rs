@@ -214,7 +214,7 @@ impl Control {
         self.ctx.limits.meter().release_slot();
         let _paused = self.ctx.limits.meter().pause_timing();
         self.ctx.set_pending_commit(PendingCommit::Nested);
-        let answers = Box::pin(session.run_simple(statement)).await;
+        let answers = session.run_simple(statement).await;
         if answers.as_ref().is_err_and(|e| e.code() != SqlState::TRANSACTION_RESOLUTION_UNKNOWN) {
             self.ctx.set_pending_commit(PendingCommit::None);
         }

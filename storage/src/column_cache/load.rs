@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use sightline_macros::boxed;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{ColumnCache, EncodedColumn};
@@ -55,6 +56,7 @@ impl ColumnCache {
 impl Load {
     /// Decodes the missing columns, and returns all that were asked for. `None` if there is no room or the part cannot be read:
     /// the caller then reads Parquet, which reports any error.
+    #[boxed]
     pub async fn run(self) -> Option<Vec<Arc<EncodedColumn>>> {
         if let Err(e) = self.cache.decode(&self.def, &self.part, &self.missing).await {
             tracing::debug!(part = self.part.meta.path, error = %e, "could not decode columns");

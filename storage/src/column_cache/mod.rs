@@ -29,6 +29,7 @@ use std::time::{Duration, Instant};
 
 use arrow::array::{ArrayRef, DictionaryArray};
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use tokio::sync::Semaphore;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 
@@ -253,6 +254,7 @@ impl ColumnCache {
     ///
     /// # Errors
     /// 58030 from the store; XX001 if the part is damaged.
+    #[boxed]
     pub async fn decode(&self, def: &TableDef, part: &Part, columns: &[ColumnId]) -> Result<bool> {
         let columns = columns.iter().filter_map(|id| def.column_by_id(*id)).collect::<Vec<_>>();
         let known = part.columns.known(&columns, part.meta.rows, Instant::now());

@@ -2,6 +2,7 @@
 //! against the new ones only, and an incremental refresh looks at nothing else. Flushes and compactions are no changes.
 
 use roaring::RoaringBitmap;
+use sightline_macros::boxed;
 
 use super::Engine;
 use crate::directory::disk_full;
@@ -19,6 +20,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 from the store; XX001 if a part is damaged.
+    #[boxed]
     pub async fn arrived(&self, table: &TableSnapshot, since: Index, first: u64) -> Result<TableSnapshot> {
         let mut parts = Vec::new();
         for part in table.parts.iter().filter(|p| p.meta.last > since && p.rows() > 0) {

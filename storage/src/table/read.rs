@@ -14,6 +14,7 @@ use parquet::arrow::async_reader::{AsyncFileReader, ParquetRecordBatchStream, Pa
 use parquet::errors::ParquetError;
 use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader};
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_macros::boxed;
 
 use super::store::PartStore;
 use super::{Deletes, PartMeta, ROW_COLUMN, TableSnapshot};
@@ -29,6 +30,7 @@ const BATCH_ROWS: usize = 8192;
 ///
 /// # Errors
 /// 58030 from the store; XX001 if the file is damaged.
+#[boxed]
 pub async fn row_numbers(store: &PartStore, part: &PartMeta) -> Result<Vec<u64>> {
     if let Some(base) = part.row_base {
         return Ok((base..base + part.rows).collect());

@@ -72,8 +72,7 @@ async fn list_instances(call: Call) -> Result<Response, Failure> {
     let id = fetch_integer(&mut session, &lookup).await?;
     let id = id.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, ALERTS.describe_missing(&call)))?;
     let restriction = Some(("alert_id", id.to_string()));
-    Box::pin(Listing { restriction, ..Listing::new("sys.alert_instances", &["fingerprint"]) }.respond(call, session))
-        .await
+    Listing { restriction, ..Listing::new("sys.alert_instances", &["fingerprint"]) }.respond(call, session).await
 }
 
 /// The condition for the field `labels`. The statement holds it as text.

@@ -58,7 +58,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn list_keys(call: Call) -> Result<Response, Failure> {
     let session = call.open_session().await?;
-    Box::pin(Listing::new("sys.api_keys", &["role", "name"]).respond(call, session)).await
+    Listing::new("sys.api_keys", &["role", "name"]).respond(call, session).await
 }
 
 fn begin_statement(verb: &str, name: &str, role: Option<&str>) -> Result<Template, Failure> {

@@ -16,6 +16,7 @@ use sightline_sql::parser::definition::RenameTo;
 use sightline_sql::parser::feature::source::{CreateSource, Options, SourceChange, SourceColumn, SourceStatement};
 use sightline_sql::parser::object::{OptionValue, Reference};
 use sightline_sql::parser::{Body, parse_type};
+use sightline_syntax::copy::copy_tree;
 use sqlparser::ast::{Ident, ObjectName};
 
 use super::{Collection, returns_item, run_statement, to_strings};
@@ -138,7 +139,7 @@ async fn update(mut call: Call) -> Result<Response, Failure> {
     let changes = take_changes(Fields::new(call.read_json(&session).await?, "", &["options", "owner", "name"])?)?;
     let (name, shown) = convert_name(SOURCES.parse_name(&call)?);
     let steps = changes.into_iter().map(|(change, text)| {
-        let statement = SourceStatement::Alter { name: name.clone(), if_exists: false, change };
+        let statement = SourceStatement::Alter { name: copy_tree(&name), if_exists: false, change };
         Step::from_tree(Body::Feature(Arc::new(statement)), format!("ALTER SOURCE {shown} {text}"))
     });
     let work = Work { steps: steps.collect(), presentation: Presentation::default() };

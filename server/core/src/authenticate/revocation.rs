@@ -103,7 +103,7 @@ async fn remove_records(database: &Database) {
         }
         (cleaned, operators) = (Instant::now(), meta.roles.clone());
         for tenant in meta.tenants.values().filter(|tenant| database.find_open_tenure(tenant.group).is_ok()) {
-            if let Err(error) = Box::pin(revocation::remove_ended(database, tenant.id)).await {
+            if let Err(error) = revocation::remove_ended(database, tenant.id).await {
                 debug!(tenant = tenant.name, %error, "could not remove ended login sessions");
             }
             tokio::task::consume_budget().await;

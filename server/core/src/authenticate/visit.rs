@@ -325,7 +325,7 @@ impl Visit<'_> {
             (Some(realm), _) if is_delegated => delegated::verify(self.database, &realm, token)?,
             (Some(realm), Method::ApiKey) => keys::verify(&realm, token)?,
             (Some(realm), Method::Token) => self.issuer().verify(&realm, token)?,
-            (Some(_), _) => match Box::pin(oidc::verify_token(self.database, self.tenant, token)).await {
+            (Some(_), _) => match oidc::verify_token(self.database, self.tenant, token).await {
                 Err(e) if e.code().as_str().starts_with("28") => None,
                 verified => Some(describe_external(verified?)),
             },

@@ -104,7 +104,7 @@ pub async fn confirm(session: &mut Session, code: &str) -> Result<Vec<String>> {
 /// Returns the values of the result, column after column.
 async fn run_for_own_role(session: &mut Session, action: &str) -> Result<Vec<String>> {
     let sql = format!("ALTER ROLE {} {action}", quote_name(&session.identity().role_name));
-    let Some(Answer::Rows { rows, .. }) = Box::pin(session.run_simple(&sql)).await?.pop() else {
+    let Some(Answer::Rows { rows, .. }) = session.run_simple(&sql).await?.pop() else {
         return Err(Error::internal("a statement about a second factor returned no rows"));
     };
     let batches = rows.try_collect::<Vec<_>>().await?;

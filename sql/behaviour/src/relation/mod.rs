@@ -12,6 +12,7 @@ use datafusion::common::ScalarValue;
 use datafusion::logical_expr::{Expr, ExprSchemable, LogicalPlan, LogicalPlanBuilder, lit};
 use sightline_context::error::from_datafusion;
 use sightline_context::registry::Registry;
+use sightline_passes::walk::copy_expr;
 use sightline_plan::relation_function::{Input, RelationCall, cast_to};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -83,7 +84,7 @@ impl Events {
 
     /// The columns `entity` and `time`, and then `others`, of the rows that have both.
     fn into_input(self, others: Vec<(&str, Expr)>) -> Result<Input> {
-        let is_complete = self.entity.clone().is_not_null().and(self.time.clone().is_not_null());
+        let is_complete = copy_expr(&self.entity).is_not_null().and(copy_expr(&self.time).is_not_null());
         let plan = LogicalPlanBuilder::from(self.plan).filter(is_complete).and_then(LogicalPlanBuilder::build);
         let columns = [("entity", self.entity), ("time", self.time)].into_iter().chain(others);
         Ok(Input::new(plan.map_err(from_datafusion)?, columns))

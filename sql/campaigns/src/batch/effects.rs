@@ -74,7 +74,7 @@ impl Batch<'_> {
             let text = replace_calls(text, &format!("$1::text::{}", self.campaign.entity.key_type), "$2::timestamptz")?;
             let (mut prepared, types) = (Vec::new(), [Some(SqlType::Text), Some(SqlType::TimestampTz)]);
             for statement in session.parse(&text)? {
-                prepared.push(Box::pin(session.prepare(statement, &types)).await?);
+                prepared.push(session.prepare(statement, &types).await?);
             }
             *statements = prepared;
         }
@@ -116,7 +116,7 @@ impl Batch<'_> {
 }
 
 async fn run_sql(session: &mut Session, sql: &str) -> Result<()> {
-    Box::pin(session.run_simple(sql)).await.map(drop)
+    session.run_simple(sql).await.map(drop)
 }
 
 async fn run_prepared(session: &mut Session, statements: &[Prepared], enrolment: &Enrolment) -> Result<()> {

@@ -13,8 +13,8 @@ use arrow::datatypes::{
     DataType, FieldRef, Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type, IntervalMonthDayNano,
     TimestampMicrosecondType, UInt8Type, UInt16Type, UInt32Type, UInt64Type,
 };
-use datafusion::scalar::ScalarValue;
 use sightline_functions::input;
+use sightline_functions::scalars::collect_scalars;
 use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
@@ -263,7 +263,7 @@ fn numerics(ty: &SqlType, values: &[Value]) -> Result<ArrayRef> {
     let style = Style::default();
     let parse =
         |value: &Value| value.text().map_or_else(|| input::null(ty), |text| input::parse_text_styled(ty, text, &style));
-    ScalarValue::iter_to_array(values.iter().map(parse).collect::<Result<Vec<_>>>()?).map_err(from_datafusion)
+    collect_scalars(values.iter().map(parse).collect::<Result<Vec<_>>>()?).map_err(from_datafusion)
 }
 
 fn floats(values: &[Value]) -> impl Iterator<Item = Option<f64>> {

@@ -183,7 +183,7 @@ pub(crate) async fn train_model(ctx: &Arc<QueryContext>, model: &Object, query: 
 
 async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<RowStream> {
     let planned = plan_query(ctx, &parser::query(sql)?, &[])?;
-    Box::pin(run(ctx, planned, Vec::new())).await
+    run(ctx, planned, Vec::new()).await
 }
 
 async fn read_batches(

@@ -13,6 +13,7 @@ use sightline_session::hooks::{FeatureStatements, ObjectStatements};
 use sightline_session::session::Session;
 use sightline_session::statement::done;
 use sightline_session::statement::plpgsql::inside;
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::pack::PackCall;
 use sightline_syntax::parser::object::{ObjectStatement, Verb};
@@ -95,7 +96,7 @@ async fn run_script(session: &mut Session, statements: &[Arc<Statement>], bindin
 }
 
 async fn run_statement(session: &mut Session, statement: &Statement) -> Result<()> {
-    Box::pin(session.run_nested(statement.clone())).await.map(drop)
+    session.run_nested(copy_tree(statement)).await.map(drop)
 }
 
 /// `CALL sys.restore_pack(name, schema, locale, microseconds)`.

@@ -114,7 +114,7 @@ pub fn bound(plan: &LogicalPlan, outer: &[Outer], values: &[ScalarValue]) -> Res
 /// The plan with its outer columns that `by` knows replaced, its subqueries included; and without the marks of lateral
 /// subqueries, which hang on nothing then.
 pub fn replaced(plan: LogicalPlan, by: impl Fn(&Expr) -> Option<Expr>) -> Result<LogicalPlan> {
-    let bound = unmarked(plan).transform_down_with_subqueries(|node| {
+    let bound = unmarked(plan).transform_down_nested(|node| {
         // The subqueries of expressions come by with such a mark, too, and must keep it: so only inputs lose theirs.
         let marks = node.inputs().into_iter().any(|input| matches!(input, LogicalPlan::Subquery(_)));
         let node = if marks { node.map_children(|input| Ok(Transformed::yes(unmarked(input))))?.data } else { node };

@@ -13,6 +13,7 @@ use arrow::datatypes::{DataType, Field, Float64Type};
 use datafusion::common::tree_node::Transformed;
 use datafusion::common::{DFSchema, Result, ScalarValue, internal_err};
 use datafusion::logical_expr::{BinaryExpr, Case, Expr, ExprSchemable, Operator};
+use sightline_functions::scalars::collect_scalars;
 use sightline_functions::simd::{map_values, vectorized};
 
 use crate::datatype::datetime_operators::compares;
@@ -56,7 +57,7 @@ fn choose_constant(case: &Case, field: &Field, schema: &DFSchema) -> Option<Expr
         case.when_then_expr.iter().map(|(_, result)| read_constant(result)).collect::<Option<Vec<_>>>()?;
     constants
         .push(case.else_expr.as_deref().map_or_else(|| ScalarValue::try_from(field.data_type()).ok(), read_constant)?);
-    let results = ScalarValue::iter_to_array(constants.iter().cloned()).ok()?;
+    let results = collect_scalars(constants.clone()).ok()?;
     // The name of a kernel identifies it, and only these values are printed in full.
     if !(field.data_type().is_numeric() || field.data_type().is_string()) {
         return None;

@@ -83,7 +83,7 @@ impl Hidden {
 pub(super) fn parameterize_calls(plan: &LogicalPlan, count: usize) -> Option<(LogicalPlan, Vec<Hidden>)> {
     let (mut calls, mut is_elsewhere) = (Vec::new(), false);
     let mut is_list = false;
-    let replaced = plan.clone().transform_down_with_subqueries(|node| {
+    let replaced = plan.clone().transform_down_nested(|node| {
         // The array is in the node that comes next, the input of the one that unnests it.
         let unnests = matches!(&node, LogicalPlan::Unnest(unnest) if find_constant_list(unnest).is_some());
         let is_allowed =

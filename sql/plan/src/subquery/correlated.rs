@@ -36,6 +36,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, FunctionFamily};
 use sightline_functions::error::to_datafusion;
+use sightline_functions::scalars::collect_scalars;
 use sightline_macros::async_impl;
 use sightline_passes::datatype::intervals::is_interval;
 use sightline_passes::inspect::{aggregates, has_subquery, named_by, with_calls};
@@ -625,7 +626,7 @@ impl AsyncScalarUDFImpl for Dependent {
             return Ok(ColumnarValue::Array(new_empty_array(self.field.data_type())));
         }
         // Lists come out of it without what their items' field says.
-        Ok(ColumnarValue::Array(cast(&ScalarValue::iter_to_array(values)?, self.field.data_type())?))
+        Ok(ColumnarValue::Array(cast(&collect_scalars(values)?, self.field.data_type())?))
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) async fn computed(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> Resu
             None => Transformed::no(count),
         })
     };
-    let done = plan.transform_down_with_subqueries(|node| match node {
+    let done = plan.transform_down_nested(|node| match node {
         LogicalPlan::Limit(_) => node.map_expressions(known)?.transform_data(bound_sort),
         other => Ok(Transformed::no(other)),
     });

@@ -15,6 +15,7 @@ use datafusion::physical_expr::expressions::{Column, Literal};
 use datafusion::physical_plan::PhysicalExpr;
 use datafusion::scalar::ScalarValue;
 use sightline_functions::error::to_datafusion;
+use sightline_functions::scalars::collect_scalars;
 use sightline_types::error::{Error, SqlState};
 
 use super::frames::FrameSpec;
@@ -295,7 +296,7 @@ impl Evaluator {
             }
             values.push(value);
         }
-        ScalarValue::iter_to_array(values)
+        collect_scalars(values)
     }
 }
 

@@ -13,6 +13,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
+use sightline_functions::scalars::collect_scalars;
 use sightline_plan::relation_function::{Processor, Run, Worker};
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -232,8 +233,8 @@ impl Worker for Grouped {
         }
         let mut columns = self.converter.convert_rows(released.iter().map(|(key, _)| key.row()))?;
         for measure in 0..self.release.measures.len() {
-            let results = released.iter().map(|(_, results)| results[measure].clone());
-            columns.push(ScalarValue::iter_to_array(results).map_err(from_datafusion)?);
+            let results = released.iter().map(|(_, results)| results[measure].clone()).collect();
+            columns.push(collect_scalars(results).map_err(from_datafusion)?);
         }
         run.emit(columns)
     }

@@ -14,6 +14,7 @@ use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_session::statement::{names, table};
 use sightline_storage::catalog::TableDef;
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::Body;
 use sightline_syntax::parser::definition::{AlterAction, Drop, Kind, Rename};
 use sightline_syntax::parser::feature::source::{CreateSource, Options, SourceChange, SourceStatement};
@@ -47,7 +48,7 @@ pub async fn run_source_statement(session: &mut Session, statement: &SourceState
         SourceStatement::Drop { names, if_exists, cascade } => {
             let mut found = Vec::new();
             for name in names {
-                found.extend(find_source(session, name, *if_exists)?.map(|_| name.clone()));
+                found.extend(find_source(session, name, *if_exists)?.map(|_| copy_tree(name)));
             }
             if !found.is_empty() {
                 let text =
@@ -120,7 +121,7 @@ async fn alter_source(
     authorize_change(&ctx, table)?;
     let retention = match change {
         SourceChange::Rename(to) => {
-            let rename = Rename { kind: Kind::Table, if_exists: false, name: name.clone(), to: to.clone() };
+            let rename = Rename { kind: Kind::Table, if_exists: false, name: copy_tree(name), to: to.clone() };
             let statement = build_statement(format!("ALTER TABLE {name}"), Body::Rename(Box::new(rename)));
             return session.run_nested(statement).await.map(drop);
         }

@@ -73,7 +73,7 @@ fn find_subject<'a>(catalog: &'a TenantCatalog, object: &Object) -> Result<&'a A
 
 async fn create_dead_letter_table(session: &mut Session, _: &ObjectDef, clauses: &Clauses) -> Result<()> {
     match clauses.data.find_dead_letter_table().filter(|table| table.oid == 0 && clauses.data.check.is_some()) {
-        Some(table) => Box::pin(dead_letters::prepare_table(session, &object_name(&table.name))).await.map(drop),
+        Some(table) => dead_letters::prepare_table(session, &object_name(&table.name)).await.map(drop),
         None => Ok(()),
     }
 }

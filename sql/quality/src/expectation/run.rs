@@ -16,7 +16,7 @@ use super::views::{Counts, record_results};
 use super::{OnViolation, find_subject};
 
 pub(super) async fn run_expectation(task: &mut Task) -> Result<()> {
-    let mut session = Box::pin(task.open_session()).await?;
+    let mut session = task.open_session().await?;
     let ctx = session.context()?;
     let counts = Box::pin(count_violations(&ctx, &task.object)).await?;
     let allowed = authorize(&ctx.identity, Action::UseObject(&task.object.def))?;
@@ -24,9 +24,9 @@ pub(super) async fn run_expectation(task: &mut Task) -> Result<()> {
     let (rows, extra) = (task.progress.rows + counts.checked, counts.violations.into());
     let progress = Progress { rows, extra, ..task.progress.clone() };
     if counts.violations == 0 || OnViolation::of(&task.object) != OnViolation::Fail {
-        return Box::pin(task.finish(&mut session, progress)).await;
+        return task.finish(&mut session, progress).await;
     }
-    Box::pin(task.commit(&mut session, progress)).await?;
+    task.commit(&mut session, progress).await?;
     let (name, Counts { checked, violations }) = (&task.object.def.name, counts);
     let message = format!("expectation \"{name}\" is violated by {violations} of {checked} rows");
     Err(Error::new(SqlState::CHECK_VIOLATION, message))
@@ -50,7 +50,7 @@ async fn count_violations(ctx: &Arc<QueryContext>, object: &Object) -> Result<Co
     let query = write_query(ctx, object)?;
     object.check_reads(ctx, &query)?;
     let planned = sightline_plan::plan_query(ctx, &parser::query(&query)?, &[])?;
-    let (mut rows, mut counts) = (Box::pin(sightline_plan::run(ctx, planned, Vec::new())).await?, Counts::default());
+    let (mut rows, mut counts) = (sightline_plan::run(ctx, planned, Vec::new()).await?, Counts::default());
     while let Some(batch) = rows.try_next().await? {
         let holds = batch.columns().first().and_then(|column| column.as_boolean_opt());
         counts.add(batch.num_rows(), batch.num_rows() - holds.map_or(0, |holds| holds.true_count()));

@@ -95,7 +95,7 @@ impl RuleScreen {
             staying -= violations.len();
             if !violations.is_empty() {
                 let batch = self.build_letters(&self.rules[n].0, rows, violations)?;
-                Box::pin(self.open_writer(n, letters)?.write(batch)).await?;
+                self.open_writer(n, letters)?.write(batch).await?;
             }
         }
         self.new_rows += rows.num_rows() as u64;
@@ -139,7 +139,7 @@ impl RuleScreen {
         let results = record_results(&ctx, "write", rules.iter().map(|(rule, counts)| (&rule.object, *counts)))?;
         let (mut all, mut guards) = (PendingWrite { ops: results, ..PendingWrite::default() }, Vec::new());
         for writer in writers.into_values() {
-            let PendingWrite { ops, bytes, reservation } = Box::pin(writer.finish()).await?.arrived;
+            let PendingWrite { ops, bytes, reservation } = writer.finish().await?.arrived;
             guards.push(OrphanPartsGuard::new(&ctx.database.engine, &ops));
             all.ops.extend(ops);
             all.bytes += bytes;

@@ -13,6 +13,7 @@ use sightline_storage::cluster::SOURCES_LEVEL;
 use sightline_storage::command::Op;
 use sightline_storage::records::{Record, RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::copy::copy_tree;
 use sightline_types::ids::{ObjectId, TableId};
 use sqlparser::ast;
 
@@ -86,6 +87,6 @@ fn trace_statement(ctx: &Arc<QueryContext>, query: &ast::Query, planned: &Planne
         return Some(lineage);
     }
     let scope = build_scope(ctx.identity.role, ctx.relation_path(), relations_of(ctx, query));
-    let plan = plan_for_inspection(ctx, &scope, query.clone(), &planned.parameters).ok();
+    let plan = plan_for_inspection(ctx, &scope, copy_tree(query), &planned.parameters).ok();
     plan.and_then(|plan| trace_plan(ctx, &plan).ok()).or(Some(lineage))
 }

@@ -16,6 +16,7 @@ use futures::TryStreamExt;
 use parking_lot::Mutex;
 use sightline_context::error::from_datafusion;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_functions::scalars::collect_scalars;
 use sightline_plan::routine::{CallScope, has_function};
 use sightline_syntax::parser;
 use sightline_syntax::words::ident;
@@ -157,7 +158,7 @@ impl QueryBody {
         for (position, ty) in self.body.inputs.iter().enumerate() {
             let name = format!("arguments {position}");
             let values =
-                ScalarValue::iter_to_array(keys.iter().map(|key| key[position].clone())).map_err(from_datafusion)?;
+                collect_scalars(keys.iter().map(|key| key[position].clone()).collect()).map_err(from_datafusion)?;
             columns.push(describe(&name, ty.base()));
             arrays.push((name, conform(&values, &ty.arrow())?));
         }

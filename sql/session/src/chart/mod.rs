@@ -155,7 +155,7 @@ impl Session {
         let ctx = self.context()?;
         let def = request.object(&ctx)?;
         let zone = literal(request.argument("timezone").unwrap_or(&def.time_zone));
-        Box::pin(self.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}"))).await?;
+        self.run_simple(&format!("SET default_transaction_read_only = on; SET TIME ZONE {zone}")).await?;
         let board = match def.kind {
             ObjectKind::Dashboard => Some(Box::pin(Board::load(self, &Object::load(&def)?, request, assets)).await?),
             _ => None,

@@ -22,7 +22,7 @@ impl Session {
         if locks.holds(&request) || (!self.in_explicit_block() && !locks.is_taken(&request)) {
             return Ok(());
         }
-        Box::pin(acquire_lock(&database, &self.limits(), request, self.settings.lock_timeout())).await
+        acquire_lock(&database, &self.limits(), request, self.settings.lock_timeout()).await
     }
 
     /// Waits for the blocks that change a table, and keeps all other writers out until the transaction ends. What the statement
@@ -36,7 +36,7 @@ impl Session {
         if !self.database.advisory.holds(&request) {
             // Deadlock detection does not see turns.
             self.turn = None;
-            Box::pin(acquire_lock(&self.database, &self.limits(), request, self.settings.lock_timeout())).await?;
+            acquire_lock(&self.database, &self.limits(), request, self.settings.lock_timeout()).await?;
         }
         Box::pin(self.settle()).await
     }

@@ -153,7 +153,7 @@ impl Session {
                     return described;
                 }
             }
-            Box::pin(self.pass_barrier()).await.inspect_err(|_| self.fail_transaction())?;
+            self.pass_barrier().await.inspect_err(|_| self.fail_transaction())?;
         }
         let idle = self.transaction.is_none();
         if !idle {

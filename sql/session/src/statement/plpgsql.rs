@@ -120,7 +120,7 @@ impl<'a> Run<'a> {
     }
 
     async fn control(&mut self, what: fn(String) -> Transaction) -> Result<()> {
-        Box::pin(self.session.control(&what(SAVEPOINT.to_string()))).await.map(drop)
+        self.session.control(&what(SAVEPOINT.to_string())).await.map(drop)
     }
 
     async fn steps(&mut self, steps: &'a [Step<'a>]) -> Result<Option<Leave>> {

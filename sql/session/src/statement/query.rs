@@ -51,7 +51,7 @@ pub(crate) async fn run(
     let declared = prepared.parameters.iter().cloned().map(Some).collect::<Vec<_>>();
     let small = match source.as_ref().is_some_and(|source| source.is_forced) {
         true => SmallRun::NotTried,
-        false => Box::pin(plans.run_small(&ctx, &declared, &parameters)).await?,
+        false => plans.run_small(&ctx, &declared, &parameters).await?,
     };
     let bind_plan = || plans.planned(&ctx, query, &declared, || plan_query(&ctx, query, &declared));
     let planned = match small {

@@ -360,7 +360,7 @@ async fn rename(ctx: &QueryContext, name: &str, to: &str) -> Result<()> {
         return Err(Error::unsupported("the default tenant cannot be renamed"));
     }
     not_in_use(ctx, tenant).await?;
-    Box::pin(ctx.database.prepare_rename(allowed, tenant)).await?;
+    ctx.database.prepare_rename(allowed, tenant).await?;
     put(ctx, allowed, TenantDef { name: to, ..(**tenant).clone() }).await
 }
 

@@ -47,7 +47,7 @@ pub(crate) fn register(registry: &mut Registry) {
 
 async fn prepare_dead_letters(session: &mut Session, clauses: &Clauses) -> Result<()> {
     if let Some(table) = clauses.data.find_dead_letter_table().filter(|table| table.oid == 0) {
-        Box::pin(dead_letters::prepare_table(session, &object_name(&table.name))).await?;
+        dead_letters::prepare_table(session, &object_name(&table.name)).await?;
     }
     Ok(())
 }

@@ -11,9 +11,11 @@ use sightline_context::object::{Object, as_owner};
 use sightline_context::protect::policy::{Policy, RowSecurity};
 use sightline_context::query::QueryContext;
 use sightline_context::routine::list_possible_reads;
+use sightline_passes::walk::WalkNested;
 use sightline_plan::{SharedQuery, find_scanned_table, plan_for_inspection};
 use sightline_push::is_webhook_source;
 use sightline_storage::catalog::{TableDef, TableKind, TenantCatalog, ViewDef};
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{SchemaId, TableId, ViewId};
@@ -84,7 +86,7 @@ pub(super) fn check_hidden_reads(
         comment: None,
         column_comments: Vec::new(),
     };
-    check_plan(&plan_for_inspection(ctx, &scope, query.clone(), &[])?, input).map(drop)
+    check_plan(&plan_for_inspection(ctx, &scope, copy_tree(query), &[])?, input).map(drop)
 }
 
 /// Whether these relations and routines lead to the input through a routine or a row policy.
@@ -114,7 +116,7 @@ fn is_read_indirectly(catalog: &TenantCatalog, reads: &[u32], input: TableId) ->
 /// input, or that of ORDER BY.
 pub(super) fn check_plan(plan: &LogicalPlan, input: TableId) -> Result<bool> {
     let (mut refused, mut is_sorted, mut is_mixed) = (None, false, false);
-    plan.apply_with_subqueries(|node| {
+    plan.apply_nested(|node| {
         match node {
             LogicalPlan::Join(join) if depends_on_batches(join, input) => refused = Some("this kind of join"),
             LogicalPlan::Union(union)
@@ -170,7 +172,7 @@ pub(super) fn is_row_by_row(plan: &LogicalPlan, input: TableId) -> bool {
 /// Unlike [`reads_table`], it also looks into subqueries and shared WITH queries.
 fn mentions(plan: &LogicalPlan, table: TableId) -> bool {
     let mut is_found = false;
-    let walked = plan.apply_with_subqueries(|node| {
+    let walked = plan.apply_nested(|node| {
         if let LogicalPlan::TableScan(scan) = node {
             is_found |= find_scanned_table(scan) == Some(table)
                 || SharedQuery::of(scan).is_some_and(|with| mentions(with.plan(), table));
@@ -189,7 +191,7 @@ fn reads_table(plan: &LogicalPlan, table: TableId) -> bool {
 
 /// Returns the query without its WHERE. A tombstone has only its key, so no condition or join may drop it.
 pub(super) fn build_tombstone_query(ctx: &QueryContext, query: &Query, input: TableId) -> Result<Query> {
-    let mut unfiltered = query.clone();
+    let mut unfiltered = copy_tree(query);
     if let SetExpr::Select(select) = unfiltered.body.as_mut()
         && let [from] = select.from.as_slice()
         && from.joins.is_empty()

@@ -76,7 +76,7 @@ impl Reader {
             TableKind::Foreign => {
                 let columns = table.columns.iter().map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
                 let from = pipeline.cursor.as_ref().map(|cursor| cursor.name.as_str()).zip(from.as_deref());
-                let chunks = Box::pin(read_table(&ctx, table, from)).await?;
+                let chunks = read_table(&ctx, table, from).await?;
                 Input::Foreign(chunks, Converter::new(&ctx, table, &columns))
             }
             _ => {
@@ -163,7 +163,7 @@ impl Reader {
 /// Returns a context of the present state, and leaves the session without a snapshot.
 pub(super) async fn take_context(session: &mut Session) -> Result<Arc<QueryContext>> {
     let ctx = session.context()?;
-    Box::pin(session.end_implicit(true)).await?;
+    session.end_implicit(true).await?;
     Ok(ctx)
 }
 

@@ -94,7 +94,7 @@ impl Loader<'_> {
     async fn write(&mut self, part: Option<Part>, rejects: Vec<DeadLetter>) -> Result<()> {
         let (mut session, is_first) = match self.session.take() {
             Some(session) => (session, false),
-            None => (Box::pin(self.task.open_session()).await?, true),
+            None => (self.task.open_session().await?, true),
         };
         session.begin_statement(&self.pipeline.insert);
         session.admit_work(Weight::Query).await?;
@@ -112,7 +112,7 @@ impl Loader<'_> {
         if let Some(table) = pipeline.dead_letters {
             let def = &self.task.object.def;
             let sender = Sender { protocol: def.kind.noun(), name: &def.name, oid: def.id.0 };
-            self.progress.dead_letters += Box::pin(dead_letters::store(&mut session, table, &sender, &letters)).await?;
+            self.progress.dead_letters += dead_letters::store(&mut session, table, &sender, &letters).await?;
         }
         self.session = Some(session);
         Ok(())
@@ -139,13 +139,13 @@ impl Loader<'_> {
         let has_moved = self.progress.position != stored.position || self.state != State::load(stored)?;
         let mut session = match self.session.take() {
             Some(session) => session,
-            None if has_moved => Box::pin(self.task.open_session()).await?,
+            None if has_moved => self.task.open_session().await?,
             None => return self.task.report_healthy(self.progress.lag).await.map(|()| false),
         };
         let progress = Progress { extra: self.state.encode(), ..self.progress.clone() };
         match is_last {
-            true => Box::pin(self.task.finish(&mut session, progress)).await?,
-            false => Box::pin(self.task.commit(&mut session, progress)).await?,
+            true => self.task.finish(&mut session, progress).await?,
+            false => self.task.commit(&mut session, progress).await?,
         }
         Ok(true)
     }

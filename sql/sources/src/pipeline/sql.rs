@@ -15,5 +15,5 @@ pub(super) fn parse_statement(text: &str) -> Result<Statement> {
 /// Runs a statement as part of the session's transaction.
 pub(crate) async fn run_statement(session: &mut Session, text: &str) -> Result<Answer> {
     let statement = parse_statement(text)?;
-    Box::pin(session.run_nested(statement)).await
+    session.run_nested(statement).await
 }

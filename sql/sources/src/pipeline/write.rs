@@ -183,7 +183,7 @@ impl Writer<'_> {
             }
         }
         let insert = get_insert(&pipeline.insert)?;
-        Box::pin(insert_rows(self.session, insert, &pipeline.columns, &batches)).await
+        insert_rows(self.session, insert, &pipeline.columns, &batches).await
     }
 
     /// Whether an expectation of the target can turn rows into dead letters.
@@ -216,7 +216,7 @@ impl Writer<'_> {
         let Body::Change(delete) = &tombstones.delete.body else {
             return Err(Error::internal("the statement for tombstones is not a DELETE"));
         };
-        Box::pin(delete_rows(self.session, delete, &keys)).await
+        delete_rows(self.session, delete, &keys).await
     }
 
     /// Runs a query while the input has only these rows.
@@ -235,7 +235,7 @@ impl Writer<'_> {
             let ctx = substitute_input(&ctx, input, rows)?;
             plan_query(&ctx, query, &[]).map(|planned| (ctx, planned))
         })?;
-        let mut stream = Box::pin(run(&ctx, planned, Vec::new())).await?;
+        let mut stream = run(&ctx, planned, Vec::new()).await?;
         let (mut batches, memory) = (Vec::new(), MemoryConsumer::new("pipeline result").register(&ctx.memory.loads()));
         while let Some(batch) = stream.try_next().await? {
             if batch.num_rows() > 0 {

@@ -16,6 +16,7 @@ use sightline_session::session::Session;
 use sightline_session::statement::{done, names, require_level, table};
 use sightline_storage::catalog::{TableDef, TableKind};
 use sightline_storage::cluster::GATEWAYS_LEVEL;
+use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::definition::RenameTo;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::source::{CreateSource, SourceChange, SourceStatement};
@@ -52,7 +53,7 @@ pub(super) async fn run(session: &mut Session, statement: &dyn FeatureStatement)
                         authorize(&ctx.identity, Action::ChangeTable(&table))?;
                         oids.push(table.id.0);
                     }
-                    None => others.push(name.clone()),
+                    None => others.push(copy_tree(name)),
                 }
             }
             oids.sort_unstable();
@@ -61,9 +62,9 @@ pub(super) async fn run(session: &mut Session, statement: &dyn FeatureStatement)
                 table::drop_relations(session, &ctx, &oids, *cascade)?;
             }
             let rest = SourceStatement::Drop { names: others, if_exists: *if_exists, cascade: *cascade };
-            Box::pin(run_source_statement(session, &rest)).await?;
+            run_source_statement(session, &rest).await?;
         }
-        other => Box::pin(run_source_statement(session, other)).await?,
+        other => run_source_statement(session, other).await?,
     }
     Ok(done(statement.command()))
 }

@@ -7,6 +7,7 @@ use arrow::array::{ArrayRef, AsArray, RecordBatch, StringViewArray, new_null_arr
 use arrow::datatypes::{DataType, Field, Schema};
 use datafusion::logical_expr::LogicalPlan;
 use sightline_context::registry::Registry;
+use sightline_passes::walk::copy_expr;
 use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -31,7 +32,7 @@ fn plan_describe(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
     let aggregates =
         variables.iter().enumerate().flat_map(|(n, variable)| write_aggregates(&format!("c{n}"), variable));
     let items = Vec::from_iter(aggregates.enumerate().map(|(n, aggregate)| format!("{aggregate} AS a{n}")));
-    let input = number_columns(query, variables.iter().map(|variable| variable.expr.clone()).collect());
+    let input = number_columns(query, variables.iter().map(|variable| copy_expr(&variable.expr)).collect());
     let summary = call.expand(input, &format!("SELECT {} FROM input", items.join(", ")))?;
     let labels = variables.into_iter().map(|variable| [variable.name, variable.ty.to_string()]).collect();
     call.process(Input::all(summary), Vec::new(), Vec::new(), Feed::Batches { parallel: false }, Splitter { labels })

@@ -10,6 +10,7 @@ use arrow::array::{ArrayRef, AsArray, Float64Array, RecordBatch};
 use arrow::datatypes::Float64Type;
 use datafusion::logical_expr::{Expr, LogicalPlan};
 use sightline_context::registry::Registry;
+use sightline_passes::walk::copy_expr;
 use sightline_plan::relation_function::{Input, RelationCall, cast_to};
 use sightline_syntax::column_names::unhide;
 use sightline_types::error::{Error, Result, SqlState};
@@ -41,8 +42,8 @@ impl Variable {
     /// Its values as doubles, if it is a number or a boolean.
     fn cast_to_double(&self) -> Option<Expr> {
         let number = match self.ty.base() {
-            SqlType::Boolean => cast_to(self.expr.clone(), &SqlType::Integer),
-            _ if self.is_number() => self.expr.clone(),
+            SqlType::Boolean => cast_to(copy_expr(&self.expr), &SqlType::Integer),
+            _ if self.is_number() => copy_expr(&self.expr),
             _ => return None,
         };
         Some(cast_to(number, &SqlType::Double))

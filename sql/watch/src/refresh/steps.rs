@@ -164,7 +164,7 @@ impl Steps {
         // No word of it is a user's.
         let identity = Identity { superuser: true, refreshes: true, ..self.ctx.identity.clone() };
         let ctx = Arc::new(QueryContext { identity, ..self.ctx.with_snapshot(self.ctx.snapshot.clone(), None) });
-        let made = Box::pin(change::make(&ctx, delete, (&[], Vec::new()))).await?;
+        let made = change::make(&ctx, delete, (&[], Vec::new())).await?;
         self.remove(made.written.arrived)
     }
 

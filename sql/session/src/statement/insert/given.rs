@@ -68,7 +68,7 @@ pub async fn delete_rows(session: &mut Session, delete: &Change, rows: &Arc<Tran
     loop {
         let attempt = attempts.begin(session).await?;
         let (ctx, _) = attempt.ctx.with_given(rows.clone());
-        let made = Box::pin(change::make(&ctx, delete, (&[], Vec::new()))).await?;
+        let made = change::make(&ctx, delete, (&[], Vec::new())).await?;
         if let Some(made) = made.lock(session, &mut attempts, attempt).await? {
             return finish(session, made).await;
         }

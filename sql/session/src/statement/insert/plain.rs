@@ -10,6 +10,7 @@ use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::Schema;
 use datafusion::scalar::ScalarValue;
 use sightline_context::query::QueryContext;
+use sightline_functions::scalars::collect_scalars;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::clause::rows::{Plain, Rows};
 use sightline_types::codec::Style;
@@ -65,9 +66,9 @@ pub(super) async fn written(
         let range = start..count.min(start + ROWS_MAX);
         let options = RecordBatchOptions::new().with_row_count(Some(range.len()));
         let Some(columns) = columns(range) else { return Ok(None) };
-        Box::pin(writer.write(RecordBatch::try_new_with_options(schema.clone(), columns, &options)?)).await?;
+        writer.write(RecordBatch::try_new_with_options(schema.clone(), columns, &options)?).await?;
     }
-    Box::pin(writer.finish()).await.map(Some)
+    writer.finish().await.map(Some)
 }
 
 /// The values of one column, or none if one takes more than its input.
@@ -94,7 +95,7 @@ fn bound<'a>(ty: &SqlType, values: impl Iterator<Item = Plain<'a>>, parameters: 
     let mut values = values.map(parameter).collect::<Option<Vec<_>>>()?;
     match values.len() {
         1 => values.remove(0).to_array().ok(),
-        _ => ScalarValue::iter_to_array(values).ok(),
+        _ => collect_scalars(values).ok(),
     }
 }
 

@@ -11,6 +11,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::sequence;
 use sightline_functions::input;
+use sightline_functions::scalars::collect_scalars;
 use sightline_plan::{column_default, evaluate};
 use sightline_storage::catalog::{ColumnDef, TableDef};
 use sightline_syntax::inspect::{is_default, is_row, placeholder};
@@ -108,7 +109,7 @@ fn build(ctx: &Arc<QueryContext>, table: &Arc<TableDef>, columns: Vec<Vec<Scalar
 
 fn arrays(table: &TableDef, columns: Vec<Vec<ScalarValue>>) -> Result<Vec<ArrayRef>> {
     let array = |(values, column): (Vec<ScalarValue>, &ColumnDef)| {
-        let array = ScalarValue::iter_to_array(values).map_err(from_datafusion)?;
+        let array = collect_scalars(values).map_err(from_datafusion)?;
         let ty = column.ty.arrow();
         if *array.data_type() == ty { Ok(array) } else { Ok(arrow::compute::cast(&array, &ty)?) }
     };
