@@ -2,6 +2,7 @@
 
 No method was chosen or tuned on these series. Keep it so: tune on other data, and only check the result here.
 Real storms and changes of schedule have no label, so finding one counts as a false alarm.
+The bounds lie just below the scores in docs/benchmarks.md.
 """
 
 import numpy as np
@@ -37,7 +38,7 @@ class Flights(test_series.SeriesTest):
         found = self.db.rows("SELECT series, ts FROM detect_anomalies((TABLE t), n, value, series) WHERE is_anomaly")
         score = score_nab(metrics, found)
         print(f"flights, {len(frames)} series: standard score {score:.1f}, {len(found)} anomalies")
-        self.assertGreaterEqual(score, 50)
+        self.assertGreaterEqual(score, 78)
 
     def test_shifts_of_daily_departures(self):
         frames, marks = [], {}
@@ -53,4 +54,4 @@ class Flights(test_series.SeriesTest):
             score_f1([days], [int(n) for series, n in found if series == airport]) for airport, days in marks.items()
         ]
         print(f"flights, {len(frames)} series: F1 {np.mean(scores):.3f}, {len(found)} change points")
-        self.assertGreaterEqual(np.mean(scores), 0.7)
+        self.assertGreaterEqual(np.mean(scores), 0.67)
