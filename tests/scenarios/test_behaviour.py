@@ -238,12 +238,12 @@ class Limits(ServerTest):
 
     def test_a_timeout_stops_a_relation_function(self):
         # Few rows, which take the function quadratic time: the timeout can only strike in the function's own loop.
-        self.db.run("CREATE TABLE noise AS SELECT n, sin(n * n) AS y FROM generate_series(1::bigint, 20000) n")
+        self.db.run("CREATE TABLE noise AS SELECT n, sin(n * n) AS y FROM generate_series(1::bigint, 80000) n")
         self.db.run("SET statement_timeout = '2s'")
-        self.assertEqual(len(self.db.rows("TABLE noise ORDER BY n")), 20000)
-        self.assertRegex(self.db.error("SELECT count(*) FROM change_points((TABLE noise), n, y)"), "^57014")
+        self.assertEqual(self.db.run("SELECT count_if(y < 2) FROM noise"), "80000")
+        self.assertRegex(self.db.error("SELECT count(*) FROM change_points((TABLE noise), n, y, n % 4)"), "^57014")
         # The client gets its error even if the thread goes on.
-        wait_for(self.server.is_idle, seconds=3)
+        wait_for(self.server.is_idle, seconds=2)
 
     def test_a_timeout_stops_the_input_of_a_relation_function(self):
         self.db.run("SET statement_timeout = '200ms'")
