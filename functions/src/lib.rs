@@ -2,7 +2,7 @@
 //! a function, one folder a family; each family lists its functions, and [`register_all`] is their sum.
 //!
 //! What a function answers is PostgreSQL's answer, to the letter; what it refuses is a [`error::FunctionError`] with
-//! PostgreSQL's SQLSTATE. Functions that need the session or the catalog are in `sql/system/src/functions`.
+//! PostgreSQL's SQLSTATE. Functions that need the session or the catalog are in `sql/engine/system/src/functions`.
 
 pub mod aggregate;
 pub mod anomaly;

@@ -1,11 +1,11 @@
 #!/bin/bash
-# Writes sql/context/src/catalog/data/*.tsv from a fresh PostgreSQL 15: what its catalogs look like (columns, types, OIDs)
-# and the rows that describe built-in types and functions; and sql/analysis/src/*.tsv, what the analysis of statements
+# Writes sql/engine/context/src/catalog/data/*.tsv from a fresh PostgreSQL 15: what its catalogs look like (columns, types, OIDs)
+# and the rows that describe built-in types and functions; and sql/engine/analysis/src/*.tsv, what the analysis of statements
 # knows of functions, operators and casts. Needs Debian's postgresql-15; run as root or as postgres.
 # Run it only to follow a new minor release: the files are checked in and nothing reads PostgreSQL at build time.
 set -euo pipefail
 here=$(cd "$(dirname "$0")/../.." && pwd)
-out=$here/sql/context/src/catalog/data
+out=$here/sql/engine/context/src/catalog/data
 bin=/usr/lib/postgresql/15/bin
 dir=$(mktemp -d)
 as() { if [ "$(id -u)" = 0 ]; then su postgres -s /bin/bash -c "$*"; else bash -c "$*"; fi; }
@@ -70,13 +70,13 @@ WHERE p.oid < 16384
 ORDER BY p.oid" | sed 's/\t12\t1\t0\t0$//; s/\t-\t-\t=$//' > "$out/functions.tsv"
 
 # The names of SQLSTATEs, by which PL/pgSQL catches them.
-awk 'NF == 4 && $2 == "E" {print $1 "\t" $4}' /usr/share/postgresql/15/errcodes.txt > "$here/sql/syntax/src/parser/conditions.tsv"
+awk 'NF == 4 && $2 == "E" {print $1 "\t" $4}' /usr/share/postgresql/15/errcodes.txt > "$here/sql/engine/syntax/src/parser/conditions.tsv"
 
 # Key words: what each can be, and whether it can be a label without AS.
-query "SELECT concat(word, E'\t', catcode, E'\t', barelabel) FROM pg_get_keywords() ORDER BY word COLLATE \"C\"" > "$here/sql/system/src/pg_catalog/keywords.tsv"
+query "SELECT concat(word, E'\t', catcode, E'\t', barelabel) FROM pg_get_keywords() ORDER BY word COLLATE \"C\"" > "$here/sql/engine/system/src/pg_catalog/keywords.tsv"
 
 # The types of tokens of text search.
-query "SELECT * FROM ts_token_type('default') ORDER BY tokid" > "$here/sql/system/src/pg_catalog/token_types.tsv"
+query "SELECT * FROM ts_token_type('default') ORDER BY tokid" > "$here/sql/engine/system/src/pg_catalog/token_types.tsv"
 
 # The indexes of the catalog: oid, name, table, u if unique and p if it is the primary key, columns, operator classes,
 # collations, options, constraint.
@@ -127,7 +127,7 @@ done
 # What PostgreSQL has and we have not: positioned changes, enforced foreign keys, WITH CHECK OPTION, routines, triggers, XML.
 sed -i -E '/^(E121\t.*\t0[67]|E141\t.*\t04|F311\t.*\t04|F191|F701|F751|S201|S211|T191|T201|T211|T212|T213|T321\t.*\t0[1245]|T323|T341|T52[345]|B128|X[0-9]+)\t/s/\tYES\t/\tNO\t/' "$out/fixed/sql_features.tsv"
 
-analysis=$here/sql/analysis/src
+analysis=$here/sql/engine/analysis/src
 
 # A line a name: kind, whether it returns a set, result (0: several columns), defaults, type of further arguments, arguments.
 query "

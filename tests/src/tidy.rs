@@ -26,47 +26,47 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("connectors/mongodb", "mongodb", &["connectors"]),
     ("connectors/kafka", "kafka", &["formats"]),
     ("connectors/rest", "rest", &["formats"]),
-    ("sql/syntax", "syntax", &["types"]),
-    ("sql/scan", "scan", &["functions", "storage"]),
-    ("sql/passes", "passes", &["functions", "syntax"]),
-    ("sql/credentials", "credentials", &["storage"]),
-    ("sql/activity", "activity", &["credentials", "syntax"]),
-    ("sql/context", "context", &["activity", "passes", "scan"]),
-    ("sql/analysis", "analysis", &["context"]),
-    ("sql/files", "files", &["context", "formats"]),
-    ("sql/system", "system", &["analysis"]),
-    ("sql/plan", "plan", &["analysis", "files"]),
-    ("sql/operators", "operators", &["plan"]),
-    ("sql/optimizer", "optimizer", &["plan"]),
-    ("sql/session", "session", &["plan", "system"]),
-    ("sql/fragments", "fragments", &["plan"]),
-    ("sql/watch", "watch", &["session"]),
-    ("sql/policies", "policies", &["session"]),
-    ("sql/auth", "auth", &["session"]),
-    ("sql/quotas", "quotas", &["session"]),
-    ("sql/audit", "audit", &["session"]),
-    ("sql/backup", "backup", &["auth"]),
-    ("sql/endpoints", "endpoints", &["session"]),
-    ("sql/push", "push", &["session"]),
-    ("sql/config", "config", &["session"]),
-    ("sql/encryption", "encryption", &["session"]),
-    ("sql/behaviour", "behaviour", &["plan"]),
-    ("sql/statistics", "statistics", &["plan"]),
-    ("sql/series", "series", &["plan"]),
-    ("sql/search", "search", &["plan"]),
-    ("sql/geo", "geo", &["plan"]),
-    ("sql/datatypes", "datatypes", &["plan"]),
-    ("sql/routines", "routines", &["session"]),
-    ("sql/models", "models", &["watch"]),
-    ("sql/packs", "packs", &["watch"]),
-    ("sql/rules", "rules", &["watch"]),
-    ("sql/campaigns", "campaigns", &["watch"]),
-    ("sql/reports", "reports", &["watch"]),
-    ("sql/foreign", "foreign", &["mongodb", "mysql", "postgres", "session"]),
-    ("sql/sources", "sources", &["foreign", "kafka", "push", "rest", "watch"]),
-    ("sql/subscriptions", "subscriptions", &["foreign", "watch"]),
-    ("sql/quality", "quality", &["watch"]),
-    ("sql/erasure", "erasure", &["backup", "campaigns"]),
+    ("sql/engine/syntax", "syntax", &["types"]),
+    ("sql/engine/scan", "scan", &["functions", "storage"]),
+    ("sql/engine/passes", "passes", &["functions", "syntax"]),
+    ("sql/engine/credentials", "credentials", &["storage"]),
+    ("sql/engine/activity", "activity", &["credentials", "syntax"]),
+    ("sql/engine/context", "context", &["activity", "passes", "scan"]),
+    ("sql/engine/analysis", "analysis", &["context"]),
+    ("sql/engine/files", "files", &["context", "formats"]),
+    ("sql/engine/system", "system", &["analysis"]),
+    ("sql/engine/plan", "plan", &["analysis", "files"]),
+    ("sql/engine/operators", "operators", &["plan"]),
+    ("sql/engine/optimizer", "optimizer", &["plan"]),
+    ("sql/engine/session", "session", &["plan", "system"]),
+    ("sql/engine/fragments", "fragments", &["plan"]),
+    ("sql/objects/watch", "watch", &["session"]),
+    ("sql/admin/policies", "policies", &["session"]),
+    ("sql/admin/auth", "auth", &["session"]),
+    ("sql/admin/quotas", "quotas", &["session"]),
+    ("sql/admin/audit", "audit", &["session"]),
+    ("sql/admin/backup", "backup", &["auth"]),
+    ("sql/objects/endpoints", "endpoints", &["session"]),
+    ("sql/ingest/push", "push", &["session"]),
+    ("sql/admin/config", "config", &["session"]),
+    ("sql/admin/encryption", "encryption", &["session"]),
+    ("sql/analytics/behaviour", "behaviour", &["plan"]),
+    ("sql/analytics/statistics", "statistics", &["plan"]),
+    ("sql/analytics/series", "series", &["plan"]),
+    ("sql/analytics/search", "search", &["plan"]),
+    ("sql/analytics/geo", "geo", &["plan"]),
+    ("sql/analytics/datatypes", "datatypes", &["plan"]),
+    ("sql/analytics/routines", "routines", &["session"]),
+    ("sql/analytics/models", "models", &["watch"]),
+    ("sql/objects/packs", "packs", &["watch"]),
+    ("sql/objects/rules", "rules", &["watch"]),
+    ("sql/objects/campaigns", "campaigns", &["watch"]),
+    ("sql/objects/reports", "reports", &["watch"]),
+    ("sql/ingest/foreign", "foreign", &["mongodb", "mysql", "postgres", "session"]),
+    ("sql/ingest/sources", "sources", &["foreign", "kafka", "push", "rest", "watch"]),
+    ("sql/ingest/subscriptions", "subscriptions", &["foreign", "watch"]),
+    ("sql/ingest/quality", "quality", &["watch"]),
+    ("sql/admin/erasure", "erasure", &["backup", "campaigns"]),
     (
         "sql",
         "sql",
@@ -128,7 +128,7 @@ const FOREIGN: &[(&str, &str)] = &[
     ("storage", "sqlparser"),
     ("functions/chart", "datafusion"),
     ("functions/chart", "datafusion-common"),
-    ("sql/syntax", "datafusion"), // the fuzzer links it
+    ("sql/engine/syntax", "datafusion"), // the fuzzer links it
     ("types", "datafusion"),
 ];
 
@@ -272,10 +272,10 @@ fn arrows_can_fail() {
     assert_eq!(check_arrows("storage", "[dev-dependencies]\nsightline-sql = { workspace = true }").len(), 1);
     assert_eq!(check_arrows("functions", "[dependencies.sightline-storage]\nworkspace = true").len(), 1);
     assert_eq!(check_arrows("sql", "[dependencies]\nsightline-server.workspace = true").len(), 1);
-    assert_eq!(check_arrows("sql/plan", "[dependencies]\nsightline-system.workspace = true").len(), 1);
-    assert_eq!(check_arrows("sql/session", "[dependencies]\nsightline-watch.workspace = true").len(), 1);
-    assert_eq!(check_arrows("sql/watch", "[dependencies]\naxum.workspace = true").len(), 1);
-    assert_none(check_arrows("sql/watch", "[dependencies]\nsightline-numeric.workspace = true"));
+    assert_eq!(check_arrows("sql/engine/plan", "[dependencies]\nsightline-system.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/engine/session", "[dependencies]\nsightline-watch.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/objects/watch", "[dependencies]\naxum.workspace = true").len(), 1);
+    assert_none(check_arrows("sql/objects/watch", "[dependencies]\nsightline-numeric.workspace = true"));
     assert_none(check_arrows("functions", "[dependencies]\ndatafusion-expr.workspace = true\n# datafusion\n"));
 }
 

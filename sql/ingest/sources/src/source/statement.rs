@@ -1,4 +1,4 @@
-//! `CREATE`, `ALTER` and `DROP SOURCE`. Whatever does not concern one of this crate's types goes to `sql/push`.
+//! `CREATE`, `ALTER` and `DROP SOURCE`. Whatever does not concern one of this crate's types goes to `sql/ingest/push`.
 
 use std::sync::Arc;
 
@@ -69,7 +69,7 @@ pub(super) async fn run(session: &mut Session, statement: &dyn FeatureStatement)
     Ok(done(statement.command()))
 }
 
-/// `sql/push` reports what is wrong with any other name.
+/// `sql/ingest/push` reports what is wrong with any other name.
 fn find_source(ctx: &QueryContext, name: &ObjectName) -> Option<Arc<TableDef>> {
     names::table(ctx, name).ok().filter(|table| table.kind == TableKind::Source)
 }

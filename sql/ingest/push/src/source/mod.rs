@@ -1,5 +1,5 @@
 //! Webhook sources. A source is a definition attached to a table, so it has the table's name, owner and privileges.
-//! `sql/sources` registers the statements and `sys.sources`, and calls this module for webhooks.
+//! `sql/ingest/sources` registers the statements and `sys.sources`, and calls this module for webhooks.
 
 pub(crate) mod statement;
 pub(crate) mod system;

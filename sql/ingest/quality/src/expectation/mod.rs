@@ -1,4 +1,4 @@
-//! Expectations. `sql/watch` stores and schedules them, and this module gives them their meaning.
+//! Expectations. `sql/objects/watch` stores and schedules them, and this module gives them their meaning.
 //!
 //! One with CHECK is a [`rule`] for each written row: the write path enforces those that fail the statement, and a [`screen`]
 //! applies the others. One with a query has runs ([`run`]). Both report to `sys.expectation_results` ([`views`]).

@@ -1,5 +1,5 @@
 //! Sources that are read from a position. Such a source is a definition attached to a table without rows, so it has the
-//! table's name, owner, columns and privileges. Webhook sources store their rows, and are in `sql/push`.
+//! table's name, owner, columns and privileges. Webhook sources store their rows, and are in `sql/ingest/push`.
 
 pub(crate) mod connection;
 mod scan;

@@ -1,4 +1,4 @@
-//! Pipelines. `sql/watch` stores and schedules them; this module checks and runs them.
+//! Pipelines. `sql/objects/watch` stores and schedules them; this module checks and runs them.
 //!
 //! A [`reader`] returns the new rows of the pipeline's input, [`run`] gathers them into batches, and [`write`](mod@write) runs
 //! the query over a batch and adds the result and the dead letters to a transaction, which commits with the position.

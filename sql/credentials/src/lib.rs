@@ -1,5 +1,0 @@
-//! Credentials as values: how a session logged in, the records of login sessions, and the node's key. `sql/auth` verifies them.
-
-pub mod digest;
-pub mod login;
-pub mod secret_key;
