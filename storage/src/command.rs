@@ -3,8 +3,8 @@
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL,
-    GATEWAYS_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL,
+    PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -236,13 +236,10 @@ impl Op {
         }
     }
 
-    /// The feature level that a cluster needs for this operation.
+    /// The feature level that a cluster needs for this operation. The clauses of an object may need a higher one, which
+    /// its kind checks before it proposes the operation.
     pub fn level(&self) -> u32 {
         match self {
-            // An older node would send the body of a webhook.
-            Op::CreateObject(object) | Op::PutObject(object) if object.is_channel_of(&["wechat", "push"]) => {
-                GATEWAYS_LEVEL
-            }
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
@@ -254,35 +251,10 @@ impl Op {
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_SOURCES_TABLE => SOURCES_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Task => SOURCES_LEVEL,
             Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Model => CONSOLE_LEVEL,
-            // An older node could not parse the template, and would reject the channel or send to nobody.
-            Op::CreateObject(object) | Op::PutObject(object) if object.is_for_campaigns() => CONSOLE_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_CONSOLE_TABLE => CONSOLE_LEVEL,
-            // An older node cannot parse the parameters or these clauses.
-            Op::CreateObject(object) | Op::PutObject(object)
-                if object.kind == ObjectKind::Dashboard
-                    && (object.clauses.starts_with(" (")
-                        || [" ON CLICK ", "REFRESH ON CHANGE"]
-                            .iter()
-                            .any(|clause| object.clauses.contains(clause))) =>
-            {
-                CONSOLE_LEVEL
-            }
-            // An older node would refuse to alter a segment that has the option.
-            Op::CreateObject(object) | Op::PutObject(object)
-                if object.kind == ObjectKind::Segment
-                    && object.clauses.lines().any(|line| line.starts_with("  WITH (") && line.contains("rule = '")) =>
-            {
-                CONSOLE_LEVEL
-            }
             _ if self.stores_extension_type() => ANALYSIS_LEVEL,
             Op::PutDefinition(definition) => definition.level(),
             Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Endpoint => ANALYSIS_LEVEL,
-            // An older node would ignore the option, and compute frozen rows again.
-            Op::CreateObject(object) | Op::PutObject(object)
-                if object.kind == ObjectKind::MaterializedView && object.clauses.contains("freeze_after =") =>
-            {
-                ANALYSIS_LEVEL
-            }
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_ANALYSIS_TABLE => ANALYSIS_LEVEL,
             Op::CreateObject(object) | Op::PutObject(object) if object.kind == ObjectKind::Endpoint => API_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
@@ -366,9 +338,6 @@ mod tests {
         assert_eq!(record(RecordKind::Lineage).level(), 7);
         assert_eq!(record(RecordKind::PrivacyBudget).level(), 9);
         assert_eq!([RecordKind::Erasure, RecordKind::Purge].map(|kind| record(kind).level()), [10; 2]);
-        let channel =
-            |clauses: &str| ObjectDef { kind: ObjectKind::Channel, clauses: clauses.into(), ..ObjectDef::default() };
-        assert_eq!(["\n  TYPE push", "\n  TYPE wecom"].map(|text| Op::PutObject(channel(text)).level()), [11, 1]);
         assert_eq!([MASTER_KIND, ROTATION_KIND, "any other"].map(|kind| definition(kind).level()), [8, 8, 9]);
     }
 }

@@ -35,6 +35,7 @@ pub use trigger::{Every, Required, Span, Trigger};
 pub use user_type::{DomainDef, TypeBody, TypeDef};
 pub use view::ViewDef;
 
+use crate::error::{Error, Result, SqlState};
 use crate::ids::{HIDDEN_SCHEMA, IndexId, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 
 /// The purpose of the hidden table with an entity's consent log.
@@ -64,6 +65,17 @@ impl MetaCatalog {
     /// Whether every node can apply what needs this feature level.
     pub fn supports(&self, level: u32) -> bool {
         self.cluster.nodes.is_empty() || self.cluster.level >= level
+    }
+
+    /// # Errors
+    /// 55000 unless the cluster [`supports`](MetaCatalog::supports) the level.
+    pub fn require_level(&self, level: u32) -> Result<()> {
+        if self.supports(level) {
+            return Ok(());
+        }
+        let message = format!("this needs feature level {level}, which not every node of the cluster supports");
+        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
+            .hint("Upgrade all nodes; sys.nodes shows their levels."))
     }
 
     /// The tenant with this id.

@@ -47,24 +47,6 @@ impl ObjectDef {
         parents.chain([&self.named, &self.reads, self.trigger.changes_of()].into_iter().flatten().copied())
     }
 
-    pub(crate) fn is_channel_of(&self, types: &[&str]) -> bool {
-        let named = self.clauses.trim_start().strip_prefix("TYPE ").filter(|_| self.kind == ObjectKind::Channel);
-        named.is_some_and(|text| types.iter().any(|ty| text.starts_with(ty)))
-    }
-
-    /// Whether it is a template or channel with a clause or option that exists only for campaigns.
-    pub(crate) fn is_for_campaigns(&self) -> bool {
-        let text = self.clauses.trim_start();
-        let needs_recipients = || self.is_channel_of(&["email", "sms", "whatsapp"]);
-        match self.kind {
-            ObjectKind::Template => text.starts_with("FOR CAMPAIGN"),
-            ObjectKind::Channel => {
-                text.contains("idempotent =") || needs_recipients() && !text.contains("recipients =")
-            }
-            _ => false,
-        }
-    }
-
     /// Whether it follows its source continuously, instead of having runs: a subscription, or a pipeline with a plain ON CHANGE.
     pub fn is_follower(&self) -> bool {
         match self.kind {

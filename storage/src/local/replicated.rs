@@ -42,10 +42,8 @@ impl LocalLog {
             }
         }
         let level = command.ops.iter().map(Op::level).max().unwrap_or(1);
-        if level > 1 && !self.published.meta().supports(level) {
-            let message = format!("this needs feature level {level}, which not every node of the cluster supports");
-            let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
-            return Err(error.hint("Upgrade all nodes; sys.nodes shows their levels.").refusal());
+        if level > 1 {
+            self.published.meta().require_level(level).map_err(Error::refusal)?;
         }
         self.agreement()?.check_time(command.at)?;
         let current = || self.published.homes.tenure(group).filter(|_| !is_forwarded(group, &command));
