@@ -2,6 +2,7 @@
 //! programs depend on. Start at [`database::Database`].
 
 mod exports;
+mod links;
 mod node;
 mod system_catalog;
 
@@ -47,6 +48,7 @@ const FEATURES: &[fn(&mut Registry)] = &[
 ];
 
 fn install_features() {
+    links::install();
     registry::install(FEATURES);
 }
 

@@ -142,3 +142,28 @@ fn clients_can_fail() {
     assert_eq!(check_no_client("a.rs", &query).len(), 1);
     assert!(check_no_client("a.rs", "let name = \"pg_catalog.pg_class\";").is_empty());
 }
+
+/// An extension point with one provider hides a call from the compiler. It belongs in the `Links` of the crate that calls it.
+fn check_registry_reads(path: &str, text: &str) -> Vec<String> {
+    let code = text.split_whitespace().collect::<String>();
+    let reads = code.split("entries::<").skip(1).filter_map(|rest| rest.split_once(">()"));
+    let single = reads.filter(|(_, rest)| rest.starts_with(".first()"));
+    single.map(|(point, _)| format!("{path}: reads only the first {point}; make it a field of `Links`")).collect()
+}
+
+#[test]
+fn extension_points_are_lists() {
+    let files = files();
+    let exempt = ["sql/objects/watch/", "sql/ingest/sources/", "tests/src/tidy/"];
+    let mut sources = with_extension(&files, "rs");
+    sources.retain(|(path, _)| !exempt.iter().any(|folder| path.starts_with(folder)));
+    assert_none(sources.into_iter().flat_map(|(path, text)| check_registry_reads(path, text)).collect());
+}
+
+#[test]
+fn registry_reads_can_fail() {
+    let check = |text| check_registry_reads("a.rs", text).len();
+    assert_eq!(check("registry::entries::<Hook>().first()"), 1);
+    assert_eq!(check("entries::<a::Hook<u8>>()\n    .first()"), 1);
+    assert_eq!(check("entries::<Hook>().iter().find(|hook| hook.names.first().is_some())"), 0);
+}

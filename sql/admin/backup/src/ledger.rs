@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use futures::future::BoxFuture;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{self, ExtensionPoint};
 use sightline_macros::boxed;
 use sightline_storage::command::Op;
 use sightline_storage::records::RecordKind;
@@ -15,6 +14,7 @@ use sightline_types::ids::{Index, ObjectId, TenantId};
 
 use crate::archiver::open_key;
 use crate::destination::{Backups, Destination};
+use crate::links;
 use crate::location::normalize_name;
 use crate::reader::Recovered;
 use crate::repository::{Repository, Source};
@@ -32,8 +32,6 @@ pub struct RestoredErasures {
     /// Runs them once the tenant exists, and reports the outcome to the client of RESTORE.
     pub repeat: for<'a> fn(&'a QueryContext, TenantId) -> BoxFuture<'a, ()>,
 }
-
-impl ExtensionPoint for RestoredErasures {}
 
 fn export_ledger(snapshot: &TenantSnapshot) -> LedgerCopy {
     let records = snapshot.records.of(RecordKind::Erasure, ObjectId(0));
@@ -106,7 +104,6 @@ pub fn list_retentions(snapshot: &TenantSnapshot) -> Vec<(i64, Option<i64>)> {
 
 /// Adds the erasures that the backup's ledger has, or that of the original tenant if it is on this node.
 pub(crate) async fn import_erasures(ctx: &QueryContext, recovered: &mut Recovered) -> Result<()> {
-    let Some(hook) = registry::entries::<RestoredErasures>().first() else { return Ok(()) };
     let (engine, mut ledgers) = (&ctx.database.engine, vec![std::mem::take(&mut recovered.ledger)]);
     let original = ctx.meta.tenant(recovered.tenant.id).filter(|original| engine.holds_group(original.group));
     if let Some(original) = original.filter(|original| Source::of_tenant(original) == recovered.parts.repository.source)
@@ -115,12 +112,12 @@ pub(crate) async fn import_erasures(ctx: &QueryContext, recovered: &mut Recovere
         drop(engine.barrier(&[original.group]).await);
         ledgers.extend(engine.snapshot(original.id).map(|snapshot| export_ledger(&snapshot)));
     }
-    recovered.apply((hook.import)(&recovered.replay.snapshot(), &ledgers)?).await
+    recovered.apply((links::get().restored_erasures.import)(&recovered.replay.snapshot(), &ledgers)?).await
 }
 
 pub(crate) async fn repeat_erasures(ctx: &QueryContext, tenant_name: &str) {
     let tenant = ctx.database.engine.meta().tenants.get(tenant_name).map(|tenant| tenant.id);
-    if let Some((hook, tenant)) = registry::entries::<RestoredErasures>().first().zip(tenant) {
-        (hook.repeat)(ctx, tenant).await;
+    if let Some(tenant) = tenant {
+        (links::get().restored_erasures.repeat)(ctx, tenant).await;
     }
 }

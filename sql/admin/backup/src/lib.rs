@@ -16,6 +16,7 @@ mod destination;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod ledger;
+pub mod links;
 mod location;
 mod manifest;
 mod options;

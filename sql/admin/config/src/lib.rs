@@ -23,6 +23,9 @@ pub use self::reload::reload_on_signal;
 pub use self::remote::{SERVICE, serve_request};
 pub use self::stored::{Values, read_values};
 
+/// Reloads the settings on all nodes.
+pub const RELOAD_CONFIGURATION: ReloadConfiguration = ReloadConfiguration(reload::reload_cluster);
+
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|database| Ok(node::Applier::new(database))));
     registry.add(FeatureStatements {
@@ -30,6 +33,5 @@ pub fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(statement::run(session, statement)),
         columns: |_| None,
     });
-    registry.add(ReloadConfiguration(reload::reload_cluster));
     registry.add(history::RELATION);
 }

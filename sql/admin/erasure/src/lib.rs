@@ -62,15 +62,17 @@ pub use self::purge::{SERVICE, serve_request};
 pub use self::status::{Metrics, collect_metrics};
 pub use self::worker::run_erasures;
 
+/// Repeats erasures in a restored tenant.
+pub const RESTORED_ERASURES: RestoredErasures = RestoredErasures {
+    import: restore::import_ledgers,
+    repeat: |ctx, tenant| Box::pin(restore::repeat_erasures(ctx, tenant)),
+};
+
 pub fn register(registry: &mut Registry) {
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<Erase>().is_some(),
         run: |session, statement| Box::pin(statement::run(session, statement.downcast().expect("it is handled here"))),
         columns: |_| Some(statement::list_columns()),
-    });
-    registry.add(RestoredErasures {
-        import: restore::import_ledgers,
-        repeat: |ctx, tenant| Box::pin(restore::repeat_erasures(ctx, tenant)),
     });
     registry.add(ErasedRows(pipelines::find_erased_rows));
     registry.add(status::RELATION);

@@ -47,10 +47,13 @@ pub use self::refusal::{Exceeded, classify_error};
 pub use self::remote::{SERVICE, serve_request};
 use self::rules::QuotaIndex;
 
+/// Opens the account that a role's sessions charge.
+pub const ACCOUNT_OPENER: AccountOpener =
+    AccountOpener(|database, tenant, role| Quotas::of(database).open_account(tenant, role, None));
+
 /// Registers the statements, relations and functions of this feature.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|database| Ok(Quotas::new(database))));
-    registry.add(AccountOpener(|database, tenant, role| Quotas::of(database).open_account(tenant, role, None)));
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<QuotaStatement>().is_some(),
         run: |session, statement| {

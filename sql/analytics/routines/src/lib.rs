@@ -19,15 +19,17 @@ use sightline_plan::routine::RoutinePlanner;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
 use sightline_syntax::parser::feature::routine::RoutineStatement;
 
+/// Binds and plans the calls of user-defined functions.
+pub const ROUTINE_PLANNER: RoutinePlanner = RoutinePlanner {
+    bind_query: |ctx, lookup, query, declared| bind::bind_query(ctx, lookup, query, declared).map(drop),
+    lower_query: lower::lower_query,
+    lower_expr: lower::lower_expr,
+    plan_function: function::plan_function,
+    plan_relation: relation::plan_relation,
+};
+
 pub fn register(registry: &mut Registry) {
     registry.add(CallResolver(bind::list_calls));
-    registry.add(RoutinePlanner {
-        bind_query: |ctx, lookup, query, declared| bind::bind_query(ctx, lookup, query, declared).map(drop),
-        lower_query: lower::lower_query,
-        lower_expr: lower::lower_expr,
-        plan_function: function::plan_function,
-        plan_relation: relation::plan_relation,
-    });
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<RoutineStatement>().is_some(),
         run: |session, statement| Box::pin(std::future::ready(statement::run(session, statement))),

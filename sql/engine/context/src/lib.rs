@@ -1,5 +1,5 @@
 //! What a statement sees: the node, the identity, the settings, the snapshot, name resolution, and the shapes of the system
-//! catalog. Features plug in through the [`registry`].
+//! catalog. Features plug in through the [`registry`] and [`links`].
 
 pub mod advisory;
 pub mod answer;
@@ -15,6 +15,7 @@ pub mod error;
 pub mod external;
 pub mod feature_function;
 pub mod identity;
+pub mod links;
 pub mod login;
 pub mod masking;
 pub mod memory;

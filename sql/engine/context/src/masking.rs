@@ -15,8 +15,8 @@ use sightline_types::privileges::privilege;
 use crate::authorize::members::{READ_CONFIDENTIAL, READ_SECRET};
 use crate::authorize::privileges::unreadable;
 use crate::identity::Identity;
+use crate::links;
 use crate::query::{QueryContext, Relation};
-use crate::registry::{self, ExtensionPoint};
 use crate::stored::decode_value;
 
 /// The kind of a table's [`ColumnRules`] if one of them protects its column.
@@ -157,8 +157,6 @@ pub struct MaskPlanner(pub PlanMasks);
 
 pub type PlanMasks = fn(&QueryContext, &TableDef, &[&Identity]) -> Result<Vec<ColumnMask>>;
 
-impl ExtensionPoint for MaskPlanner {}
-
 /// Whether some role may see a column of the table masked.
 pub fn has_masks(catalog: &TenantCatalog, table: u32) -> bool {
     catalog.definitions.get(PROTECTED_KIND, table, "").is_some()
@@ -180,8 +178,7 @@ fn plan_own_masks(ctx: &QueryContext, table: &TableDef, viewers: &[&Identity]) -
     if !has_masks(&ctx.snapshot.catalog, table.id.0) {
         return Ok(Vec::new());
     }
-    let planner = registry::entries::<MaskPlanner>().first();
-    (planner.ok_or_else(|| Error::unsupported("this build does not support masks"))?.0)(ctx, table, viewers)
+    (links::get().mask_planner.0)(ctx, table, viewers)
 }
 
 /// The columns that the viewer sees masked; all of them if that cannot be determined.

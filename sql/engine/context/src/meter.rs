@@ -17,8 +17,8 @@ use tokio::time::Instant;
 
 use crate::answer::Notice;
 use crate::database::Database;
+use crate::links;
 use crate::login::Login;
-use crate::registry::{self, ExtensionPoint};
 
 /// How often a statement with a limit on its time is charged.
 const TIME_CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -97,8 +97,6 @@ pub trait Account: Debug + Send + Sync {
 /// Returns the account of a login role.
 pub struct AccountOpener(pub fn(&Database, TenantId, RoleId) -> Arc<dyn Account>);
 
-impl ExtensionPoint for AccountOpener {}
-
 /// The meter of one session. Without an account it counts nothing.
 #[derive(Debug)]
 pub struct Meter {
@@ -165,10 +163,8 @@ impl Meter {
 
     /// Charges the role, and the key or claims of the login, from now on.
     pub fn open_client_account(&self, database: &Database, tenant: TenantId, role: RoleId, login: &Login) {
-        if let Some(opener) = registry::entries::<AccountOpener>().first() {
-            let account = (opener.0)(database, tenant, role);
-            self.account.get_or_init(|| account.open_client(database, login).unwrap_or(account));
-        }
+        let account = (links::get().account_opener.0)(database, tenant, role);
+        self.account.get_or_init(|| account.open_client(database, login).unwrap_or(account));
     }
 
     pub fn account(&self) -> Option<&dyn Account> {

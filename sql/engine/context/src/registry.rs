@@ -4,6 +4,8 @@
 //! `register(&mut Registry)` that adds its entries, and `sightline-sql` lists the features. So no layer names a feature,
 //! and editing a feature rebuilds only that feature and the crates above it.
 //!
+//! An extension point is a list. A call that has exactly one provider is a [link](crate::links) instead.
+//!
 //! The registry is a global, since it describes the program and not a node: it is installed once and never changes.
 
 use std::any::{Any, TypeId};

@@ -27,8 +27,10 @@ pub use self::node::{FragmentCounts, Fragments};
 pub use self::transport::{Channel, FRAME_BYTES_MAX, Transport};
 pub use self::worker::serve_request;
 
+/// Divides a query among the nodes that hold its tenant.
+pub const DISTRIBUTOR: Distributor = Distributor(home::distribute_query);
+
 /// Adds this feature to the registry.
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(Fragments::new));
-    registry.add(Distributor(home::distribute_query));
 }

@@ -8,12 +8,12 @@ use datafusion::physical_plan::ExecutionPlan;
 use datafusion::scalar::ScalarValue;
 use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{self, ExtensionPoint};
 use sightline_macros::boxed;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
+use crate::links;
 use crate::runtime::{CachedSessionState, Parallelism};
 use crate::{Planned, PlannerRuntime, execute};
 
@@ -63,8 +63,6 @@ pub type Distribute = for<'a> fn(
     &'a Arc<CachedSessionState>,
 ) -> BoxFuture<'a, Option<Arc<dyn ExecutionPlan>>>;
 
-impl ExtensionPoint for Distributor {}
-
 /// The distributed plan of a query, if it has one.
 pub(crate) async fn plan_distributed(
     ctx: &Arc<QueryContext>,
@@ -74,7 +72,7 @@ pub(crate) async fn plan_distributed(
 ) -> Option<Arc<dyn ExecutionPlan>> {
     let source = source.filter(|source| source.is_forced || parallelism != Parallelism::Serial)?;
     let state = PlannerRuntime::of(&ctx.database).ready(&ctx.settings, parallelism);
-    (registry::entries::<Distributor>().first()?.0)(ctx, source, plan, &state).await
+    (links::get().distributor.0)(ctx, source, plan, &state).await
 }
 
 /// Binds the parameters and finishes logical optimisation.

@@ -23,6 +23,7 @@ pub mod execute;
 mod fair_queue;
 mod function;
 pub mod interrupt;
+pub mod links;
 mod memory;
 mod output_columns;
 mod pipeline;

@@ -20,7 +20,6 @@ use sightline_analysis::routine::may_call;
 use sightline_context::error::from_datafusion;
 use sightline_context::identity::Identity;
 use sightline_context::query::{QueryContext, run_blocking};
-use sightline_context::registry::{self, ExtensionPoint};
 use sightline_context::routine::{BoundCall, Lookup, Routine, has_routines, visit_call_names};
 use sightline_functions::error::to_datafusion;
 use sightline_macros::boxed;
@@ -32,6 +31,7 @@ use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, TableFactor, Visit};
 
 use crate::function::transaction_time;
+use crate::links;
 use crate::provider::Provider;
 use crate::subquery::materialized_cte;
 use crate::{NameScope, analyzed, execute, output_columns, plan_stored};
@@ -60,8 +60,6 @@ pub struct RoutinePlanner {
 pub type BindQuery = fn(&Arc<QueryContext>, &Lookup, &mut ast::Query, &[Option<SqlType>]) -> Result<()>;
 pub type PlanRelation =
     fn(&CallScope, &Routine, &BoundCall, TableFactor, &mut dyn RelationPlannerContext) -> Result<PlannedRelation>;
-
-impl ExtensionPoint for RoutinePlanner {}
 
 #[derive(Clone, Debug)]
 pub enum PlannedFunction {
@@ -231,7 +229,7 @@ pub fn is_statement_time(function: &ScalarUDF) -> bool {
 }
 
 fn find_planner(ctx: &QueryContext) -> Option<&'static RoutinePlanner> {
-    has_routines(&ctx.snapshot.catalog).then(|| registry::entries::<RoutinePlanner>().first()).flatten()
+    has_routines(&ctx.snapshot.catalog).then(|| &links::get().routine_planner)
 }
 
 /// Binds the calls in a query of the session.

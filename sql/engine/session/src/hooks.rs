@@ -109,8 +109,6 @@ pub struct DumpRestore {
     pub intercept: fn(&mut Session, &Body) -> Result<Interception>,
 }
 
-impl ExtensionPoint for DumpRestore {}
-
 /// What to do with a statement of a dump.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Interception {

@@ -13,6 +13,7 @@ pub mod activity;
 pub mod functions;
 mod indexdef;
 mod information_schema;
+pub mod links;
 mod lookup;
 pub mod partition;
 pub mod pg_catalog;

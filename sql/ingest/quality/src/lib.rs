@@ -9,6 +9,9 @@ mod row_errors;
 
 use sightline_context::registry::Registry;
 
+pub use self::expectation::EXPECTATIONS;
+pub use self::lineage::DERIVATION_TRACER;
+
 /// Registers the statements, functions and views of data quality.
 pub fn register(registry: &mut Registry) {
     expectation::register(registry);

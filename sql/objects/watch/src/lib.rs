@@ -36,6 +36,8 @@ use sightline_syntax::parser::feature::recovery::ResumeRestored;
 use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
+pub use self::dump::{DUMP_CATALOG_BUILDER, DUMP_RESTORE};
+
 /// Registers alerts, schedules, segments and the other objects: their statements, relations, functions and state.
 pub fn register(registry: &mut Registry) {
     registry.add(ObjectStatements {
@@ -53,7 +55,6 @@ pub fn register(registry: &mut Registry) {
     registry.add(RelationChangeCheck(statement::check_readers));
     registry
         .add(StaticSegmentCommit(|ctx, transaction| Box::pin(statement::version_static_segments(ctx, transaction))));
-    dump::register(registry);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     registry.add(runner::history::RELATION);
     sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);

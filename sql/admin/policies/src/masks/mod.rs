@@ -25,6 +25,9 @@ use sightline_syntax::parser::feature::mask::MaskStatement;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
+/// Plans the masks of a table's columns.
+pub const MASK_PLANNER: MaskPlanner = MaskPlanner(plan::plan_masks);
+
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(StoredSql(policy::rewrite_stored_sql));
     registry.add(FeatureStatements {
@@ -32,7 +35,6 @@ pub(crate) fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(run_statement(session, statement)),
         columns: |_| None,
     });
-    registry.add(MaskPlanner(plan::plan_masks));
     registry.add(RelationChangeCheck(columns::check_masked_columns));
     registry.add(DumpStatements(dump::write_statements));
     registry.add(FunctionFamily {

@@ -38,8 +38,6 @@ pub struct DumpCatalog {
 /// Builds the dump catalog, and adds a warning for whatever it leaves out. Returns none if the ordinary catalog shows everything.
 pub struct DumpCatalogBuilder(pub fn(&Arc<QueryContext>, &mut Vec<Notice>) -> Result<Option<DumpCatalog>>);
 
-impl ExtensionPoint for DumpCatalogBuilder {}
-
 /// Lists the statements that restore what a feature stores for a table, or without one for the tenant. Those of a table run
 /// before its rows are loaded. Those of the tenant run at the end, and only warn if they fail.
 pub struct DumpStatements(pub ListStatements);

@@ -19,8 +19,8 @@ use tokio::time::{Instant, sleep};
 use super::Database;
 use super::calls::{decode, encode};
 use crate::authorize::{Allowed, default_roles};
+use crate::links;
 use crate::query::run_blocking;
-use crate::registry::{self, ExtensionPoint};
 use crate::resolve::is_temporary;
 
 /// The name under which the server registers [`Database::serve_question`].
@@ -53,8 +53,6 @@ pub enum Question {
 
 /// Returns the operations that remove a tenant's name from its stored SQL.
 pub struct QualifierRemover(pub fn(&TenantCatalog, &str) -> Result<Vec<Op>>);
-
-impl ExtensionPoint for QualifierRemover {}
 
 impl Database {
     /// Answers another node, which has checked the caller's privileges.
@@ -96,9 +94,11 @@ impl Database {
     }
 
     async fn remove_qualifiers(&self, tenant: TenantId, name: &str) -> Result<()> {
-        let (snapshot, remover) = (self.engine.snapshot(tenant)?, registry::entries::<QualifierRemover>().first());
-        let ops = run_blocking(true, || remover.map(|remover| (remover.0)(&snapshot.catalog, name)).transpose())?;
-        let Some(ops) = ops.filter(|ops| !ops.is_empty()) else { return Ok(()) };
+        let snapshot = self.engine.snapshot(tenant)?;
+        let ops = run_blocking(true, || (links::get().qualifier_remover.0)(&snapshot.catalog, name))?;
+        if ops.is_empty() {
+            return Ok(());
+        }
         let command = Command::new(Some(tenant), self.engine.clock().now_us(), snapshot.index, ops);
         let outcome =
             self.engine.propose(Command { catalog_version: Some(snapshot.catalog.version), ..command }).await?;

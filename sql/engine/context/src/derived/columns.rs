@@ -13,10 +13,10 @@ use sightline_types::ids::{ColumnId, ObjectId, TableId, ViewId};
 use super::former::load_former;
 use super::{is_published, list_inputs, refuse};
 use crate::identity::Identity;
+use crate::links;
 use crate::masking::{ColumnMask, PROTECTED_KIND, list_own_masked, list_protected};
 use crate::protect::policy::is_owner;
 use crate::query::QueryContext;
-use crate::registry::{self, ExtensionPoint};
 
 /// Stored columns.
 pub type Origins = BTreeSet<(TableId, ColumnId)>;
@@ -35,8 +35,6 @@ pub struct Derivation {
 
 /// Returns none if a part of the object's query cannot be followed.
 pub struct DerivationTracer(pub fn(&QueryContext, &Arc<ObjectDef>) -> Option<Arc<Derivation>>);
-
-impl ExtensionPoint for DerivationTracer {}
 
 /// What a reader may not see of a relation, each with the name of the protected column that is the cause.
 #[derive(Clone, Default)]
@@ -135,7 +133,7 @@ impl<'a> Inspector<'a> {
 }
 
 pub(super) fn trace_derivation(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Option<Arc<Derivation>> {
-    (registry::entries::<DerivationTracer>().first().filter(|_| def.kind.is_relation())?.0)(ctx, def)
+    if def.kind.is_relation() { (links::get().derivation_tracer.0)(ctx, def) } else { None }
 }
 
 pub(super) fn list_nearest_tables<'a>(catalog: &'a TenantCatalog, oids: &[u32]) -> Vec<&'a TableDef> {

@@ -10,7 +10,6 @@ use sightline_types::error::{Error, Result, SqlState};
 use super::{ALL, Context, Kind, Settings, Values, position, unrecognized, value};
 use crate::database::{DatabaseOptions, QueueOptions};
 use crate::query::QueryContext;
-use crate::registry::ExtensionPoint;
 
 /// Settings that the server's defaults do not set for its own work, which has separate timeouts.
 const OF_CLIENTS: [&str; 2] = ["statement_timeout", "log_min_duration_statement"];
@@ -178,8 +177,6 @@ impl Configuration {
 
 /// Runs `pg_reload_conf()`.
 pub struct ReloadConfiguration(pub fn(&QueryContext) -> Result<bool>);
-
-impl ExtensionPoint for ReloadConfiguration {}
 
 impl Settings {
     /// The server's settings, as this session last adopted them.

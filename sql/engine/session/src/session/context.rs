@@ -1,6 +1,6 @@
 //! What a statement of a session sees, and as whom: the state of its transaction, the role at hand, the settings.
 
-use sightline_context::catalog::dump::{DumpCatalog, DumpCatalogBuilder};
+use sightline_context::catalog::dump::DumpCatalog;
 use sightline_context::identity::Identity;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -9,7 +9,6 @@ use sightline_context::catalog::by_oid::ByOid;
 use sightline_context::database::identity_of;
 use sightline_context::memory::{Owner, StatementMemory};
 use sightline_context::query::{LONG_BYTES, QueryContext, run_blocking};
-use sightline_context::registry;
 use sightline_context::resolve::TEMPORARY;
 use sightline_context::settings::Acting;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
@@ -20,6 +19,7 @@ use sightline_types::ids::{RoleId, TenantId};
 
 use super::Session;
 use super::transaction::Transaction;
+use crate::links;
 
 /// The dump catalog of a transaction, with the state and the role that it was built for.
 #[derive(Debug)]
@@ -145,7 +145,7 @@ impl Session {
         if let Some(cached) = cached.filter(|cached| Arc::ptr_eq(&cached.base, base) && cached.role == role) {
             return Ok(cached.catalog.clone());
         }
-        let Some(builder) = registry::entries::<DumpCatalogBuilder>().first() else { return Ok(None) };
+        let builder = &links::get().dump_catalog_builder;
         let (ctx, mut warnings) = (self.context_with(meta.clone(), base.clone()), Vec::new());
         let catalog = run_blocking(true, || (builder.0)(&ctx, &mut warnings))?.map(|dump| dump.publish(&ctx));
         warnings.into_iter().for_each(|warning| self.notice(warning));

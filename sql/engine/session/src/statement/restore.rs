@@ -1,26 +1,22 @@
-//! The statements of a session that restores a dump. What they restore is up to the feature behind [`DumpRestore`].
+//! The statements of a session that restores a dump. What they restore is up to [`DumpRestore`](crate::hooks::DumpRestore).
 
 use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
-use sightline_context::registry;
 use sightline_macros::boxed;
 use sightline_syntax::parser::restore::RestoreStatement;
 use sightline_syntax::parser::{self, Body, Statement};
-use sightline_types::error::{Error, Result};
+use sightline_types::error::Result;
 
 use super::{copy, dispatch, done};
 use crate::answer::Answer;
-use crate::hooks::{DumpRestore, Interception};
+use crate::hooks::Interception;
+use crate::links;
 use crate::session::{Prepared, Session};
-
-fn find_hook() -> Result<&'static DumpRestore> {
-    registry::entries::<DumpRestore>().first().ok_or_else(|| Error::unsupported("this build cannot restore objects"))
-}
 
 pub(super) async fn run(session: &mut Session, statement: &RestoreStatement) -> Result<Answer> {
     session.writable()?;
-    (find_hook()?.run)(session, statement).await?;
+    (links::get().dump_restore.run)(session, statement).await?;
     Ok(done(statement.command()))
 }
 
@@ -31,7 +27,7 @@ pub(super) async fn run_intercepted(
     parameters: Vec<ScalarValue>,
 ) -> Result<Answer> {
     let body = &prepared.statement.body;
-    let interception = find_hook().map_or(Ok(Interception::Run), |hook| (hook.intercept)(session, body))?;
+    let interception = (links::get().dump_restore.intercept)(session, body)?;
     match (interception, body) {
         (Interception::Done, _) => Ok(done(body.command())),
         (Interception::DiscardMembers, Body::Copy(given)) => {

@@ -5,12 +5,11 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::Requested;
 use sightline_context::query::QueryContext;
-use sightline_context::registry;
-use sightline_context::settings::system::ReloadConfiguration;
 use sightline_context::settings::{Acting, Actor};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Arg, Function, returns};
+use crate::links;
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_setting", &[Arg::Text, Arg::Bool], returns::text, current_setting).required(1),
@@ -33,8 +32,7 @@ fn get_load_time(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
 }
 
 fn reload_configuration(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
-    let reload = registry::entries::<ReloadConfiguration>().first();
-    (reload.ok_or_else(|| Error::unsupported("this build cannot reload its configuration"))?.0)(ctx).map(Value::from)
+    (links::get().reload_configuration.0)(ctx).map(Value::from)
 }
 
 /// PostgreSQL marks settings for its own tests; here none is marked.

@@ -27,12 +27,15 @@ use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
 use sightline_watch::runner::ObjectRunner;
 
+/// Applies expectations to the rows of a write.
+pub const EXPECTATIONS: Expectations =
+    Expectations { compile_enforced: rule::compile_enforced, open_screen: screen::open_screen };
+
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(ObjectRunner {
         before_define: |session, def, clauses| Box::pin(create_dead_letter_table(session, def, clauses)),
         ..ObjectRunner::new(ObjectKind::Expectation, check_definition, |task| Box::pin(run::run_expectation(task)))
     });
-    registry.add(Expectations { compile_enforced: rule::compile_enforced, open_screen: screen::open_screen });
     views::register(registry);
 }
 

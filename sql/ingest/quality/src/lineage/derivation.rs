@@ -26,9 +26,11 @@ type Entry = (Weak<TenantCatalog>, Option<Arc<Derivation>>);
 #[derive(Default)]
 struct DerivationCache(Mutex<HashMap<(TenantId, ObjectId), Entry>>);
 
+/// Traces the columns of a segment or materialized view to those of tables.
+pub const DERIVATION_TRACER: DerivationTracer = DerivationTracer(find_derivation);
+
 pub(super) fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(DerivationCache::default())));
-    registry.add(DerivationTracer(find_derivation));
 }
 
 fn find_derivation(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Option<Arc<Derivation>> {

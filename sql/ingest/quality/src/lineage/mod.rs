@@ -13,6 +13,8 @@ use sightline_context::registry::Registry;
 use sightline_plan::build_scope;
 use sightline_session::hooks::LineageTracer;
 
+pub use self::derivation::DERIVATION_TRACER;
+
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(LineageTracer(stored::record_statement));
     derivation::register(registry);

@@ -15,19 +15,19 @@ mod roles;
 
 use sightline_context::answer::Notice;
 use sightline_context::catalog::dump::DumpCatalogBuilder;
-use sightline_context::registry::Registry;
 use sightline_session::hooks::DumpRestore;
 use sightline_session::session::Session;
 use sightline_syntax::parser::restore::RestoreStatement;
 use sightline_types::error::{Result, SqlState};
 
-pub(crate) fn register(registry: &mut Registry) {
-    registry.add(DumpCatalogBuilder(export::build_catalog));
-    registry.add(DumpRestore {
-        run: |session, statement| Box::pin(run_statement(session, statement)),
-        intercept: intercept::intercept_statement,
-    });
-}
+/// Builds the catalog that a dump sees.
+pub const DUMP_CATALOG_BUILDER: DumpCatalogBuilder = DumpCatalogBuilder(export::build_catalog);
+
+/// Restores the objects of a dump.
+pub const DUMP_RESTORE: DumpRestore = DumpRestore {
+    run: |session, statement| Box::pin(run_statement(session, statement)),
+    intercept: intercept::intercept_statement,
+};
 
 async fn run_statement(session: &mut Session, statement: &RestoreStatement) -> Result<()> {
     session.transaction().keep_catalog();

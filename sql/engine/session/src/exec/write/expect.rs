@@ -10,12 +10,12 @@ use arrow::compute::filter_record_batch;
 use datafusion::physical_plan::PhysicalExpr;
 use futures::future::BoxFuture;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{self, ExtensionPoint};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
 
 use super::{OrphanPartsGuard, Written};
+use crate::links;
 use crate::session::PendingWrite;
 
 /// Finds the expectations that apply to the rows written to a table.
@@ -28,8 +28,6 @@ pub struct Expectations {
 
 pub type CompileEnforced = fn(&Arc<QueryContext>, &Arc<TableDef>, bool) -> Result<Vec<EnforcedRule>>;
 pub type OpenScreen = fn(&Arc<QueryContext>, &Arc<TableDef>) -> Result<Option<Box<dyn Screen>>>;
-
-impl ExtensionPoint for Expectations {}
 
 /// A rule whose violation fails the statement.
 pub struct EnforcedRule {
@@ -58,12 +56,11 @@ pub(super) fn compile_enforced(
     table: &Arc<TableDef>,
     replaces: bool,
 ) -> Result<Vec<EnforcedRule>> {
-    let hook = registry::entries::<Expectations>().first();
-    hook.map_or(Ok(Vec::new()), |hook| (hook.compile_enforced)(ctx, table, replaces))
+    (links::get().expectations.compile_enforced)(ctx, table, replaces)
 }
 
 pub(crate) fn open_screen(ctx: &Arc<QueryContext>, table: &Arc<TableDef>) -> Result<Option<Box<dyn Screen>>> {
-    registry::entries::<Expectations>().first().map_or(Ok(None), |hook| (hook.open_screen)(ctx, table))
+    (links::get().expectations.open_screen)(ctx, table)
 }
 
 /// Returns the rows that are no dead letters.

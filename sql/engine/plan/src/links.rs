@@ -1,0 +1,23 @@
+//! The calls from the planner to crates above. Each has one provider, which `sql/src/links.rs` names.
+
+use std::sync::OnceLock;
+
+use crate::distribute::Distributor;
+use crate::routine::RoutinePlanner;
+
+static INSTALLED: OnceLock<Links> = OnceLock::new();
+
+/// The providers that this crate calls.
+pub struct Links {
+    pub distributor: Distributor,
+    pub routine_planner: RoutinePlanner,
+}
+
+/// Installs the providers. Only the first call in a process has an effect.
+pub fn install(links: Links) {
+    INSTALLED.get_or_init(|| links);
+}
+
+pub(crate) fn get() -> &'static Links {
+    INSTALLED.get().expect("the links are installed before a node starts")
+}

@@ -1,0 +1,25 @@
+//! The provider of each call from a lower crate to one above it. Calls with many providers go through the registry.
+
+pub(crate) fn install() {
+    sightline_context::links::install(sightline_context::links::Links {
+        account_opener: sightline_quotas::ACCOUNT_OPENER,
+        derivation_tracer: sightline_quality::DERIVATION_TRACER,
+        mask_planner: sightline_policies::MASK_PLANNER,
+        qualifier_remover: sightline_session::QUALIFIER_REMOVER,
+    });
+    sightline_system::links::install(sightline_system::links::Links {
+        reload_configuration: sightline_config::RELOAD_CONFIGURATION,
+    });
+    sightline_plan::links::install(sightline_plan::links::Links {
+        distributor: sightline_fragments::DISTRIBUTOR,
+        routine_planner: sightline_routines::ROUTINE_PLANNER,
+    });
+    sightline_session::links::install(sightline_session::links::Links {
+        dump_catalog_builder: sightline_watch::DUMP_CATALOG_BUILDER,
+        dump_restore: sightline_watch::DUMP_RESTORE,
+        expectations: sightline_quality::EXPECTATIONS,
+    });
+    sightline_backup::links::install(sightline_backup::links::Links {
+        restored_erasures: sightline_erasure::RESTORED_ERASURES,
+    });
+}
