@@ -19,6 +19,7 @@ pub mod ids;
 pub mod ipc;
 pub mod json;
 pub mod keywords;
+pub mod notice;
 pub mod object_kind;
 pub mod password;
 pub mod privileges;

@@ -91,8 +91,9 @@ pub fn parse_filter(level: &str) -> Result<EnvFilter> {
 }
 
 /// The crates that log below `sightline_sql`, each with the modules of `sightline_sql` whose code it holds.
-const SQL_CRATES: [(&str, &[&str]); 7] = [
-    ("sightline_context", &["database", "memory", "notify", "sequence"]),
+const SQL_CRATES: [(&str, &[&str]); 8] = [
+    ("sightline_context", &["database", "notify", "sequence"]),
+    ("sightline_execution", &["memory"]),
     ("sightline_files", &["files"]),
     ("sightline_plan", &["plan"]),
     ("sightline_scan", &["exec"]),
@@ -226,6 +227,6 @@ mod tests {
         assert_eq!(expand_sql_targets("info"), "info");
         let watch = "warn,sightline_sql::watch::outbox=debug";
         assert_eq!(expand_sql_targets(watch), format!("sightline_watch=debug,{watch}"));
-        assert_eq!(expand_sql_targets("sightline_sql=off").matches("=off").count(), 8);
+        assert_eq!(expand_sql_targets("sightline_sql=off").matches("=off").count(), 9);
     }
 }

@@ -7,6 +7,7 @@ pub mod queue;
 pub mod reads;
 
 use sightline_macros::boxed;
+pub use sightline_settings::AuditSettings;
 use sightline_storage::audit::AuditBatch;
 pub use sightline_storage::audit::AuditEvent;
 use sightline_storage::cluster::DEFINITIONS_LEVEL;
@@ -28,14 +29,6 @@ use crate::settings::Settings;
 const NAME_BYTES_MAX: usize = 256;
 /// The most bytes of a statement, a list of objects or a detail.
 pub const TEXT_BYTES_MAX: usize = 2048;
-
-/// The settings `audit` and `audit_sync`.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct AuditSettings {
-    pub reads: bool,
-    pub writes: bool,
-    pub is_sync: bool,
-}
 
 /// What the running statement has reported so far.
 #[derive(Clone, Debug, Default)]

@@ -14,6 +14,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 pub use sightline_activity::session::SessionInfo;
 use sightline_scan::table::{Table, TableOptions};
+pub use sightline_settings::system::QueueOptions;
 use sightline_storage::catalog::access::Acl;
 use sightline_storage::catalog::{MetaCatalog, RoleDef, TenantCatalog, TenantDef};
 use sightline_storage::cluster::{Tenure, all_groups};
@@ -79,15 +80,6 @@ pub struct DatabaseOptions {
     pub s3_files: Arc<S3Files>,
     /// What secrets are sealed by.
     pub secret_key: SecretKey,
-}
-
-/// How large queries wait for each other.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct QueueOptions {
-    /// How many of one tenant run at once; 0 derives it from the number of threads.
-    pub slots: usize,
-    /// The longest wait for a slot; zero is no limit.
-    pub timeout: Duration,
 }
 
 /// A node's SQL. A feature adds no field here: it registers a [`NodeState`].
@@ -278,7 +270,7 @@ impl Database {
         let started_us = engine.clock().now_us();
         let mut database = Database {
             engine,
-            configuration: Configuration::new(&options),
+            configuration: Configuration::new(options.max_connections, options.queue),
             options,
             extensions: Vec::new(),
             tables,

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use arrow::datatypes::SchemaRef;
 use serde::de::DeserializeOwned;
+pub use sightline_authorization::relation::Relation;
 use sightline_macros::boxed;
 pub use sightline_passes::interrupt::run_blocking;
-use sightline_storage::catalog::{MetaCatalog, SequenceDef, TableDef, TenantDef, ViewDef};
+use sightline_storage::catalog::{MetaCatalog, TableDef, TenantDef, ViewDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_syntax::words::{self, given_name};
@@ -283,16 +284,6 @@ impl std::fmt::Debug for QueryContext {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("QueryContext").field("identity", &self.identity).field("pid", &self.pid).finish_non_exhaustive()
     }
-}
-
-/// What a name in FROM can be.
-#[derive(Clone, Debug)]
-pub enum Relation {
-    Table(Arc<TableDef>),
-    View(Arc<ViewDef>),
-    Sequence(Arc<SequenceDef>),
-    /// A relation of `pg_catalog`, `information_schema` or `sys`: schema and name.
-    System(&'static str, String),
 }
 
 /// A statement with a longer text is planned off the async threads, which costs more than planning a short one.

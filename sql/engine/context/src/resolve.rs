@@ -6,6 +6,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
+pub use sightline_authorization::relation::{TEMPORARY, is_temporary};
+pub use sightline_execution::error::remove_signatures;
 use sightline_scan::Place;
 use sightline_storage::catalog::{ColumnDef, ObjectDef, TableDef};
 use sightline_syntax::words::name_parts;
@@ -21,9 +23,6 @@ use crate::{derived, masking};
 
 /// Schemas of the system, which every search finds; `pg_catalog` is searched first even if `search_path` has not got it.
 pub const SYSTEM_SCHEMAS: [&str; 4] = ["pg_catalog", "information_schema", "sys", "cron"];
-
-/// What the schema of a session's temporary relations is called in it; its name is this, `_`, and the process id.
-pub const TEMPORARY: &str = "pg_temp";
 
 /// Splits a name into schema, if given, and name; a third part in front must be the tenant's name.
 fn schema_and_name(ctx: &QueryContext, name: &[String]) -> Result<(Option<String>, String)> {
@@ -86,20 +85,6 @@ pub fn list_commands(name: &str) -> Option<Vec<Command>> {
     }
 }
 
-/// A text without the signatures of the names in it, which would let its reader use those names.
-pub fn remove_signatures(text: &str) -> String {
-    let mut pieces = text.split('\u{2}');
-    let mut unsigned = pieces.next().unwrap_or_default().to_owned();
-    for piece in pieces {
-        match piece.split_once(' ').filter(|(head, _)| head.len() == 16 && head.bytes().all(|b| b.is_ascii_hexdigit()))
-        {
-            Some((_, rest)) => unsigned.push_str(rest),
-            None => unsigned.extend(["\u{2}", piece]),
-        }
-    }
-    unsigned
-}
-
 /// The hidden column of a [`policy_name`] with the stored values of a masked column, which an UPDATE must preserve.
 pub fn stored_column_name(table: TableId, column: ColumnId) -> String {
     signed(&format!("stored {table} {}", column.0))
@@ -137,6 +122,7 @@ fn of_segment(ctx: &QueryContext, name: &str) -> Option<Relation> {
     Some(Relation::Table(if which == CHANGES { changes } else { members }.clone()))
 }
 
+/// [`remove_signatures`] must recognise this format.
 fn signed(name: &str) -> String {
     format!("\u{2}{:016x} {name}", KEY.hash_one(name))
 }
@@ -390,11 +376,6 @@ pub fn resolve_creation(ctx: &QueryContext, name: &ast::ObjectName) -> Result<(S
     first
         .map(|id| (id, relation))
         .ok_or_else(|| Error::new(SqlState::INVALID_SCHEMA_NAME, "no schema has been selected to create in"))
-}
-
-/// Whether a schema holds the temporary relations of some session.
-pub fn is_temporary(schema: &str) -> bool {
-    schema.strip_prefix(TEMPORARY).is_some_and(|rest| rest.starts_with('_'))
 }
 
 /// The hidden table of its changes, and the columns that it has behind those of the segment.

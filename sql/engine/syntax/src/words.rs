@@ -3,6 +3,8 @@
 use sightline_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 
+use crate::parser::NAME_BYTES_MAX;
+
 /// What the name of a given relation begins with: nothing that a user would write.
 const GIVEN: &str = "\u{2}given ";
 
@@ -38,4 +40,48 @@ pub fn name_parts(name: &ast::ObjectName) -> Result<Vec<String>> {
             None => Err(Error::new(SqlState::SYNTAX_ERROR, format!("improper qualified name: {name}"))),
         })
         .collect()
+}
+
+/// Splits `a."B".c` as written into its folded parts.
+///
+/// # Errors
+/// 42602 for what is no name.
+pub fn split_name(text: &str) -> Result<Vec<String>> {
+    let invalid = || Error::new(SqlState::new("42602"), "invalid name syntax");
+    let mut parts = Vec::new();
+    let mut rest = text.trim();
+    loop {
+        let (part, after) = if let Some(quoted) = rest.strip_prefix('"') {
+            split_quoted(quoted).ok_or_else(invalid)?
+        } else {
+            let end = rest.find(['.', '"', ' ']).unwrap_or(rest.len());
+            (rest[..end].to_lowercase(), &rest[end..])
+        };
+        if part.is_empty() {
+            return Err(invalid());
+        }
+        parts.push(part[..part.floor_char_boundary(NAME_BYTES_MAX)].to_string());
+        match after.trim_start() {
+            "" => return Ok(parts),
+            after => rest = after.strip_prefix('.').ok_or_else(invalid)?.trim_start(),
+        }
+    }
+}
+
+/// The text up to the closing quote, doubled quotes undone, and what follows.
+fn split_quoted(text: &str) -> Option<(String, &str)> {
+    let mut part = String::new();
+    let mut rest = text;
+    loop {
+        let end = rest.find('"')?;
+        part.push_str(&rest[..end]);
+        rest = &rest[end + 1..];
+        match rest.strip_prefix('"') {
+            Some(after) => {
+                part.push('"');
+                rest = after;
+            }
+            None => return Some((part, rest)),
+        }
+    }
 }

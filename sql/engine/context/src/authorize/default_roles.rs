@@ -7,9 +7,8 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{PUBLIC_SCHEMA, RoleId, TenantId};
 use sightline_types::privileges::Privileges;
 
-use super::members::{MANAGE_TENANT, READ_ALL_DATA, VIEW_CHARTS};
+use super::members::{MANAGE_TENANT, READ_ALL_DATA, VIEW_CHARTS, predefined_role};
 use crate::audit::{self, AuditEvent};
-use crate::catalog::objects::predefined_role;
 use crate::database::Database;
 
 /// The roles that belong to the tenant.

@@ -25,6 +25,7 @@ pub(crate) mod vacuum_stats;
 use std::sync::Arc;
 
 use datafusion::catalog::TableProvider;
+pub use sightline_syntax::words::split_name;
 
 use crate::query::QueryContext;
 use crate::registry::{self, SetColumns, SetFunctions};
@@ -63,14 +64,6 @@ pub fn system_relations() -> impl Iterator<Item = (&'static str, &'static str)> 
 /// `pg_class.oid` of a relation of the system, which is what its `tableoid` would answer.
 pub fn relation_oid(schema: &str, name: &str) -> Option<u32> {
     relation::find(schema, name).map(|r| r.oid)
-}
-
-/// The folded parts of a name as `regclass` reads it.
-///
-/// # Errors
-/// 42602 for what is no name.
-pub fn split_name(text: &str) -> sightline_types::error::Result<Vec<String>> {
-    names::split(text)
 }
 
 /// The OID of the relation that a text names, as `regclass` reads it.

@@ -2,57 +2,13 @@
 
 use datafusion::sql::sqlparser::dialect::PostgreSqlDialect;
 use datafusion::sql::sqlparser::parser::Parser;
-use sightline_syntax::parser::NAME_BYTES_MAX;
+pub use sightline_syntax::words::split_name as split;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::keywords::quote_ident;
 
 use super::{objects, pg_proc, pg_type, system_index};
 use crate::query::QueryContext;
 use crate::user_types::sql_type_in;
-
-/// Splits `a."B".c` as written into its folded parts.
-///
-/// # Errors
-/// 42602 for what is no name.
-pub fn split(text: &str) -> Result<Vec<String>> {
-    let invalid = || Error::new(SqlState::new("42602"), "invalid name syntax");
-    let mut parts = Vec::new();
-    let mut rest = text.trim();
-    loop {
-        let (part, after) = if let Some(quoted) = rest.strip_prefix('"') {
-            quoted_part(quoted).ok_or_else(invalid)?
-        } else {
-            let end = rest.find(['.', '"', ' ']).unwrap_or(rest.len());
-            (rest[..end].to_lowercase(), &rest[end..])
-        };
-        if part.is_empty() {
-            return Err(invalid());
-        }
-        parts.push(part[..part.floor_char_boundary(NAME_BYTES_MAX)].to_string());
-        match after.trim_start() {
-            "" => return Ok(parts),
-            after => rest = after.strip_prefix('.').ok_or_else(invalid)?.trim_start(),
-        }
-    }
-}
-
-/// The text up to the closing quote, doubled quotes undone, and what follows.
-fn quoted_part(text: &str) -> Option<(String, &str)> {
-    let mut part = String::new();
-    let mut rest = text;
-    loop {
-        let end = rest.find('"')?;
-        part.push_str(&rest[..end]);
-        rest = &rest[end + 1..];
-        match rest.strip_prefix('"') {
-            Some(after) => {
-                part.push('"');
-                rest = after;
-            }
-            None => return Some((part, rest)),
-        }
-    }
-}
 
 /// `-` or a number stands for an OID in every `reg*` input.
 pub(super) fn number(text: &str) -> Option<u32> {

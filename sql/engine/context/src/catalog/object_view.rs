@@ -12,7 +12,7 @@ use sightline_types::sql_type::SqlType;
 use sqlparser::ast::Query;
 
 use super::relation;
-use crate::chart_call::LINES;
+use crate::chart_call::{LINES, build_chart_query};
 use crate::dependencies::relations_of;
 use crate::query::QueryContext;
 
@@ -44,18 +44,6 @@ pub fn of(catalog: &TenantCatalog, def: &ObjectDef) -> Option<Arc<ViewDef>> {
         comment: def.comment.clone(),
         column_comments: Vec::new(),
     }))
-}
-
-fn build_chart_query(schema: &str, name: &str) -> String {
-    let name = format!("{}.{}", quote_ident(schema), quote_ident(name));
-    format!("SELECT * FROM chart('{}')", name.replace('\'', "''"))
-}
-
-/// Whether the view shows a chart of its own name and nothing else.
-pub(crate) fn is_chart(view: &ViewDef) -> bool {
-    let literal = view.query.strip_prefix("SELECT * FROM chart('").and_then(|rest| rest.strip_suffix("')"));
-    let parts = literal.and_then(|literal| super::split_name(&literal.replace("''", "'")).ok());
-    matches!(parts.as_deref(), Some([schema, _]) if view.query == build_chart_query(schema, &view.name))
 }
 
 /// Refuses a view over an object whose name something else has taken since: who made that would say what the view shows.

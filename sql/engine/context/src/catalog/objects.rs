@@ -4,20 +4,20 @@ use std::borrow::Cow;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
+pub use sightline_authorization::members::predefined_roles;
 use sightline_storage::catalog::{
     CheckDef, ColumnDef, ForeignKeyDef, IndexDef, RoleDef, SequenceDef, TableDef, TenantDef, TypeBody, TypeDef, ViewDef,
 };
 use sightline_types::error::Result;
 use sightline_types::ids::{
-    HIDDEN_SCHEMA, MONITOR, PG_CATALOG, PUBLIC_SCHEMA, READ_ALL_STATS, READ_SERVER_FILES, RoleId, SIGNAL_BACKEND,
-    SUPERUSER, SchemaId, TenantId, WRITE_SERVER_FILES,
+    HIDDEN_SCHEMA, MONITOR, PG_CATALOG, PUBLIC_SCHEMA, READ_ALL_STATS, RoleId, SUPERUSER, SchemaId, TenantId,
 };
 use sightline_types::privileges::Privileges;
 use sightline_types::sql_type::{SqlType, TypeName};
 
 use super::relation::{CRON_OID, INFORMATION_SCHEMA_OID, Relation, SYS_OID};
 use super::{by_oid, deparse, relation};
-use crate::authorize::members::{READ_ALL_DATA, SIGHTLINE_ROLES, WRITE_ALL_DATA, is_sightline_role};
+use crate::authorize::members::{is_sightline_role, predefined_role};
 use crate::authorize::privileges::{Object as Granted, has};
 use crate::database::tenants::Question;
 use crate::query::{self, QueryContext};
@@ -223,55 +223,11 @@ pub fn list_shown_roles(ctx: &QueryContext) -> impl Iterator<Item = &Arc<RoleDef
 
 /// PostgreSQL's predefined role that nobody can be made a member of: it is whoever owns the database.
 const DATABASE_OWNER: RoleId = RoleId(6171);
-const READ_ALL_SETTINGS: RoleId = RoleId(3374);
-const STAT_SCAN_TABLES: RoleId = RoleId(3377);
 
 /// Whom the catalog names as the owner of a schema: `public` belongs to the database's owner, whoever that is.
 pub fn schema_owner(ctx: &QueryContext, schema: &Schema<'_>) -> RoleId {
     let of_database = || ctx.meta.tenants.values().any(|t| t.id == ctx.identity.tenant && t.owner == schema.owner);
     if schema.oid == PUBLIC_SCHEMA.0 && of_database() { DATABASE_OWNER } else { schema.owner }
-}
-
-/// The predefined roles that can be granted: Sightline's own, and PostgreSQL's
-/// (<https://www.postgresql.org/docs/15/predefined-roles.html>).
-pub fn predefined_roles() -> &'static [Arc<RoleDef>] {
-    static ROLES: LazyLock<Vec<Arc<RoleDef>>> = LazyLock::new(|| {
-        let known = [
-            (MONITOR, "pg_monitor"),
-            (READ_ALL_STATS, "pg_read_all_stats"),
-            (READ_SERVER_FILES, "pg_read_server_files"),
-            (SIGNAL_BACKEND, "pg_signal_backend"),
-            (WRITE_SERVER_FILES, "pg_write_server_files"),
-            (READ_ALL_DATA, "pg_read_all_data"),
-            (WRITE_ALL_DATA, "pg_write_all_data"),
-            // Scripts grant these. What they allow in PostgreSQL everybody may do here, or nobody.
-            (READ_ALL_SETTINGS, "pg_read_all_settings"),
-            (STAT_SCAN_TABLES, "pg_stat_scan_tables"),
-            (RoleId(4544), "pg_checkpoint"),
-            (RoleId(4571), "pg_execute_server_program"),
-        ];
-        known.into_iter().chain(SIGHTLINE_ROLES).map(|(id, name)| predefined_role(id, name)).collect()
-    });
-    &ROLES
-}
-
-pub(crate) fn predefined_role(id: RoleId, name: &str) -> Arc<RoleDef> {
-    Arc::new(RoleDef {
-        id,
-        name: name.to_string(),
-        superuser: false,
-        login: false,
-        create_role: false,
-        create_db: false,
-        connection_limit: -1,
-        settings: Vec::new(),
-        verifier: None,
-        valid_until: None,
-        comment: None,
-        member_of: if id == MONITOR { vec![READ_ALL_SETTINGS, READ_ALL_STATS, STAT_SCAN_TABLES] } else { Vec::new() },
-        admin_of: Vec::new(),
-        inherit: true,
-    })
 }
 
 /// The role with this OID.

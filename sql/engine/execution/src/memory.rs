@@ -17,6 +17,8 @@ use datafusion::execution::disk_manager::DiskManager;
 use datafusion::execution::memory_pool::{MemoryLimit, MemoryPool, MemoryReservation};
 use datafusion::execution::runtime_env::RuntimeEnv;
 use parking_lot::Mutex;
+use sightline_scan::meter::ReadMeter;
+use sightline_settings::{Settings, kilobytes};
 use sightline_storage::budget::{Budget, Holder};
 use sightline_storage::catalog::MetaCatalog;
 use sightline_storage::engine::Engine;
@@ -25,8 +27,6 @@ use sightline_types::ids::TenantId;
 
 pub use self::spill::SPILL_LIMIT;
 use self::spill::{SpillSpace, Spills};
-use crate::meter::{Meter, ReadMeter};
-use crate::settings::{self, Settings};
 
 /// A statement that holds more is listed, and counts when memory is shared out.
 const LISTED_BYTES: u64 = 1 << 20;
@@ -90,7 +90,7 @@ impl Owner {
     /// A statement of a session. The tenant's limit is what an operator has set for it (`ALTER DATABASE … SET`).
     pub fn statement(pid: i32, tenant: TenantId, meta: &MetaCatalog, settings: &Settings) -> Owner {
         let set = meta.tenant(tenant).and_then(|t| t.settings.iter().find(|(name, _)| name == TENANT));
-        let tenant_limit = set.and_then(|(_, value)| settings::kilobytes(value));
+        let tenant_limit = set.and_then(|(_, value)| kilobytes(value));
         let (statement_limit, spill_limit) = (settings.statement_memory(), settings.temp_files());
         Owner { pid, tenant, statement_limit, tenant_limit, spill_limit }
     }
@@ -219,21 +219,24 @@ pub struct StatementMemory {
     loads: Arc<Pool>,
     writes: Arc<Pool>,
     runtime: OnceLock<Arc<RuntimeEnv>>,
-    meter: OnceLock<Arc<Meter>>,
+    meter: OnceLock<Arc<dyn ReadMeter>>,
 }
 
 impl StatementMemory {
     /// Has the scans that take memory from it report to the session's meter.
-    pub fn with_meter(self: Arc<Self>, meter: &Arc<Meter>) -> Arc<StatementMemory> {
+    pub fn with_meter(self: Arc<Self>, meter: &Arc<impl ReadMeter + 'static>) -> Arc<StatementMemory> {
         self.meter.get_or_init(|| meter.clone());
         self
     }
 
-    pub(crate) fn meter(&self) -> Option<Arc<dyn ReadMeter>> {
-        self.meter.get().map(|meter| meter.clone() as _)
+    /// Where its scans report what they read.
+    #[inline]
+    pub fn meter(&self) -> Option<Arc<dyn ReadMeter>> {
+        self.meter.get().cloned()
     }
 
     /// For what a query computes.
+    #[inline]
     pub fn pool(&self) -> Arc<dyn MemoryPool> {
         self.queries.clone()
     }

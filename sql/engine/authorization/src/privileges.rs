@@ -3,14 +3,15 @@
 
 use sightline_storage::catalog::access::{Acl, list_of};
 use sightline_storage::catalog::{ObjectDef, SchemaDef, SequenceDef, TableDef, TypeDef, ViewDef};
+use sightline_syntax::chart_call::build_chart_query;
+use sightline_syntax::words::split_name;
 use sightline_types::ids::{ColumnId, RoleId};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::{Grantable, Privileges};
 
 use super::members::{READ_ALL_DATA, VIEW_CHARTS, WRITE_ALL_DATA};
-use crate::catalog::object_view;
 use crate::identity::Identity;
-use crate::query::Relation;
+use crate::relation::Relation;
 
 /// An object as access lists know it.
 #[derive(Clone, Copy, Debug)]
@@ -131,7 +132,14 @@ pub fn has_columns(identity: &Identity, object: &Object<'_>, wanted: Privileges,
 
 /// Whether `sl_view_charts` lets it read a view, because that stands for a chart.
 pub(super) fn is_viewable_chart(identity: &Identity, view: &ViewDef) -> bool {
-    identity.roles.contains(&VIEW_CHARTS) && object_view::is_chart(view)
+    identity.roles.contains(&VIEW_CHARTS) && is_chart(view)
+}
+
+/// Whether the view shows a chart of its own name and nothing else.
+fn is_chart(view: &ViewDef) -> bool {
+    let literal = view.query.strip_prefix("SELECT * FROM chart('").and_then(|rest| rest.strip_suffix("')"));
+    let parts = literal.and_then(|literal| split_name(&literal.replace("''", "'")).ok());
+    matches!(parts.as_deref(), Some([schema, _]) if view.query == build_chart_query(schema, &view.name))
 }
 
 /// The columns of a relation that it may not read, though it may read others. `Action::Read` was allowed.

@@ -33,7 +33,7 @@ fn identity(roles: &[u32]) -> Identity {
         read_files: false,
         write_files: false,
         refreshes: false,
-        scope: crate::login::Scope::All,
+        scope: Scope::All,
     }
 }
 

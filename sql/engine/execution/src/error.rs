@@ -9,6 +9,7 @@ use arrow::datatypes::DataType;
 use datafusion::common::{Column, SchemaError};
 use datafusion::error::DataFusionError;
 use regex::Regex;
+use sightline_authorization::ISSUERS;
 use sightline_storage::cluster::parts::parse_fetch_error;
 use sightline_syntax::column_names::column_shown;
 use sightline_syntax::parser::NAME_BYTES_MAX;
@@ -113,7 +114,7 @@ fn io(e: &std::io::Error) -> Error {
 
 /// The first line of a message of DataFusion or Arrow, without their internals.
 fn first_line(text: &str) -> String {
-    reword(&crate::resolve::remove_signatures(text.lines().next().unwrap_or_default()))
+    reword(&remove_signatures(text.lines().next().unwrap_or_default()))
 }
 
 fn arrow(e: &ArrowError) -> Error {
@@ -194,7 +195,7 @@ fn schema(e: &SchemaError) -> Error {
 }
 
 fn missing_column(field: &Column, valid: &[Column]) -> Error {
-    let unsigned = crate::resolve::remove_signatures(&field.name);
+    let unsigned = remove_signatures(&field.name);
     let name = column_shown(&unsigned);
     let error = match &field.relation {
         Some(relation) => {
@@ -250,6 +251,21 @@ fn meant(field: &Column, name: &str, valid: &[Column]) -> Option<String> {
     }
 }
 
+/// A text without the signatures of the names in it, which would let its reader use those names. The `resolve` module of
+/// `sightline-context` signs them.
+pub fn remove_signatures(text: &str) -> String {
+    let mut pieces = text.split('\u{2}');
+    let mut unsigned = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        match piece.split_once(' ').filter(|(head, _)| head.len() == 16 && head.bytes().all(|b| b.is_ascii_hexdigit()))
+        {
+            Some((_, rest)) => unsigned.push_str(rest),
+            None => unsigned.extend(["\u{2}", piece]),
+        }
+    }
+    unsigned
+}
+
 /// How many letters must be put in, taken out or changed to make one text of the other.
 pub fn levenshtein(a: &str, b: &str) -> usize {
     // Names are not longer than this; a text that is resembles none.
@@ -275,7 +291,7 @@ static FUNCTION_ARGUMENTS: LazyLock<Regex> =
 static COMPARISON: LazyLock<Regex> = LazyLock::new(|| pattern(r"operation (.+?) (\S+) (.+?)(?:$|[;.\n])"));
 
 fn undefined_function(name: &str) -> Error {
-    if crate::authorize::ISSUERS.contains(&name) {
+    if ISSUERS.contains(&name) {
         return Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("function {name} cannot be called here"))
             .hint("Call it in a SELECT of your own: a view, a chart or a default would sign for whoever comes by.");
     }

@@ -1,10 +1,10 @@
 //! What the scope of an API key takes away from its role. A session also checks the kind of each statement.
 
+use sightline_credentials::login::Scope;
 use sightline_types::error::Result;
 
 use super::Action;
-use crate::login::Scope;
-use crate::query::Relation;
+use crate::relation::Relation;
 
 /// The relations of `pg_catalog` that show values, statements or verifiers rather than definitions.
 const REVEALING: [&str; 4] = ["pg_stat", "pg_authid", "pg_shadow", "pg_seclabel"];

@@ -9,13 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
+use sightline_credentials::login::UserKey;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
+use sightline_types::notice::Notice;
 use tokio::sync::Notify;
 use tokio::time::{Duration, Instant};
-
-use crate::answer::Notice;
-use crate::login::UserKey;
 
 /// The most bytes of the name of a channel, as of any name.
 const CHANNEL_BYTES_MAX: usize = 63;
@@ -198,7 +197,7 @@ impl Notifier {
     ///
     /// # Errors
     /// 54000.
-    pub(crate) fn check_full(&self, tenant: TenantId) -> Result<()> {
+    pub fn check_full(&self, tenant: TenantId) -> Result<()> {
         if self.usage(tenant) >= 1.0 { Err(full()) } else { Ok(()) }
     }
 

@@ -8,8 +8,6 @@ use parking_lot::RwLock;
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{ALL, Context, Kind, Settings, Values, position, unrecognized, value};
-use crate::database::{DatabaseOptions, QueueOptions};
-use crate::query::QueryContext;
 
 /// Settings that the server's defaults do not set for its own work, which has separate timeouts.
 const OF_CLIENTS: [&str; 2] = ["statement_timeout", "log_min_duration_statement"];
@@ -116,7 +114,16 @@ impl SystemSettings {
     }
 }
 
-/// The limits that can change while a node runs. [`DatabaseOptions`] has their values at the start.
+/// How large queries wait for each other.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct QueueOptions {
+    /// How many of one tenant run at once; 0 derives it from the number of threads.
+    pub slots: usize,
+    /// The longest wait for a slot; zero is no limit.
+    pub timeout: Duration,
+}
+
+/// The limits that can change while a node runs.
 #[derive(Debug, Default)]
 pub struct Limits {
     max_connections: AtomicUsize,
@@ -151,9 +158,10 @@ pub struct Configuration {
 }
 
 impl Configuration {
-    pub(crate) fn new(options: &DatabaseOptions) -> Configuration {
+    /// Starts with these limits and no settings.
+    pub fn new(max_connections: usize, queue: QueueOptions) -> Configuration {
         let configuration = Configuration::default();
-        configuration.limits.set(options.max_connections, options.queue);
+        configuration.limits.set(max_connections, queue);
         configuration
     }
 
@@ -174,9 +182,6 @@ impl Configuration {
         self.generation.load(Ordering::Acquire) != settings.system.generation
     }
 }
-
-/// Runs `pg_reload_conf()`.
-pub struct ReloadConfiguration(pub fn(&QueryContext) -> Result<bool>);
 
 impl Settings {
     /// The server's settings, as this session last adopted them.
