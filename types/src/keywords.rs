@@ -1,16 +1,29 @@
-//! The words that an identifier must be quoted for: all of PostgreSQL 15's keywords but the unreserved ones.
+//! How names are quoted in SQL, and the words that a name must be quoted for: all of PostgreSQL 15's keywords but the
+//! unreserved ones.
 
 use std::borrow::Cow;
 
 /// The name as SQL must write it: in double quotes if it has anything but lower-case letters, digits and `_`, or is a
 /// keyword.
 pub fn quote_ident(name: &str) -> Cow<'_, str> {
+    if RESERVED.binary_search(&name).is_ok() { quote_always(name).into() } else { quote_ignoring_keywords(name) }
+}
+
+/// `schema.name`, each part as [`quote_ident`] writes it.
+pub fn quote_qualified(schema: &str, name: &str) -> String {
+    format!("{}.{}", quote_ident(schema), quote_ident(name))
+}
+
+/// Like [`quote_ident`], but a keyword stays bare. It is for stored text, which must not depend on the list of keywords.
+pub fn quote_ignoring_keywords(name: &str) -> Cow<'_, str> {
     let first = name.bytes().next().is_some_and(|b| b.is_ascii_lowercase() || b == b'_');
     let rest = name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_');
-    if first && rest && RESERVED.binary_search(&name).is_err() {
-        return Cow::Borrowed(name);
-    }
-    Cow::Owned(format!("\"{}\"", name.replace('"', "\"\"")))
+    if first && rest { name.into() } else { quote_always(name).into() }
+}
+
+/// The name in double quotes. Generated SQL needs them, because our parser has more keywords than PostgreSQL's.
+pub fn quote_always(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// In order, for binary search.

@@ -2,6 +2,7 @@
 
 use sightline_sql::parser::NAME_BYTES_MAX;
 use sightline_sql::session::Session;
+use sightline_syntax::words::ident;
 
 use crate::call::Call;
 use crate::envelope::Failure;
@@ -149,7 +150,7 @@ impl Identifier {
     }
 
     pub fn quote(&self) -> String {
-        format!("\"{}\"", self.0.replace('"', "\"\""))
+        ident(&self.0)
     }
 }
 

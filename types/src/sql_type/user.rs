@@ -11,6 +11,7 @@ use std::sync::Arc;
 use arrow::datatypes::Fields;
 
 use super::SqlType;
+use crate::keywords::quote_ignoring_keywords;
 
 /// `record`, `record[]`: rows of no named type.
 const RECORD: (u32, u32) = (2249, 2287);
@@ -52,18 +53,10 @@ impl std::fmt::Display for TypeName {
             return write!(f, "type with OID {}", self.oid);
         }
         if self.schema != "public" && !self.schema.starts_with("pg_temp") {
-            write_quoted(f, &self.schema)?;
-            f.write_str(".")?;
+            write!(f, "{}.", quote_ignoring_keywords(&self.schema))?;
         }
-        write_quoted(f, &self.name)
+        f.write_str(&quote_ignoring_keywords(&self.name))
     }
-}
-
-/// A name in quotes if it needs them.
-fn write_quoted(f: &mut std::fmt::Formatter<'_>, name: &str) -> std::fmt::Result {
-    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
-    let simple = name.chars().all(plain) && name.chars().next().is_some_and(|c| !c.is_ascii_digit());
-    if simple { f.write_str(name) } else { write!(f, "\"{}\"", name.replace('"', "\"\"")) }
 }
 
 /// An enum. A value is held as its label's number, and numbers are in the declared order: comparing values compares numbers.

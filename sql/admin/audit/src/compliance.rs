@@ -20,7 +20,7 @@ use sightline_storage::records::RecordKind;
 use sightline_types::codec::datetime::US_PER_DAY;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, ObjectId};
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 
 use crate::log::may_read;
 
@@ -164,7 +164,7 @@ fn check_views(ctx: &QueryContext, findings: &mut Findings) {
     let catalog = &ctx.snapshot.catalog;
     for view in catalog.views.values() {
         let schema = objects::schema_name(ctx, view.schema.0).unwrap_or_default();
-        let name = format!("{}.{}", quote_ident(schema), quote_ident(&view.name));
+        let name = quote_qualified(schema, &view.name);
         let is_open = !is_temporary(schema) && !list_bypassed_tables(catalog, view).is_empty();
         findings.add(is_open, OPEN_VIEW, &name, || format!("ALTER VIEW {name} SET (security_invoker = true)"));
     }
@@ -173,7 +173,7 @@ fn check_views(ctx: &QueryContext, findings: &mut Findings) {
 fn check_table(ctx: &QueryContext, table: &TableDef, findings: &mut Findings) -> Result<()> {
     let (catalog, oid) = (&ctx.snapshot.catalog, table.id.0);
     let schema = objects::schema_name(ctx, table.schema.0).unwrap_or_default();
-    let name = format!("{}.{}", quote_ident(schema), quote_ident(&table.name));
+    let name = quote_qualified(schema, &table.name);
     let is_public = catalog.access.get(&oid).is_some_and(|access| access.lists().any(|acl| acl.names(EVERYBODY)));
     findings.add(is_public, PUBLIC_GRANT, &name, || format!("REVOKE ALL ON {name} FROM PUBLIC"));
     let is_inactive = !RowSecurity::of(catalog, oid).enabled && !Policy::list(catalog, Some(table.id))?.is_empty();

@@ -9,6 +9,7 @@ use sightline_context::stored::{Stored, decode_value};
 use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::RoleDef;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
 use sightline_types::password::{self, Verifier};
@@ -73,11 +74,6 @@ async fn derive_verifier(password: Secret) -> Result<Secret> {
     derived.map_err(|e| Error::internal("could not hash a password").source(e))?
 }
 
-/// Quotes any name, also a keyword.
-pub(crate) fn quote_name(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
 /// Creates a user. The caller runs one registration at a time, so that the limit of members holds.
 ///
 /// # Errors
@@ -95,7 +91,7 @@ pub async fn register_user(database: &Arc<Database>, tenant: &str, name: &str, p
     }
     let verifier = derive_verifier(password).await?;
     let owner = realm.meta.tenant(realm.tenant()).ok_or_else(disabled)?.owner;
-    let (name, group) = (quote_name(name), quote_name(&role.name));
+    let (name, group) = (ident(name), ident(&role.name));
     let sql = format!("CREATE ROLE {name} LOGIN PASSWORD '{}' IN ROLE {group}", verifier.reveal());
     let mut session = Session::open_internal(database, realm.tenant(), owner, Vec::new())?;
     session.run_simple(&sql).await.map(drop)

@@ -29,7 +29,7 @@ use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::failpoint;
 use sightline_storage::records::{RecordKey, RecordKind};
-use sightline_syntax::words::ident;
+use sightline_syntax::words::qualified_ident;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{SUPERUSER, TenantId};
 
@@ -180,7 +180,7 @@ impl Sweep<'_> {
         else {
             return Ok(());
         };
-        let sql = format!("REFRESH MATERIALIZED VIEW {}.{} FULL", ident(&schema.name), ident(&view.name));
+        let sql = format!("REFRESH MATERIALIZED VIEW {} FULL", qualified_ident(&schema.name, &view.name));
         self.open_session().await?.run_simple(&sql).await.map(drop).map_err(|error| {
             let message = format!("could not refresh materialized view \"{}\": {}", view.name, error.message());
             Error::new(error.code(), message).hint("Repair it, drop it, or empty it with REFRESH … WITH NO DATA.")

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use sightline_storage::catalog::definition::PARTITION_KIND;
 use sightline_storage::catalog::{IndexDef, IndexKey, TableDef, TenantCatalog};
 use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::privileges::privilege;
@@ -123,7 +124,7 @@ impl PartitionKey {
     pub fn list_values(&self, table: &TableDef) -> Vec<String> {
         let write = |part: &KeyPart| {
             let value = match part {
-                KeyPart::Column(id) => quote_name(table.column_by_id(ColumnId(*id)).map_or("", |column| &column.name)),
+                KeyPart::Column(id) => ident(table.column_by_id(ColumnId(*id)).map_or("", |column| &column.name)),
                 KeyPart::Expression { sql, .. } => format!("({sql})"),
             };
             if self.hashes_text(&part.find_type(table)) { format!("{value}::text") } else { value }
@@ -193,10 +194,6 @@ fn merge_bounds(partitions: &[Partition]) -> Vec<Bound> {
     };
     let merged = ranges.keys().copied().filter(|from| !ends.contains(*from)).map(extend);
     merged.chain((!values.is_empty()).then_some(Bound::List(values))).collect()
-}
-
-fn quote_name(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// A value of a bound as an untyped literal.

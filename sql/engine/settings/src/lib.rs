@@ -18,6 +18,7 @@ use sightline_credentials::login::Scope;
 use sightline_types::codec::{DEFAULT_TEXT_SEARCH_CONFIG, Format, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
+use sightline_types::keywords::quote_ignoring_keywords;
 use sightline_types::zone::Zone;
 
 use self::system::SystemSettings;
@@ -417,7 +418,7 @@ impl Settings {
 
     /// The text of a list of names.
     pub fn list(names: &[String]) -> String {
-        names.iter().map(|name| value::quoted(name)).collect::<Vec<_>>().join(", ")
+        names.iter().map(|name| quote_ignoring_keywords(name)).collect::<Vec<_>>().join(", ")
     }
 
     /// The name of the time zone.

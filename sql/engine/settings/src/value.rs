@@ -4,6 +4,7 @@ use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_types::codec::{IntervalStyle, Style, interval, interval_input};
 use sightline_types::encoding::{Encoding, Named};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::keywords::quote_ignoring_keywords;
 use sightline_types::sql_type::IntervalFields;
 use sightline_types::zone::Zone;
 
@@ -22,7 +23,7 @@ pub(super) fn checked(
     initial: &str,
 ) -> Result<String> {
     let text = match setting.kind {
-        Kind::Names => return Ok(values.iter().map(|v| quoted(v)).collect::<Vec<_>>().join(", ")),
+        Kind::Names => return Ok(values.iter().map(|v| quote_ignoring_keywords(v)).collect::<Vec<_>>().join(", ")),
         Kind::DateStyle => return date_style(setting, &values.join(", "), present, initial),
         _ if values.len() > 1 => {
             return Err(invalid_parameter(format!("SET {} takes only one argument", setting.name)));
@@ -336,13 +337,6 @@ fn date_style(setting: &Setting, text: &str, present: &str, initial: &str) -> Re
     let (f, o) = present.split_once(", ").unwrap_or((present, "MDY"));
     let o = if form.as_deref() == Some("German") { "DMY" } else { o };
     Ok(format!("{}, {}", form.as_deref().unwrap_or(f), order.as_deref().unwrap_or(o)))
-}
-
-/// A name as a list of names shows it.
-pub(super) fn quoted(name: &str) -> String {
-    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
-    let simple = name.chars().all(plain) && name.chars().next().is_some_and(|c| !c.is_ascii_digit());
-    if simple { name.to_string() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
 }
 
 /// The names of a list, folded unless quoted.

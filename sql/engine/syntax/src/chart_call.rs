@@ -1,7 +1,7 @@
 //! A call of `chart` or of one of its short forms, as syntax.
 
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::quote_qualified;
 use sqlparser::ast::{
     self, Expr, FunctionArg, FunctionArgExpr, FunctionArgOperator, Ident, Query, SetExpr, TableFactor, Value,
 };
@@ -213,6 +213,6 @@ pub fn constant(expr: &Expr) -> Option<String> {
 
 /// The query of the view that stands for a chart.
 pub fn build_chart_query(schema: &str, name: &str) -> String {
-    let name = format!("{}.{}", quote_ident(schema), quote_ident(name));
+    let name = quote_qualified(schema, name);
     format!("SELECT * FROM chart('{}')", name.replace('\'', "''"))
 }

@@ -1,6 +1,7 @@
 //! How names are read and written, for the parser and the layers above it.
 
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::keywords::quote_always;
 use sqlparser::ast;
 
 use crate::parser::NAME_BYTES_MAX;
@@ -15,7 +16,12 @@ pub fn fold(ident: &ast::Ident) -> String {
 
 /// A name for SQL that we write ourselves.
 pub fn ident(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
+    quote_always(name)
+}
+
+/// `"schema"."name"`, for SQL that we write ourselves.
+pub fn qualified_ident(schema: &str, name: &str) -> String {
+    format!("{}.{}", ident(schema), ident(name))
 }
 
 /// The name of the relation that `QueryContext::given` has at this place.

@@ -10,7 +10,7 @@ use sightline_storage::catalog::{
 };
 use sightline_syntax::parser;
 use sightline_types::ids::ColumnId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 use sightline_types::object_kind::ForeignKeyAction;
 use sightline_types::sql_type::SqlType;
 
@@ -20,7 +20,7 @@ pub(crate) fn definition(ctx: &QueryContext, table: &TableDef, index: &IndexDef,
         names::regclass_out(ctx, table.id.0)
     } else {
         let schema = objects::schema_name(ctx, table.schema.0).unwrap_or_default();
-        format!("{}.{}", quote_ident(schema), quote_ident(&table.name))
+        quote_qualified(schema, &table.name)
     };
     let only = if sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id) { "ONLY " } else { "" };
     let unique = if index.unique { "UNIQUE " } else { "" };

@@ -18,7 +18,7 @@ use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::object::object_name;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 
 use crate::batch::{Batch, Reject, Rejects};
 use crate::dead_letters::{self, store_rejects};
@@ -234,7 +234,7 @@ impl Push {
             }
             write.is_single = false;
             if Box::pin(store_rejects(&mut write, self.protocol().name(), &outcome.rejects)).await? {
-                outcome.dead_letters = Some(format!("{}.{}", quote_ident(&self.schema), dead_letters::TABLE));
+                outcome.dead_letters = Some(quote_qualified(&self.schema, dead_letters::TABLE));
             }
         }
         let tag = format!("PUSH {}", outcome.stored);

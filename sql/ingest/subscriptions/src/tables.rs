@@ -18,7 +18,7 @@ use sightline_storage::catalog::{ObjectDef, TableDef, TableKind, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::object::{literal, object_name};
-use sightline_syntax::words::ident;
+use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::sql_type::SqlType;
@@ -241,7 +241,7 @@ async fn claim_table(
         Ok(table) => check_available(&ctx, &table, dumped.contains(&parts)).map(|()| table.id),
         Err(error) if error.code() == SqlState::UNDEFINED_TABLE => {
             let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
-            let (table, key) = (format!("{}.{}", ident(&parts.0), ident(&parts.1)), write_key(remote));
+            let (table, key) = (qualified_ident(&parts.0, &parts.1), write_key(remote));
             run_statement(session, format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")).await?;
             Ok(names::table(&*session.context()?, &name)?.id)
         }

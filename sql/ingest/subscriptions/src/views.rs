@@ -15,7 +15,7 @@ use sightline_context::registry::{Registry, SystemRelation};
 use sightline_storage::catalog::ObjectDef;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::quote_qualified;
 use sightline_types::object_kind::ObjectKind;
 use sightline_watch::runner::{Progress, describe_state, read_lag};
 
@@ -116,5 +116,5 @@ fn identify(ctx: &QueryContext, def: &ObjectDef) -> Vec<Value> {
 
 fn qualify_table(ctx: &QueryContext, id: TableId) -> Option<String> {
     let table = ctx.snapshot.catalog.table(id)?;
-    Some(format!("{}.{}", quote_ident(schema_name(ctx, table.schema.0)?), quote_ident(&table.name)))
+    Some(quote_qualified(schema_name(ctx, table.schema.0)?, &table.name))
 }

@@ -7,7 +7,7 @@ use sightline_context::object::Object;
 use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
 use sightline_syntax::parser::object::campaign::{CampaignClauses, Entry, Rate, Step};
 use sightline_syntax::parser::object::{OptionValue, Reference};
-use sightline_syntax::words::ident;
+use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::object_kind::ObjectKind;
@@ -96,7 +96,7 @@ impl Segment {
 }
 
 pub(crate) fn qualify_table(catalog: &TenantCatalog, table: &TableDef) -> String {
-    format!("{}.{}", ident(catalog.schema(table.schema).map_or("", |schema| &schema.name)), ident(&table.name))
+    qualified_ident(catalog.schema(table.schema).map_or("", |schema| &schema.name), &table.name)
 }
 
 #[derive(Debug)]

@@ -12,11 +12,11 @@ use sightline_session::session::Session;
 use sightline_session::statement::{change_meta, changes_node};
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Request, Rows, authorize_credentials, is_own_role, report_invalid};
 use crate::factor::SecondFactor;
-use crate::registration::quote_name;
 
 fn report_state(role: &RoleDef, state: &str) -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("role \"{}\" {state}", role.name))
@@ -103,7 +103,7 @@ pub async fn confirm(session: &mut Session, code: &str) -> Result<Vec<String>> {
 
 /// Returns the values of the result, column after column.
 async fn run_for_own_role(session: &mut Session, action: &str) -> Result<Vec<String>> {
-    let sql = format!("ALTER ROLE {} {action}", quote_name(&session.identity().role_name));
+    let sql = format!("ALTER ROLE {} {action}", ident(&session.identity().role_name));
     let Some(Answer::Rows { rows, .. }) = session.run_simple(&sql).await?.pop() else {
         return Err(Error::internal("a statement about a second factor returned no rows"));
     };

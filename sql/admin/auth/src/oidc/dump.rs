@@ -7,7 +7,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::stored::{Stored, decode_value};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::object::literal;
-use sightline_syntax::words::ident;
+use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
 
@@ -42,7 +42,7 @@ fn write_options(ctx: &QueryContext, provider: Provider) -> String {
     let texts = texts.into_iter().filter_map(|(key, text)| Some(format!("{key} = {}", literal(&text?))));
     let secret = provider.client_secret.and_then(|oid| {
         let secret = catalog.object(ObjectId(oid))?;
-        Some(format!("client_secret = SECRET {}.{}", ident(schema_name(ctx, secret.schema.0)?), ident(&secret.name)))
+        Some(format!("client_secret = SECRET {}", qualified_ident(schema_name(ctx, secret.schema.0)?, &secret.name)))
     });
     texts.chain(secret).collect::<Vec<_>>().join(", ")
 }

@@ -18,7 +18,7 @@ use sightline_storage::cluster::ERASURE_LEVEL;
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::feature::mask::ColumnChange;
-use sightline_syntax::words::ident;
+use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
 use sqlparser::ast::ObjectName;
@@ -228,7 +228,7 @@ async fn set_indexed(session: &mut Session, table: TableId, column: ColumnId, wa
 
 /// A name in the table's schema, as SQL.
 pub(super) fn qualify_name(ctx: &QueryContext, table: &TableDef, name: &str) -> String {
-    format!("{}.{}", ident(schema_name(ctx, table.schema.0).unwrap_or_default()), ident(name))
+    qualified_ident(schema_name(ctx, table.schema.0).unwrap_or_default(), name)
 }
 
 /// Checks that a policy can be called with these columns.

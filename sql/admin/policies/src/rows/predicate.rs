@@ -16,7 +16,7 @@ use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::{self, Body};
 use sightline_syntax::walk;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::quote_qualified;
 use sqlparser::ast::Expr;
 
 const SELECT: &str = "SELECT ";
@@ -33,7 +33,7 @@ pub(super) fn build_predicate(ctx: &QueryContext, table: &TableDef, expr: &Expr)
     let qualify = |(span, oid)| {
         let relation = objects::relation(ctx, oid)?;
         let schema = objects::schema_name(ctx, relation.schema().0)?;
-        Some((span, format!("{}.{}", quote_ident(schema), quote_ident(relation.name()))))
+        Some((span, quote_qualified(schema, relation.name())))
     };
     let qualified = replaced(&text, named_relations(ctx, &query).into_iter().filter_map(qualify).collect());
     let sql = qualified[SELECT.len()..].to_owned();

@@ -2,6 +2,7 @@
 //! (<https://www.postgresql.org/docs/15/ddl-priv.html>). Their type, `aclitem`, is text here.
 
 use sightline_storage::catalog::access::{Acl, AclItem, EVERYBODY, list_of};
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{PG_CATALOG, RoleId, SUPERUSER};
 use sightline_types::privileges::{Grantable, Privileges};
@@ -85,9 +86,10 @@ pub fn item_shown(ctx: &QueryContext, item: &AclItem) -> String {
     format!("{}={}/{}", name(item.grantee), letters.collect::<String>(), name(item.grantor))
 }
 
+/// An ACL has its own rule: capitals and keywords stay bare.
 fn quoted(name: &str) -> String {
     let safe = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    if name.chars().all(safe) { name.to_string() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
+    if name.chars().all(safe) { name.to_string() } else { ident(name) }
 }
 
 /// What [`item_shown`] wrote.

@@ -12,6 +12,7 @@ use sightline_types::error::Result;
 use sightline_types::ids::{
     HIDDEN_SCHEMA, MONITOR, PG_CATALOG, PUBLIC_SCHEMA, READ_ALL_STATS, RoleId, SUPERUSER, SchemaId, TenantId,
 };
+use sightline_types::keywords::quote_qualified;
 use sightline_types::privileges::Privileges;
 use sightline_types::sql_type::{SqlType, TypeName};
 
@@ -205,6 +206,11 @@ pub fn may_use(ctx: &QueryContext, schema: &Schema<'_>) -> bool {
 /// The name of the schema with this OID.
 pub fn schema_name(ctx: &QueryContext, oid: u32) -> Option<&str> {
     schemas(ctx).find(|s| s.oid == oid).map(|s| s.name)
+}
+
+/// `schema.name` of something in a schema, quoted where necessary.
+pub fn qualify_name(ctx: &QueryContext, schema: SchemaId, name: &str) -> String {
+    quote_qualified(schema_name(ctx, schema.0).unwrap_or_default(), name)
 }
 
 /// Roles that can be named in this tenant: operators', its own, and predefined ones.

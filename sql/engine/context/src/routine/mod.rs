@@ -10,10 +10,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use sightline_storage::catalog::{Definition, TenantCatalog, ViewDef};
 use sightline_storage::command::Op;
-use sightline_syntax::words::ident;
+use sightline_syntax::words::qualified_ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{RoleId, SchemaId, TableId, ViewId};
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 use sightline_types::privileges::{Grantable, Privileges, denied};
 use sightline_types::routine::{ParallelSafety, ParameterMode, Volatility};
 use sightline_types::sql_type::{SqlType, TypeName};
@@ -307,12 +307,12 @@ impl Routine {
 
     /// `schema.name`, quoted where necessary.
     pub fn format_qualified_name(&self, catalog: &TenantCatalog) -> String {
-        format!("{}.{}", quote_ident(self.schema_name(catalog)), quote_ident(&self.name))
+        quote_qualified(self.schema_name(catalog), &self.name)
     }
 
     /// `"schema"."name"`, for generated SQL.
     pub fn quote_name(&self, catalog: &TenantCatalog) -> String {
-        format!("{}.{}", ident(self.schema_name(catalog)), ident(&self.name))
+        qualified_ident(self.schema_name(catalog), &self.name)
     }
 
     /// Its name, with its schema unless the session's search path finds it.

@@ -14,6 +14,7 @@ use sightline_files::{Root, Upload};
 use sightline_macros::boxed;
 use sightline_syntax::parser::load::Load;
 use sightline_syntax::parser::{self, Body};
+use sightline_syntax::words::ident;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -130,9 +131,8 @@ async fn detect_file(
 
 /// Runs CREATE TABLE in the load's transaction, with its usual checks.
 fn create_table(session: &mut Session, load: &Load, columns: &[(String, SqlType)]) -> Result<()> {
-    let quote = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
-    let name = load.table.iter().map(|part| quote(part)).collect::<Vec<_>>().join(".");
-    let columns = columns.iter().map(|(name, ty)| format!("{} {ty}", quote(name))).collect::<Vec<_>>().join(", ");
+    let name = load.table.iter().map(|part| ident(part)).collect::<Vec<_>>().join(".");
+    let columns = columns.iter().map(|(name, ty)| format!("{} {ty}", ident(name))).collect::<Vec<_>>().join(", ");
     match parser::parse(&format!("CREATE TABLE {name} ({columns})"))?.first().map(|statement| &statement.body) {
         Some(Body::CreateTable(create)) => table::create(session, create).map(drop),
         _ => Err(Error::internal("the definition of an uploaded table is not CREATE TABLE")),

@@ -7,7 +7,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::catalog::{names, pg_type, system_index};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::quote_qualified;
 
 use super::{Arg, Function, null, returns};
 use crate::pg_catalog::{pg_rewrite, pg_views};
@@ -73,7 +73,7 @@ fn pg_get_ruledef(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let view = args[0].oid().and_then(|oid| pg_rewrite::view_of(ctx, oid));
     let Some(view) = view else { return Ok(Value::Null) };
     let of = match objects::schema_name(ctx, view.schema().0) {
-        Some(schema) if !pretty => format!("{}.{}", quote_ident(schema), quote_ident(view.name())),
+        Some(schema) if !pretty => quote_qualified(schema, view.name()),
         _ => names::regclass_out(ctx, view.oid()),
     };
     let action = pg_rewrite::action(ctx, &view, pretty)?;

@@ -7,7 +7,7 @@ use sightline_context::catalog::{fixed, names, pg_proc, pg_type};
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
 use sightline_types::ids::TypeId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 
 use super::{Arg, Function, returns};
 use crate::pg_catalog::pg_description::{PG_CLASS, PG_CONSTRAINT, PG_NAMESPACE, PG_TYPE};
@@ -134,7 +134,7 @@ fn implied_type(ctx: &QueryContext, oid: u32) -> Option<(String, String)> {
 
 fn qualified(ctx: &QueryContext, object: &Object<'_>) -> String {
     let schema = objects::schema_name(ctx, object.schema().0).unwrap_or_default();
-    format!("{}.{}", quote_ident(schema), quote_ident(object.name()))
+    quote_qualified(schema, object.name())
 }
 
 fn relation(ctx: &QueryContext, oid: u32, column: i64) -> Option<Identity> {

@@ -5,6 +5,7 @@ use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::keywords::quote_qualified;
 use sightline_types::sql_type::SqlType;
 
 use super::{Arg, Function, returns};
@@ -37,7 +38,6 @@ fn serial_sequence(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     };
     let owned = objects::sequences(ctx).find(|s| s.owned_by.is_some_and(|o| o.table.0 == oid && o.column == number));
     let Some(sequence) = owned else { return Ok(Value::Null) };
-    let quote = sightline_types::keywords::quote_ident;
     let schema = objects::schema_name(ctx, sequence.schema.0).unwrap_or_default();
-    Ok(format!("{}.{}", quote(schema), quote(&sequence.name)).into())
+    Ok(quote_qualified(schema, &sequence.name).into())
 }

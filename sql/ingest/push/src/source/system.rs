@@ -5,14 +5,13 @@ use std::sync::Arc;
 
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::dump::DumpedStatement;
-use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::objects::{qualify_name, role_name, schema_name};
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::{self, QueryContext};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::object::literal;
 use sightline_types::error::Result;
-use sightline_types::ids::{ObjectId, SchemaId};
-use sightline_types::keywords::quote_ident;
+use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 
 use super::{Setting, Source};
@@ -52,16 +51,12 @@ fn build_row(ctx: &QueryContext, table: &TableDef, source: &Source) -> Vec<Value
     ]
 }
 
-fn qualify(ctx: &QueryContext, schema: SchemaId, name: &str) -> String {
-    format!("{}.{}", quote_ident(schema_name(ctx, schema.0).unwrap_or_default()), quote_ident(name))
-}
-
 fn write_setting(ctx: &QueryContext, setting: &Setting, write_text: fn(&str) -> String) -> Option<String> {
     match setting {
         Setting::Text(text) => Some(write_text(text)),
         Setting::Secret(oid) => {
             let secret = ctx.snapshot.catalog.object(ObjectId(*oid))?;
-            Some(format!("SECRET {}", qualify(ctx, secret.schema, &secret.name)))
+            Some(format!("SECRET {}", qualify_name(ctx, secret.schema, &secret.name)))
         }
     }
 }
@@ -80,6 +75,6 @@ fn write_definition(ctx: &QueryContext, table: &TableDef, source: &Source) -> St
     let options = source.options.iter();
     let options =
         options.filter_map(|(key, setting)| Some(format!("{key} = {}", write_setting(ctx, setting, literal)?)));
-    let (name, options) = (qualify(ctx, table.schema, &table.name), options.collect::<Vec<_>>().join(", "));
+    let (name, options) = (qualify_name(ctx, table.schema, &table.name), options.collect::<Vec<_>>().join(", "));
     format!("CREATE OR REPLACE SOURCE {name} TYPE {} WITH ({options})", source.source_type.name())
 }

@@ -8,7 +8,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_syntax::parser;
-use sightline_syntax::words::ident;
+use sightline_syntax::words::qualified_ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_watch::runner::{Progress, Task};
 
@@ -43,7 +43,7 @@ fn write_query(ctx: &QueryContext, object: &Object) -> Result<String> {
     let Some(condition) = &object.clauses.data.check else { return Ok(object.query(catalog)?.unwrap_or_default()) };
     let table = find_subject(catalog, object)?;
     let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
-    Ok(format!("SELECT ({condition}\n) IS NOT FALSE FROM {}.{}", ident(schema), ident(&table.name)))
+    Ok(format!("SELECT ({condition}\n) IS NOT FALSE FROM {}", qualified_ident(schema, &table.name)))
 }
 
 async fn count_violations(ctx: &Arc<QueryContext>, object: &Object) -> Result<Counts> {

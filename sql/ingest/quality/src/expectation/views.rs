@@ -3,7 +3,7 @@
 use arrow::array::RecordBatch;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::history::EXPECTATIONS;
-use sightline_context::catalog::objects::{role_name, schema_name};
+use sightline_context::catalog::objects::{qualify_name, role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::derived;
@@ -13,7 +13,6 @@ use sightline_context::registry::{Registry, SystemRelation};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
-use sightline_types::keywords::quote_ident;
 use sightline_types::object_kind::ObjectKind;
 use sightline_watch::runner::{Progress, show_trigger};
 
@@ -92,8 +91,7 @@ pub(super) fn record_results<'a>(
 }
 
 fn show_table(ctx: &QueryContext, table: &TableDef) -> Value {
-    let schema = schema_name(ctx, table.schema.0).unwrap_or_default();
-    format!("{}.{}", quote_ident(schema), quote_ident(&table.name)).into()
+    qualify_name(ctx, table.schema, &table.name).into()
 }
 
 fn build_expectations(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use sightline_connectors::options::Options;
 use sightline_connectors::stream::{SourceColumn, SourceSpec, SourceType};
 use sightline_context::catalog::dump::DumpStatements;
-use sightline_context::catalog::objects::schema_name;
+use sightline_context::catalog::objects::qualify_name;
 use sightline_context::external::ExternalRows;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::Registry;
@@ -24,7 +24,6 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::source::{ExecuteSource, SourceStatement};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
-use sightline_types::keywords::quote_ident;
 
 const TYPES: [&str; 3] = ["file", "http", "kafka"];
 /// The hidden columns of all types.
@@ -125,7 +124,7 @@ fn is_hidden(column: &str) -> bool {
 
 /// Returns a table's name with its schema, as SQL.
 pub(crate) fn qualify_table(ctx: &QueryContext, table: &TableDef) -> String {
-    format!("{}.{}", quote_ident(schema_name(ctx, table.schema.0).unwrap_or_default()), quote_ident(&table.name))
+    qualify_name(ctx, table.schema, &table.name)
 }
 
 fn refuse_used_secrets(ctx: &Arc<QueryContext>, drops: &[Op]) -> Result<Vec<Op>> {

@@ -11,6 +11,7 @@
 pub(crate) mod overtaken;
 
 use sightline_context::protect::policy;
+use sightline_syntax::words::ident;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, OnceLock};
 
@@ -212,7 +213,7 @@ impl<'a> New<'a> {
             });
             return Ok(appended.collect());
         }
-        let (ctx, relation) = (self.looking()?, quoted(&written_name(self.table.id)));
+        let (ctx, relation) = (self.looking()?, ident(&written_name(self.table.id)));
         let planned = plan_query(ctx, &parser::query(&keys(self.table, index, &relation))?, &[])?;
         let rows = run_plan(ctx, planned, Vec::new()).await?;
         rows.map_ok(|batch| batch.columns().to_vec()).try_collect().await
@@ -257,11 +258,6 @@ async fn refuse(ctx: &Arc<QueryContext>, table: &TableDef, index: &IndexDef, sql
     Ok(())
 }
 
-/// A name in quotes, whatever it is: that of a hidden relation, or a word that is reserved.
-pub(crate) fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
-}
-
 fn names(index: &IndexDef) -> Vec<String> {
     (1..=index.columns.len()).map(|n| format!("key_{n}")).collect()
 }
@@ -269,13 +265,13 @@ fn names(index: &IndexDef) -> Vec<String> {
 /// The keys of the rows that the index takes; those with a NULL in them equal none.
 fn keys(table: &TableDef, index: &IndexDef, relation: &str) -> String {
     let key = |key: &IndexKey| match key {
-        IndexKey::Column(id) => quoted(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
+        IndexKey::Column(id) => ident(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
         IndexKey::Expression { sql, .. } => format!("({sql})"),
     };
     let keys = index.columns.iter().zip(names(index)).map(|(c, name)| format!("{} AS {name}", key(&c.key)));
     let keys = keys.collect::<Vec<_>>().join(", ");
     let filter = index.predicate.as_ref().map(|p| format!(" WHERE {p}")).unwrap_or_default();
-    format!("SELECT {keys} FROM {relation} AS {}{filter}", quoted(&table.name))
+    format!("SELECT {keys} FROM {relation} AS {}{filter}", ident(&table.name))
 }
 
 fn shown(index: &IndexDef, relation: &str) -> String {
@@ -287,7 +283,7 @@ fn twice(table: &TableDef, index: &IndexDef) -> String {
     let whole = names(index).iter().map(|n| format!("n.{n} IS NOT NULL")).collect::<Vec<_>>().join(" AND ");
     let whole = if index.nulls_not_distinct { String::new() } else { format!(" WHERE {whole}") };
     let grouped = names(index).iter().map(|n| format!("n.{n}")).collect::<Vec<_>>().join(", ");
-    let (shown, keys) = (shown(index, "n"), keys(table, index, &quoted(&written_name(table.id))));
+    let (shown, keys) = (shown(index, "n"), keys(table, index, &ident(&written_name(table.id))));
     format!("SELECT {shown} FROM ({keys}) AS n{whole} GROUP BY {grouped} HAVING count(*) > 1 LIMIT 1")
 }
 
@@ -295,7 +291,7 @@ fn twice(table: &TableDef, index: &IndexDef) -> String {
 fn there(table: &TableDef, index: &IndexDef) -> String {
     let equals = if index.nulls_not_distinct { "IS NOT DISTINCT FROM" } else { "=" };
     let same = names(index).iter().map(|n| format!("o.{n} {equals} n.{n}")).collect::<Vec<_>>().join(" AND ");
-    let new = keys(table, index, &quoted(&written_name(table.id)));
-    let old = keys(table, index, &quoted(&plain_name(table.id)));
+    let new = keys(table, index, &ident(&written_name(table.id)));
+    let old = keys(table, index, &ident(&plain_name(table.id)));
     format!("SELECT {} FROM ({new}) AS n JOIN ({old}) AS o ON {same} LIMIT 1", shown(index, "n"))
 }

@@ -1,6 +1,7 @@
 //! Whether the rows that are there keep to a unique index.
 
 use sightline_context::protect::is_protected;
+use sightline_syntax::words::ident;
 use std::sync::Arc;
 
 use arrow::array::AsArray;
@@ -56,9 +57,8 @@ pub(crate) async fn check(ctx: &Arc<QueryContext>, table: &TableDef, index: &Ind
 
 /// What finds the first key that several rows have.
 fn query(rows: &str, table: &TableDef, index: &IndexDef) -> String {
-    let quote = |name: &str| format!("\"{}\"", name.replace('"', "\"\""));
     let key = |key: &IndexKey| match key {
-        IndexKey::Column(id) => quote(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
+        IndexKey::Column(id) => ident(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
         IndexKey::Expression { sql, .. } => format!("({sql})"),
     };
     let names = (1..=index.columns.len()).map(|n| format!("key_{n}")).collect::<Vec<_>>();

@@ -39,7 +39,7 @@ use sightline_storage::keys::KeySearch;
 use sightline_syntax::inspect::placeholder;
 use sightline_syntax::parser::change::Change;
 use sightline_syntax::parser::conflict::Conflict;
-use sightline_syntax::words::fold;
+use sightline_syntax::words::{fold, ident};
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -47,7 +47,7 @@ use sightline_types::sql_type::SqlType;
 use super::arbiter::{Arbiter, arbiters};
 use super::source_columns;
 use crate::exec::write::expect::{divert_rows, finish_screen, open_screen};
-use crate::exec::write::unique::{LOOKED_FOR_MAX, may_change, quoted};
+use crate::exec::write::unique::{LOOKED_FOR_MAX, may_change};
 use crate::exec::write::{TableWriter, Written};
 use crate::statement::change::{PLACES, Target, deleted};
 use crate::statement::reads::{Reads, assigned};
@@ -530,7 +530,7 @@ fn repeated(table: &TableDef, arbiter: &Arbiter, given: &str) -> String {
     let names = (1..=arbiter.keys.len()).map(|n| format!("key_{n}")).collect::<Vec<_>>();
     let key = |(key, name): (&IndexKey, &String)| {
         let key = match key {
-            IndexKey::Column(id) => quoted(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
+            IndexKey::Column(id) => ident(table.column_by_id(*id).map(|c| c.name.as_str()).unwrap_or_default()),
             IndexKey::Expression { sql, .. } => format!("({sql})"),
         };
         format!("{key} AS {name}")
@@ -540,9 +540,9 @@ fn repeated(table: &TableDef, arbiter: &Arbiter, given: &str) -> String {
     let taken = if taken.is_empty() { taken } else { format!(" WHERE {taken}") };
     let rows = format!(
         "SELECT {keys}, {} AS number FROM {} AS {}{taken}",
-        quoted(TransientRelation::NUMBER),
-        quoted(given),
-        quoted(&table.name)
+        ident(TransientRelation::NUMBER),
+        ident(given),
+        ident(&table.name)
     );
     let (equals, whole) = match arbiter.nulls_not_distinct {
         true => ("IS NOT DISTINCT FROM", String::new()),

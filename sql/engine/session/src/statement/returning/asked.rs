@@ -13,12 +13,12 @@ use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{Planned, plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
+use sightline_syntax::words::ident;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 use super::{Bound, Other, Returned};
-use crate::exec::write::unique::quoted;
 
 /// The list, and what it is asked of.
 pub(super) struct Asked {
@@ -87,7 +87,7 @@ impl Asked {
     fn planned(&self, rows: &[RecordBatch]) -> Result<(Arc<QueryContext>, Planned)> {
         let mut ctx = self.ctx.clone();
         let (mut from, mut same) = (Vec::new(), Vec::new());
-        let number = |relation: &Relation| format!("{}.{}", quoted(&relation.name), quoted(TransientRelation::NUMBER));
+        let number = |relation: &Relation| format!("{}.{}", ident(&relation.name), ident(TransientRelation::NUMBER));
         let mut first = 0;
         for relation in &self.relations {
             let columns = first..first + relation.def.columns.len();
@@ -100,7 +100,7 @@ impl Asked {
             let rows = rows.iter().map(part).collect::<std::result::Result<Vec<_>, _>>()?;
             let (with, name) = ctx.with_given(Arc::new(TransientRelation::numbered(&relation.def, rows, None)?));
             ctx = with;
-            from.push(format!("{} AS {}", quoted(&name), quoted(&relation.name)));
+            from.push(format!("{} AS {}", ident(&name), ident(&relation.name)));
             same.push(format!("{} = {}", number(&self.relations[0]), number(relation)));
         }
         let (from, same, order) = (from.join(", "), same.join(" AND "), number(&self.relations[0]));

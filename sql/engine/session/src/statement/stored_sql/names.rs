@@ -12,7 +12,7 @@ use sightline_syntax::parser;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 use sightline_types::ids::TypeId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::quote_qualified;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
 
@@ -21,7 +21,7 @@ use super::{BuildProbes, Rewriter, Site, list_tokens, rewrite_catalog};
 /// The changes of `catalog`, in which a type has a new name or schema. `before` still has the old ones.
 pub(crate) fn follow_type(before: &QueryContext, catalog: &TenantCatalog, new: &TypeDef) -> Result<Vec<Op>> {
     let schema = catalog.schema(new.schema).map_or("", |schema| &schema.name);
-    let name = format!("{}.{}", quote_ident(schema), quote_ident(&new.name));
+    let name = quote_qualified(schema, &new.name);
     rewrite_catalog(catalog, &mut TypeRename { before, oid: new.id.0, name })
 }
 

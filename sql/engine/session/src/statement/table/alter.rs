@@ -22,7 +22,7 @@ use sightline_storage::catalog::{IndexDef, PartitionExpr, TableDef, TableKind};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::definition::{AlterAction, AlterTable, Kind, Rename, RenameTo};
-use sightline_syntax::words::fold;
+use sightline_syntax::words::{fold, ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
@@ -307,14 +307,10 @@ fn add_checked(
 fn nulls(table: &TableDef, column: &str) -> MustBeEmpty {
     let text = format!("column \"{column}\" of relation \"{}\" contains null values", table.name);
     MustBeEmpty {
-        condition: format!("{} IS NULL", quoted(column)),
+        condition: format!("{} IS NULL", ident(column)),
         before: true,
         error: Error::new(SqlState::NOT_NULL_VIOLATION, text),
     }
-}
-
-fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 fn add(
@@ -520,9 +516,9 @@ fn alter_column(
 /// 3F000 if its schema is gone.
 pub(crate) fn name_all_rows(ctx: &QueryContext, table: &TableDef) -> Result<String> {
     if is_protected(ctx, table) || table.kind.is_external() {
-        return Ok(format!("{} AS {}", quoted(&plain_name(table.id)), quoted(&table.name)));
+        return Ok(format!("{} AS {}", ident(&plain_name(table.id)), ident(&table.name)));
     }
-    Ok(format!("{}.{}", quoted(&names::schema_by_id(ctx, table.schema)?.name), quoted(&table.name)))
+    Ok(qualified_ident(&names::schema_by_id(ctx, table.schema)?.name, &table.name))
 }
 
 /// True if the table has a row that fulfils the condition.

@@ -18,7 +18,7 @@ use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Result, SqlState};
 use sightline_types::ids::SchemaId;
-use sightline_types::keywords::quote_ident;
+use sightline_types::keywords::{quote_ident, quote_qualified};
 use sightline_types::object_kind::ObjectKind;
 use sqlparser::ast::{Expr, Query, Spanned, TableFactor, Visitor};
 use sqlparser::tokenizer::Span;
@@ -102,7 +102,7 @@ pub(crate) fn describe_followers(ctx: &QueryContext, oid: u32, schema: SchemaId,
     let read = views.iter().map(|view| view.id.0).chain([oid]);
     let objects = read.flat_map(|oid| ctx.snapshot.catalog.needing(oid)).map(AsRef::as_ref);
     let (old, schema) = (relation_shown(ctx, oid), ctx.snapshot.catalog.schema(schema)?);
-    let new = format!("{}.{}", quote_ident(&schema.name), quote_ident(name));
+    let new = quote_qualified(&schema.name, name);
     let detail = format!("They now read {new}, and would not read a new relation named {old}.");
     Some(describe(ctx, objects, "relation")?.detail(detail))
 }

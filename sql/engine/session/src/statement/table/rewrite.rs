@@ -16,6 +16,7 @@ use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ColumnId;
 
@@ -76,13 +77,9 @@ impl Rewrite {
         let using = self.retyped.iter().find(|(column, _)| *column == id).and_then(|(_, using)| using.as_ref());
         match using {
             Some(expr) => Some(format!("({expr})")),
-            None => old.column_by_id(id).map(|c| quoted(&c.name)),
+            None => old.column_by_id(id).map(|c| ident(&c.name)),
         }
     }
-}
-
-fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// What is wrong with a row that was there already is said otherwise than of a new one.

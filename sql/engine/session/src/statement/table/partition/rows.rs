@@ -12,11 +12,11 @@ use sightline_plan::{plan_query, run as run_plan};
 use sightline_scan::{Place, Places};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::TableId;
 
 use super::{find_current, invalidate_writes};
-use crate::exec::write::unique::quoted;
 use crate::exec::write::{TableWriter, Written};
 use crate::session::{PendingWrite, Session};
 use crate::statement::table::{no_new_rows, typed};
@@ -29,7 +29,7 @@ pub(super) async fn delete_rows(session: &mut Session, allowed: Allowed, root: T
     if stored.rows() == 0 {
         return Ok(());
     }
-    let [part, position, table] = [Place::PART, Place::POSITION, target_name(root).as_str()].map(quoted);
+    let [part, position, table] = [Place::PART, Place::POSITION, target_name(root).as_str()].map(ident);
     let query = parser::query(&format!("SELECT {part}, {position} FROM {table} WHERE {condition}"))?;
     let mut places = Places::new(stored.clone(), std::iter::empty());
     let mut rows = run_plan(&ctx, plan_query(&ctx, &query, &[])?, Vec::new()).await?;
@@ -48,8 +48,8 @@ pub(super) async fn copy_rows(
 ) -> Result<Written> {
     let table = find_current(after, table)?;
     let targets = (0..table.columns.len()).filter(|at| table.columns[*at].generated.is_none()).collect::<Vec<_>>();
-    let names = targets.iter().map(|at| quoted(&table.columns[*at].name)).collect::<Vec<_>>();
-    let query = parser::query(&format!("SELECT {} FROM {}", names.join(", "), quoted(&plain_name(table.id))))?;
+    let names = targets.iter().map(|at| ident(&table.columns[*at].name)).collect::<Vec<_>>();
+    let query = parser::query(&format!("SELECT {} FROM {}", names.join(", "), ident(&plain_name(table.id))))?;
     let planned = plan_query(before, &query, &[])?;
     let columns = insert::source_columns(&planned);
     let mut writer = TableWriter::with_policies(after, &table, targets, &[])?;
