@@ -416,7 +416,7 @@ impl Settings {
         value::names(text)
     }
 
-    /// The text of a list of names.
+    /// The text of a list of names as it is stored. Unlike SHOW, it does not quote keywords.
     pub fn list(names: &[String]) -> String {
         names.iter().map(|name| quote_ignoring_keywords(name)).collect::<Vec<_>>().join(", ")
     }

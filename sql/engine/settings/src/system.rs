@@ -75,7 +75,7 @@ fn normalize_value(position: usize, values: &[String]) -> Result<String> {
     value::checked(setting, setting.name, values, setting.default, setting.default)
 }
 
-/// Checks that ALTER SYSTEM may give all sessions this setting. Returns the value as SHOW prints it.
+/// Checks that ALTER SYSTEM may give all sessions this setting. Returns the text to store.
 ///
 /// # Errors
 /// 42704 for an unknown name, 55P02 for a setting without a server-wide default, 22023 for an invalid value.
@@ -92,6 +92,7 @@ pub fn check_session_default(name: &str, values: Option<&[String]>) -> Result<Op
         _ if setting.name.starts_with("transaction_") || setting.name == "client_encoding" => {
             Err(refused().hint("Set it in the session."))
         }
+        _ if setting.kind == Kind::Names => Ok(values.map(Settings::list)),
         _ => values.map(|values| normalize_value(position, values)).transpose(),
     }
 }

@@ -4,7 +4,7 @@ use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_types::codec::{IntervalStyle, Style, interval, interval_input};
 use sightline_types::encoding::{Encoding, Named};
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::keywords::quote_ignoring_keywords;
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::IntervalFields;
 use sightline_types::zone::Zone;
 
@@ -23,7 +23,7 @@ pub(super) fn checked(
     initial: &str,
 ) -> Result<String> {
     let text = match setting.kind {
-        Kind::Names => return Ok(values.iter().map(|v| quote_ignoring_keywords(v)).collect::<Vec<_>>().join(", ")),
+        Kind::Names => return Ok(values.iter().map(|v| quote_ident(v)).collect::<Vec<_>>().join(", ")),
         Kind::DateStyle => return date_style(setting, &values.join(", "), present, initial),
         _ if values.len() > 1 => {
             return Err(invalid_parameter(format!("SET {} takes only one argument", setting.name)));

@@ -21,6 +21,7 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser::index::{AlterIndex, DropIndex, IndexStatement, Reindex};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::IndexId;
+use sightline_types::keywords::quote_ident;
 
 pub(super) use self::create::{choose_name, define_key};
 pub(super) use self::unique::check as check_unique;
@@ -134,7 +135,7 @@ fn drop(session: &mut Session, drop: &DropIndex) -> Result<()> {
         authorize(&ctx.identity, Action::ChangeTable(&def)).map_err(|_| {
             Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("must be owner of index {}", index.name))
         })?;
-        let (name, of) = (names::quoted(&index.name), names::quoted(&def.name));
+        let (name, of) = (quote_ident(&index.name), quote_ident(&def.name));
         if index.constraint.is_some() {
             let text = format!("cannot drop index {name} because constraint {} on table {of} requires it", index.name);
             let hint = format!("You can drop constraint {} on table {of} instead.", index.name);
@@ -318,7 +319,7 @@ fn comment_on_domain(session: &mut Session, name: &str, on: &ast::ObjectName, te
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a domain", def.name)));
     };
     let Some(check) = domain.checks.iter_mut().find(|c| c.name == name) else {
-        let text = format!("constraint \"{name}\" for domain {} does not exist", names::quoted(&def.name));
+        let text = format!("constraint \"{name}\" for domain {} does not exist", quote_ident(&def.name));
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, text));
     };
     check.comment = text.clone();

@@ -167,10 +167,3 @@ pub fn new_name(name: &str) -> Result<String> {
     let end = (0..=name.len().min(NAME_BYTES_MAX)).rev().find(|n| name.is_char_boundary(*n)).unwrap_or_default();
     Ok(name[..end].to_string())
 }
-
-/// A name as it would be written: in quotes if it needs them.
-pub(crate) fn quoted(name: &str) -> String {
-    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_';
-    let simple = name.chars().all(plain) && name.chars().next().is_some_and(|c| !c.is_ascii_digit());
-    if simple { name.to_string() } else { format!("\"{}\"", name.replace('"', "\"\"")) }
-}

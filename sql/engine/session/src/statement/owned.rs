@@ -18,6 +18,7 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{Drop, Kind};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, ObjectId, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
+use sightline_types::keywords::quote_ident;
 use sightline_types::privileges::Grantable;
 
 use super::tenant::change_meta;
@@ -93,23 +94,24 @@ fn elsewhere(ctx: &QueryContext, role: RoleId) -> Result<Vec<String>> {
     counted.collect()
 }
 
-/// `table t`, `schema s`: an object as messages call it.
+/// `table t`, `schema s`: an object as messages call it. PostgreSQL quotes relations and types there, but not schemas,
+/// columns, roles or servers.
 fn shown(ctx: &QueryContext, oid: u32) -> String {
     let catalog = &ctx.snapshot.catalog;
     if let Some(schema) = catalog.schema(SchemaId(oid)) {
-        return format!("schema {}", names::quoted(&schema.name));
+        return format!("schema {}", schema.name);
     }
     if let Some(routine) = describe_routine(ctx, oid) {
         return routine;
     }
     if let Ok(server) = Server::find_by_id(catalog, oid) {
-        return format!("server {}", names::quoted(&server.name));
+        return format!("server {}", server.name);
     }
     if let Some(def) = catalog.user_type(TypeId(oid)) {
         return format!("type {}", catalog.sql_type(def));
     }
     if let Some(def) = catalog.object(ObjectId(oid)) {
-        return format!("{} {}", def.kind.noun(), names::quoted(&def.name));
+        return format!("{} {}", def.kind.noun(), quote_ident(&def.name));
     }
     let kind = match (catalog.table(TableId(oid)), catalog.view(ViewId(oid))) {
         (Some(_), _) => "table",
@@ -134,10 +136,10 @@ fn defaults_shown(ctx: &QueryContext, default: &DefaultFor) -> String {
         | Grantable::Picture => "schemas",
     };
     let mut roles = ctx.meta.roles.values().chain(ctx.snapshot.catalog.roles.values());
-    let owner = roles.find(|r| r.id == default.owner).map(|r| names::quoted(&r.name)).unwrap_or_default();
+    let owner = roles.find(|r| r.id == default.owner).map(|r| r.name.as_str()).unwrap_or_default();
     let text = format!("default privileges on new {kind} belonging to role {owner}");
     match default.schema.and_then(|id| ctx.snapshot.catalog.schema(id)) {
-        Some(schema) => format!("{text} in schema {}", names::quoted(&schema.name)),
+        Some(schema) => format!("{text} in schema {}", schema.name),
         None => text,
     }
 }
@@ -148,7 +150,7 @@ fn column_name(catalog: &TenantCatalog, relation: u32, column: ColumnId) -> Stri
         let view = catalog.view(ViewId(relation))?;
         view.columns.get(usize::from(column.0).checked_sub(1)?).map(|(name, _)| name.clone())
     };
-    names::quoted(&of_table.or_else(of_view).unwrap_or_default())
+    of_table.or_else(of_view).unwrap_or_default()
 }
 
 /// The roles, whose rights the session must have.

@@ -9,6 +9,7 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser::definition::{Drop, Rename, RenameTo, SchemaStatement};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::SchemaId;
+use sightline_types::keywords::quote_ident;
 
 use super::{done, names, table, user_type};
 use crate::answer::Answer;
@@ -152,7 +153,7 @@ pub(super) fn drop(session: &mut Session, drop: &Drop) -> Result<Answer> {
 /// `table t`, `view v` of a schema, as messages call them.
 fn described(ctx: &QueryContext, schema: &SchemaDef) -> impl Iterator<Item = String> {
     let catalog = &ctx.snapshot.catalog;
-    let (id, prefix) = (schema.id, format!("{}.", names::quoted(&schema.name)));
+    let (id, prefix) = (schema.id, format!("{}.", quote_ident(&schema.name)));
     let prefix = if schema.name == "public" { String::new() } else { prefix };
     let tables = catalog.tables.values().filter(move |t| t.schema == id);
     let views = catalog.views.values().filter(move |v| v.schema == id);
@@ -163,19 +164,17 @@ fn described(ctx: &QueryContext, schema: &SchemaDef) -> impl Iterator<Item = Str
     let (view_prefix, type_prefix, sequence_prefix) = (prefix.clone(), prefix.clone(), prefix.clone());
     let object_prefix = prefix.clone();
     tables
-        .map(move |t| format!("{} {prefix}{}", t.kind.noun(), names::quoted(&t.name)))
-        .chain(views.map(move |v| format!("view {view_prefix}{}", names::quoted(&v.name))))
-        .chain(sequences.map(move |s| format!("sequence {sequence_prefix}{}", names::quoted(&s.name))))
+        .map(move |t| format!("{} {prefix}{}", t.kind.noun(), quote_ident(&t.name)))
+        .chain(views.map(move |v| format!("view {view_prefix}{}", quote_ident(&v.name))))
+        .chain(sequences.map(move |s| format!("sequence {sequence_prefix}{}", quote_ident(&s.name))))
         .chain(list_routines(ctx, id).into_iter().filter_map(move |oid| describe_routine(ctx, oid)))
-        .chain(types.map(move |t| format!("type {type_prefix}{}", names::quoted(&t.name))))
-        .chain(objects.map(move |o| format!("{} {object_prefix}{}", o.kind.noun(), names::quoted(&o.name))))
+        .chain(types.map(move |t| format!("type {type_prefix}{}", quote_ident(&t.name))))
+        .chain(objects.map(move |o| format!("{} {object_prefix}{}", o.kind.noun(), quote_ident(&o.name))))
 }
 
 fn not_empty(ctx: &QueryContext, schema: &SchemaDef) -> Error {
-    let lines = described(ctx, schema)
-        .map(|d| format!("{d} depends on schema {}", names::quoted(&schema.name)))
-        .collect::<Vec<_>>();
-    let text = format!("cannot drop schema {} because other objects depend on it", names::quoted(&schema.name));
+    let lines = described(ctx, schema).map(|d| format!("{d} depends on schema {}", schema.name)).collect::<Vec<_>>();
+    let text = format!("cannot drop schema {} because other objects depend on it", schema.name);
     Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, text)
         .detail(lines.join("\n"))
         .hint("Use DROP ... CASCADE to drop the dependent objects too.")

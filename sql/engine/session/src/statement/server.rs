@@ -7,8 +7,9 @@ use sightline_context::query::QueryContext;
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
+use sightline_types::keywords::quote_ident;
 
-use super::{names, table};
+use super::table;
 use crate::session::Session;
 
 /// # Errors
@@ -29,10 +30,10 @@ pub fn drop_server(session: &mut Session, server: &Server, cascade: bool) -> Res
     let tables = ForeignTable::list(catalog)?.into_iter().filter(|(_, foreign)| foreign.server == server.id);
     let tables = tables.map(|(table, _)| (table.id.0, format!("foreign table {}", relation_shown(&ctx, table.id.0))));
     let objects =
-        catalog.needing(server.id).map(|def| (def.id.0, format!("{} {}", def.kind.noun(), names::quoted(&def.name))));
+        catalog.needing(server.id).map(|def| (def.id.0, format!("{} {}", def.kind.noun(), quote_ident(&def.name))));
     let (oids, dependents): (Vec<u32>, Vec<String>) = tables.chain(objects).unzip();
     if !oids.is_empty() && !cascade {
-        let name = names::quoted(&server.name);
+        let name = &server.name;
         let lines = dependents.iter().map(|dependent| format!("{dependent} depends on server {name}"));
         let message = format!("cannot drop server {name} because other objects depend on it");
         return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message)

@@ -17,6 +17,7 @@ use sightline_syntax::parser::definition::{CommentOn, Drop, Kind, Rename, Rename
 use sightline_syntax::parser::user_type::{AlterType, CreateType, NewType, TypeAction};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TypeId;
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::{done, names, stored_sql, table};
@@ -196,11 +197,7 @@ fn alter_attribute(
     let tables = ctx.snapshot.catalog.tables.values();
     let used = tables.flat_map(|t| t.columns.iter().map(move |c| (t, c))).find(|(_, c)| c.ty.users().contains(&id));
     if let Some((table, column)) = used {
-        let text = format!(
-            "cannot alter type \"{shown}\" because column \"{}.{}\" uses it",
-            names::quoted(&table.name),
-            names::quoted(&column.name)
-        );
+        let text = format!("cannot alter type \"{shown}\" because column \"{}.{}\" uses it", table.name, column.name);
         return Err(Error::unsupported(text));
     }
     match action {
@@ -373,7 +370,7 @@ pub(super) fn drop_types(
         let columns = columns.filter(|(_, c)| c.ty.users().first() == Some(&def.id.0));
         let (arrays, plain): (Vec<_>, Vec<_>) = columns.partition(|(_, c)| matches!(c.ty, SqlType::Array(_)));
         let column = |(table, column): (&Arc<TableDef>, &ColumnDef)| {
-            let what = format!("column {} of table {}", names::quoted(&column.name), names::quoted(&table.name));
+            let what = format!("column {} of table {}", column.name, quote_ident(&table.name));
             (what, shown(&column.ty))
         };
         lines.extend(arrays.into_iter().map(column));
@@ -381,11 +378,11 @@ pub(super) fn drop_types(
             if going.iter().any(|t| t.id == other.id) {
                 continue;
             }
-            let name = names::quoted(&other.name);
+            let name = quote_ident(&other.name);
             match &other.body {
                 TypeBody::Composite(fields) => {
                     for (field, ty) in fields.iter().filter(|(_, ty)| ty.users().contains(&def.id.0)) {
-                        let column = format!("column {} of composite type {name}", names::quoted(field));
+                        let column = format!("column {field} of composite type {name}");
                         lines.push((column, shown(ty)));
                     }
                 }
@@ -395,7 +392,7 @@ pub(super) fn drop_types(
         }
         lines.extend(plain.into_iter().map(column));
         for view in catalog.views.values().filter(|v| v.depends_on.contains(&def.id.0)) {
-            lines.push((format!("view {}", names::quoted(&view.name)), shown(&own)));
+            lines.push((format!("view {}", quote_ident(&view.name)), shown(&own)));
         }
     }
     if cascade || lines.is_empty() {

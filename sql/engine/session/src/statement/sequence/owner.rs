@@ -11,6 +11,7 @@ use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{SchemaId, SequenceId, TableId};
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::bounds;
@@ -86,8 +87,8 @@ pub(crate) fn cannot_drop_identity(ctx: &QueryContext, id: SequenceId) -> Option
     let def = ctx.snapshot.catalog.sequence(id)?;
     let (table, owner) = owner(ctx, def).filter(|(_, owner)| owner.identity)?;
     let column = table.column_by_id(owner.column).map(|c| c.name.as_str()).unwrap_or_default();
-    let what = format!("column {} of table {}", names::quoted(column), names::quoted(&table.name));
-    let text = format!("cannot drop sequence {} because {what} requires it", names::quoted(&def.name));
+    let what = format!("column {column} of table {}", quote_ident(&table.name));
+    let text = format!("cannot drop sequence {} because {what} requires it", quote_ident(&def.name));
     let e = Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, text);
     Some(e.hint(format!("You can drop {what} instead.")))
 }

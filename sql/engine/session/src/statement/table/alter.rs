@@ -25,6 +25,7 @@ use sightline_syntax::parser::definition::{AlterAction, AlterTable, Kind, Rename
 use sightline_syntax::words::{fold, ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ColumnId, TableId};
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::create::{add_check, check_constraint, column_def, default_text, exists};
@@ -418,7 +419,7 @@ fn drop_depending(
     depending: &[String],
     cascade: bool,
 ) -> Result<()> {
-    let shown = |column: &str| format!("column {} of table {}", names::quoted(column), names::quoted(&table.name));
+    let shown = |column: &str| format!("column {column} of table {}", quote_ident(&table.name));
     let owned = sequence::owned(ctx, table.id).filter(|s| s.owned_by.is_some_and(|o| o.column == id));
     let owned = owned.map(|s| s.id).collect::<Vec<_>>();
     let mut lines =
@@ -427,8 +428,8 @@ fn drop_depending(
         if (other.id, column.id) != (table.id, id) {
             lines.push(format!(
                 "default value for column {} of table {} depends on {}",
-                names::quoted(&column.name),
-                names::quoted(&other.name),
+                column.name,
+                quote_ident(&other.name),
                 shown(name)
             ));
         }
@@ -610,7 +611,7 @@ pub(super) fn rename_table(
             let rename = ColumnRename { relation: segment.id.0, old: from, new: &to };
             let followers = readers::follow_column(&*session.context()?, rename)?;
             session.apply(allowed, std::iter::once(Op::PutTable(renamed)).chain(followers).collect())?;
-            let text = format!("the key column \"{from}\" of segment {} is also renamed", names::quoted(&segment.name));
+            let text = format!("the key column \"{from}\" of segment {} is also renamed", quote_ident(&segment.name));
             session.notice(Notice::new(SqlState::new("00000"), text));
             oids.push(segment.id.0);
         }

@@ -45,7 +45,7 @@ pub(super) fn drop(
     }
     if let Some(index) = table.indexes.iter().find(|i| i.constraint.is_some() && i.name == name) {
         let id = index.id;
-        let what = format!("constraint {name} on table {}", names::quoted(&table.name));
+        let what = format!("constraint {name} on table {}", quote_ident(&table.name));
         table.indexes.retain(|i| i.id != id || i.name != name);
         return drop_broken(session, ctx, table, &what, &format!("index {name}"), cascade);
     }
@@ -78,7 +78,7 @@ pub(crate) fn drop_broken(
     let mut others = others.collect::<Vec<_>>();
     others.sort_by_key(|(t, _)| t.id);
     let keys = own.chain(others.iter().map(|(t, f)| (f.name.clone(), t.name.clone()))).collect::<Vec<_>>();
-    let shown = keys.iter().map(|(key, of)| format!("constraint {key} on table {}", names::quoted(of)));
+    let shown = keys.iter().map(|(key, of)| format!("constraint {key} on table {}", quote_ident(of)));
     let shown = shown.collect::<Vec<_>>();
     if !shown.is_empty() && !cascade {
         let lines = shown.iter().map(|s| format!("{s} depends on {on}")).collect::<Vec<_>>();
@@ -204,8 +204,7 @@ pub(super) fn without_column(
     }
     table.indexes = kept;
     table.foreign_keys.retain(|f| !f.columns.contains(&id));
-    let quoted = names::quoted(&table.name);
-    let what = format!("column {} of table {quoted}", names::quoted(name));
+    let what = format!("column {name} of table {}", quote_ident(&table.name));
     drop_broken(session, ctx, table, &what, &what, cascade)
 }
 

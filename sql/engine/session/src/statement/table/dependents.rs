@@ -12,10 +12,10 @@ use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, SequenceId, TableId, ViewId};
+use sightline_types::keywords::quote_ident;
 
 use super::constraints::{still_needed, tell};
 use crate::session::Session;
-use crate::statement::names::quoted;
 use crate::statement::sequence::{cannot_drop_identity, defaults_of};
 
 /// Views that read any of these relations, directly or through other views, without those named; in an order in which
@@ -150,7 +150,7 @@ pub(super) fn without_defaults(defaults: &[DefaultOf<'_>]) -> Vec<TableDef> {
 pub(super) fn shown(ctx: &QueryContext, oid: u32) -> String {
     let catalog = &ctx.snapshot.catalog;
     if let Some(def) = catalog.object(ObjectId(oid)) {
-        return format!("{} {}", def.kind.noun(), quoted(&def.name));
+        return format!("{} {}", def.kind.noun(), quote_ident(&def.name));
     }
     if let Some(routine) = sightline_context::routine::describe_routine(ctx, oid) {
         return routine;
@@ -158,8 +158,8 @@ pub(super) fn shown(ctx: &QueryContext, oid: u32) -> String {
     if catalog.sequence(SequenceId(oid)).is_some() {
         return format!("sequence {}", relation_shown(ctx, oid));
     }
-    let table = catalog.tables.values().find(|t| t.id.0 == oid).map(|t| format!("table {}", quoted(&t.name)));
-    let view = || catalog.views.values().find(|v| v.id.0 == oid).map(|v| format!("view {}", quoted(&v.name)));
+    let table = catalog.tables.values().find(|t| t.id.0 == oid).map(|t| format!("table {}", quote_ident(&t.name)));
+    let view = || catalog.views.values().find(|v| v.id.0 == oid).map(|v| format!("view {}", quote_ident(&v.name)));
     table.or_else(view).unwrap_or_default()
 }
 
@@ -177,10 +177,10 @@ pub(super) fn refuse_or_tell(
         return Ok(());
     }
     let default = |(table, column, _): &DefaultOf<'_>| {
-        format!("default value for column {} of table {}", quoted(&column.name), relation_shown(ctx, table.id.0))
+        format!("default value for column {} of table {}", column.name, relation_shown(ctx, table.id.0))
     };
     if cascade {
-        let views = dependents.iter().map(|v| format!("view {}", quoted(&v.name)));
+        let views = dependents.iter().map(|v| format!("view {}", quote_ident(&v.name)));
         let keys = keys.iter().map(|(key, _)| key.clone());
         tell(session, &defaults.iter().map(default).chain(keys).chain(views).collect::<Vec<_>>());
         return Ok(());
@@ -191,7 +191,7 @@ pub(super) fn refuse_or_tell(
         for read in &view.depends_on {
             let reached = oids.contains(read) || dependents.iter().any(|d| d.id.0 == *read);
             if reached {
-                lines.push(format!("view {} depends on {}", quoted(&view.name), shown(ctx, *read)));
+                lines.push(format!("view {} depends on {}", quote_ident(&view.name), shown(ctx, *read)));
             }
         }
     }
@@ -209,7 +209,8 @@ fn referring(ctx: &QueryContext, oids: &[u32]) -> Vec<(String, u32)> {
     let catalog = &ctx.snapshot.catalog;
     let keys = oids.iter().flat_map(|oid| catalog.referring(TableId(*oid)).map(move |found| (found, *oid)));
     let keys = keys.filter(|((table, _), _)| !oids.contains(&table.id.0));
-    keys.map(|((table, key), oid)| (format!("constraint {} on table {}", key.name, quoted(&table.name)), oid)).collect()
+    keys.map(|((table, key), oid)| (format!("constraint {} on table {}", key.name, quote_ident(&table.name)), oid))
+        .collect()
 }
 
 /// Checks that the views that read these relations still plan, with the columns they had. `refused` makes the error of a

@@ -22,6 +22,7 @@ use sightline_syntax::words::fold;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::rewrite::Rewrite;
@@ -291,7 +292,7 @@ fn define_layout(arguments: &Arguments<'_>, old: &TableDef, time: &str, interval
     }
     if let Some(name) = arguments.read_text("partitioning_column")? {
         let count = arguments.require_text("number_partitions")?.parse::<u32>().unwrap_or_default();
-        let hash = sightline_syntax::parser::parse_expr(&format!("hash({}, {count})", names::quoted(&name)))?;
+        let hash = sightline_syntax::parser::parse_expr(&format!("hash({}, {count})", quote_ident(&name)))?;
         let hash = layout::partition_expr(&table, &hash)?;
         table.partition_by.push(hash);
     }

@@ -17,6 +17,7 @@ use sightline_storage::catalog::{IndexKey, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
 use super::alter::partitions_by;
@@ -99,7 +100,7 @@ fn castable(
             return Ok(());
         }
         let text = format!("column \"{name}\" cannot be cast automatically to type {to}");
-        let shown = crate::statement::names::quoted(name);
+        let shown = quote_ident(name);
         return Err(Error::new(SqlState::DATATYPE_MISMATCH, text)
             .hint(format!("You might need to specify \"USING {shown}::{to}\".")));
     };

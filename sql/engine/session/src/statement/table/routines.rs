@@ -21,7 +21,6 @@ use super::constraints::{still_needed, tell};
 use super::dependents::{shown, with_dependents};
 use super::{drop_column, drop_only_relations};
 use crate::session::Session;
-use crate::statement::names::quoted;
 
 fn qualify_over(ctx: &Arc<QueryContext>, expr: &Expr, table: Option<&TableDef>) -> Result<(Expr, Vec<Routine>)> {
     let columns = table.filter(|_| has_routines(&ctx.snapshot.catalog)).into_iter().flat_map(|table| &table.columns);
@@ -63,8 +62,8 @@ fn describe_object(ctx: &QueryContext, oid: u32) -> String {
 fn describe_expression(ctx: &QueryContext, expr: &StoredExpr) -> String {
     let owner = describe_object(ctx, expr.owner_oid());
     match expr {
-        StoredExpr::Default(_, column) => format!("default value for column {} of {owner}", quoted(column)),
-        StoredExpr::Generated(_, column) => format!("column {} of {owner}", quoted(column)),
+        StoredExpr::Default(_, column) => format!("default value for column {column} of {owner}"),
+        StoredExpr::Generated(_, column) => format!("column {column} of {owner}"),
         StoredExpr::Check(_, name) => format!("constraint {name} on {owner}"),
         StoredExpr::Index(_, index) => format!("index {}", relation_shown(ctx, index.0)),
         StoredExpr::DomainDefault(_) => format!("default value of {owner}"),

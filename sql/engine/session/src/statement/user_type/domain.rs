@@ -201,7 +201,7 @@ async fn look_through(
     let columns = || tables().flat_map(|t| t.columns.iter().map(move |c| (t, c)));
     let inside = |ty: &SqlType| ty.uses(domain.id.0) && !of_domain(ty, domain.id.0);
     if let Some((table, column)) = columns().find(|(_, c)| inside(&c.ty)) {
-        let (table, column) = (names::quoted(&table.name), names::quoted(&column.name));
+        let (table, column) = (&table.name, &column.name);
         let text = format!("cannot alter type \"{}\" because column \"{table}.{column}\" uses it", domain.name);
         return Err(Error::unsupported(text));
     }
