@@ -15,6 +15,7 @@ pub mod extension;
 #[cfg(feature = "storage-errors")]
 pub mod foreign;
 pub mod function_error;
+pub mod hex;
 pub mod ids;
 pub mod ipc;
 pub mod json;

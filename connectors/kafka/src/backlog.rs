@@ -11,6 +11,7 @@ use sightline_formats::Decoder;
 use sightline_types::codec::Style;
 use sightline_types::codec::datetime::write_timestamp;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::push_hex;
 
 use crate::position::Offsets;
 use crate::records::{Record, RecordBatch, Records};
@@ -186,8 +187,6 @@ fn format_key<'a>(key: &'a [u8], hex: &'a mut String) -> &'a str {
     }
     hex.clear();
     hex.push_str("\\x");
-    for byte in key {
-        write!(hex, "{byte:02x}").expect("a string accepts text");
-    }
+    push_hex(hex, key);
     hex
 }

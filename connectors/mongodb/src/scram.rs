@@ -11,10 +11,10 @@ use ring::{digest, hmac, pbkdf2};
 use sightline_connectors::failure::report_bad_response;
 use sightline_connectors::options::refuse_option;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::encode_hex;
 use sightline_types::password::random;
 
 use crate::connection::{Connection, report_bad_bson};
-use crate::values::write_hex;
 
 pub(crate) const SHA1: &str = "SCRAM-SHA-1";
 pub(crate) const SHA256: &str = "SCRAM-SHA-256";
@@ -25,7 +25,7 @@ pub(crate) async fn authenticate(connection: &mut Connection, uses_sha1: bool) -
     let server = connection.server.clone();
     let (user, password) = (server.options.require("user")?, server.options.require("password")?);
     let (mechanism, algorithm, derivation, password) = if uses_sha1 {
-        let hashed = write_hex(&Md5::digest(format!("{user}:mongo:{password}")));
+        let hashed = encode_hex(&Md5::digest(format!("{user}:mongo:{password}")));
         (SHA1, hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, pbkdf2::PBKDF2_HMAC_SHA1, hashed)
     } else {
         let prepared = stringprep::saslprep(password).map_err(|_| refuse_option("password", "valid for SASLprep"))?;

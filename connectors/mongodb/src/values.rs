@@ -9,6 +9,7 @@ use bson::{RawBsonRef, RawDocument};
 use sightline_connectors::database::RemoteColumn;
 use sightline_types::civil::civil_from_days;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::encode_hex;
 use sightline_types::sql_type::SqlType;
 
 pub(crate) const ID: &str = "_id";
@@ -98,7 +99,7 @@ fn write_value(value: RawBsonRef<'_>, ty: &SqlType) -> Result<String> {
             }
             Ok(format!("{{{}}}", items.join(",")))
         }
-        (RawBsonRef::Binary(binary), SqlType::Bytea) => Ok(format!("\\x{}", write_hex(binary.bytes))),
+        (RawBsonRef::Binary(binary), SqlType::Bytea) => Ok(format!("\\x{}", encode_hex(binary.bytes))),
         (RawBsonRef::Document(_) | RawBsonRef::Array(_), _) => write_json(value),
         _ => Ok(write_scalar(value)),
     }
@@ -118,7 +119,7 @@ fn write_scalar(value: RawBsonRef<'_>) -> String {
         RawBsonRef::DateTime(time) => write_time(time.timestamp_millis()),
         RawBsonRef::Timestamp(time) => ((u64::from(time.time) << 32) | u64::from(time.increment)).to_string(),
         RawBsonRef::Binary(binary) if binary.subtype == BinarySubtype::Uuid && binary.bytes.len() == 16 => {
-            [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| write_hex(&binary.bytes[group])).join("-")
+            [0..4, 4..6, 6..8, 8..10, 10..16].map(|group| encode_hex(&binary.bytes[group])).join("-")
         }
         RawBsonRef::Binary(binary) => STANDARD.encode(binary.bytes),
         RawBsonRef::RegularExpression(regex) => format!("/{}/{}", regex.pattern.as_str(), regex.options.as_str()),
@@ -132,11 +133,6 @@ fn write_time(milliseconds: i64) -> String {
     let (hour, minute, second, fraction) = (time / 3_600_000, time / 60_000 % 60, time / 1000 % 60, time % 1000);
     let (year, era) = if year > 0 { (year, "") } else { (1 - year, " BC") };
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{fraction:03}Z{era}")
-}
-
-pub(crate) fn write_hex(bytes: &[u8]) -> String {
-    let digit = |nibble: u8| char::from(b"0123456789abcdef"[usize::from(nibble)]);
-    bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]).collect()
 }
 
 fn write_json(value: RawBsonRef<'_>) -> Result<String> {

@@ -1,10 +1,11 @@
 //! Writes the SELECT of a scan. A condition is sent only if it means exactly the same on both sides.
 
 use sightline_connectors::database::{Comparison, Condition, RemoteColumn, RemoteName, Scan};
+use sightline_types::hex::push_hex;
 use sightline_types::sql_type::SqlType;
 
 use crate::rows::Field;
-use crate::values::{code, push_hex};
+use crate::values::code;
 
 /// The `decimals` of a float without a declared scale. With a scale, MySQL compares with a tolerance.
 const FLOATING_DECIMALS: u8 = 31;

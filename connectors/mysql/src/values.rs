@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::push_hex;
 use sightline_types::sql_type::SqlType;
 
 /// The type codes of the protocol.
@@ -52,11 +53,6 @@ pub(crate) fn choose_bit_type(bits: u32) -> SqlType {
 
 pub(crate) fn push_display(out: &mut String, value: impl std::fmt::Display) {
     write!(out, "{value}").expect("a string accepts any text");
-}
-
-pub(crate) fn push_hex(out: &mut String, bytes: &[u8]) {
-    let digit = |nibble: u8| char::from(b"0123456789abcdef"[usize::from(nibble)]);
-    out.extend(bytes.iter().flat_map(|byte| [digit(byte >> 4), digit(byte & 15)]));
 }
 
 pub(crate) fn push_bytea(out: &mut String, bytes: &[u8]) {

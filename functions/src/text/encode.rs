@@ -9,6 +9,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use datafusion_common::Result;
 use sightline_types::function_error::FunctionError;
+use sightline_types::hex::encode_hex;
 
 use crate::error::refuse;
 use crate::udf::{Call, Form, Function, Type};
@@ -52,7 +53,7 @@ fn encode(call: &Call) -> Result<ArrayRef> {
 
 fn encoded(bytes: &[u8], format: Format) -> String {
     match format {
-        Format::Hex => hex(bytes),
+        Format::Hex => encode_hex(bytes),
         Format::Base64 => {
             let whole = BASE64_STANDARD.encode(bytes);
             let lines = whole.as_bytes().chunks(LINE).map(|line| std::str::from_utf8(line).unwrap_or_default());
@@ -70,12 +71,6 @@ fn encoded(bytes: &[u8], format: Format) -> String {
             out
         }
     }
-}
-
-pub(super) fn hex(bytes: &[u8]) -> String {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
-    let digit = |n: u8| char::from(DIGITS[usize::from(n & 15)]);
-    bytes.iter().flat_map(|b| [digit(b >> 4), digit(*b)]).collect()
 }
 
 fn decode(call: &Call) -> Result<ArrayRef> {

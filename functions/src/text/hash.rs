@@ -6,8 +6,8 @@ use datafusion_common::Result;
 use md5::Md5;
 use sha2::digest::Digest;
 use sha2::{Sha224, Sha256, Sha384, Sha512};
+use sightline_types::hex::encode_hex;
 
-use super::encode::hex;
 use crate::udf::{Call, Form, Function, Type};
 
 pub(super) const MD5: Function = Function::new(
@@ -16,11 +16,11 @@ pub(super) const MD5: Function = Function::new(
     &[
         Form::new(&[Type::Text], Type::Text, |call| {
             let texts = call.text(0);
-            call.map_text(|row| Ok(Some(hex(&Md5::digest(texts.value(row).as_bytes())))))
+            call.map_text(|row| Ok(Some(encode_hex(&Md5::digest(texts.value(row).as_bytes())))))
         }),
         Form::new(&[Type::Bytea], Type::Text, |call| {
             let values = call.bytes(0);
-            call.map_text(|row| Ok(Some(hex(&Md5::digest(values.value(row))))))
+            call.map_text(|row| Ok(Some(encode_hex(&Md5::digest(values.value(row))))))
         }),
     ],
 );

@@ -24,6 +24,7 @@ use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
 use sightline_macros::boxed;
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
+use sightline_types::hex::encode_hex;
 use tokio::sync::OnceCell;
 use tracing::warn;
 
@@ -208,14 +209,10 @@ fn items<'a>(of: &'a Endpoint, option: &str) -> Vec<&'a str> {
         .collect()
 }
 
-fn to_hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// A digest of what a receiver counts its rate limit by: the URL with its credentials. None for a channel without a URL.
 pub(crate) fn digest_address(channel: &Endpoint) -> Option<String> {
     let mut url = Url::parse(channel.reveal("url")?).ok()?;
     url.set_fragment(None);
     let address = format!("{url} {:?} {:?}", channel.reveal("authorization"), channel.reveal("routing_key"));
-    Some(to_hex(ring::digest::digest(&ring::digest::SHA256, address.as_bytes()).as_ref()))
+    Some(encode_hex(ring::digest::digest(&ring::digest::SHA256, address.as_bytes()).as_ref()))
 }

@@ -3,8 +3,9 @@
 use serde_json::{Value, json};
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::template::Message;
+use sightline_types::hex::encode_hex;
 
-use super::{Outbound, cut, to_hex};
+use super::{Outbound, cut};
 
 const SUMMARY_BYTES_MAX: usize = 1024;
 /// An event may have 512 KB.
@@ -32,7 +33,7 @@ pub(super) async fn send(outbound: &Outbound, delivery: &Delivery, now_us: i64) 
 fn build_dedup_key(message: &Message, instance: &Value) -> String {
     let identity =
         json!([message.fields["database"], message.fields["alert"], instance["episode_id"], instance["labels"]]);
-    to_hex(&ring::digest::digest(&ring::digest::SHA256, identity.to_string().as_bytes()).as_ref()[..16])
+    encode_hex(&ring::digest::digest(&ring::digest::SHA256, identity.to_string().as_bytes()).as_ref()[..16])
 }
 
 fn build_payload(message: &Message, instance: &Value) -> Value {

@@ -9,10 +9,11 @@ use serde_json::{Map, Value, json};
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
 use sightline_sql::watch::template::Message;
+use sightline_types::hex::encode_hex;
 
 use super::chat::Chat;
 use super::shorten::shorten;
-use super::{Outbound, permanent, to_hex};
+use super::{Outbound, permanent};
 
 /// Returns the HTTP status.
 pub(super) async fn send(outbound: &Outbound, delivery: &Delivery, now_us: i64) -> Result<u16, Failure> {
@@ -95,7 +96,7 @@ fn signed(mut request: RequestBuilder, channel: &Endpoint, mut body: String, now
             body = format!("{members}{comma}\"timestamp\":\"{seconds}\",\"sign\":\"{signature}\"}}");
         }
         (_, Some(secret)) => {
-            let hex = to_hex(sign(secret, &format!("{seconds}.{body}")).as_ref());
+            let hex = encode_hex(sign(secret, &format!("{seconds}.{body}")).as_ref());
             request = request
                 .header("X-Sightline-Timestamp", seconds)
                 .header("X-Sightline-Signature", format!("sha256={hex}"));

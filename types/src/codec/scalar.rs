@@ -1,6 +1,7 @@
 //! The small types: boolean, integers, oid, uuid, bytea, and the checks of text.
 
 use crate::error::{Error, Result, SqlState};
+use crate::hex::encode_byte;
 
 /// `invalid input syntax for type integer: "x"`.
 pub fn invalid_syntax(ty: &str, text: &str) -> Error {
@@ -84,15 +85,13 @@ pub fn write_int(out: &mut Vec<u8>, v: i64) {
     super::datetime::push_padded(out, v.unsigned_abs(), 1);
 }
 
-const HEX: &[u8; 16] = b"0123456789abcdef";
-
 /// Writes a uuid.
 pub fn write_uuid(out: &mut Vec<u8>, v: &[u8]) {
     for (i, b) in v.iter().enumerate() {
         if matches!(i, 4 | 6 | 8 | 10) {
             out.push(b'-');
         }
-        out.extend_from_slice(&[HEX[usize::from(b >> 4)], HEX[usize::from(b & 15)]]);
+        out.extend_from_slice(&encode_byte(*b));
     }
 }
 
@@ -130,7 +129,7 @@ pub fn write_bytea(out: &mut Vec<u8>, v: &[u8], hex: bool) {
     if hex {
         out.extend_from_slice(b"\\x");
         for b in v {
-            out.extend_from_slice(&[HEX[usize::from(b >> 4)], HEX[usize::from(b & 15)]]);
+            out.extend_from_slice(&encode_byte(*b));
         }
         return;
     }

@@ -4,12 +4,13 @@ use encoding_rs::Encoding;
 use sightline_connectors::failure::report_bad_response;
 use sightline_types::civil::civil_from_days;
 use sightline_types::error::{Error, Result};
+use sightline_types::hex::push_hex;
 use sightline_types::sql_type::SqlType;
 
 use super::json::push_json;
 use crate::catalog::Column;
 use crate::reader::Reader;
-use crate::values::{code, push_bytea, push_date, push_display, push_hex, push_time, report_bad_text};
+use crate::values::{code, push_bytea, push_date, push_display, push_time, report_bad_text};
 
 /// How a column is stored, from the log's table map.
 #[derive(Clone, Copy)]

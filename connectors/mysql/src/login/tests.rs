@@ -15,6 +15,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use sightline_types::error::SqlState;
+use sightline_types::hex::encode_hex;
 
 use super::{CACHING_SHA2, NATIVE, encrypt_password, scramble_password};
 
@@ -59,7 +60,7 @@ fn encrypt(password: &str, pem: &str) -> Result<String, SqlState> {
 /// The scramble in hexadecimal.
 fn scramble(plugin: &[u8], password: &str) -> String {
     let bytes = scramble_password(plugin, password.as_bytes(), NONCE).unwrap();
-    Vec::from_iter(bytes.iter().map(|byte| format!("{byte:02x}"))).concat()
+    encode_hex(bytes)
 }
 
 fn decode_pem(pem: &str) -> Vec<u8> {

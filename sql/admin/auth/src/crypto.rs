@@ -8,6 +8,7 @@ use jsonwebtoken::signature::{Error as SignatureError, Signer, Verifier};
 use jsonwebtoken::{Algorithm, AlgorithmFamily, DecodingKey, DecodingKeyKind, EncodingKey};
 use ring::rand::SystemRandom;
 use ring::signature::{self, EcdsaKeyPair, RsaKeyPair, RsaParameters, UnparsedPublicKey, VerificationAlgorithm};
+use sightline_types::hex::encode_hex;
 
 static PROVIDER: CryptoProvider = CryptoProvider {
     signer_factory: create_signer,
@@ -133,10 +134,6 @@ impl JwtVerifier for RingVerifier {
 /// Some providers publish a modulus with a sign byte, which ring refuses.
 fn trim_leading_zeros(number: &[u8]) -> &[u8] {
     &number[number.iter().take_while(|byte| **byte == 0).count()..]
-}
-
-pub(crate) fn encode_hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// The SHA-256 of a text, in hex. It protects random credentials only, not passwords.

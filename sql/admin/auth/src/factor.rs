@@ -9,11 +9,12 @@ use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_types::error::Result;
+use sightline_types::hex::encode_hex;
 use sightline_types::ids::{ObjectId, RoleId, TenantId};
 use sightline_types::password;
 use sightline_types::secret::Secret;
 
-use crate::crypto::{encode_hex, hash_text, is_same_secret};
+use crate::crypto::{hash_text, is_same_secret};
 use crate::realm::{Realm, TRIES_MAX, commit_meta, report_contention};
 use crate::tokens::{NO_TENANT, unseal};
 use crate::totp::{compute_step, encode_base32, find_step};

@@ -10,11 +10,12 @@ use sightline_context::login::{Claims, Login, Method, Scope};
 use sightline_context::stored::Stored;
 use sightline_storage::catalog::RoleDef;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::encode_hex;
 use sightline_types::ids::{RoleId, TenantId};
 use sightline_types::password::{self, Verifier};
 use sightline_types::secret::Secret;
 
-use crate::crypto::{encode_hex, hash_text, is_same_secret};
+use crate::crypto::{hash_text, is_same_secret};
 use crate::realm::{Proof, Realm};
 
 const PREFIX: &str = "sl_";

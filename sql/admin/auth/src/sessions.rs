@@ -14,11 +14,12 @@ use sightline_macros::boxed;
 use sightline_storage::catalog::RoleDef;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
+use sightline_types::hex::encode_hex;
 use sightline_types::ids::{RoleId, TenantId};
 use sightline_types::password;
 use sightline_types::secret::Secret;
 
-use crate::crypto::{encode_hex, hash_text, is_same_secret};
+use crate::crypto::{hash_text, is_same_secret};
 use crate::realm::{Proof, Realm, TRIES_MAX, report_contention};
 use crate::tokens::{AccessClaims, TokenSigner};
 use crate::{factor, oidc};

@@ -18,6 +18,7 @@ use sightline_context::stored::encode_value;
 use sightline_storage::catalog::TenantDef;
 use sightline_storage::cluster::LEVEL;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::encode_hex;
 use sightline_types::secret::Secret;
 
 use crate::location::{Location, run_blocking};
@@ -331,7 +332,7 @@ pub(crate) fn split_document<'a>(location: &str, file: &str, bytes: &'a [u8]) ->
 fn compute_checksum(id: &str, file: &str, bytes: &[u8]) -> String {
     let mut context = digest::Context::new(&digest::SHA256);
     [id.as_bytes(), b"/", file.as_bytes(), b"\n", bytes].into_iter().for_each(|piece| context.update(piece));
-    context.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    encode_hex(context.finish().as_ref())
 }
 
 /// The backup's random id is the salt, so each backup has a key of its own.

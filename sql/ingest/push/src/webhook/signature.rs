@@ -4,6 +4,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use ring::digest::{SHA256, digest};
 use ring::hmac::{self, HMAC_SHA256, Key};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::hex::encode_hex;
 use sightline_types::secret::Secret;
 
 /// How far a signed timestamp may be from the server's clock.
@@ -149,5 +150,5 @@ fn decode_hex(text: &str) -> Option<Vec<u8>> {
 
 /// The SHA-256 of a body, in hex.
 pub(super) fn hash_body(body: &[u8]) -> String {
-    digest(&SHA256, body).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    encode_hex(digest(&SHA256, body).as_ref())
 }
