@@ -3,13 +3,13 @@
 //! A tenant's log is an [internal table](TableDef::is_internal). Applying [`Op::Audit`](crate::command::Op::Audit) numbers and hashes
 //! its events, so every replica computes the same chain and concurrent commands never conflict over it.
 
-use std::fmt::Write;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, Int64Array, RecordBatch, StringArray, TimestampMicrosecondArray};
 use bytes::Bytes;
 use prost::Message;
 use ring::digest::{Context, SHA256};
+use sightline_types::hex::push_hex;
 
 use crate::catalog::{PartitionExpr, TableDef};
 use crate::error::{Error, Result};
@@ -181,9 +181,7 @@ impl Link {
             digest.update(field.as_bytes());
         }
         self.hash.clear();
-        for byte in digest.finish().as_ref() {
-            let _ = write!(self.hash, "{byte:02x}");
-        }
+        push_hex(&mut self.hash, digest.finish().as_ref());
     }
 }
 

@@ -6,6 +6,7 @@ use ring::aead::{AES_256_GCM, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf;
 use ring::rand::{SecureRandom, SystemRandom};
 use sightline_types::error::{Error, Result};
+use sightline_types::hex::encode_hex;
 
 /// The size of an authentication tag.
 pub(crate) const TAG_BYTES: usize = 16;
@@ -43,7 +44,7 @@ impl Key {
 
     /// Identifies the key without revealing it.
     pub fn fingerprint(&self) -> String {
-        self.derive("fingerprint", &[]).0[..8].iter().map(|byte| format!("{byte:02x}")).collect()
+        encode_hex(&self.derive("fingerprint", &[]).0[..8])
     }
 
     pub fn build_cipher(&self) -> LessSafeKey {
