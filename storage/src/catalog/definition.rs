@@ -14,12 +14,15 @@ use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL, SOURCES_LEVEL,
 };
 
+/// The kind of an API key. Its subject is the role.
+pub const API_KEY_KIND: &str = "api key";
+
 /// The kind that makes its subject a partition. Its name is the OID of the parent.
 pub const PARTITION_KIND: &str = "partition bound";
 
 /// The kinds that a server of feature level 3 knows. Any other kind needs a higher level, so none can be forgotten.
 const LEVEL_3_KINDS: [&str; 19] = [
-    "api key",
+    API_KEY_KIND,
     "column attributes",
     "column mask",
     "identity provider",

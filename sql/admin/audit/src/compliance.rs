@@ -15,6 +15,7 @@ use sightline_context::resolve::is_temporary;
 use sightline_context::settings::find_audit_retention_us;
 use sightline_context::stored::decode_value;
 use sightline_storage::catalog::access::EVERYBODY;
+use sightline_storage::catalog::definition::API_KEY_KIND;
 use sightline_storage::catalog::{RoleDef, TableDef};
 use sightline_storage::records::RecordKind;
 use sightline_types::codec::datetime::US_PER_DAY;
@@ -35,8 +36,6 @@ pub(crate) const RELATION: SystemRelation = SystemRelation::new(
     "The rows of `sys.compliance_report()`. For those who may read the audit log.",
 );
 
-/// The kinds of the definitions of authentication, which are stored and so never change.
-const API_KEY: &str = "api key";
 const SECOND_FACTOR: &str = "second factor";
 const NETWORK_ASSIGNMENT: &str = "network policy assignment";
 
@@ -151,7 +150,7 @@ fn check_role(ctx: &QueryContext, role: &RoleDef, findings: &mut Findings) -> Re
     findings.add(role.create_role && !is_admin, CREATE_ROLE, &role.name, || format!("ALTER ROLE {name} NOCREATEROLE"));
     let bypasses = !role.superuser && has_bypass(&ctx.meta, catalog, role.id);
     findings.add(bypasses, BYPASS, &role.name, || format!("ALTER ROLE {name} NOBYPASSRLS"));
-    for found in catalog.definitions.list_subject(API_KEY, role.id.0) {
+    for found in catalog.definitions.list_subject(API_KEY_KIND, role.id.0) {
         let key = decode_value::<Key>(&found.value)?;
         findings.add(key.valid_until.is_none(), ETERNAL_KEY, &key.name, || {
             "Replace it with a key that has VALID UNTIL.".to_owned()

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::login::{Claims, Login, Method, Scope};
 use sightline_context::stored::Stored;
 use sightline_storage::catalog::RoleDef;
+use sightline_storage::catalog::definition::API_KEY_KIND;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::hex::encode_hex;
 use sightline_types::ids::{RoleId, TenantId};
@@ -44,7 +45,7 @@ pub(crate) struct ApiKey {
 }
 
 impl Stored for ApiKey {
-    const KIND: &'static str = "api key";
+    const KIND: &'static str = API_KEY_KIND;
 }
 
 /// What a key allows.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
+use sightline_storage::catalog::definition::API_KEY_KIND;
 use sightline_storage::catalog::{Definition, MetaCatalog, RoleDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_types::ids::{HIDDEN_SCHEMA, ObjectId, RoleId, SchemaId, SequenceId, TableId, TypeId, ViewId};
@@ -42,7 +43,7 @@ struct KeyFacts {
 
 impl KeyFacts {
     fn read(definition: &Definition) -> Option<KeyFacts> {
-        (definition.kind == "api key").then(|| decode_value(&definition.value).ok())?
+        (definition.kind == API_KEY_KIND).then(|| decode_value(&definition.value).ok())?
     }
 
     fn describe(&self) -> String {
