@@ -59,8 +59,7 @@ fn encrypt(password: &str, pem: &str) -> Result<String, SqlState> {
 
 /// The scramble in hexadecimal.
 fn scramble(plugin: &[u8], password: &str) -> String {
-    let bytes = scramble_password(plugin, password.as_bytes(), NONCE).unwrap();
-    encode_hex(bytes)
+    encode_hex(&scramble_password(plugin, password.as_bytes(), NONCE).unwrap())
 }
 
 fn decode_pem(pem: &str) -> Vec<u8> {

@@ -36,6 +36,7 @@ pub(crate) const RELATION: SystemRelation = SystemRelation::new(
     "The rows of `sys.compliance_report()`. For those who may read the audit log.",
 );
 
+/// The kinds of the definitions of authentication, which are stored and so never change.
 const SECOND_FACTOR: &str = "second factor";
 const NETWORK_ASSIGNMENT: &str = "network policy assignment";
 

@@ -10,8 +10,6 @@
 
 pub(crate) mod overtaken;
 
-use sightline_context::protect::policy;
-use sightline_syntax::words::ident;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, OnceLock};
 
@@ -20,6 +18,7 @@ use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use futures::TryStreamExt;
 use sightline_context::masking::list_hidden;
+use sightline_context::protect::policy;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{plain_name, written_name};
 use sightline_plan::{plan_query, run as run_plan};
@@ -28,6 +27,7 @@ use sightline_storage::command::Op;
 use sightline_storage::keys::{KeyHasher, KeySearch};
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_syntax::parser;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Object, Result, SqlState};
 use sightline_types::ids::{ColumnId, IndexId, TableId};
 

@@ -1,17 +1,17 @@
 //! Whether the rows that are there keep to a unique index.
 
-use sightline_context::protect::is_protected;
-use sightline_syntax::words::ident;
 use std::sync::Arc;
 
 use arrow::array::AsArray;
 use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use futures::TryStreamExt;
+use sightline_context::protect::is_protected;
 use sightline_context::query::QueryContext;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::{IndexDef, IndexKey, TableDef};
 use sightline_syntax::parser;
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Object, Result, SqlState};
 
 use crate::statement::names;
