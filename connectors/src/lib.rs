@@ -11,6 +11,7 @@ pub mod failure;
 pub mod memory;
 pub mod network;
 pub mod options;
+pub mod scram;
 pub mod stream;
 
 use std::sync::Arc;
