@@ -14,7 +14,7 @@ use sightline_session::hooks::FeatureStatements;
 use sightline_session::session::Session;
 use sightline_session::statement::{done, names};
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::feature::FeatureStatement;
+use sightline_syntax::parser::feature::{Audit, FeatureStatement};
 use sightline_syntax::parser::object::object_name;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
@@ -89,6 +89,10 @@ impl fmt::Debug for Push {
 impl FeatureStatement for Push {
     fn command(&self) -> &'static str {
         "PUSH"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Write
     }
 
     fn inserts_rows(&self) -> bool {

@@ -12,11 +12,12 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_syntax::parser::copy::CopySource;
+use sightline_syntax::parser::feature::Audit;
 use sightline_syntax::parser::maintain::Maintain;
 use sightline_syntax::parser::{Body, Statement};
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::class::{Audit, classify_statement};
+use super::class::classify_statement;
 use super::transaction::Transaction;
 use super::{Prepared, Session};
 use crate::answer::{Answer, RowsTag};

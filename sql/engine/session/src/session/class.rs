@@ -4,9 +4,8 @@
 use sightline_context::login::Scope;
 use sightline_context::meter::Weight;
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::feature::FeatureStatement;
-use sightline_syntax::parser::feature::pack::PackCall;
 use sightline_syntax::parser::feature::quota::QuotaStatement;
+use sightline_syntax::parser::feature::{Audit, FeatureStatement};
 use sightline_syntax::parser::maintain::Maintain;
 use sightline_syntax::parser::notify::Notify;
 use sightline_syntax::parser::object::Verb;
@@ -23,18 +22,6 @@ pub(super) struct StatementClass {
     pub(super) runs_on_replica: bool,
     pub(super) weight: Weight,
     pub(super) audit: Audit,
-}
-
-/// The audit event of a statement that succeeds.
-#[derive(Clone, Copy)]
-pub(super) enum Audit {
-    /// Reads get their events where plans start.
-    None,
-    /// If it leaves operations in the transaction.
-    Change(&'static str),
-    Always(&'static str),
-    /// If writes are audited.
-    Write,
 }
 
 const READING_SCOPES: &[Scope] = &[Scope::Read, Scope::Endpoints, Scope::Write, Scope::All];
@@ -127,19 +114,12 @@ fn classify_object(kind: ObjectKind, verb: &Verb) -> StatementClass {
     StatementClass { audit, could_widen, ..DEFINITION }
 }
 
-/// So is the statement of a new feature.
+/// The statement of a new feature is refused to a session with claims.
 fn classify_feature(statement: &dyn FeatureStatement) -> StatementClass {
-    let has_word = |words: &[&str]| statement.command().split(' ').any(|word| words.contains(&word));
-    let audit = match () {
-        () if statement.inserts_rows() => return INSERT,
-        () if statement.downcast::<PackCall>().is_some() => DEFINITION.audit,
-        // ERASE commits its event with its own command.
-        () if has_word(&["SHOW", "ERASE"]) => Audit::None,
-        () if has_word(&["BACKUP", "RESTORE", "ARCHIVE"]) => Audit::Always("backup"),
-        () if has_word(&["KEY", "SESSION"]) => Audit::Always("credential"),
-        () if has_word(&["ROLE", "CALL"]) => Audit::Always("role"),
-        () => Audit::Always("ddl"),
-    };
+    let audit = statement.audit_event();
+    if statement.inserts_rows() {
+        return StatementClass { audit, ..INSERT };
+    }
     // Nobody is locked out of lifting a quota.
     let weight = if statement.downcast::<QuotaStatement>().is_some() { Weight::Free } else { Weight::Request };
     StatementClass { audit, weight, ..ADMINISTRATION }

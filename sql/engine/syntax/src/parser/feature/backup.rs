@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::expression;
 use crate::parser::tokens::{expect, is_word, name, one_of, plain_value, string, words};
 
@@ -47,6 +47,17 @@ impl FeatureStatement for BackupStatement {
             BackupVerb::RestoreTenant { .. } | BackupVerb::RestoreCluster => "RESTORE",
             BackupVerb::Verify => "VERIFY BACKUP",
             BackupVerb::Show => "SHOW BACKUPS",
+        }
+    }
+
+    fn audit_event(&self) -> Audit {
+        match self.verb {
+            BackupVerb::Backup(_)
+            | BackupVerb::StopArchive(_)
+            | BackupVerb::RestoreTenant { .. }
+            | BackupVerb::RestoreCluster
+            | BackupVerb::Verify => Audit::Always("backup"),
+            BackupVerb::Show => Audit::None,
         }
     }
 

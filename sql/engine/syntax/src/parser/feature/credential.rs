@@ -8,7 +8,7 @@ use sightline_types::secret::Secret;
 use sqlparser::parser::{Parser, ParserError};
 
 pub use self::key::UnboundKey;
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tokens::{self, is_word, one_of, words};
 use crate::words::ident;
 
@@ -73,6 +73,18 @@ impl FeatureStatement for CredentialStatement {
             Self::EnableRegistration { .. } => "ENABLE REGISTRATION",
             Self::DisableRegistration => "DISABLE REGISTRATION",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always(match self {
+            Self::CreateKey(_)
+            | Self::AlterKey { .. }
+            | Self::DropKey { .. }
+            | Self::DropSession { .. }
+            | Self::DropSessions { .. } => "credential",
+            Self::EnrollTotp { .. } | Self::ConfirmTotp { .. } | Self::ResetTotp { .. } => "role",
+            Self::EnableRegistration { .. } | Self::DisableRegistration => "ddl",
+        })
     }
 
     fn redact(&self) -> Option<String> {

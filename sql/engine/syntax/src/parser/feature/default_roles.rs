@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::pass;
 use crate::parser::tokens::is_word;
 
@@ -15,6 +15,10 @@ pub struct CreateDefaultRoles;
 impl FeatureStatement for CreateDefaultRoles {
     fn command(&self) -> &'static str {
         "CALL"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("role")
     }
 }
 

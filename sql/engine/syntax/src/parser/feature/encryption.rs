@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use sqlparser::parser::Parser;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::pass;
 use crate::parser::tokens::{expect, is_word, name};
 
@@ -18,6 +18,10 @@ pub struct RotateKey {
 impl FeatureStatement for RotateKey {
     fn command(&self) -> &'static str {
         if self.tenant.is_some() { "ALTER TENANT" } else { "ALTER SYSTEM" }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 
     fn runs_alone(&self) -> bool {

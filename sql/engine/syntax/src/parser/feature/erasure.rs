@@ -9,7 +9,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::pack::parse_literal;
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tokens::{expect, object, peek_parameter, words};
 
 #[derive(Clone, Debug)]
@@ -31,6 +31,11 @@ pub enum KeyValue {
 impl FeatureStatement for Erase {
     fn command(&self) -> &'static str {
         "ERASE"
+    }
+
+    fn audit_event(&self) -> Audit {
+        // It commits its event with its own command.
+        Audit::None
     }
 
     fn redact(&self) -> Option<String> {

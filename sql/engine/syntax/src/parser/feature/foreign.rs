@@ -6,7 +6,7 @@ use sqlparser::ast::{ColumnDef, ColumnOption, ColumnOptionDef, ObjectName};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::definition::{AlterAction, RenameTo, alter_action};
 use crate::parser::object::{OptionValue, Reference, parts};
 use crate::parser::tokens::{self, is_word, one_of, words};
@@ -132,6 +132,10 @@ impl FeatureStatement for ForeignStatement {
             Self::Import(_) => "IMPORT FOREIGN SCHEMA",
             Self::Wrapper { command, .. } => command,
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 
     /// A password that is written as a literal is refused, but must not be shown either.

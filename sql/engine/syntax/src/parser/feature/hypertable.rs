@@ -4,7 +4,7 @@ use sqlparser::ast::{
     Expr, FunctionArg, FunctionArguments, GroupByExpr, ObjectName, Query, SelectItem, SetExpr, TableFactor,
 };
 
-use super::FeatureStatement;
+use super::{Audit, FeatureStatement};
 use crate::words::fold;
 
 const NAMES: [&str; 3] = ["create_hypertable", "add_retention_policy", "remove_retention_policy"];
@@ -29,6 +29,10 @@ pub enum Output {
 impl FeatureStatement for HypertableCall {
     fn command(&self) -> &'static str {
         "ALTER TABLE"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -6,7 +6,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::expression;
 use crate::parser::tokens::{cascade, expect, is_word, name, object, one_of, options, own_name, words};
 
@@ -53,6 +53,10 @@ impl FeatureStatement for MaskStatement {
             MaskStatement::Drop { .. } => "DROP MASKING POLICY",
             MaskStatement::AlterColumns { .. } => "ALTER TABLE",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -30,12 +30,15 @@ pub trait FeatureStatement: Any + Debug + Send + Sync {
     /// What PostgreSQL would call the command, such as `CREATE POLICY`.
     fn command(&self) -> &'static str;
 
+    /// What the audit log records if it succeeds.
+    fn audit_event(&self) -> Audit;
+
     /// The text to show instead of one that holds a secret.
     fn redact(&self) -> Option<String> {
         None
     }
 
-    /// Whether it counts as an INSERT for scopes, quotas and the audit log.
+    /// Whether it counts as an INSERT for scopes and quotas.
     fn inserts_rows(&self) -> bool {
         false
     }
@@ -63,6 +66,18 @@ impl dyn FeatureStatement {
     pub fn downcast<T: FeatureStatement>(&self) -> Option<&T> {
         (self as &dyn Any).downcast_ref()
     }
+}
+
+/// The audit event of a statement that succeeds.
+#[derive(Clone, Copy, Debug)]
+pub enum Audit {
+    /// Reads get their events where plans start.
+    None,
+    /// If it leaves operations in the transaction.
+    Change(&'static str),
+    Always(&'static str),
+    /// If writes are audited.
+    Write,
 }
 
 /// The result of a rule: none, with no token consumed, if the statement is another one.

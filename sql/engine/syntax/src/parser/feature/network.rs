@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::OptionValue;
 use crate::parser::object::clauses::options;
 use crate::parser::tokens::{expect, is_word, name, one_of, string, words};
@@ -82,6 +82,10 @@ impl FeatureStatement for NetworkPolicyStatement {
             PolicyAction::Drop => "DROP NETWORK POLICY",
         }
     }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
+    }
 }
 
 impl FeatureStatement for PolicyAssignment {
@@ -93,6 +97,13 @@ impl FeatureStatement for PolicyAssignment {
             Target::Role(_) => "ALTER ROLE",
         }
     }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always(match self.target {
+            Target::Role(_) => "role",
+            Target::Server | Target::Tenant { .. } => "ddl",
+        })
+    }
 }
 
 impl FeatureStatement for IdentityProviderStatement {
@@ -102,6 +113,10 @@ impl FeatureStatement for IdentityProviderStatement {
             ProviderAction::Drop => "DROP IDENTITY PROVIDER",
             _ => "ALTER IDENTITY PROVIDER",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 
     /// A secret in clear text is refused, but only after the statement has been shown.

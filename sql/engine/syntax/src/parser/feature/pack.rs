@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::pass;
 use crate::parser::tokens::{is_word, name, string, words};
 
@@ -27,6 +27,10 @@ pub struct PackArgument {
 impl FeatureStatement for PackCall {
     fn command(&self) -> &'static str {
         "CALL"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Change("ddl")
     }
 }
 

@@ -6,7 +6,7 @@ use sqlparser::ast::{Expr, ObjectName};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tenant::role_name;
 use crate::parser::tokens::{cascade, expect, is_word, name, object, one_of, optional, options, own_name, words};
 
@@ -67,6 +67,10 @@ impl FeatureStatement for PolicyStatement {
             PolicyAction::Switch(_) => "ALTER TABLE",
             PolicyAction::SetViewOptions(_) | PolicyAction::ResetViewOptions(_) => "ALTER VIEW",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -7,7 +7,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::policy::parse_names;
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tenant::role_name;
 use crate::parser::tokens::{cascade, expect, name, one_of, options, words};
 
@@ -39,6 +39,10 @@ impl FeatureStatement for PrivacyStatement {
             PrivacyAction::Alter(_) => "ALTER PRIVACY POLICY",
             PrivacyAction::Drop { .. } => "DROP PRIVACY POLICY",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tokens::{cascade, expect, is_word, name, one_of, own_name, plain_value, string, words};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -64,6 +64,10 @@ impl FeatureStatement for QuotaStatement {
             QuotaStatement::Drop { .. } => "DROP QUOTA",
             QuotaStatement::Prices { .. } => "ALTER TENANT",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use sqlparser::parser::Parser;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::object::pass;
 use crate::parser::tokens::{expect, is_word, name, words};
 
@@ -15,6 +15,10 @@ pub struct ResumeRestored;
 impl FeatureStatement for ResumeRestored {
     fn command(&self) -> &'static str {
         "RESUME"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 
@@ -28,6 +32,10 @@ pub struct SwapTenants {
 impl FeatureStatement for SwapTenants {
     fn command(&self) -> &'static str {
         "ALTER TENANT"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 
     fn runs_alone(&self) -> bool {

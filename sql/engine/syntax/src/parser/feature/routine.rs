@@ -12,7 +12,7 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Location, Token, Tokenizer};
 
-use super::FeatureStatement;
+use super::{Audit, FeatureStatement};
 use crate::parser::tenant::role_name;
 use crate::parser::tokens::{self, cascade, expect, is_word, name, object, one_of, own_name, plain_value, words};
 use crate::parser::{Body, VARIADIC, char_position, cut_long_name, depth, dialect, lexical, syntax_error, with_parser};
@@ -142,6 +142,10 @@ impl FeatureStatement for RoutineStatement {
             RoutineStatement::Drop { kind: RoutineKind::Routine, .. } => "DROP ROUTINE",
             RoutineStatement::Comment { .. } => "COMMENT",
         }
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

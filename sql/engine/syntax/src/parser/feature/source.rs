@@ -6,7 +6,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::definition::RenameTo;
 use crate::parser::object::OptionValue;
 use crate::parser::object::clauses::options;
@@ -63,6 +63,10 @@ impl FeatureStatement for SourceStatement {
         }
     }
 
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
+    }
+
     /// A secret that is written as a literal is refused, but must not be shown either.
     fn redact(&self) -> Option<String> {
         let (Self::Create(CreateSource { name, options, .. })
@@ -81,6 +85,10 @@ impl FeatureStatement for SourceStatement {
 impl FeatureStatement for ExecuteSource {
     fn command(&self) -> &'static str {
         "EXECUTE SOURCE"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-use super::{FeatureStatement, Parsed};
+use super::{Audit, FeatureStatement, Parsed};
 use crate::parser::tokens::{expect, words};
 use crate::parser::utility::{set_value, setting_name};
 
@@ -32,6 +32,10 @@ pub fn is_secret_setting(name: &str) -> bool {
 impl FeatureStatement for AlterSystem {
     fn command(&self) -> &'static str {
         "ALTER SYSTEM"
+    }
+
+    fn audit_event(&self) -> Audit {
+        Audit::Always("ddl")
     }
 
     /// Also for a setting that is refused or misspelt: the statement is shown before it is checked.

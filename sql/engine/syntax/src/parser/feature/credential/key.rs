@@ -7,7 +7,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
 use super::{CreateKey, CredentialStatement};
-use crate::parser::feature::FeatureStatement;
+use crate::parser::feature::{Audit, FeatureStatement};
 use crate::parser::tokens::{self, one_of, peek_parameter, words};
 
 /// What a parameter stands for.
@@ -46,6 +46,10 @@ pub struct UnboundKey {
 impl FeatureStatement for UnboundKey {
     fn command(&self) -> &'static str {
         self.statement.command()
+    }
+
+    fn audit_event(&self) -> Audit {
+        self.statement.audit_event()
     }
 
     fn count_parameters(&self) -> usize {
