@@ -22,7 +22,7 @@ pub use archive::{ArchiveChange, BACKLOG_BYTES_MAX, Backlog};
 pub use export::{Base, Segment};
 pub use image::{decode_meta, encode_meta};
 pub use replay::{BaseLoader, Replay};
-pub use reservation::Reservation;
+pub use reservation::{KIND as RESERVATION_KIND, Reservation};
 
 pub use crate::cluster::parts::PartId;
 use crate::cluster::parts::parse_fetch_error;

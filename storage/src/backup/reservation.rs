@@ -20,7 +20,7 @@ use crate::log::Log;
 use crate::table::{PartMeta, PartStore};
 
 /// The kind of the definition. Its value is the term of the restoring tenure, in eight big-endian bytes.
-pub(super) const KIND: &str = "tenant reservation";
+pub const KIND: &str = "tenant reservation";
 
 /// How often the removal of an abandoned tenant is tried. After that the next tenure or start removes it.
 const CLEANUP_ATTEMPTS: usize = 60;

@@ -43,6 +43,7 @@ pub(crate) struct SecondFactor {
 
 impl Stored for SecondFactor {
     const KIND: &'static str = "second factor";
+    const IS_RESTORED: bool = true;
 }
 
 fn choose_seal(realm: &Realm, role: RoleId) -> TenantId {

@@ -46,6 +46,7 @@ pub(crate) struct ApiKey {
 
 impl Stored for ApiKey {
     const KIND: &'static str = API_KEY_KIND;
+    const IS_RESTORED: bool = true;
 }
 
 /// What a key allows.

@@ -16,6 +16,7 @@ pub mod tokens;
 mod totp;
 
 use sightline_context::registry::Registry;
+use sightline_context::stored::StoredKind;
 
 pub use self::realm::{Proof, Realm, report_login};
 
@@ -25,6 +26,8 @@ pub fn register(registry: &mut Registry) {
     credentials::register(registry);
     sightline_system::functions::register_in_sys(registry, delegated::FUNCTIONS);
     registry.add(delegated::DESCRIPTIONS);
+    registry.add(StoredKind::of::<keys::restored::Route>());
+    registry.add(StoredKind::of::<tokens::StoredKey>());
     metrics::register(registry);
     network::register(registry);
     oidc::register(registry);

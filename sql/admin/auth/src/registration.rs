@@ -29,6 +29,7 @@ pub(crate) struct Registration {
 
 impl Stored for Registration {
     const KIND: &'static str = "registration";
+    const IS_RESTORED: bool = true;
 }
 
 pub(crate) fn find_registration(realm: &Realm) -> Result<Option<(&Arc<RoleDef>, Registration)>> {

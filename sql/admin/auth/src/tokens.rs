@@ -51,13 +51,15 @@ pub fn read_tenant(token: &str) -> Option<TenantId> {
 
 /// The cluster's P-256 key, in the meta catalog.
 #[derive(Serialize, Deserialize)]
-struct StoredKey {
+pub(crate) struct StoredKey {
     /// PKCS #8 in base64, sealed.
     secret: String,
 }
 
 impl Stored for StoredKey {
     const KIND: &'static str = "token signing key";
+    /// A restored server must not accept the sessions of the original.
+    const IS_RESTORED: bool = false;
 }
 
 struct SigningKey {

@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use sightline_auth::keys::restored::ROUTE_KIND;
 use sightline_context::answer::Notice;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
+use sightline_context::stored::is_restored;
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
 use sightline_storage::catalog::{Definition, MetaCatalog, RoleDef, TenantDef};
 use sightline_storage::command::{Command, Op};
-use sightline_storage::encryption::{MASTER_KIND, ROTATION_KIND};
 use sightline_storage::engine::Engine;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{Index, RoleId, SUPERUSER, TenantId};
@@ -35,10 +34,7 @@ use crate::statement::Request;
 /// The tenant that server-wide secrets are sealed for.
 const SERVER: TenantId = TenantId(0);
 /// The kind of the definitions that hold OIDs for those of the backup, which may refer to each other.
-const PLACEHOLDER: &str = "restore placeholder";
-/// What signs sessions, the rotations of keys, and what belongs to an earlier or unfinished restore.
-const DROPPED_KINDS: [&str; 6] =
-    ["token signing key", MASTER_KIND, ROTATION_KIND, ROUTE_KIND, PLACEHOLDER, "tenant reservation"];
+pub(crate) const PLACEHOLDER: &str = "restore placeholder";
 
 pub(crate) async fn back_up_cluster(request: &Request<'_>) -> Result<Vec<(String, Report)>> {
     let Request { ctx, location, options, .. } = *request;
@@ -64,7 +60,7 @@ pub(crate) async fn back_up_cluster(request: &Request<'_>) -> Result<Vec<(String
 
 /// The server-wide definitions that RESTORE CLUSTER brings back.
 pub(crate) fn list_restored_definitions(meta: &MetaCatalog) -> impl Iterator<Item = &Arc<Definition>> {
-    meta.definitions.list().filter(|definition| !DROPPED_KINDS.contains(&definition.kind.as_str()))
+    meta.definitions.list().filter(|definition| is_restored(&definition.kind))
 }
 
 /// Writes the manifest of a server whose tenants all have a base, and removes those that have expired.

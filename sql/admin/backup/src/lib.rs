@@ -36,7 +36,9 @@ mod writer;
 
 use sightline_context::progress::ProgressSource;
 use sightline_context::registry::{NodeState, Registry};
+use sightline_context::stored::StoredKind;
 use sightline_session::hooks::FeatureStatements;
+use sightline_storage::backup::RESERVATION_KIND;
 use sightline_syntax::parser::feature::backup::BackupStatement;
 use sightline_syntax::parser::feature::recovery::SwapTenants;
 
@@ -60,6 +62,9 @@ pub fn register(registry: &mut Registry) {
         },
         columns: |_| None,
     });
+    // The marks of an unfinished restore. Their values are not JSON, so they have no `Stored` type.
+    registry.add(StoredKind { name: cluster::PLACEHOLDER, is_restored: false });
+    registry.add(StoredKind { name: RESERVATION_KIND, is_restored: false });
     registry.add(status::BACKUPS);
     registry.add(ProgressSource(status::list_progress));
     registry.add(NodeState::new(|_| Ok(destination::Backups::default())));

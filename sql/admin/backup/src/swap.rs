@@ -41,6 +41,7 @@ struct Replaced {
 
 impl Stored for Replaced {
     const KIND: &'static str = "replaced tenant";
+    const IS_RESTORED: bool = true;
 }
 
 /// The name that a tenant had before it was replaced. A client that knows only the tenant's id means that name.

@@ -50,6 +50,7 @@ pub(crate) struct Change {
 
 impl Stored for StoredSettings {
     const KIND: &'static str = "system settings";
+    const IS_RESTORED: bool = true;
 }
 
 impl StoredSettings {

@@ -46,6 +46,8 @@ pub(crate) struct KeyHistory {
 
 impl Stored for KeyHistory {
     const KIND: &'static str = MASTER_KIND;
+    /// The restored server has master keys of its own.
+    const IS_RESTORED: bool = false;
 }
 
 impl KeyHistory {

@@ -9,6 +9,7 @@ mod reseal;
 mod tenant;
 
 use sightline_context::registry::{NodeState, Registry};
+use sightline_context::stored::StoredKind;
 use sightline_session::answer::Answer;
 use sightline_session::hooks::FeatureStatements;
 use sightline_session::session::Session;
@@ -27,6 +28,8 @@ pub fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(run_statement(session, statement)),
         columns: |_| None,
     });
+    registry.add(StoredKind::of::<keyring::KeyHistory>());
+    registry.add(StoredKind::of::<tenant::Rotation>());
     registry.add(tenant::RELATION);
     columns::register(registry);
 }

@@ -30,13 +30,15 @@ pub(crate) const RELATION: SystemRelation = SystemRelation::new(
 );
 
 #[derive(Serialize, Deserialize)]
-struct Rotation {
+pub(crate) struct Rotation {
     /// Microseconds since 1970.
     at: i64,
 }
 
 impl Stored for Rotation {
     const KIND: &'static str = ROTATION_KIND;
+    /// The restored server has keys of its own.
+    const IS_RESTORED: bool = false;
 }
 
 pub(crate) async fn rotate_keys(ctx: &QueryContext, name: &str) -> Result<()> {

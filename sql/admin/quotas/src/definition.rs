@@ -53,6 +53,7 @@ pub(crate) struct Quota {
 
 impl Stored for Quota {
     const KIND: &'static str = "quota";
+    const IS_RESTORED: bool = true;
 }
 
 /// Who shares a budget.

@@ -33,6 +33,7 @@ struct PriceList {
 
 impl Stored for Prices {
     const KIND: &'static str = "prices";
+    const IS_RESTORED: bool = true;
 }
 
 impl Prices {

@@ -84,6 +84,7 @@ pub struct Server {
 
 impl Stored for Server {
     const KIND: &'static str = "foreign server";
+    const IS_RESTORED: bool = true;
 }
 
 impl Server {
@@ -143,6 +144,7 @@ pub struct ForeignTable {
 
 impl Stored for ForeignTable {
     const KIND: &'static str = "foreign table";
+    const IS_RESTORED: bool = true;
 }
 
 impl ForeignTable {

@@ -61,6 +61,7 @@ pub struct PartitionKey {
 
 impl Stored for PartitionKey {
     const KIND: &'static str = "partition key";
+    const IS_RESTORED: bool = true;
 }
 
 /// One column of a range bound. Values are in ISO text form, in UTC.
@@ -84,6 +85,7 @@ pub enum Bound {
 
 impl Stored for Bound {
     const KIND: &'static str = PARTITION_KIND;
+    const IS_RESTORED: bool = true;
 }
 
 impl Bound {

@@ -8,9 +8,14 @@ use sightline_storage::catalog::{Definition, Definitions};
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
 
+use crate::registry::{ExtensionPoint, entries};
+
 /// The value of one kind of [`Definition`].
 pub trait Stored: Serialize + DeserializeOwned {
     const KIND: &'static str;
+    /// Whether RESTORE CLUSTER brings it back. Only a kind in the meta catalog can stay behind, and its feature must register
+    /// it as a [`StoredKind`].
+    const IS_RESTORED: bool;
 
     /// # Errors
     /// XX001 if the value is damaged.
@@ -20,12 +25,32 @@ pub trait Stored: Serialize + DeserializeOwned {
 
     /// The operation that creates or replaces the definition.
     fn put(&self, definitions: &Definitions, subject: u32, name: &str) -> Op {
+        debug_assert!(Self::IS_RESTORED || !is_restored(Self::KIND), "kind \"{}\" is not registered", Self::KIND);
         let new = Definition::new(Self::KIND, subject, name, encode_value(self));
         Op::PutDefinition(match definitions.get(Self::KIND, subject, name) {
             Some(old) => Definition { id: old.id, version: old.version, ..new },
             None => new,
         })
     }
+}
+
+/// Tells RESTORE CLUSTER about a kind, which it knows only by name.
+pub struct StoredKind {
+    pub name: &'static str,
+    pub is_restored: bool,
+}
+
+impl StoredKind {
+    pub const fn of<T: Stored>() -> StoredKind {
+        StoredKind { name: T::KIND, is_restored: T::IS_RESTORED }
+    }
+}
+
+impl ExtensionPoint for StoredKind {}
+
+/// Whether RESTORE CLUSTER brings back the meta catalog's definitions of a kind. It does if the kind is not registered.
+pub fn is_restored(kind: &str) -> bool {
+    entries::<StoredKind>().iter().all(|known| known.is_restored || known.name != kind)
 }
 
 pub fn encode_value(value: &impl Serialize) -> Bytes {

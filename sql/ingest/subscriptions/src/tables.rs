@@ -38,6 +38,7 @@ struct Mark {
 
 impl Stored for Mark {
     const KIND: &'static str = SUBSCRIBED_KIND;
+    const IS_RESTORED: bool = true;
 }
 
 /// A remote table and its copy. The copy has the remote columns under their names, in any order, and may have more.

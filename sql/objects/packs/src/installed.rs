@@ -43,6 +43,7 @@ pub(crate) struct InstalledPack {
 
 impl Stored for InstalledPack {
     const KIND: &'static str = "pack";
+    const IS_RESTORED: bool = true;
 }
 
 impl InstalledPack {

@@ -16,12 +16,18 @@ use super::{ApiKey, RANDOM_BYTES, parse_id};
 pub const ROUTE_KIND: &str = "restored api keys";
 
 #[derive(Serialize, Deserialize)]
-struct Route {
+pub(crate) struct Route {
     /// Of the tenant that was backed up.
     name: String,
     created_at: i64,
     /// The random parts of the keys' ids, separated by spaces.
     keys: String,
+}
+
+impl Stored for Route {
+    const KIND: &'static str = ROUTE_KIND;
+    /// Each restore builds its own routes.
+    const IS_RESTORED: bool = false;
 }
 
 fn get_random_part(id: &str) -> &str {

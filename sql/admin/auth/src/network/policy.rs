@@ -25,6 +25,7 @@ pub(super) struct Policy {
 
 impl Stored for Policy {
     const KIND: &'static str = "network policy";
+    const IS_RESTORED: bool = true;
 }
 
 /// The policy of its subject.
@@ -36,6 +37,7 @@ pub(super) struct Assignment {
 
 impl Stored for Assignment {
     const KIND: &'static str = "network policy assignment";
+    const IS_RESTORED: bool = true;
 }
 
 /// The subjects that a policy is assigned to.

@@ -65,6 +65,7 @@ pub(super) struct Provider {
 
 impl Stored for Provider {
     const KIND: &'static str = "identity provider";
+    const IS_RESTORED: bool = true;
 }
 
 impl Provider {

@@ -40,6 +40,7 @@ struct MaskKey {
 
 impl Stored for MaskKey {
     const KIND: &'static str = "mask key";
+    const IS_RESTORED: bool = true;
 }
 
 /// Set in the context in which a masking policy is planned.

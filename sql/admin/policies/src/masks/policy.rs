@@ -44,6 +44,7 @@ pub(super) struct Parameter {
 
 impl Stored for MaskingPolicy {
     const KIND: &'static str = "masking policy";
+    const IS_RESTORED: bool = true;
 }
 
 /// A policy with its definition, which has its OID and name.

@@ -55,6 +55,7 @@ pub struct Policy {
 
 impl Stored for Policy {
     const KIND: &'static str = "policy";
+    const IS_RESTORED: bool = true;
 }
 
 /// A policy as the catalog has it.
@@ -186,6 +187,7 @@ pub struct RowSecurity {
 
 impl Stored for RowSecurity {
     const KIND: &'static str = "row security";
+    const IS_RESTORED: bool = true;
 }
 
 impl RowSecurity {
@@ -205,6 +207,7 @@ pub struct ViewSecurity {
 
 impl Stored for ViewSecurity {
     const KIND: &'static str = "view security";
+    const IS_RESTORED: bool = true;
 }
 
 impl ViewSecurity {
@@ -265,6 +268,7 @@ pub struct Bypass {}
 
 impl Stored for Bypass {
     const KIND: &'static str = "row security bypass";
+    const IS_RESTORED: bool = true;
 }
 
 /// The operation that stores a subject's only definition of its kind, or removes it if it `is_default`.

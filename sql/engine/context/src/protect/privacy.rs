@@ -27,6 +27,7 @@ pub struct PrivacyPolicy {
 
 impl Stored for PrivacyPolicy {
     const KIND: &'static str = "privacy policy";
+    const IS_RESTORED: bool = true;
 }
 
 /// A privacy policy as the catalog has it.

@@ -58,6 +58,7 @@ pub(crate) struct Source {
 
 impl Stored for Source {
     const KIND: &'static str = "source";
+    const IS_RESTORED: bool = true;
 }
 
 impl Source {

@@ -42,6 +42,7 @@ pub(crate) struct Source {
 
 impl Stored for Source {
     const KIND: &'static str = "pulled source";
+    const IS_RESTORED: bool = true;
 }
 
 impl Source {
