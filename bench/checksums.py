@@ -15,7 +15,7 @@ import web
 from common import CACHE, ROUNDS, choose_parts, load
 from dataset import Dataset
 
-CHECKING = re.compile(r"crc32fast|sightline_storage::integrity")
+CHECKING = re.compile(r"crc32fast|sightline_(parts|storage)::integrity")
 SAMPLES = CACHE / "checksums.perf"
 GOAL = 1.03
 

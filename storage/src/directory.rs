@@ -23,7 +23,7 @@ use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-pub(crate) use crate::objects::disk::spare_bytes;
+pub(crate) use crate::objects::disk::{disk_full, spare_bytes};
 
 use crate::error::{Error, Result, SqlState};
 
@@ -145,13 +145,6 @@ fn make(path: &Path) -> std::io::Result<()> {
         File::open(above)?.sync_all()?;
     }
     Ok(())
-}
-
-/// The error of a write that the disk has no room for, made before anything is written.
-pub(crate) fn disk_full() -> Error {
-    Error::new(SqlState::DISK_FULL, "could not write rows: no space left on device")
-        .hint("Free some space; reads, TRUNCATE and DROP still work.")
-        .refusal()
 }
 
 /// The error of a statement that has no memory left, and no room on the disk for its temporary files.

@@ -4,9 +4,6 @@ mod arrived;
 mod cluster;
 mod history;
 
-use crate::checkpoint::Checkpoints;
-use crate::cluster::{Identity, NodeId, not_held, offline};
-use crate::writer::replicated::Pipeline;
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,6 +15,8 @@ use arrow::array::ArrayRef;
 use object_store::ObjectStore;
 use parking_lot::Mutex;
 use sightline_macros::boxed;
+use sightline_parts::cluster::ledger::Ledger;
+use sightline_parts::integrity::{Integrity, IntegrityReport};
 use tokio::sync::mpsc::{Receiver, UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{oneshot, watch};
 
@@ -26,9 +25,10 @@ use crate::ageing::{Ager, DEFAULT_RATE, Request, Wish};
 use crate::budget::{Budget, Holder, Sizes};
 use crate::catalog::tenant::DEFAULT_TENANT;
 use crate::catalog::{ColumnDef, MetaCatalog, RoleDef, TableDef, TenantDef};
+use crate::checkpoint::Checkpoints;
 use crate::clock::Clock;
-use crate::cluster::parts::ledger::Ledger;
 use crate::cluster::parts::{ClusterParts, open_store};
+use crate::cluster::{Identity, NodeId, not_held, offline};
 use crate::column_cache::{self, ColumnCache};
 use crate::command::{Applied, Command, Op, Outcome};
 use crate::directory::{Directory, FORMAT_ALONE, no_room_to_spill, spare_bytes, sweep};
@@ -39,7 +39,6 @@ use crate::flush::Flusher;
 use crate::hash::state_hash;
 use crate::ids::{GroupId, Index, META_GROUP, RoleId, SUPERUSER, TableId, TenantId};
 use crate::integrity::scrub::Scrubber;
-use crate::integrity::{Integrity, IntegrityReport};
 use crate::keys::index::Indexes;
 use crate::keys::{Finder, Found, KeySearch, Matches};
 use crate::local::LocalLog;
@@ -53,9 +52,10 @@ use crate::parts::{Deleter, delete_all, deleter};
 use crate::published::{Published, no_tenant};
 use crate::snapshot::TableSnapshot;
 use crate::store::Store;
-use crate::table::read::find_again;
+use crate::table::moved::find_again;
 use crate::table::{Deletes, PartMeta, PartStore};
 use crate::writer::Writer;
+use crate::writer::replicated::Pipeline;
 
 pub use crate::snapshot::TenantSnapshot;
 pub use crate::table::BulkWriter;
@@ -184,11 +184,14 @@ impl Engine {
             None => part_store(&options, &directory, &store).await?,
         };
         let mut parts = parts.with_memory(memory.clone());
-        parts.integrity = Arc::new(Integrity::new(&directory.path, &memory, clock.clone()));
+        let damage_clock = clock.clone();
+        parts.integrity = Arc::new(Integrity::new(&directory.path, &memory, Box::new(move || damage_clock.now_us())));
         let temporary = directory.temporary()?;
         let published = Arc::new(Published::new(&store.groups, memory.clone(), identity));
         let encryption = store.hot.encryption.clone();
-        parts.encryption = encryption.is_some().then(|| Arc::downgrade(&published));
+        if encryption.is_some() {
+            parts = parts.with_encryption(Arc::<Published>::downgrade(&published));
+        }
         let (sender, requests) = unbounded_channel();
         let log = LocalLog::new(sender, published.clone(), hot_bytes_max);
         let share =
@@ -301,6 +304,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`Log::propose`].
+    #[boxed]
     pub async fn propose_meta(&self, ops: Vec<Op>) -> Result<Outcome> {
         self.log.propose(META_GROUP, self.meta_command(ops)).await
     }
@@ -334,6 +338,7 @@ impl Engine {
     ///
     /// # Errors
     /// 53400 if that takes more than a minute.
+    #[boxed]
     pub async fn room(&self) -> Result<()> {
         self.log.room().await
     }
@@ -377,7 +382,7 @@ impl Engine {
     /// A writer of parts for a load too large for the hot tier. In a cluster only the current tenure can publish them.
     pub fn bulk_writer(&self, tenant: TenantId, table: Arc<TableDef>) -> BulkWriter {
         let tenure = self.group(tenant).ok().and_then(|group| self.homes().tenure(group));
-        BulkWriter::new(self.parts.for_tenure(tenure.as_ref()), tenant, table, self.clock.now_us())
+        BulkWriter::new(self.parts.for_tenure(tenure.map(|tenure| tenure.origin())), tenant, table, self.clock.now_us())
     }
 
     /// Deletes parts of a bulk load that was finished and then not published, sooner or later.
@@ -502,6 +507,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`optimize`](Engine::optimize).
+    #[boxed]
     pub async fn vacuum(&self, tenant: TenantId, table: TableId) -> Result<()> {
         self.ask(tenant, table, Wish::Due).await
     }
@@ -510,6 +516,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`optimize`](Engine::optimize).
+    #[boxed]
     pub async fn purge_table(&self, tenant: TenantId, table: TableId) -> Result<()> {
         self.ask(tenant, table, Wish::Purge).await
     }
@@ -543,6 +550,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 or 53100 from the disk.
+    #[boxed]
     pub async fn checkpoint(&self) -> Result<()> {
         self.flusher.cut_log().await
     }

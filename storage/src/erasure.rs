@@ -7,16 +7,18 @@ use std::sync::Arc;
 
 use futures::TryStreamExt;
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_macros::boxed;
+use sightline_parts::cluster::files::remove_empty_partitions;
+use sightline_parts::cluster::name::is_part_path;
+use sightline_parts::integrity::{extract_file_name, quarantine};
 
 use crate::catalog::tenant::find_tenant_group;
 use crate::catalog::{ColumnDef, TableDef};
-use crate::cluster::parts::{is_part_path, remove_empty_partitions};
 use crate::cluster::run_blocking;
 use crate::command::Op;
 use crate::engine::Engine;
 use crate::error::Result;
 use crate::ids::{Index, ObjectId, TableId, TenantId};
-use crate::integrity::{extract_file_name, quarantine};
 use crate::kv::{damaged, key};
 use crate::objects::place::FOLDER;
 use crate::parts::Part;
@@ -76,6 +78,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 from the store; XX001 if a part is damaged.
+    #[boxed]
     pub async fn plan_erasure(
         &self,
         tenant: &TenantSnapshot,
@@ -100,6 +103,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 from the store.
+    #[boxed]
     pub async fn list_obsolete_parts(&self, tenant: TenantId) -> Result<Vec<String>> {
         if self.parts.bucket.is_some() && self.homes().tenure(find_tenant_group(tenant.0)).is_none() {
             return Ok(Vec::new());
@@ -116,6 +120,7 @@ impl Engine {
     ///
     /// # Errors
     /// 58030 or 53100 from the disk.
+    #[boxed]
     pub async fn purge_stores(&self, tenant: TenantId, through: Index) -> Result<bool> {
         let group = find_tenant_group(tenant.0);
         let is_held = self.holds_group(group);

@@ -243,7 +243,7 @@ impl Flusher {
         current: &TableSnapshot,
     ) -> Result<Option<Vec<PartMeta>>> {
         let (tenant, table, rows) = (snapshot.tenant, current.def.id, current.hot_rows_stored());
-        let store = self.store.for_tenure(Some(tenure));
+        let store = self.store.for_tenure(Some(tenure.origin()));
         let written = self.write(&store, snapshot, current).await?;
         let parts = written.iter().map(|p| p.meta.clone()).collect::<Vec<_>>();
         match self.publish(tenure, snapshot, current, &written).await {

@@ -1,19 +1,19 @@
 //! A hash of state, to tell whether two stores that applied the same log hold the same.
 
-use crate::format::cluster::ClusterMessage;
 use arrow::array::{AsArray, RecordBatch};
 use arrow::datatypes::UInt64Type;
 use arrow::row::{RowConverter, SortField};
 use prost::Message;
+use sightline_parts::format::PartMessage;
 
 use crate::apply::GroupState;
 use crate::error::Result;
 use crate::format::access::AccessMessage;
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, ViewMessage};
+use crate::format::cluster::ClusterMessage;
 use crate::format::definition::DefinitionMessage;
 use crate::format::job::{JobMessage, RunMessage};
 use crate::format::object::ObjectMessage;
-use crate::format::part::PartMessage;
 use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
 use crate::format::state::{HeaderMessage, TableMessage as TableStateMessage};

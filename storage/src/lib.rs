@@ -16,12 +16,13 @@
 //!
 //! A read takes a snapshot, which pins everything it shows. Columns of parts that are read often are kept decoded
 //! ([`column_cache`]). Nothing here knows SQL text or DataFusion.
+//!
+//! The crates below know nothing of the log: [`catalog`] has the definitions, [`sightline_parts`] the files of parts, and [`budget`]
+//! the memory of the node.
 
 pub mod ageing;
 pub mod audit;
 pub mod backup;
-pub mod budget;
-pub mod catalog;
 pub mod clock;
 pub mod cluster;
 pub mod column_cache;
@@ -34,7 +35,6 @@ pub mod jobs;
 pub mod keys;
 pub mod log;
 pub mod metrics;
-pub mod numeric;
 pub mod parts;
 pub mod records;
 pub mod snapshot;
@@ -56,5 +56,9 @@ mod rows;
 mod store;
 mod writer;
 
+// Released paths.
+pub use sightline_budget as budget;
+pub use sightline_catalog as catalog;
 pub use sightline_objects as objects;
+pub use sightline_parts::numeric;
 pub use sightline_types::{error, ids, secret, sql_type as types};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use roaring::RoaringBitmap;
+use sightline_parts::cluster::ledger::Ledger;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
-use crate::cluster::parts::ledger::Ledger;
 use crate::column_cache::PartColumns;
 use crate::ids::{ColumnId, Index};
 use crate::keys::Kept;

@@ -1,18 +1,19 @@
 //! What the writer shows to everybody else: the newest snapshots, positions and counters.
 
-use crate::cluster::parts::PartSharing;
-use crate::cluster::{Agreement, Homes, Identity};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::RwLock;
+use sightline_parts::encryption::CatalogSource;
 use tokio::sync::{Notify, watch};
 
 use crate::ageing::journal::Journal;
 use crate::apply::{EntryApplied, GroupState};
 use crate::budget::{Budget, Holder};
 use crate::catalog::MetaCatalog;
+use crate::cluster::parts::PartSharing;
+use crate::cluster::{Agreement, Homes, Identity};
 use crate::encryption::find_generation;
 use crate::error::{Error, Result, SqlState};
 use crate::ids::{GroupId, Index, META_GROUP, TenantId};
@@ -159,6 +160,12 @@ impl Published {
             self.tenants().iter().map(|t| tenant_metrics(t, find_generation(&meta, t.tenant))).collect::<Vec<_>>();
         metrics.sort_by_key(|m| m.tenant);
         metrics
+    }
+}
+
+impl CatalogSource for Published {
+    fn read_meta(&self) -> Arc<MetaCatalog> {
+        self.meta()
     }
 }
 

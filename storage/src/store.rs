@@ -4,20 +4,21 @@
 mod install;
 pub(crate) mod tenant;
 
-use crate::cluster::{GroupWrite, LEVEL, Members, StoredGroup};
-use crate::format::cluster::ClusterMessage;
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
+use sightline_parts::format::PartMessage;
+use sightline_parts::sets;
 
 use crate::apply::{EntryApplied, GroupState};
 use crate::audit::OutboxMessage;
 use crate::backup::archive::Archive;
 use crate::budget::Sizes;
 use crate::catalog::{AccessDef, MetaCatalog, ObjectDef, SequenceDef, SequenceState, TableDef, TenantCatalog, ViewDef};
+use crate::cluster::{GroupWrite, LEVEL, Members, StoredGroup};
 use crate::encryption::Encryption;
 use crate::entry::Entry;
 use crate::error::{Error, Result};
@@ -25,11 +26,11 @@ use crate::failpoint;
 use crate::format::access::AccessMessage;
 use crate::format::backup::{ArchiveMessage, WaitingPartMessage};
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, ViewMessage};
+use crate::format::cluster::ClusterMessage;
 use crate::format::definition::DefinitionMessage;
 use crate::format::entry::{decode_entry, encode_entry};
 use crate::format::job::{JobMessage, RunMessage};
 use crate::format::object::ObjectMessage;
-use crate::format::part::PartMessage;
 use crate::format::record::RecordMessage;
 use crate::format::sequence::{SequenceMessage, SequenceStateMessage};
 use crate::format::state::{GroupMessage, HeaderMessage, HotMessage, SeenMessage, TableMessage as TableStateMessage};
@@ -45,8 +46,8 @@ use crate::parts::{Deleter, Part};
 use crate::records::{self, RecordChange, Records};
 use crate::rows::Layout;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
+use crate::table::PartMeta;
 use crate::table::delete::decode_positions;
-use crate::table::{PartMeta, sets};
 
 /// Both RocksDB instances of a directory and the state of all groups.
 #[derive(Debug)]

@@ -30,7 +30,7 @@ from pathlib import Path
 from harness import REPOSITORY, Server
 
 GROUPS = 17
-LEVEL = int(re.search(r"pub const LEVEL: u32 = (\d+)", (REPOSITORY / "storage/src/cluster/mod.rs").read_text())[1])
+LEVEL = int(re.search(r"pub const LEVEL: u32 = (\d+)", (REPOSITORY / "storage/catalog/src/level.rs").read_text())[1])
 # The unoptimised binary on a busy machine misses heartbeats at the default of 100 ms.
 DEBUG_TICK = os.environ.get("SIGHTLINE_TEST_TICK", "200ms")
 # The SQLSTATEs with which a failover or a handover ends a statement.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt;
+use sightline_macros::boxed;
 use sightline_storage::clock::Clock;
 use sightline_storage::cluster::{ClusterChange, Identity, Joining, NodeDef, NodeId, run_blocking};
 use sightline_storage::command::Op;
@@ -42,6 +43,7 @@ pub struct JoinOptions {
 ///
 /// # Errors
 /// 55000 if the directory holds other data; the cluster's refusal; 08006 or 57P03 if it stays unavailable.
+#[boxed]
 pub async fn join(data_dir: &Path, options: JoinOptions, clock: Arc<dyn Clock>) -> Result<Identity> {
     let path = data_dir.to_path_buf();
     if let Some(identity) = run_blocking(move || Identity::read(&path)).await?.filter(Identity::has_joined) {

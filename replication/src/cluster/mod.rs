@@ -33,6 +33,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 use sightline_storage::cluster::{NodeId, NodeState, Replica, Tenure, all_groups};
 use sightline_storage::engine::Engine;
 use sightline_storage::error::{Error, Result};
@@ -199,6 +200,7 @@ impl Cluster {
     }
 
     /// Gives up every group that another node can lead, and never leads again.
+    #[boxed]
     pub async fn hand_over_all(&self) {
         let link = &self.node.link;
         link.state.lock().stopping = true;
@@ -218,6 +220,7 @@ impl Cluster {
     }
 
     /// Closes all tenures and connections.
+    #[boxed]
     pub async fn stop(&self) {
         self.halt();
         let Some((end, thread)) = self.thread.lock().take() else { return };

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use prost::Message;
+use sightline_macros::boxed;
 use sightline_storage::error::{Result, SqlState};
 use tokio::net::TcpListener;
 use tracing::{debug, info};
@@ -31,6 +32,7 @@ const HANDSHAKES_MAX: usize = 32;
 ///
 /// # Errors
 /// A member's refusal, as for another key.
+#[boxed]
 pub async fn detect_cluster(
     key: &[u8; 32],
     greeting: Greeting,

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prost::Message;
+use sightline_macros::boxed;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::io::AsyncRead;
 use tokio::net::TcpStream;
@@ -280,6 +281,7 @@ async fn connect(address: &str) -> io::Result<TcpStream> {
 ///
 /// # Errors
 /// As for [`Peers::call`](super::Peers::call), but it waits 30 s.
+#[boxed]
 pub async fn call_to_join(key: &[u8; 32], address: &str, greeting: Greeting, request: Bytes) -> Result<Bytes> {
     let greeting = Greeting { cluster: String::new(), node: JOINING, ..greeting };
     let hello = Hello { purpose: Purpose::Calls.into(), ..greeting.to_hello(JOINING) };

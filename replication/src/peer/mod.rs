@@ -26,6 +26,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, RwLock};
+use sightline_macros::boxed;
 use sightline_storage::cluster::NodeId;
 use sightline_storage::error::{Error, Result, SqlState};
 use tokio::runtime::Handle;
@@ -210,6 +211,7 @@ impl Peers {
     /// # Errors
     /// The service's, with SQLSTATE, detail and hint. 08006 if the node cannot be reached or does not respond within 10 s;
     /// 28000, 08004 or 08P01 if the greeting fails. The error is a refusal if the request was certainly not sent.
+    #[boxed]
     pub async fn call(&self, node: NodeId, service: &'static str, request: Bytes) -> Result<Bytes> {
         check_size("request", request.len(), CALL_BYTES_MAX)?;
         let calling = async {
@@ -238,6 +240,7 @@ impl Peers {
     ///
     /// # Errors
     /// As for [`Peers::call`].
+    #[boxed]
     pub async fn open(&self, node: NodeId, service: &'static str, header: Bytes) -> Result<PeerStream> {
         check_size("header", header.len(), HEADER_BYTES_MAX)?;
         let peer = self.0.peer(node);

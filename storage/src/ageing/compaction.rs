@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_parts::Cancel;
 use tokio::runtime::Handle;
 
 use super::choice::{Group, Why, estimate_reader_bytes};
@@ -26,7 +27,6 @@ use crate::ids::{Index, TableId};
 use crate::log::Log;
 use crate::parts::Part;
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
-use crate::table::encode::Cancel;
 use crate::table::leftover::Leftover;
 use crate::table::memory::{compacted, used_by_rows};
 use crate::table::merge::Merge;

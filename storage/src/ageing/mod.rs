@@ -1,7 +1,7 @@
 //! Tables age well: small parts are joined, deleted rows go, sorted parts are kept apart, old rows are dropped.
 //!
 //! One task does it, one piece at a time, with a share of the memory and at a pace that leaves the machine to others
-//! ([`pace`]). What is worth doing is decided by the manifest alone ([`choice`], [`retention`]); OPTIMIZE TABLE and VACUUM ask
+//! ([`Pace`]). What is worth doing is decided by the manifest alone ([`choice`], [`retention`]); OPTIMIZE TABLE and VACUUM ask
 //! for it, and are served first. Each piece ends in one command that holds or fails as a whole ([`compaction`]), so that a
 //! crash leaves files that nothing lists, and no reader or writer is disturbed: snapshots keep their parts, and who deletes a
 //! row that moved finds it again by its `_row`. In a cluster only a tenant's home does it, each piece within one tenure.
@@ -10,7 +10,6 @@ pub(crate) mod choice;
 mod compaction;
 pub mod journal;
 mod overlap;
-mod pace;
 mod purge;
 mod rekey;
 mod retention;
@@ -25,7 +24,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use pace::{DEFAULT_RATE, Pace};
+pub(crate) use sightline_budget::pace::{DEFAULT_RATE, Pace};
 
 use self::choice::{Group, Terms, Why, groups};
 use self::compaction::Compaction;
@@ -45,8 +44,8 @@ use crate::log::Log;
 use crate::parts::Part;
 use crate::published::{Published, no_tenant};
 use crate::snapshot::{TableSnapshot, TenantSnapshot};
-use crate::table::encode::Cancel;
 use crate::table::{PartMeta, PartStore};
+use sightline_parts::Cancel;
 
 /// How often it is looked for what time alone makes due.
 const TICK: Duration = Duration::from_secs(30);
@@ -179,7 +178,7 @@ impl Ager {
                 () = self.published.ageing_wanted.notified() => {}
                 _ = homes.changed() => {}
                 // Keys may have been rotated.
-                Ok(()) = meta.changed(), if self.store.encryption.is_some() => {}
+                Ok(()) = meta.changed(), if self.store.is_encrypted() => {}
                 () = tokio::time::sleep(TICK) => {}
             }
         }
@@ -367,7 +366,7 @@ impl Ager {
         let compaction = Compaction {
             ager: self,
             tenure,
-            store: self.store.for_tenure(Some(tenure)),
+            store: self.store.for_tenure(Some(tenure.origin())),
             tenant: tenant.clone(),
             table: table.clone(),
             group,

@@ -3,13 +3,13 @@
 use std::sync::atomic::Ordering;
 
 use futures::stream::{self, StreamExt};
+use sightline_parts::integrity::{PartAccess, Purpose, split_file};
 
 use super::canceled;
 use super::compaction::Compaction;
 use crate::backup::convert_read_error;
 use crate::error::Result;
 use crate::failpoint;
-use crate::integrity::{PartAccess, Purpose, split_file};
 use crate::parts::Part;
 use crate::table::{PartDeletes, PartMeta, WrittenPart};
 

@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_parts::sets;
 
 use super::stage::Stage;
 use crate::ids::{Index, TableId};
 use crate::kv::{Effect, Family, key};
+use crate::table::PartDeletes;
 use crate::table::delete::encode_positions;
-use crate::table::{PartDeletes, sets};
 
 /// Sets of deleted rows by table, and by their key without the entry's index.
 pub(crate) type DeletedSets = BTreeMap<(TableId, Vec<u8>), RoaringBitmap>;

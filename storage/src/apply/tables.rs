@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use prost::Message;
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_parts::format::PartMessage;
 
 use super::stage::{Piece, Reject, Stage, mistake, moved, stale};
 use crate::catalog::TableDef;
@@ -12,7 +13,6 @@ use crate::catalog::access::Grantable;
 use crate::command::Outcome;
 use crate::entry::AppendRef;
 use crate::error::{Error, Result, SqlState};
-use crate::format::part::PartMessage;
 use crate::ids::ObjectId;
 use crate::ids::{Index, TableId};
 use crate::kv::{Effect, Family, key};

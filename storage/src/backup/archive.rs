@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use prost::Message;
+use sightline_parts::format::PartMessage;
 
 use super::PartId;
 use crate::command::Op;
@@ -14,7 +15,6 @@ use crate::entry::{Entry, LogCommand, LogOp, RowsBatch};
 use crate::error::Result;
 use crate::format::backup::{ArchiveMessage, ArchivedMessage, CursorMessage, WaitingPartMessage};
 use crate::format::entry::encode_data;
-use crate::format::part::PartMessage;
 use crate::ids::{Index, TableId};
 use crate::kv::{Effect, Family, damaged, key};
 use crate::parts::{Deleter, Part};

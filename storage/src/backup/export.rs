@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use prost::Message;
+use sightline_macros::boxed;
 use tokio::sync::{mpsc, oneshot};
 
 use super::archive::Archive;
@@ -54,6 +55,7 @@ impl Base {
     ///
     /// # Errors
     /// 58030 or XX001 from the hot store.
+    #[boxed]
     pub async fn next_chunk(&mut self) -> Result<Option<Bytes>> {
         let Some(chunks) = &mut self.chunks else { return Ok(None) };
         let chunk = chunks.recv().await.ok_or_else(export_failed)??;
@@ -113,6 +115,7 @@ impl Engine {
     ///
     /// # Errors
     /// 3D000 if there is no such tenant; 57P03 if this node does not hold it or has no majority; 53100 on a full disk.
+    #[boxed]
     pub async fn pin_base(&self, tenant: TenantId) -> Result<Base> {
         self.barrier(&[self.snapshot(tenant)?.group]).await?;
         let (log, clock) = (self.log.clone(), self.clock().clone());
@@ -137,6 +140,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`pin_base`](Engine::pin_base).
+    #[boxed]
     pub async fn read_archive(
         &self,
         tenant: TenantId,
@@ -172,6 +176,7 @@ impl Engine {
     ///
     /// # Errors
     /// 3D000 if this node has no such tenant; 53100 on a full disk.
+    #[boxed]
     pub async fn build_confirmation(&self, tenant: TenantId, name: &str, through: Index) -> Result<Op> {
         let (log, name) = (self.log.clone(), name.to_owned());
         let build = move |pinned: Pinned, view: &View<'_>| {

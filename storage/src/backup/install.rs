@@ -5,16 +5,17 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
+use sightline_macros::boxed;
+use sightline_parts::cluster::name::is_part_path;
+use sightline_parts::encryption::decrypt_pieces;
 
 use super::image::encode_tenant;
 use super::replay::{Memory, identify_part};
 use super::reservation::{Target, interrupted};
 use super::{PartSource, Replay, Reservation, check_part};
 use crate::catalog::TenantDef;
-use crate::cluster::parts::is_part_path;
 use crate::cluster::run_blocking;
 use crate::command::{Command, Op, Outcome};
-use crate::encryption::parts::decrypt_pieces;
 use crate::error::{Error, Result, SqlState};
 use crate::failpoint;
 use crate::flush::{has_lost_tenure, placed};
@@ -45,6 +46,7 @@ impl Replay {
     ///
     /// # Errors
     /// XX001 if something is damaged; 54000 if the catalog is too large; those of the source.
+    #[boxed]
     pub async fn verify(&self, source: &dyn PartSource) -> Result<()> {
         let snapshot = self.snapshot();
         self.build_image().await?;
@@ -68,6 +70,7 @@ impl Replay {
     /// # Errors
     /// As for [`verify`](Replay::verify); 42P04 if the name is taken; 53100 or 53200 without room; 40001 after a change of
     /// leader; 08007 if it is unknown whether the tenant was created.
+    #[boxed]
     pub async fn install(
         self,
         reservation: Reservation,

@@ -15,8 +15,8 @@ mod replay;
 pub(crate) mod reservation;
 
 use async_trait::async_trait;
-use bytes::Bytes;
-use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
+use futures::stream::{self, StreamExt, TryStreamExt};
+use sightline_parts::integrity::{PartAccess, Purpose, parse_damage_error};
 
 pub use archive::{ArchiveChange, BACKLOG_BYTES_MAX, Backlog};
 pub use export::{Base, Segment};
@@ -24,16 +24,15 @@ pub use image::{decode_meta, encode_meta};
 pub use replay::{BaseLoader, Replay};
 pub use reservation::{KIND as RESERVATION_KIND, Reservation};
 
-pub use crate::cluster::parts::PartId;
+// Released paths.
+pub use sightline_parts::ByteStream;
+pub use sightline_parts::cluster::name::PartId;
+
 use crate::cluster::parts::parse_fetch_error;
 use crate::engine::Engine;
 use crate::error::{Error, Result, SqlState};
-use crate::integrity::{PartAccess, Purpose, parse_damage_error};
 use crate::kv::damaged;
 use crate::objects::upload::PIECE_BYTES;
-
-/// The bytes of a file, in order.
-pub type ByteStream = BoxStream<'static, Result<Bytes>>;
 
 /// Provides the part files of a backup.
 #[async_trait]

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
+use sightline_parts::cluster::name::is_part_path;
 
 use super::PartId;
 use crate::apply::{GroupState, Seen};
 use crate::budget::{Budget, Hold, Holder};
 use crate::catalog::access::{Acl, AclItem, EVERYBODY};
 use crate::catalog::{Definition, Definitions, TenantCatalog};
-use crate::cluster::parts::is_part_path;
 use crate::cluster::run_blocking;
 use crate::command::{Command, Op, Outcome};
 use crate::engine::Engine;
@@ -75,6 +76,7 @@ impl BaseLoader {
     ///
     /// # Errors
     /// XX001 if it is damaged or out of order; 55000 if a newer server wrote it; 53200 without memory for its rows.
+    #[boxed]
     pub async fn add_chunk(&mut self, bytes: Bytes) -> Result<()> {
         let (loading, budget) = (self.loading.take(), self.engine.memory().clone());
         let load = move || {
@@ -102,6 +104,7 @@ impl BaseLoader {
     ///
     /// # Errors
     /// XX001 if a chunk is missing.
+    #[boxed]
     pub async fn finish(self) -> Result<Replay> {
         let loading = self.loading.filter(|loading| loading.is_complete).ok_or_else(incomplete_base)?;
         let Loading { loader, base, memory, .. } = *loading;
@@ -199,6 +202,7 @@ impl Replay {
     ///
     /// # Errors
     /// XX001 if an entry is damaged or missing; 55000 if a newer server wrote it; 53200 without memory for its rows.
+    #[boxed]
     pub async fn add_segment(&mut self, bytes: Bytes, until_us: i64) -> Result<bool> {
         let scratch = self.scratch.clone();
         run_blocking(move || {
@@ -226,6 +230,7 @@ impl Replay {
     ///
     /// # Errors
     /// Those of apply; XX000 if an operation was made for another state.
+    #[boxed]
     pub async fn apply(&mut self, ops: Vec<Op>) -> Result<()> {
         let (scratch, now) = (self.scratch.clone(), self.engine.clock().now_us());
         run_blocking(move || {

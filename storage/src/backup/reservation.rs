@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use sightline_macros::boxed;
 
 use crate::catalog::tenant::find_tenant_group;
 use crate::catalog::{Definition, MetaCatalog};
@@ -95,6 +96,7 @@ impl Engine {
     ///
     /// # Errors
     /// 40001 if this node leads no group; those of the log.
+    #[boxed]
     pub async fn reserve_tenant(self: &Arc<Self>) -> Result<Reservation> {
         let next_oid = self.meta().next_oid;
         let tenure =
@@ -110,7 +112,7 @@ impl Engine {
                 Outcome::Conflict | Outcome::Moved | Outcome::Stale => None,
             };
             let tenant = TenantId(oid.ok_or_else(|| Error::internal("a reservation got no OID"))?);
-            let store = engine.parts.for_tenure(Some(&tenure));
+            let store = engine.parts.for_tenure(Some(tenure.origin()));
             Ok(Reservation(Arc::new(Target { engine, tenant, tenure, store, written: Mutex::default() })))
         });
         reserve.await.map_err(|e| Error::internal("reserving a tenant failed").source(e))?

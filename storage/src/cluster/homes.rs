@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use parking_lot::RwLock;
+use sightline_parts::cluster::name::Origin;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -23,6 +24,11 @@ impl Tenure {
     /// Takes the place of a tenure in a read-only session on a replica. No term is 0, so nothing commits in it.
     pub fn for_replica(group: GroupId) -> Tenure {
         Tenure { group, term: 0, closed: CancellationToken::new() }
+    }
+
+    /// What the names of its parts say about it.
+    pub(crate) fn origin(&self) -> Origin {
+        Origin { group: self.group, term: self.term }
     }
 
     /// Whether it comes from [`for_replica`](Tenure::for_replica).

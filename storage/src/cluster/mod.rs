@@ -21,40 +21,13 @@ pub use recovery::{Recovery, RecoveryOptions, recover_alone};
 pub use replica::Replica;
 pub use status::{ClusterStatus, GroupStatus, NodeStatus, ReplicaStatus};
 
-pub use crate::catalog::cluster::{ClusterChange, ClusterDef, NodeDef, NodeId, NodeState};
-use crate::error::{Error, Result, SqlState};
+// Released paths.
+pub use sightline_catalog::cluster::{ClusterChange, ClusterDef, NodeDef, NodeId, NodeState};
+pub use sightline_catalog::level::*;
+pub use sightline_parts::run_blocking;
+
+use crate::error::{Error, SqlState};
 use crate::ids::{DATA_GROUPS, GroupId};
-
-/// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
-/// once [`ClusterDef::level`] has reached it.
-pub const LEVEL: u32 = 11;
-
-/// The level of policies, credentials, quotas, the audit log and backups.
-pub const DEFINITIONS_LEVEL: u32 = 3;
-
-/// The level of endpoints, tasks, webhook sources and stored settings.
-pub const API_LEVEL: u32 = 4;
-
-/// The level of declared partitions, user functions, models, and the types for networks, ranges, text search, vectors and places.
-pub const ANALYSIS_LEVEL: u32 = 5;
-
-/// The level of campaigns, consent, reports, segment rules and interactive dashboards.
-pub const CONSOLE_LEVEL: u32 = 6;
-
-/// The level of foreign servers, sources, pipelines, subscriptions and expectations.
-pub const SOURCES_LEVEL: u32 = 7;
-
-/// The level of encrypted parts and key rotation.
-pub const ENCRYPTION_LEVEL: u32 = 8;
-
-/// The level of privacy policies.
-pub const PRIVACY_LEVEL: u32 = 9;
-
-/// The level of ERASE.
-pub const ERASURE_LEVEL: u32 = 10;
-
-/// The level of WeChat and push channels, and of file sources with workbooks or a size limit.
-pub const GATEWAYS_LEVEL: u32 = 11;
 
 /// How many nodes hold a data group in a cluster that [spreads](ClusterDef::can_spread) them.
 pub const REPLICAS: usize = 3;
@@ -90,12 +63,4 @@ pub fn outcome_unknown() -> Error {
     Error::new(SqlState::TRANSACTION_RESOLUTION_UNKNOWN, "the outcome of the commit is unknown")
         .detail("The node lost its leadership or its majority before the commit was confirmed.")
         .hint("Connect again and check whether the changes are there.")
-}
-
-/// Runs file work outside the async runtime.
-///
-/// # Errors
-/// Those of the work; XX000 if it panics.
-pub async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
-    tokio::task::spawn_blocking(work).await.map_err(|e| Error::internal("a blocking task failed").source(e))?
 }

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use sightline_macros::boxed;
+
 use super::{GroupWrite, HardState, Identity, LogEntry, Members, NodeId, all_groups};
 use crate::budget::Sizes;
 use crate::clock::Clock;
@@ -23,6 +25,7 @@ pub(super) const SMALL_MEMORY: u64 = 256 << 20;
 ///
 /// # Errors
 /// 55000 if the directory is in a cluster already; those of [`Engine::open`].
+#[boxed]
 pub async fn initialize(options: Options, clock: Arc<dyn Clock>) -> Result<Identity> {
     let mut engine = Engine::open(options.clone(), clock.clone()).await?;
     if !engine.is_clustered() {

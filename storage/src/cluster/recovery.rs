@@ -5,6 +5,9 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use sightline_macros::boxed;
+use sightline_parts::integrity::resume_crc;
+
 use super::offline::{SMALL_MEMORY, commit_alone, convert, members_entry, read_identity, refusal};
 use super::{
     ClusterChange, GroupWrite, HardState, Identity, LogEntry, NodeDef, NodeId, NodeState, StoredGroup, all_groups,
@@ -22,7 +25,6 @@ use crate::entry::{Draft, EntryBuilder};
 use crate::error::{Error, Result};
 use crate::format::entry::encode_data;
 use crate::ids::{GroupId, Index, META_GROUP};
-use crate::integrity::resume_crc;
 use crate::store::Store;
 
 /// What [`recover_alone`] may use and give up.
@@ -76,6 +78,7 @@ impl Survivor {
 ///
 /// # Errors
 /// 55000, before any change, if a directory is not of this cluster or a tenant is in none of them; those of opening a store.
+#[boxed]
 pub async fn recover_alone(options: Options, recovery: RecoveryOptions, clock: Arc<dyn Clock>) -> Result<Recovery> {
     let work = move || recover(&options, &recovery, clock.now_us());
     tokio::task::spawn_blocking(work).await.map_err(|e| Error::internal("the recovery failed").source(e))?

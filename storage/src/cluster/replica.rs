@@ -1,12 +1,14 @@
 //! This node's copy of all groups, as the crate `replication` drives it.
 
-use crate::catalog::MetaCatalog;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use sightline_macros::boxed;
+
 use super::{Agreement, Homes, SnapshotMeta, Task};
+use crate::catalog::MetaCatalog;
 use crate::directory::{disk_full, spare_bytes};
 use crate::encryption::Encryption;
 use crate::encryption::spool::create_spool;
@@ -59,6 +61,7 @@ impl Replica {
     ///
     /// # Errors
     /// 57P01 after the engine has closed.
+    #[boxed]
     pub async fn is_idle(&self, group: GroupId) -> Result<bool> {
         self.log.call_async(move |writer| writer.pipeline.is_idle(group)).await
     }
@@ -67,6 +70,7 @@ impl Replica {
     ///
     /// # Errors
     /// 57P01 after the engine has closed.
+    #[boxed]
     pub async fn is_disk_full(&self) -> Result<bool> {
         self.log.call_async(|writer| writer.disk_is_full()).await
     }
@@ -75,6 +79,7 @@ impl Replica {
     ///
     /// # Errors
     /// 57P01 after the engine has closed.
+    #[boxed]
     pub async fn hot_bytes_max(&self) -> Result<u64> {
         self.log.call_async(|writer| writer.hot_bytes_max).await
     }

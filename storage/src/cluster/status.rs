@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use sightline_parts::integrity::IntegrityReport;
+
 use super::{Members, NodeDef, NodeId};
 use crate::ids::{GroupId, Index};
-use crate::integrity::IntegrityReport;
 
 /// The cluster as one node sees it.
 #[derive(Clone, Debug, Default)]

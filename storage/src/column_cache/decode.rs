@@ -4,6 +4,7 @@ use arrow::array::{Array, ArrayRef, BooleanArray};
 use arrow::compute::filter;
 use arrow::datatypes::DataType;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ParquetRecordBatchReader};
+use sightline_parts::stats::{chunk_bounds, has_order};
 use sightline_types::codec::float::normalize_nans;
 
 use super::chunks::{CHUNK_ROWS, Zones, chunks};
@@ -14,7 +15,6 @@ use crate::error::{Error, Result};
 use crate::kv::damaged;
 use crate::table::memory::{detached, held_by};
 use crate::table::read::{column_reader, wrong};
-use crate::table::stats::{chunk_bounds, has_order};
 use crate::table::stored::{converted, missing_value, repeated};
 use crate::table::{PartMeta, PartStore};
 

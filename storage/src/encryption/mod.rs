@@ -1,18 +1,16 @@
 //! Encryption at rest, with the ciphers of `sightline_cipher`.
 //!
 //! The *master key* wraps a node's *store keys*, which encrypt the values of its log and hot store. Each part has a random key of
-//! its own, which is in its tenant's manifest and so under a store key.
+//! its own, which is in its tenant's manifest and so under a store key ([`sightline_parts::encryption`]).
 //!
 //! | Module | Job |
 //! |---|---|
 //! | `key_file` | The file with the wrapped store keys |
 //! | `convert` | Opens an encrypted directory, and encrypts a plain one |
-//! | `parts` | The keys of parts, and copies under another key |
 //! | `spool` | Received snapshots |
 
 pub(crate) mod convert;
 mod key_file;
-pub(crate) mod parts;
 pub(crate) mod spool;
 #[cfg(test)]
 mod tests;
@@ -23,12 +21,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
-pub(crate) use sightline_cipher::{chunks, values};
-use sightline_cipher::{key, temporary};
+use sightline_cipher::{key, temporary, values};
 
 pub use key::Key;
-pub use parts::{PartKey, ROTATION_KIND, find_generation};
 pub use temporary::{EncryptedFile, EncryptedReader};
+
+// Released paths.
+pub use sightline_parts::encryption::{PartKey, ROTATION_KIND, find_generation};
 
 use self::values::ValueCipher;
 use crate::error::Result;

@@ -2,7 +2,8 @@
 
 use std::io::{Read, Seek, SeekFrom};
 
-use super::chunks::{CHUNK_BYTES, ChunkCipher, Encryptor, STORED_CHUNK_BYTES, count_plain_bytes};
+use sightline_cipher::chunks::{CHUNK_BYTES, ChunkCipher, Encryptor, STORED_CHUNK_BYTES, count_plain_bytes};
+
 use super::spool::{create_spool, open_spool};
 use super::*;
 use crate::budget::Sizes;

@@ -40,6 +40,7 @@ impl Engine {
     ///
     /// # Errors
     /// As for [`arrived`](Engine::arrived).
+    #[boxed]
     pub async fn departed(
         &self,
         tenant: &TenantSnapshot,

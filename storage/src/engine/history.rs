@@ -10,6 +10,7 @@
 use std::sync::Arc;
 
 use roaring::RoaringTreemap;
+use sightline_macros::boxed;
 
 use super::{Engine, TenantSnapshot};
 use crate::catalog::TableDef;
@@ -34,6 +35,7 @@ impl Engine {
     ///
     /// # Errors
     /// 72000 for a time before the table's history, or before its last TRUNCATE; 3D000; those of the store.
+    #[boxed]
     pub async fn as_of(&self, tenant: TenantId, def: &Arc<TableDef>, at_us: i64) -> Result<Arc<TableSnapshot>> {
         for _ in 0..TRIES {
             let snapshot = self.snapshot(tenant)?;

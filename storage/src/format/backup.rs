@@ -1,16 +1,16 @@
 //! The persisted form of a tenant's archive, and of the bytes that a backup stores.
 
 use bytes::Bytes;
+use sightline_parts::format::PartMessage;
 
-use super::part::PartMessage;
 use super::{place, placed};
 use crate::backup::{ArchiveChange, PartId};
 use crate::error::{Error, Result, SqlState};
 use crate::ids::Index;
 use crate::kv::Family;
 
-/// The version of chunks, segments and exported meta catalogs. It rises with the format of the data directory, because they
-/// contain its messages.
+/// The version of chunks, segments and exported meta catalogs. It is independent of the format of the data directory: an older
+/// server refuses a backup with newer messages by the feature level in its documents.
 pub(crate) const VERSION: u32 = 3;
 
 /// Refuses bytes with fields that this server would ignore.

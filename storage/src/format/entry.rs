@@ -1,31 +1,31 @@
 //! The persisted form of the log: an entry is a list of commands, and beside them the rows that they append, joined to one
 //! Arrow batch for each table (and table version) however many commands there are.
 
-use super::cluster::ChangeMessage;
-use crate::audit::AuditBatch;
-use crate::cluster::{LogEntry, Members};
 use bytes::Bytes;
 use prost::Message;
 use roaring::{RoaringBitmap, RoaringTreemap};
+use sightline_parts::format::PartMessage;
+use sightline_parts::sets;
 
 use super::access::AccessMessage;
 use super::backup::ArchiveChangeMessage;
 use super::catalog::{RoleMessage, SchemaMessage, TableMessage, TenantMessage, ViewMessage};
+use super::cluster::ChangeMessage;
 use super::definition::DefinitionMessage;
 use super::job::{DecisionMessage, RunEndMessage};
 use super::object::ObjectMessage;
-use super::part::PartMessage;
 use super::record::RecordMessage;
-use super::sequence::{MoveMessage, SequenceMessage};
+use super::sequence::SequenceMessage;
 use super::user_type::TypeMessage;
 use super::{decode, required};
+use crate::audit::AuditBatch;
+use crate::cluster::{LogEntry, Members};
 use crate::command::Op;
 use crate::entry::{AppendRef, Entry, LogCommand, LogOp, RowsBatch};
 use crate::error::Result;
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
 use crate::kv::damaged;
 use crate::table::delete::{decode_positions, decode_rows, encode_positions, encode_rows};
-use crate::table::sets;
 use crate::table::{Deletes, PartDeletes, PartMeta};
 
 /// Raft's `EntryNormal`.
@@ -199,6 +199,19 @@ enum OpKind {
     LoadTenant(Bytes),
     #[prost(message, tag = "98")]
     ResetHistory(Empty),
+}
+
+/// What moves a sequence; `seen` is only for an advance.
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct MoveMessage {
+    #[prost(uint32, tag = "1")]
+    sequence: u32,
+    #[prost(uint64, tag = "2")]
+    seen: u64,
+    #[prost(sint64, tag = "3")]
+    last: i64,
+    #[prost(bool, tag = "4")]
+    is_called: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]

@@ -8,14 +8,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use sightline_parts::cluster::name::find_tenant;
+use sightline_parts::integrity::{MISSING, PartAccess, Purpose, parse_damage_error, quarantine, split_file};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use super::read::{MISSING, split_file};
-use super::{PartAccess, Purpose, parse_damage_error, quarantine};
 use crate::ageing::Pace;
-use crate::cluster::parts::find_tenant;
 use crate::parts::Part;
 use crate::published::Published;
 use crate::table::PartStore;
@@ -70,7 +69,7 @@ impl Scrubber {
         let tenants = self.published.tenants();
         let tables = || tenants.iter().flat_map(|tenant| tenant.tables.values().map(|table| (tenant.group, table)));
         let parts = || tables().flat_map(|(group, table)| table.parts.iter().map(move |part| (group, &part.meta.path)));
-        self.store.integrity.checksums.prune_saved(parts().map(|(_, path)| path.as_str()));
+        self.store.integrity.prune_checksums(parts().map(|(_, path)| path.as_str()));
         quarantine::prune_copies(&self.data_dir);
         let node = self.published.identity.as_ref().map_or(0, |identity| identity.node.0);
         let due = parts().filter(|(_, path)| is_due(hash_bytes(path.as_bytes()) ^ node, interval, &window_us));
@@ -141,10 +140,27 @@ impl Scrubber {
 
 /// Whether the part's moment in some period falls into the window. The moment differs between periods, so that regular downtime
 /// does not always skip the same parts.
-pub(super) fn is_due(seed: u64, interval: Duration, window_us: &Range<i64>) -> bool {
+fn is_due(seed: u64, interval: Duration, window_us: &Range<i64>) -> bool {
     let Ok(length @ 1..) = i64::try_from(interval.as_micros()) else { return false };
     (window_us.start / length..=window_us.end / length).any(|period| {
         let offset = hash_bytes([seed.to_le_bytes(), period.to_le_bytes()].as_flattened()) % length as u64;
         window_us.contains(&(period * length + offset as i64))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_part_is_due_once_in_a_period() {
+        let second = Duration::from_secs(1);
+        for seed in 0..100 {
+            let windows = (50..80).map(|n| n * 100_000..(n + 1) * 100_000);
+            assert_eq!(windows.filter(|window| is_due(seed, second, window)).count(), 3);
+            assert!(is_due(seed, second, &(500_000..i64::MAX / 2)));
+            assert!(!is_due(seed, Duration::ZERO, &(0..i64::MAX)));
+        }
+        assert!((50..150).contains(&(0..1000).filter(|seed| is_due(*seed, second, &(0..100_000))).count()));
+    }
 }

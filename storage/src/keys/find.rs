@@ -12,6 +12,7 @@ use arrow::compute::{SortOptions, concat_batches};
 use arrow::datatypes::{DataType, Int64Type};
 use futures::TryStreamExt;
 use parquet::arrow::arrow_reader::ArrowReaderMetadata;
+use sightline_parts::pick;
 
 use super::KeyHasher;
 use super::hash::sign_columns;
@@ -24,7 +25,6 @@ use crate::error::{Error, Result};
 use crate::ids::TenantId;
 use crate::parts::Part;
 use crate::snapshot::TableSnapshot;
-use crate::table::pick;
 use crate::table::store::PartStore;
 use crate::table::stored::{column_of, converted, missing_value};
 

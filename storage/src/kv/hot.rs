@@ -14,6 +14,7 @@ use rocksdb::{
     Cache, ColumnFamily, ColumnFamilyDescriptor, DB, Direction, FlushOptions, IteratorMode, ReadOptions, WriteBatch,
     WriteOptions,
 };
+use sightline_parts::sets;
 
 use super::{Effect, Family, damaged, family_options, key, memtable_bytes, open_error, options, purge_prefix};
 use crate::budget::Sizes;
@@ -21,7 +22,6 @@ use crate::encryption::Encryption;
 use crate::error::Result;
 use crate::ids::{GroupId, Index, META_GROUP, TableId, TenantId};
 use crate::table::delete::decode_positions;
-use crate::table::sets;
 
 pub(crate) use history::PastDeletes;
 

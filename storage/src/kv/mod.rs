@@ -13,6 +13,7 @@ use rocksdb::{
 };
 
 use crate::error::{Error, Result, SqlState};
+pub(crate) use crate::format::damaged;
 
 /// A column family of the hot store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -126,9 +127,4 @@ fn open_error(name: &str, e: rocksdb::Error) -> Error {
         (SqlState::DATA_CORRUPTED, "Restore the directory from a backup; do not delete files in it.")
     };
     Error::new(code, format!("could not open the {name} of the data directory: {text}")).hint(hint).source(e)
-}
-
-/// The error of a stored value that does not decode.
-pub(crate) fn damaged(what: &str) -> Error {
-    Error::new(SqlState::DATA_CORRUPTED, format!("{what} is damaged"))
 }

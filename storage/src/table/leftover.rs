@@ -1,13 +1,13 @@
 //! What is left of a part for a compaction: the rows that are there, and apart from them those that were deleted so lately
 //! that they can still be asked for. Both as they are written again: in the stored columns of the table, with `_row`.
 
-use std::pin::Pin;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, BooleanBufferBuilder, RecordBatch, UInt64Array};
 use arrow::compute::filter_record_batch;
 use arrow::datatypes::{DataType, Field, Schema};
-use futures::{Stream, TryStreamExt};
+use futures::TryStreamExt;
+use futures::stream::BoxStream;
 use roaring::RoaringBitmap;
 
 use super::read::batches;
@@ -23,7 +23,7 @@ pub(crate) struct Leftover {
     /// Positions of deleted rows that are to be kept.
     lately: RoaringBitmap,
     def: Arc<TableDef>,
-    batches: Pin<Box<dyn Stream<Item = Result<RecordBatch>> + Send>>,
+    batches: BoxStream<'static, Result<RecordBatch>>,
     alignment: Option<Alignment>,
     /// The position of the next row.
     position: u32,
@@ -40,7 +40,7 @@ impl Leftover {
         lately: RoaringBitmap,
         def: Arc<TableDef>,
     ) -> Result<Leftover> {
-        let batches = Box::pin(batches(store, &part.meta, None).await?);
+        let batches = batches(store, &part.meta, None).await?;
         Ok(Leftover { part, lately, def, batches, alignment: None, position: 0 })
     }
 

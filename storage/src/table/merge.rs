@@ -6,9 +6,9 @@ use std::collections::VecDeque;
 use arrow::array::RecordBatch;
 use arrow::compute::interleave_record_batch;
 use arrow::row::Rows;
+use sightline_parts::sort::Keys;
 
 use super::leftover::Leftover;
-use super::sort::Keys;
 use crate::catalog::TableDef;
 use crate::error::Result;
 

@@ -12,7 +12,7 @@ use sightline_types::random::SeededRandom as Random;
 
 use super::*;
 use crate::catalog::{ColumnDef, TableDef};
-use crate::ids::{RoleId, SchemaId, TableId};
+use crate::ids::{ColumnId, Index, RoleId, SchemaId, TableId};
 use crate::types::SqlType;
 
 fn column(id: u16, name: &str, ty: SqlType) -> ColumnDef {

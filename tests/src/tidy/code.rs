@@ -28,8 +28,8 @@ fn check_futures(path: &str, text: &str) -> Vec<String> {
 #[test]
 fn async_functions_are_compiled_once() {
     let files = files();
-    let is_above_storage = |path: &str| path.starts_with("sql/") || path.starts_with("server/");
-    let sources = with_extension(&files, "rs").into_iter().filter(|(path, _)| is_above_storage(path));
+    let is_checked = |path: &str| ["storage/", "replication/", "sql/", "server/"].iter().any(|p| path.starts_with(p));
+    let sources = with_extension(&files, "rs").into_iter().filter(|(path, _)| is_checked(path));
     assert_none(sources.flat_map(|(path, text)| check_futures(path, text)).collect());
 }
 

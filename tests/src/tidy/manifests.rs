@@ -4,7 +4,8 @@ use std::path::Path;
 
 use crate::{ARROWS, assert_none, files, members, with_extension};
 
-/// Crates of others that one of ours must not name: the reason it is a crate of its own.
+/// Crates of others that one of ours must not name: the reason it is a crate of its own. A rule for `storage` holds for the
+/// crates in its folder too.
 const FOREIGN: &[(&str, &str)] = &[
     ("functions", "datafusion"), // it is ready long after datafusion-expr, and functions need no more
     ("numeric", "arrow"),        // it is arithmetic, and ready before all else
@@ -58,7 +59,8 @@ fn check_arrows(folder: &str, manifest: &str) -> Vec<String> {
         let turned_back = name.strip_prefix("sightline-").is_some_and(|ours| !is_below(ours, direct));
         let confined =
             CONFINED.iter().any(|(confined, owner)| *confined == name && !Path::new(folder).starts_with(owner));
-        turned_back || confined || FOREIGN.contains(&(folder, name))
+        let is_in_storage = Path::new(folder).starts_with("storage");
+        turned_back || confined || FOREIGN.contains(&(if is_in_storage { "storage" } else { folder }, name))
     };
     let named = dependencies(manifest).into_iter().map(|(_, name, _)| name).filter(|name| bad(name));
     named.map(|name| format!("{folder}/Cargo.toml: {folder} must not depend on {name}")).collect()
@@ -91,6 +93,7 @@ fn arrows_never_turn_back() {
 #[test]
 fn arrows_can_fail() {
     assert_eq!(check_arrows("storage", "[dependencies]\ndatafusion.workspace = true").len(), 1);
+    assert_eq!(check_arrows("storage/catalog", "[dependencies]\nsqlparser.workspace = true").len(), 1);
     assert_eq!(check_arrows("storage", "[dev-dependencies]\nsightline-sql = { workspace = true }").len(), 1);
     assert_eq!(check_arrows("functions", "[dependencies.sightline-storage]\nworkspace = true").len(), 1);
     assert_eq!(check_arrows("sql", "[dependencies]\nsightline-server.workspace = true").len(), 1);

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::TryStreamExt;
+use sightline_macros::boxed;
+use sightline_parts::cluster::ledger::{GroupTerms, Ledger, Verdict};
+use sightline_parts::cluster::name::Origin;
 
-use super::ledger::{GroupTerms, Ledger, Verdict};
-use super::name::Origin;
 use super::{ClusterParts, files, run_blocking};
 use crate::cluster::all_groups;
 use crate::error::Result;
@@ -48,6 +49,7 @@ impl ClusterParts {
     ///
     /// # Errors
     /// 57P01 after the storage is closed.
+    #[boxed]
     pub async fn select_obsolete(&self, mut paths: Vec<String>) -> Result<Vec<String>> {
         self.between_entries(move |ledger, terms| {
             paths.retain(|path| ledger.is_obsolete(path, terms));

@@ -5,10 +5,6 @@
 //! current term only their writer knows, which is the home.
 
 mod collect;
-mod fetching;
-mod files;
-pub(crate) mod ledger;
-mod name;
 mod prepare;
 #[cfg(test)]
 mod tests;
@@ -17,54 +13,24 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use async_trait::async_trait;
+use sightline_parts::cluster::fetching::Fetching;
+use sightline_parts::cluster::ledger::Ledger;
+use sightline_parts::cluster::{files, name};
 
-pub use fetching::parse_fetch_error;
-pub(crate) use files::remove_empty_partitions;
-pub use files::{Download, LocalCopies};
-pub use name::PartId;
-pub(crate) use name::{find_tenant, is_part_path};
-pub(crate) use prepare::PartSharing;
+// Released paths.
+pub use sightline_parts::cluster::PartPeers;
+pub use sightline_parts::cluster::fetching::parse_fetch_error;
+pub use sightline_parts::cluster::files::{Download, LocalCopies};
+pub use sightline_parts::cluster::name::PartId;
 
-use self::fetching::Fetching;
-use self::ledger::Ledger;
+pub(crate) use self::prepare::PartSharing;
 use super::{NodeId, run_blocking};
 use crate::engine::Options;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::local::LocalLog;
 use crate::objects::place;
 use crate::published::Published;
 use crate::table::PartStore;
-
-/// The other nodes, as far as parts on local disks need them. `replication` implements it.
-#[async_trait]
-pub trait PartPeers: Send + Sync {
-    /// Returns when the node has verified and synced a copy of each part.
-    ///
-    /// # Errors
-    /// 08006 if the node does not respond; 53100 if its disk is full.
-    async fn copy(&self, node: NodeId, parts: &[PartId]) -> Result<()>;
-
-    /// Fetches a part from any node that has it.
-    ///
-    /// # Errors
-    /// 58030 if no node can provide it; 53100 if the disk is full.
-    async fn fetch(&self, part: &PartId) -> Result<()>;
-
-    /// Replaces this node's damaged copy, which stays in place until an intact one is here.
-    ///
-    /// # Errors
-    /// As for [`fetch`](PartPeers::fetch).
-    async fn replace(&self, _part: &PartId) -> Result<()> {
-        Err(Error::unsupported("replacing a part"))
-    }
-
-    /// Calls [`ClusterParts::select_obsolete`] on another node.
-    ///
-    /// # Errors
-    /// 08006 if the node does not respond.
-    async fn select_obsolete(&self, node: NodeId, paths: Vec<String>) -> Result<Vec<String>>;
-}
 
 /// The parts of a node in a cluster.
 pub struct ClusterParts {

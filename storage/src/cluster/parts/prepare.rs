@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
+use sightline_parts::cluster::ledger::{Ledger, Stage};
+use sightline_parts::cluster::name::{Origin, PartId};
 
-use super::ledger::{Ledger, Stage};
-use super::name::{Origin, PartId};
 use super::{ClusterParts, PartPeers};
 use crate::cluster::{Members, NodeId, Tenure, home_moved, no_majority};
 use crate::command::Op;
@@ -67,7 +67,7 @@ impl Drop for AbandonGuard<'_> {
 impl ClusterParts {
     async fn prepare(&self, tenure: &Tenure, parts: &[PartId]) -> Result<()> {
         let _guard = AbandonGuard(&self.ledger, parts);
-        let origin = Origin { group: tenure.group, term: tenure.term };
+        let origin = tenure.origin();
         if parts.iter().any(|part| Origin::parse(&part.path) != Some(origin)) {
             return Err(home_moved());
         }

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::TryStreamExt;
+use sightline_macros::boxed;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -30,8 +31,9 @@ use crate::column_cache::CHUNK_ROWS;
 use crate::error::{Error, Result};
 use crate::parts::Part;
 use crate::snapshot::TableSnapshot;
+use crate::table::PartStore;
 use crate::table::read::read_footer;
-use crate::table::{PartStore, pick};
+use sightline_parts::pick;
 
 /// An index that was dropped, or did not fit, is built again after so many more requests: building costs as much as that many scans.
 const REBUILD_REQUESTS: u32 = 128;
@@ -69,6 +71,7 @@ impl Indexes {
     ///
     /// # Errors
     /// Those of converting hot rows to the types of their columns.
+    #[boxed]
     pub async fn search_table(
         &self,
         table: &TableSnapshot,

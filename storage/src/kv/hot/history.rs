@@ -5,6 +5,7 @@ use std::ops::BitOrAssign;
 
 use roaring::{RoaringBitmap, RoaringTreemap};
 use rocksdb::{Direction, IteratorMode, ReadOptions};
+use sightline_parts::sets;
 
 use super::{HotStore, PRUNED_AT_ONCE};
 use crate::error::Result;
@@ -13,7 +14,6 @@ use crate::format::state::ChangeMessage;
 use crate::ids::{GroupId, Index, TableId, TenantId};
 use crate::kv::{Effect, Family, damaged, key};
 use crate::table::delete::decode_positions;
-use crate::table::sets;
 
 /// Where a table's keys are.
 pub(crate) type Owned = (GroupId, TenantId, TableId);
