@@ -1,7 +1,6 @@
 //! `sys.usage_statement(month)` in FROM, which stands for one month of `sys.usage_statements`.
 
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
 
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{FunctionDescriptions, find_macro};
@@ -61,7 +60,7 @@ fn expand_call(ctx: &QueryContext, factor: &mut TableFactor) -> Result<()> {
         );
     }
     // The plan must not outlive the check.
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     if !may_see_all(ctx) {
         return Err(privilege("must be owner of the database to read its usage statement"));
     }

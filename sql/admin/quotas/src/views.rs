@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
 use datafusion::common::Result as PlanResult;
@@ -328,7 +327,7 @@ fn build_statements(ctx: &QueryContext, relation: &'static Relation) -> Result<R
 }
 
 fn plan_tenant_statements(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     TENANT_STATEMENTS_TABLE.scan(ctx)?.filter(|_| ctx.identity.superuser).map(LogicalPlanBuilder::build).transpose()
 }
 

@@ -1,6 +1,5 @@
 //! A model as one statement uses it: found and authorised during planning, and loaded when the first row needs it.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use datafusion::execution::memory_pool::MemoryReservation;
@@ -45,7 +44,7 @@ pub(crate) fn authorize_model(ctx: &QueryContext, def: &ObjectDef, privilege: Pr
         return Err(denied(def.kind.noun(), &def.name));
     }
     derived::check_session(ctx, def.id.0)?;
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     if let Some(table) = ctx.snapshot.catalog.model_table(def.id) {
         ctx.limits.0.inputs.add_table(table.id);
     }

@@ -62,7 +62,7 @@ pub struct QueryContext {
     /// What earlier parts of the statement have done, and the state with it: rows that are written are held against its keys,
     /// but nobody reads it.
     pub done: Option<Arc<(Vec<Op>, Arc<TenantSnapshot>)>>,
-    /// A view that was read says `'today'` or the like, so a plan with it is good for this statement only.
+    /// Set by [`mark_uncacheable`](QueryContext::mark_uncacheable).
     pub timed: AtomicBool,
     /// What the catalog's functions look up again and again.
     pub by_oid: ByOid,
@@ -242,6 +242,53 @@ impl QueryContext {
         ctx.given.push(given);
         let name = given_name(ctx.given.len() - 1);
         (Arc::new(ctx), name)
+    }
+}
+
+/// Where a plan is valid.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PlanScope {
+    /// In other statements too, so it may be cached.
+    Shared,
+    /// In this statement only, but on any node.
+    Statement,
+    /// In this statement and on this node only, because it reads the session or the system catalog through the context.
+    Session,
+}
+
+/// Finds the [`PlanScope`] of what has been planned since [`QueryContext::track_plan`].
+///
+/// A plan can reach its session only through a clone of the `Arc`, so the tracker counts clones. Unlike a flag, the count cannot
+/// be forgotten, and it falls again when a call such as `current_user` in a policy is folded into a constant. It does not see a
+/// derived context: a caller that plans in one must track that, and mark its own.
+pub struct PlanTracker<'a> {
+    ctx: &'a Arc<QueryContext>,
+    holders: usize,
+}
+
+impl QueryContext {
+    /// Keeps the statement's plan out of the cache. Call it when planning depends on anything outside the cache's key, such as the
+    /// time, the rows of a table or a failure that may be transient.
+    pub fn mark_uncacheable(&self) {
+        self.timed.store(true, Ordering::Relaxed);
+    }
+
+    /// Call it before planning.
+    pub fn track_plan(self: &Arc<QueryContext>) -> PlanTracker<'_> {
+        PlanTracker { ctx: self, holders: Arc::strong_count(self) }
+    }
+}
+
+impl PlanTracker<'_> {
+    /// The plan must still exist.
+    pub fn find_scope(&self) -> PlanScope {
+        if Arc::strong_count(self.ctx) != self.holders {
+            PlanScope::Session
+        } else if self.ctx.timed.load(Ordering::Relaxed) {
+            PlanScope::Statement
+        } else {
+            PlanScope::Shared
+        }
     }
 }
 

@@ -2,7 +2,6 @@
 //! can be named.
 
 use std::hash::{BuildHasher, RandomState};
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
 
 use datafusion::sql::sqlparser::ast;
@@ -118,7 +117,7 @@ fn of_segment(ctx: &QueryContext, name: &str) -> Option<Relation> {
     authorize(&ctx.identity, Action::UseSchema(catalog.schema(def.schema)?)).ok()?;
     authorize(&ctx.identity, Action::ReadColumns(members, &columns)).ok()?;
     if which == CHANGES { derived::check_history(ctx, def) } else { derived::check_session(ctx, def.id.0) }.ok()?;
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     Some(Relation::Table(if which == CHANGES { changes } else { members }.clone()))
 }
 

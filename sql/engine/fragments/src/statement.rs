@@ -14,7 +14,7 @@ use sightline_context::catalog::by_oid::ByOid;
 use sightline_context::database::{Database, Registered, SessionInfo, identity_of};
 use sightline_context::memory::Owner;
 use sightline_context::notify::NotifyState;
-use sightline_context::query::QueryContext;
+use sightline_context::query::{PlanScope, QueryContext};
 use sightline_context::session_handle::SessionHandle;
 use sightline_context::settings::Settings;
 use sightline_plan::distribute::{Source, optimize_plan};
@@ -69,7 +69,7 @@ pub(crate) async fn plan_at_home(ctx: &QueryContext, source: &Source) -> Result<
     plan_text(&ctx, &parsed, &source.types, source.parameters.clone()).await
 }
 
-/// Plans another node's statement; none if it needs the session. Nothing else may hold `ctx`.
+/// Plans another node's statement; none if it needs the session.
 pub(crate) async fn plan_on_worker(ctx: &Arc<QueryContext>, statement: &Statement) -> Result<Option<LogicalPlan>> {
     let types = statement.parameter_types.iter().map(|name| SqlType::parse(name).ok_or_else(invalid_message));
     let types = types.collect::<Result<Vec<_>>>()?;
@@ -93,8 +93,8 @@ async fn plan_text(
     types: &[SqlType],
     parameters: Vec<ScalarValue>,
 ) -> Result<Option<LogicalPlan>> {
-    // Whatever reads the session or the system catalog holds a reference to the context.
-    let needs_session = || Arc::strong_count(ctx) > 1;
+    let tracker = ctx.track_plan();
+    let needs_session = || tracker.find_scope() == PlanScope::Session;
     let (query, cache) = (find_query(statement)?, PlanCache::of(statement));
     // A worker could find other values for a PIVOT, and so plan other columns.
     if sightline_plan::check_fixed_columns(query).is_err() {

@@ -43,7 +43,6 @@ use std::cell::Cell;
 use std::collections::HashMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::datatypes::{DataType, FieldRef};
 use datafusion::common::DFSchema;
@@ -415,7 +414,7 @@ fn plan_stored(
     base: Option<provider::Base>,
 ) -> Result<LogicalPlan> {
     if has_time(&query) {
-        ctx.timed.store(true, Ordering::Relaxed);
+        ctx.mark_uncacheable();
         ctx.limits.0.inputs.mark_unstable();
     }
     routine::bind_stored_calls(ctx, view, &mut query)?;

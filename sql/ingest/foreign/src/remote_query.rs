@@ -1,7 +1,6 @@
 //! `remote_query(server, query)`: runs a read-only query in the other side's language.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::datatypes::{Schema, SchemaRef};
 use datafusion::catalog::{Session, TableProvider};
@@ -40,7 +39,7 @@ pub(crate) fn register(registry: &mut Registry) {
 fn plan_call(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
     let ctx = call.ctx.clone();
     // No commit shows that the rows have changed, so neither the plan nor its result may be cached.
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     ctx.limits.0.inputs.mark_unstable();
     let server = Server::find_named(&ctx.snapshot.catalog, &read_argument(call, "server")?)?;
     check_usage(call.reader(), &server)?;

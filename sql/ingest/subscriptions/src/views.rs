@@ -1,7 +1,6 @@
 //! `sys.subscriptions` and `sys.subscription_tables`.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
 use sightline_context::authorize::{Action, authorize};
@@ -66,7 +65,7 @@ fn list_visible(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
 
 fn build_subscriptions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     // The held bytes change without a commit.
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     relation.of(list_visible(ctx).map(|def| build_row(ctx, def)))
 }
 

@@ -1,7 +1,6 @@
 //! `has_consent(entity, key, purpose)`, which is replaced by a subquery of `sys.consents`.
 
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
 
 use sightline_context::catalog::split_name;
 use sightline_context::object::find_in;
@@ -82,7 +81,7 @@ impl Expander<'_> {
         let entity = Entity::load(&self.ctx.snapshot.catalog, &def)?;
         authorize_consent(self.ctx, &entity, false)?;
         // The privilege is checked here, so the plan is for this statement alone.
-        self.ctx.timed.store(true, Ordering::Relaxed);
+        self.ctx.mark_uncacheable();
         self.entities.push(def.id.0);
         let mut expanded = parser::parse_expr(&format!(
             "EXISTS (SELECT FROM (SELECT entity_key AS \"consent key\", purpose AS \"consent purpose\" FROM sys.consents \

@@ -1,7 +1,6 @@
 //! The views of `sys` about campaigns and consent.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::RecordBatch;
 use datafusion::common::Result as PlanResult;
@@ -199,7 +198,7 @@ fn scan_tables<'a>(
     hidden: &HiddenTable,
     objects: impl Iterator<Item = &'a Arc<ObjectDef>>,
 ) -> PlanResult<LogicalPlanBuilder> {
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     let relation = relation::find("sys", view).expect("it is registered");
     let built = relation.build.map_or_else(|| relation.of([]), |build| build(ctx, relation)).map_err(to_datafusion)?;
     let built = provider_as_source(Arc::new(MemTable::try_new(built.schema(), vec![vec![built]])?));

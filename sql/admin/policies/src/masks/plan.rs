@@ -4,7 +4,6 @@
 //! nothing of it, and its errors can be replaced: they might quote a raw value.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::{ArrayRef, AsArray, RecordBatch, StringViewArray, new_null_array};
 use arrow::compute::cast;
@@ -17,7 +16,7 @@ use sightline_context::digest::digest;
 use sightline_context::error::from_datafusion;
 use sightline_context::identity::Identity;
 use sightline_context::masking::{ColumnMask, ColumnRule, ColumnRules, MaskUse};
-use sightline_context::query::QueryContext;
+use sightline_context::query::{PlanScope, QueryContext};
 use sightline_context::resolve::TEMPORARY;
 use sightline_context::user_types::sql_type_in;
 use sightline_functions::error::to_datafusion;
@@ -96,7 +95,7 @@ fn plan_steps(
         Ok(policies) => Vec::from_iter(policies.into_iter().map(Step::Policy)),
         // The other columns stay readable. The cause may be transient, so the plan is not cached.
         Err(e) => {
-            ctx.timed.store(true, Ordering::Relaxed);
+            ctx.mark_uncacheable();
             vec![Step::Refuse(e.context(format!("masking policy of column \"{}\"", column.name)))]
         }
     };
@@ -128,11 +127,11 @@ fn compile_policy(
     let (body, mut compiled) = (parser::parse_expr(&named.policy.body)?, Vec::<CompiledPolicy>::new());
     for viewer in viewers {
         let compiler = Compiler::new(ctx, viewer, &named.policy, &types)?;
+        let tracker = compiler.ctx.track_plan();
         let found = compiler.compile_body(named.name(), &body)?;
         // A function that was not folded holds the statement's snapshot.
-        let is_bound = Arc::strong_count(&compiler.ctx) > 1 || compiler.ctx.timed.load(Ordering::Relaxed);
-        if is_bound || names_time(&named.policy.body) {
-            ctx.timed.store(true, Ordering::Relaxed);
+        if tracker.find_scope() != PlanScope::Shared || names_time(&named.policy.body) {
+            ctx.mark_uncacheable();
         }
         if let Some(found) = found.filter(|found| compiled.iter().all(|known| known.text != found.text)) {
             compiled.push(found);
@@ -239,7 +238,7 @@ impl Compiler {
             return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, text));
         }
         if contains(reads_session)? {
-            self.ctx.timed.store(true, Ordering::Relaxed);
+            self.ctx.mark_uncacheable();
         }
         compile_folded(&self.ctx, planned, &self.schema)
     }

@@ -77,7 +77,7 @@ impl InternalTable {
 pub fn scan_internal(ctx: &QueryContext, id: TableId) -> PlanResult<Option<LogicalPlanBuilder>> {
     let Some(snapshot) = ctx.snapshot.tables.get(&id) else { return Ok(None) };
     // The plan depends on more than the catalog.
-    ctx.timed.store(true, std::sync::atomic::Ordering::Relaxed);
+    ctx.mark_uncacheable();
     let table = ctx.database.table(snapshot.clone(), ctx.identity.tenant, &ctx.memory);
     LogicalPlanBuilder::scan(snapshot.def.name.as_str(), provider_as_source(table), None).map(Some)
 }

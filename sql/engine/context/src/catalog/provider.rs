@@ -78,7 +78,7 @@ pub fn is_populated(ctx: &QueryContext, table: &TableDef) -> bool {
 /// Such a view: others may be defined over it, and nobody can read it.
 pub fn unpopulated(ctx: &QueryContext, table: &Arc<TableDef>) -> Arc<dyn TableProvider> {
     // A refresh changes no definition, so that the plan must not be kept.
-    ctx.timed.store(true, std::sync::atomic::Ordering::Relaxed);
+    ctx.mark_uncacheable();
     Arc::new(Unpopulated(table.clone()))
 }
 

@@ -30,7 +30,7 @@ use datafusion::sql::sqlparser::ast::{self, Visitor};
 use parking_lot::Mutex;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::error::from_datafusion;
-use sightline_context::query::QueryContext;
+use sightline_context::query::{PlanScope, QueryContext};
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_scan::table::Table;
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
@@ -146,14 +146,13 @@ impl PlanCache {
         if let Some(kept) = self.find(ctx, declared) {
             return kept.bind(ctx).unwrap_or_else(plan);
         }
-        let holders = Arc::strong_count(ctx);
+        let tracker = ctx.track_plan();
         let planned = plan()?;
         if !self.known.swap(true, Ordering::Relaxed) {
             return Ok(planned);
         }
-        // Whatever has the context needs this statement.
-        let free = Arc::strong_count(ctx) == holders && !ctx.timed.load(Ordering::Relaxed) && !has_time(query);
-        let made = if free { Made::new(ctx, &planned) } else { None };
+        let is_shared = tracker.find_scope() == PlanScope::Shared && !has_time(query);
+        let made = if is_shared { Made::new(ctx, &planned) } else { None };
         // An interrupt must not be cached as a plan that cannot be kept.
         ctx.limits.check()?;
         let kept = Arc::new(CachedPlan { key: Key::new(ctx, declared), made });

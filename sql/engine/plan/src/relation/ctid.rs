@@ -4,7 +4,6 @@
 //! transaction itself brings get their `_row` at its end: until then they are counted apart, behind all others.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::array::{ArrayRef, AsArray, StringViewArray};
 use arrow::datatypes::{Int64Type, Schema, SchemaRef};
@@ -52,7 +51,7 @@ fn add_column(ctx: &QueryContext, source: &Arc<dyn TableSource>, column: &str) -
     let provider = source_as_provider(source)?;
     let Some(table) = provider.downcast_ref::<Table>() else { return plan_err!("this relation has no ctid") };
     // A plan that is kept would hold on to the snapshot.
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     let mut fields = table.schema().fields().to_vec();
     fields.push(SqlType::Text.field_ref(column));
     let schema = Arc::new(Schema::new(fields));

@@ -2,7 +2,6 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::datatypes::SchemaRef;
 use datafusion::catalog::{Session, TableProvider};
@@ -34,7 +33,7 @@ pub(crate) fn open_table(
     refused: Vec<ColumnId>,
 ) -> Result<Arc<dyn TableSource>> {
     // No commit shows that the rows have changed, so neither the plan nor its result may be cached.
-    ctx.timed.store(true, Ordering::Relaxed);
+    ctx.mark_uncacheable();
     ctx.limits.0.inputs.mark_unstable();
     let batch = ctx.given.iter().rfind(|given| given.def.id == table.id);
     let rows = match (batch, ExternalRows::find(table.kind)) {

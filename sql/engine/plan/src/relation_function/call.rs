@@ -2,7 +2,6 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use arrow::datatypes::DataType;
 use datafusion::common::{Column, DFSchema, ScalarValue};
@@ -244,7 +243,7 @@ impl<'a> RelationCall<'a> {
         let varies =
             |e: &Expr| matches!(e, Expr::ScalarFunction(f) if f.func.signature().volatility != Volatility::Immutable);
         if contains(&expr, varies)? {
-            self.ctx.timed.store(true, Ordering::Relaxed);
+            self.ctx.mark_uncacheable();
         }
         let schema = DFSchema::empty();
         let expr = pipeline::apply_pg_semantics_to_expr(self.ctx, expr, &schema)?;

@@ -1,7 +1,6 @@
 //! PIVOT as a grouped subquery with one filtered aggregate for each value.
 
 use std::ops::ControlFlow;
-use std::sync::atomic::Ordering;
 
 use arrow::array::{AsArray, RecordBatch};
 use arrow::compute::cast;
@@ -161,7 +160,7 @@ fn name_value(value: &Expr) -> String {
 /// All combinations of the values that the pivot expressions have in the data.
 fn find_headings(expander: &RelationExpander, source: &TableFactor, pivots: &[Expr]) -> Result<Vec<Heading>> {
     // The next execution may find other values.
-    expander.ctx.timed.store(true, Ordering::Relaxed);
+    expander.ctx.mark_uncacheable();
     let mut combinations = vec![Vec::new()];
     for pivot in pivots {
         let texts = find_values(expander, source, pivot)?;

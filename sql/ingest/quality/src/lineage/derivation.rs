@@ -1,7 +1,6 @@
 //! The lineage by which masks reach segments and materialized views. It is traced once for each version of a catalog.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use datafusion::logical_expr::LogicalPlan;
@@ -40,7 +39,7 @@ fn find_derivation(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Option<Arc<Deriv
         return known.clone();
     }
     // The cause of a failure may be transient, so neither it nor the statement's plan is cached.
-    let traced = trace_object(ctx, def).inspect_err(|_| ctx.timed.store(true, Ordering::Relaxed)).ok()?.map(Arc::new);
+    let traced = trace_object(ctx, def).inspect_err(|_| ctx.mark_uncacheable()).ok()?.map(Arc::new);
     let mut entries = lock();
     entries.retain(|_, (traced_in, _)| traced_in.strong_count() > 0);
     entries.insert(key, (catalog, traced.clone()));
