@@ -3,9 +3,9 @@
 pub use sightline_context::meter;
 pub use sightline_context::{authorize, latency, login, notify, settings};
 pub use sightline_functions::input;
+pub use sightline_lifecycle::trigger;
 pub use sightline_syntax::parser;
 pub use sightline_types::{encoding, password};
-pub use sightline_watch::trigger;
 
 pub mod answer {
     pub use sightline_context::answer::{Notice, RowStream};
@@ -26,13 +26,13 @@ pub mod catalog {
 }
 
 pub mod chart {
+    pub use sightline_channels::attachment::Attachment;
     pub use sightline_chart::font::add_folder as add_fonts;
     pub use sightline_chart::spec::words::Format;
     pub use sightline_chart::write::html::{PageAssets, policy};
     pub use sightline_context::chart_call::drawn as wrap_query;
     pub use sightline_plan::chart::count_drawings;
     pub use sightline_session::chart::{Picture, Request};
-    pub use sightline_watch::attachment::Attachment;
 
     pub mod pass {
         pub use sightline_session::chart::token::{SIGNATURE, open_pass, refuse_pass};
@@ -179,38 +179,38 @@ pub mod watch {
     pub use sightline_context::object::Object;
 
     pub mod alert {
-        pub use sightline_watch::alert::Fields;
+        pub use sightline_alerts::alert::Fields;
 
         pub mod machine {
+            pub use sightline_alerts::alert::machine::{Input, Phase, Rule, State, Step, next, orphaned};
             pub use sightline_types::alert::{Event, Fallback, Severity};
-            pub use sightline_watch::alert::machine::{Input, Phase, Rule, State, Step, next, orphaned};
         }
     }
 
     pub mod options {}
 
     pub mod outbox {
-        pub use sightline_watch::outbox::{
+        pub use sightline_channels::outbox::{
             Delivery, Failure, Next, Outcome, RecentSends, Recipients, files, load_recent_sends,
         };
     }
 
     pub mod samples {
-        pub use sightline_watch::samples::{Probed, Sample};
+        pub use sightline_alerts::samples::{Probed, Sample};
     }
 
     pub mod secret {
+        pub use sightline_channels::secret::Endpoint;
         pub use sightline_context::secret_key::SecretKey;
-        pub use sightline_watch::secret::Endpoint;
     }
 
     pub mod template {
-        pub use sightline_watch::template::{Excerpt, Message, Wording, render};
+        pub use sightline_channels::template::{Excerpt, Message, Wording, render};
     }
 }
 
 pub mod work {
-    pub use sightline_watch::work::{Lease, Work, Worked, record_end, tenant_name};
+    pub use sightline_lifecycle::work::{Lease, Work, Worked, record_end, tenant_name};
 }
 
 pub mod trace {

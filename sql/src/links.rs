@@ -15,9 +15,16 @@ pub(crate) fn install() {
         routine_planner: sightline_routines::ROUTINE_PLANNER,
     });
     sightline_session::links::install(sightline_session::links::Links {
-        dump_catalog_builder: sightline_watch::DUMP_CATALOG_BUILDER,
-        dump_restore: sightline_watch::DUMP_RESTORE,
+        dump_catalog_builder: sightline_dumps::DUMP_CATALOG_BUILDER,
+        dump_restore: sightline_dumps::DUMP_RESTORE,
         expectations: sightline_quality::EXPECTATIONS,
+    });
+    sightline_channels::links::install(sightline_channels::links::Links {
+        report_mailer: sightline_reports::REPORT_MAILER,
+        suppression: sightline_alerts::SUPPRESSION,
+    });
+    sightline_sources::links::install(sightline_sources::links::Links {
+        erased_rows: sightline_sources::links::ErasedRows(sightline_erasure::find_erased_rows),
     });
     sightline_backup::links::install(sightline_backup::links::Links {
         restored_erasures: sightline_erasure::RESTORED_ERASURES,

@@ -3,10 +3,14 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use sightline_alerts::samples::{self, Sample};
+use sightline_channels::outbox::{self, Delivery, Failure, Next};
 use sightline_context::database::{Database as SharedState, DatabaseOptions};
 use sightline_context::identity::Startup;
 use sightline_context::login::Login;
 use sightline_fragments::Channel;
+use sightline_lifecycle::record::try_ops;
+use sightline_lifecycle::work::{self, Work, Worked};
 use sightline_macros::boxed;
 use sightline_plan::PlannerRuntime;
 use sightline_session::chart::{Request, token};
@@ -17,9 +21,6 @@ use sightline_storage::command::Op;
 use sightline_storage::engine::{Engine, TenantSnapshot};
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
-use sightline_watch::outbox::{self, Delivery, Failure, Next};
-use sightline_watch::samples::{self, Sample};
-use sightline_watch::work::{self, Work, Worked};
 
 /// A node's SQL. It dereferences to the state that all sessions share: the engine, the options, the register of sessions.
 pub struct Database {
@@ -77,7 +78,7 @@ impl Database {
         let meta = self.engine.meta();
         let tenants = meta.tenants.values().filter(|t| t.group == tenure.group).map(|t| t.id).collect::<Vec<_>>();
         self.state.reset_tenants(&tenants);
-        sightline_watch::reset_tenants(&self.state, &tenants);
+        sightline_alerts::reset_tenants(&self.state, &tenants);
         for tenant in tenants {
             temporary::drop_all_schemas(&self.state, tenure, tenant).await?;
         }
@@ -135,7 +136,7 @@ impl Database {
     /// Those of the log.
     #[boxed]
     pub async fn try_ops(&self, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
-        outbox::try_ops(&self.state, None, snapshot, ops).await
+        try_ops(&self.state, None, snapshot, ops).await
     }
 
     /// As [`try_ops`](Database::try_ops), for a snapshot that was read in this tenure.
@@ -144,7 +145,7 @@ impl Database {
     /// Those of the log; 57P01 or 08007 if the tenure closes.
     #[boxed]
     pub async fn try_ops_within(&self, tenure: &Tenure, snapshot: &TenantSnapshot, ops: Vec<Op>) -> Result<bool> {
-        outbox::try_ops(&self.state, Some(tenure), snapshot, ops).await
+        try_ops(&self.state, Some(tenure), snapshot, ops).await
     }
 
     /// Appends rows to a tenant's `sys.metrics`.

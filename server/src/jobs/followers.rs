@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sightline_lifecycle::runner::{Cleanup, Followed, follow_source, prepare_cleanup};
 use sightline_sql::database::Database;
 use sightline_sql::work::tenant_name;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::engine::TenantSnapshot;
 use sightline_storage::ids::{ObjectId, TenantId};
-use sightline_watch::runner::{Cleanup, Followed, follow_source, prepare_cleanup};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

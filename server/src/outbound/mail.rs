@@ -13,7 +13,7 @@ use sightline_sql::watch::template::{Message, render};
 
 use super::guard::Guard;
 use super::smtp::Connection;
-use super::{permanent, shown};
+use super::{fail_permanently, shown};
 
 /// Around a message that is no HTML itself.
 const PAGE: &str = include_str!("mail.html");
@@ -24,7 +24,7 @@ const PICTURE: &str = r#"<p><img src="cid:{{ id }}" alt="{{ alt_text }}" width="
 pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u16>, Failure> {
     let channel = &delivery.channel;
     let (senders, recipients) = (parse_mailboxes(channel, "sender")?, parse_mailboxes(channel, "recipients")?);
-    let [sender] = &senders[..] else { return Err(permanent("sender must be one email address")) };
+    let [sender] = &senders[..] else { return Err(fail_permanently("sender must be one email address")) };
     let mail = compose(sender, &recipients, &delivery.message, &delivery.files)?.formatted();
     let mail = [write_unsubscribe_headers(&delivery.message).into_bytes(), mail].concat();
     let mut seen = HashSet::new();
@@ -52,7 +52,7 @@ fn write_unsubscribe_headers(message: &Message) -> String {
 }
 
 fn parse_mailboxes(channel: &Endpoint, option: &str) -> Result<Vec<Mailbox>, Failure> {
-    let invalid = |text: &str| permanent(format!("invalid address in {option}: {text}"));
+    let invalid = |text: &str| fail_permanently(format!("invalid address in {option}: {text}"));
     let all = channel.object.addresses(option).ok_or_else(|| invalid(channel.reveal(option).unwrap_or_default()))?;
     all.into_iter().map(|to| Ok(Mailbox::new(to.name, to.address.parse().map_err(|_| invalid(&to.address))?))).collect()
 }
@@ -73,17 +73,20 @@ fn compose(
         recipients.iter().map(|to| to.email.clone()).collect(),
     );
     let to = lettre::message::header::To::from(recipients.iter().cloned().collect::<lettre::message::Mailboxes>());
-    let mail = mail.header(to).envelope(envelope.map_err(permanent)?);
+    let mail = mail.header(to).envelope(envelope.map_err(fail_permanently)?);
     // The page around an alert does not suit a mail to a customer.
     if message.fields["kind"] == "campaign" {
         let body = message.body.clone();
         let part = if message.format == "html" { SinglePart::html(body) } else { SinglePart::plain(body) };
-        return mail.singlepart(part).map_err(permanent);
+        return mail.singlepart(part).map_err(fail_permanently);
     }
     let page = json!({"subject": message.subject, "text": message.text, "state": message.fields["state"]});
-    let html =
-        if message.format == "html" { message.body.clone() } else { render(PAGE, "html", &page).map_err(permanent)? };
-    mail.multipart(attach_files(parts(message, html)?, files)?).map_err(permanent)
+    let html = if message.format == "html" {
+        message.body.clone()
+    } else {
+        render(PAGE, "html", &page).map_err(fail_permanently)?
+    };
+    mail.multipart(attach_files(parts(message, html)?, files)?).map_err(fail_permanently)
 }
 
 fn attach_files(body: MultiPart, files: &[MailFile]) -> Result<MultiPart, Failure> {
@@ -93,8 +96,8 @@ fn attach_files(body: MultiPart, files: &[MailFile]) -> Result<MultiPart, Failur
     files.iter().try_fold(MultiPart::mixed().multipart(body), |mail, file| {
         // Another encoding would change the line ends of a text file.
         let bytes = Body::new_with_encoding(file.bytes.clone(), ContentTransferEncoding::Base64);
-        let bytes = bytes.map_err(|_| permanent("an attachment cannot be encoded"))?;
-        let kind = ContentType::parse(&file.mime).map_err(permanent)?;
+        let bytes = bytes.map_err(|_| fail_permanently("an attachment cannot be encoded"))?;
+        let kind = ContentType::parse(&file.mime).map_err(fail_permanently)?;
         Ok(mail.singlepart(Attachment::new(file.name.clone()).body(bytes, kind)))
     })
 }
@@ -104,7 +107,7 @@ fn parts(message: &Message, mut html: String) -> Result<MultiPart, Failure> {
     let Some(chart) = &message.chart else { return Ok(MultiPart::alternative_plain_html(message.text.clone(), html)) };
     let (id, kind) =
         (format!("chart.{}@sightline", message.id), |name| ContentType::parse(name).expect("it is a media type"));
-    let picture = render(PICTURE, "html", &json!({"id": id, "alt_text": chart.alt_text})).map_err(permanent)?;
+    let picture = render(PICTURE, "html", &json!({"id": id, "alt_text": chart.alt_text})).map_err(fail_permanently)?;
     html.insert_str(html.rfind("</body>").unwrap_or(html.len()), &picture);
     let png = Attachment::new_inline(id).body(chart.png.clone(), kind("image/png"));
     let plain = SinglePart::plain(format!("{}\n\n{}", message.text, chart.text));

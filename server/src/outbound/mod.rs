@@ -1,26 +1,22 @@
 //! Connections that the server opens for a tenant: notifications by HTTP and SMTP, probes, sources, and requests to identity providers.
 //! All go through the `guard`.
 
-mod chat;
 mod collector;
-mod gateway;
 mod guard;
 mod mail;
 mod oidc;
-mod pagerduty;
 mod probe;
 mod response;
-mod shorten;
-mod slack;
 mod smtp;
 mod sources;
-mod webhook;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use ipnet::IpNet;
 use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
+use sightline_channels::sending::{HttpSender, Request, Requests, Transport, cut, fail_permanently};
+use sightline_channels::types::ChannelType;
 use sightline_macros::boxed;
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
@@ -58,15 +54,14 @@ impl Outbound {
     #[boxed]
     pub async fn send(&self, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
         let Delivery { channel, message, .. } = delivery;
-        let sent = match channel.object.of_type() {
-            "log" => {
+        let sent = match ChannelType::find(channel.object.of_type()).map(|found| found.transport) {
+            Some(Transport::Log) => {
                 warn!(database = message.fields["database"].as_str(), id = message.id, subject = ?message.subject, text = ?message.text, "notification");
                 Ok(None)
             }
-            "email" => Box::pin(mail::send(&self.guard, delivery)).await,
-            _ if channel.object.is_gateway() => Box::pin(gateway::send(self, delivery, now_us)).await,
-            "pagerduty" => Box::pin(pagerduty::send(self, delivery, now_us)).await,
-            _ => Box::pin(webhook::send(self, delivery, now_us)).await.map(Some),
+            Some(Transport::Smtp) => Box::pin(mail::send(&self.guard, delivery)).await,
+            Some(Transport::Http(sender)) => Box::pin(self.post_all(sender, delivery, now_us)).await,
+            None => Err(fail_permanently("the channel has an unknown type")),
         };
         sent.map_err(|failure| Failure {
             error: cut(channel.redact(&failure.error).trim(), SUMMARY_BYTES_MAX),
@@ -74,18 +69,33 @@ impl Outbound {
         })
     }
 
+    async fn post_all(&self, sender: HttpSender, delivery: &Delivery, now_us: i64) -> Result<Option<u16>, Failure> {
+        match (sender.prepare)(delivery, now_us).await? {
+            Requests::One(request) => self.post(sender, &delivery.channel, now_us, request).await.map(Some),
+            Requests::Each { recipients, build } => self.post_each(sender, delivery, now_us, &recipients, build).await,
+        }
+    }
+
     /// Sends a request within the channel's timeout, and judges the response.
     async fn post(
         &self,
+        sender: HttpSender,
         channel: &Endpoint,
         now_us: i64,
-        build: impl FnOnce(RequestBuilder) -> RequestBuilder,
+        request: Request,
     ) -> Result<u16, Failure> {
         let exchange = async {
-            let response = build(self.request(Method::POST, channel).await?).send().await.map_err(http_failure)?;
+            let mut builder = self.request(Method::POST, channel).await?;
+            if !request.query.is_empty() {
+                builder = builder.query(&request.query);
+            }
+            let builder =
+                request.headers.into_iter().fold(builder, |builder, (name, value)| builder.header(name, value));
+            let response = builder.body(request.body).send().await.map_err(http_failure)?;
             let (status, wait_us) =
                 (response.status().as_u16(), response::parse_retry_after(response.headers(), now_us));
-            response::judge(&channel.object, status, &body(response).await?)
+            sender
+                .judge(&channel.object, status, &body(response).await?)
                 .map_err(|failure| Failure { retry_after_us: wait_us, ..failure })
         };
         let result = within(timeout_of(channel), exchange).await;
@@ -95,17 +105,18 @@ impl Outbound {
     /// Sends one request to each recipient that is not finished, and stores each outcome.
     async fn post_each(
         &self,
+        sender: HttpSender,
         delivery: &Delivery,
         now_us: i64,
         recipients: &[String],
-        build: impl Fn(usize, RequestBuilder) -> RequestBuilder,
+        build: impl Fn(usize) -> Request,
     ) -> Result<Option<u16>, Failure> {
         let (mut unsure, mut retry_after_us) = (false, None);
         for (place, recipient) in recipients.iter().enumerate() {
             if delivery.recipients.lock().is_finished(recipient) {
                 continue;
             }
-            let result = self.post(&delivery.channel, now_us, |request| build(place, request)).await;
+            let result = self.post(sender, &delivery.channel, now_us, build(place)).await;
             delivery.recipients.lock().record(recipient, result.as_ref().copied());
             if let Err(failure) = result {
                 (unsure, retry_after_us) = (unsure || failure.unsure, retry_after_us.max(failure.retry_after_us));
@@ -121,8 +132,8 @@ impl Outbound {
 
     /// A request to the `url` of a channel or probe, with its `authorization`.
     async fn request(&self, method: Method, to: &Endpoint) -> Result<RequestBuilder, Failure> {
-        let url =
-            Url::parse(to.reveal("url").unwrap_or_default()).map_err(|e| permanent(format!("invalid url: {e}")))?;
+        let url = Url::parse(to.reveal("url").unwrap_or_default())
+            .map_err(|e| fail_permanently(format!("invalid url: {e}")))?;
         let request = self.build_request(method, url).await?;
         Ok(to
             .reveal("authorization")
@@ -182,31 +193,8 @@ fn failure(error: &(dyn std::error::Error + 'static)) -> Failure {
     Failure { error: cause.to_string(), permanent: cause.is::<Refused>(), ..Failure::default() }
 }
 
-fn permanent(error: impl ToString) -> Failure {
-    Failure { error: error.to_string(), permanent: true, ..Failure::default() }
-}
-
 fn shown(of: &Endpoint, error: &str) -> String {
     cut(of.redact(error).trim(), ERROR_BYTES_MAX)
-}
-
-/// A text of so many bytes at most, in whole characters.
-fn cut(text: &str, bytes: usize) -> String {
-    if text.len() <= bytes {
-        text.to_string()
-    } else {
-        format!("{}…", &text[..text.floor_char_boundary(bytes - '…'.len_utf8())])
-    }
-}
-
-/// The items of an option that has commas between them.
-fn items<'a>(of: &'a Endpoint, option: &str) -> Vec<&'a str> {
-    of.reveal(option)
-        .into_iter()
-        .flat_map(|list| list.split(','))
-        .map(str::trim)
-        .filter(|item| !item.is_empty())
-        .collect()
 }
 
 /// A digest of what a receiver counts its rate limit by: the URL with its credentials. None for a channel without a URL.

@@ -7,7 +7,7 @@ use reqwest::Method;
 use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use sightline_auth::oidc::{ProviderRequest, Transport};
 
-use super::{Outbound, http_failure, permanent, within};
+use super::{Outbound, fail_permanently, http_failure, within};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_BYTES_MAX: usize = 256 << 10;
@@ -29,7 +29,7 @@ impl Transport for Outbound {
             while let Some(chunk) = response.chunk().await.map_err(http_failure)? {
                 body.extend(chunk);
                 if body.len() > RESPONSE_BYTES_MAX {
-                    return Err(permanent(format!("the response is larger than {RESPONSE_BYTES_MAX} bytes")));
+                    return Err(fail_permanently(format!("the response is larger than {RESPONSE_BYTES_MAX} bytes")));
                 }
             }
             Ok((response.status().as_u16(), body))

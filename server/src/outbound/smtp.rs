@@ -21,7 +21,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::guard::Guard;
-use super::{failure, permanent, timeout_of, within};
+use super::{fail_permanently, failure, timeout_of, within};
 
 /// The wait for the reply to the final dot. Giving up earlier would send copies (RFC 5321, section 4.5.3.2.6).
 const FINAL_REPLY_TIMEOUT: Duration = Duration::from_secs(600);
@@ -67,7 +67,7 @@ impl Connection {
             Vec::from_iter((utf8 && to.iter().chain([from]).any(needs_utf8)).then_some(MailParameter::SmtpUtfEight));
         parameters
             .extend((eight_bit && !mail.is_ascii()).then_some(MailParameter::Body(MailBodyParameter::EightBitMime)));
-        let unsupported = || permanent("the address is not ASCII, and the server does not support SMTPUTF8");
+        let unsupported = || fail_permanently("the address is not ASCII, and the server does not support SMTPUTF8");
         if needs_utf8(from) && !utf8 {
             return Err(unsupported());
         }
@@ -166,7 +166,7 @@ async fn start_tls(socket: TcpStream, name: &ClientId) -> Result<TcpStream, Fail
     let (plain, socket) = duplicate(socket).map_err(|e| failure(&e))?;
     let mut smtp = greet(plain, b"", name).await?;
     if !smtp.server_info().supports_feature(Extension::StartTls) {
-        return Err(permanent("the server does not support STARTTLS; check the options port and tls"));
+        return Err(fail_permanently("the server does not support STARTTLS; check the options port and tls"));
     }
     smtp.command(Starttls).await.map_err(|e| describe(&e))?;
     drop(smtp);
@@ -181,10 +181,10 @@ async fn encrypt(socket: TcpStream, host: &str) -> Result<TlsStream<TcpStream>, 
     let config = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
     let config = config
         .with_safe_default_protocol_versions()
-        .map_err(permanent)?
+        .map_err(fail_permanently)?
         .with_root_certificates(roots)
         .with_no_client_auth();
-    let name = rustls::pki_types::ServerName::try_from(host.to_string()).map_err(permanent)?;
+    let name = rustls::pki_types::ServerName::try_from(host.to_string()).map_err(fail_permanently)?;
     TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(|e| {
         let permanent = match e.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>()) {
             // The receiver may renew it within the time for retries.

@@ -4,6 +4,7 @@ mod analysis;
 mod boxed_futures;
 mod catalog;
 mod key_names;
+mod kinds;
 mod merged_operations;
 mod overflow_check;
 mod plain_insert;

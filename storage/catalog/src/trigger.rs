@@ -1,6 +1,6 @@
 //! When something is due by itself: all objects that run have the same trigger.
 //!
-//! Plain data. Which moments a trigger means hangs on time zones, and is worked out in `sql/objects/watch/src/trigger`.
+//! Plain data. Which moments a trigger means hangs on time zones, and is worked out in `sql/objects/lifecycle/src/trigger`.
 
 use sightline_types::ids::ObjectId;
 pub use sightline_types::object_kind::Required;

@@ -154,9 +154,8 @@ fn check_registry_reads(path: &str, text: &str) -> Vec<String> {
 #[test]
 fn extension_points_are_lists() {
     let files = files();
-    let exempt = ["sql/objects/watch/", "sql/ingest/sources/", "tests/src/tidy/"];
     let mut sources = with_extension(&files, "rs");
-    sources.retain(|(path, _)| !exempt.iter().any(|folder| path.starts_with(folder)));
+    sources.retain(|(path, _)| !path.starts_with("tests/src/tidy/"));
     assert_none(sources.into_iter().flat_map(|(path, text)| check_registry_reads(path, text)).collect());
 }
 

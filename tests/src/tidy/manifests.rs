@@ -98,9 +98,9 @@ fn arrows_can_fail() {
     assert_eq!(check_arrows("functions", "[dependencies.sightline-storage]\nworkspace = true").len(), 1);
     assert_eq!(check_arrows("sql", "[dependencies]\nsightline-server.workspace = true").len(), 1);
     assert_eq!(check_arrows("sql/engine/plan", "[dependencies]\nsightline-system.workspace = true").len(), 1);
-    assert_eq!(check_arrows("sql/engine/session", "[dependencies]\nsightline-watch.workspace = true").len(), 1);
-    assert_eq!(check_arrows("sql/objects/watch", "[dependencies]\naxum.workspace = true").len(), 1);
-    assert_none(check_arrows("sql/objects/watch", "[dependencies]\nsightline-numeric.workspace = true"));
+    assert_eq!(check_arrows("sql/engine/session", "[dependencies]\nsightline-lifecycle.workspace = true").len(), 1);
+    assert_eq!(check_arrows("sql/objects/lifecycle", "[dependencies]\naxum.workspace = true").len(), 1);
+    assert_none(check_arrows("sql/objects/lifecycle", "[dependencies]\nsightline-numeric.workspace = true"));
     assert_none(check_arrows("functions", "[dependencies]\ndatafusion-expr.workspace = true\n# datafusion\n"));
 }
 

@@ -1,9 +1,9 @@
 //! The metrics of pipelines and subscriptions, summed over each tenant whose home is this node.
 
+use sightline_lifecycle::runner::{Progress, find_lag};
 use sightline_sql::database::Database;
 use sightline_storage::catalog::ObjectKind;
 use sightline_storage::engine::TenantSnapshot;
-use sightline_watch::runner::{Progress, find_lag};
 
 use super::{Names, Page};
 use crate::homes::list_tenants_at_home;

@@ -5,14 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use sightline_context::derived::list_inputs;
-use sightline_context::object::Object;
-use sightline_storage::catalog::{ObjectDef, ObjectKind, TableKind, TenantCatalog};
+use sightline_lifecycle::erasure::PersonalData;
+use sightline_storage::catalog::{ObjectDef, TableKind, TenantCatalog};
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 
-use crate::scope::{Scope, find_target, qualify};
+use crate::scope::{Scope, find_personal_data, qualify};
 
 fn reads_any(catalog: &TenantCatalog, oids: &[u32], is_wanted: impl Fn(TableId) -> bool) -> bool {
     list_inputs(catalog, oids, |_| false).iter().any(|table| is_wanted(table.id))
@@ -22,7 +22,7 @@ fn reads_any(catalog: &TenantCatalog, oids: &[u32], is_wanted: impl Fn(TableId) 
 pub(crate) fn list_views(snapshot: &TenantSnapshot, scope: &Scope) -> Vec<Arc<ObjectDef>> {
     let catalog = &snapshot.catalog;
     let views = catalog.objects.values().filter(|def| {
-        def.kind == ObjectKind::MaterializedView
+        matches!(find_personal_data(def), Ok(PersonalData::Refreshed { .. }))
             && snapshot.records.get(&RecordKey::first(RecordKind::State, def.id)).is_some()
             && reads_any(catalog, &def.reads, |table| scope.changes(table))
     });
@@ -47,8 +47,12 @@ pub(crate) fn list_copies(snapshot: &TenantSnapshot, scope: &Scope) -> Result<BT
         let sources = records.of(RecordKind::Lineage, target).filter_map(|(key, _)| key.name.parse().ok());
         loads.push((catalog.find_root(TableId(target.0)), Vec::from_iter(sources)));
     }
-    for def in catalog.objects.values().filter(|def| def.kind == ObjectKind::Pipeline) {
-        loads.extend(find_target(catalog, def)?.map(|target| (target, def.reads.clone())));
+    let mut loaders = BTreeSet::new();
+    for def in catalog.objects.values() {
+        if let PersonalData::Loads(target) = find_personal_data(def)? {
+            loads.push((catalog.find_root(target), def.reads.clone()));
+            loaders.insert(def.id);
+        }
     }
     let mut copies = BTreeSet::new();
     // A copy of a copy counts too, so this repeats until no load reads one.
@@ -57,18 +61,20 @@ pub(crate) fn list_copies(snapshot: &TenantSnapshot, scope: &Scope) -> Result<BT
     {
         copies.insert(loads.swap_remove(at).0);
     }
-    let pipelines = scope.writers.iter().filter(|(def, _)| def.kind == ObjectKind::Pipeline);
+    let pipelines = scope.writers.iter().filter(|(def, _)| loaders.contains(&def.id));
     let inputs = pipelines.flat_map(|(def, _)| &def.reads).filter_map(|oid| catalog.table(TableId(*oid)));
     copies.retain(|table| !scope.tables.contains(table));
     let inputs = inputs.filter(|table| table.kind == TableKind::Ordinary && !scope.tables.contains(&table.id));
     let tables = copies.iter().filter_map(|id| catalog.table(*id)).chain(inputs);
     let mut names = BTreeSet::from_iter(tables.map(|table| qualify(catalog, table.schema, &table.name)));
     for def in catalog.objects.values() {
-        let retains_rows = match def.kind {
-            ObjectKind::MaterializedView => Object::load(def)?.option("freeze_after").is_some(),
-            ObjectKind::Segment => !scope.has_object(def.id),
-            ObjectKind::Alert | ObjectKind::Model | ObjectKind::Report => true,
-            _ => continue,
+        let retains_rows = match find_personal_data(def)? {
+            PersonalData::Refreshed { has_frozen_rows } => has_frozen_rows,
+            PersonalData::Members => !scope.has_object(def.id),
+            PersonalData::Copied => true,
+            PersonalData::None | PersonalData::KeyedBy(_) | PersonalData::Loads(_) | PersonalData::Screens(_) => {
+                continue;
+            }
         };
         if reads_any(catalog, &def.reads, |table| copies.contains(&table) || retains_rows && scope.changes(table)) {
             let name = qualify(catalog, def.schema, &def.name);

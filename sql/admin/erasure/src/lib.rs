@@ -56,8 +56,8 @@ use sightline_backup::RestoredErasures;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_session::hooks::FeatureStatements;
 use sightline_syntax::parser::feature::erasure::Erase;
-use sightline_watch::runner::ErasedRows;
 
+pub use self::pipelines::find_erased_rows;
 pub use self::purge::{SERVICE, serve_request};
 pub use self::status::{Metrics, collect_metrics};
 pub use self::worker::run_erasures;
@@ -74,7 +74,6 @@ pub fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(statement::run(session, statement.downcast().expect("it is handled here"))),
         columns: |_| Some(statement::list_columns()),
     });
-    registry.add(ErasedRows(pipelines::find_erased_rows));
     registry.add(status::RELATION);
     registry.add(NodeState::new(|_| Ok(worker::Activity::default())));
 }

@@ -9,6 +9,7 @@ use arrow::datatypes::DataType;
 use futures::TryStreamExt;
 use regex::bytes::Regex;
 use serde_json::Value as Json;
+use sightline_alerts::alert::erasure::anonymize_instances;
 use sightline_context::catalog::history::{ALERTS, LOADS, NOTIFICATIONS};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::{QueryContext, run_blocking};
@@ -21,7 +22,6 @@ use sightline_storage::table::Deletes;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
-use sightline_watch::alert::erasure::anonymize_instances;
 
 use crate::key::{Key, KeyType, format_values};
 use crate::patterns::{Boundary, Terms, compile_patterns};

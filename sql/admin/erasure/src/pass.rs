@@ -17,6 +17,7 @@ use arrow::array::{RecordBatch, new_null_array};
 use datafusion::execution::memory_pool::MemoryReservation;
 use futures::TryStreamExt;
 use sightline_campaigns::erasure::erase_messages;
+use sightline_campaigns::tables::ENROLMENTS;
 use sightline_context::query::QueryContext;
 use sightline_session::exec::write::{OrphanPartsGuard, TableWriter};
 use sightline_session::statement::table::typed;
@@ -25,7 +26,6 @@ use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::table::Deletes;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
-use sightline_watch::campaign::ENROLMENTS;
 
 use crate::key::{Key, format_values};
 use crate::mentions::{Mentions, list_text_tables};

@@ -14,7 +14,7 @@ use crate::rules::Rules;
 use crate::scope::{Scope, name_columns};
 
 /// `targets` are the positions of the table's columns that the rows fill.
-pub(crate) fn find_erased_rows(
+pub fn find_erased_rows(
     ctx: &QueryContext,
     table: &TableDef,
     targets: &[usize],

@@ -7,12 +7,15 @@ use std::sync::Arc;
 use sightline_context::catalog::history::OVERRIDES;
 use sightline_context::object::Object;
 use sightline_context::resolve::CHANGES;
-use sightline_storage::catalog::{ObjectDef, ObjectKind, TableDef, TenantCatalog};
+use sightline_lifecycle::erasure::PersonalData;
+use sightline_lifecycle::hidden_table::HiddenTable;
+use sightline_lifecycle::kind::find_handler;
+use sightline_segments::entity::CONSENT_LOG;
+use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
 use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, ObjectId, SchemaId, TableId};
-use sightline_watch::campaign::{ACTIONS, CONSENT_LOG, ENROLMENTS};
 
 use crate::key::KeyType;
 use crate::rules::{Action, Rules, map_to_root};
@@ -53,13 +56,14 @@ impl Scope {
     pub(crate) fn new(catalog: &TenantCatalog, rules: &Rules) -> Result<Option<Scope>> {
         let Some(mut scope) = Scope::of_tables(catalog, rules)? else { return Ok(None) };
         for def in catalog.objects.values() {
-            match def.kind {
-                ObjectKind::Segment | ObjectKind::Entity | ObjectKind::Campaign => scope.add_object(catalog, def)?,
-                ObjectKind::Pipeline | ObjectKind::Expectation => {
-                    let target = find_target(catalog, def)?.filter(|table| scope.changes(*table));
+            match find_personal_data(def)? {
+                PersonalData::Members => scope.add_object(catalog, def, def.id, true)?,
+                PersonalData::KeyedBy(keyed) => scope.add_object(catalog, def, keyed, false)?,
+                PersonalData::Loads(table) | PersonalData::Screens(table) => {
+                    let target = Some(catalog.find_root(table)).filter(|table| scope.changes(*table));
                     scope.writers.extend(target.map(|table| (def.clone(), table)));
                 }
-                _ => {}
+                PersonalData::None | PersonalData::Copied | PersonalData::Refreshed { .. } => {}
             }
         }
         Ok(Some(scope))
@@ -123,25 +127,26 @@ impl Scope {
         links.collect()
     }
 
-    fn add_object(&mut self, catalog: &TenantCatalog, def: &Arc<ObjectDef>) -> Result<()> {
-        let mut object = Object::load(def)?;
-        if let Some((_, segment)) = object.clauses.campaign.as_ref().and_then(|campaign| campaign.entry.as_ref()) {
-            object = Object::by_oid(catalog, segment.oid)?;
-        }
+    /// Adds the tables of an object, if the ON of `keyed` names a table of the scope.
+    fn add_object(
+        &mut self,
+        catalog: &TenantCatalog,
+        def: &Arc<ObjectDef>,
+        keyed: ObjectId,
+        has_members: bool,
+    ) -> Result<()> {
+        let object = Object::by_oid(catalog, keyed.0)?;
         let Some((table, names)) = object.entity(catalog)? else { return Ok(()) };
         let (parent, key) = (catalog.find_root(table.id), Vec::from_iter(names.iter().filter_map(|n| table.column(n))));
         if !self.tables.contains(&parent) || key.is_empty() {
             return Ok(());
         }
-        let keyed = match (def.kind, &key[..]) {
-            (ObjectKind::Segment, _) if object.key().len() == key.len() => list_segment_tables(catalog, def, key.len()),
-            (ObjectKind::Entity | ObjectKind::Campaign, [column]) if let Some(ty) = KeyType::of(&column.ty) => {
-                let hidden = [(&CONSENT_LOG, "consents"), (&ENROLMENTS, "enrolments"), (&ACTIONS, "actions")];
+        let keyed = match (has_members, &key[..]) {
+            (true, _) if object.key().len() == key.len() => list_segment_tables(catalog, def, key.len()),
+            (false, [column]) if let Some(ty) = KeyType::of(&column.ty) => {
                 let values = vec![format!("t.entity_key::{}", ty.name())];
-                let find = |(table, label): (&sightline_watch::campaign::HiddenTable, _)| {
-                    Some((table.find(catalog, def)?.id, Some(label), values.clone()))
-                };
-                hidden.into_iter().filter_map(find).collect()
+                let find = |table: &HiddenTable| Some((table.find(catalog, def)?.id, Some(table.noun), values.clone()));
+                HiddenTable::list(def).filter_map(find).collect()
             }
             _ => return Ok(()),
         };
@@ -193,9 +198,9 @@ fn list_segment_tables(
     tables
 }
 
-/// The table that stores the rows of a pipeline, or those that an expectation checks.
-pub(crate) fn find_target(catalog: &TenantCatalog, def: &Arc<ObjectDef>) -> Result<Option<TableId>> {
-    Ok(Object::load(def)?.clauses.data.table.map(|table| catalog.find_root(TableId(table.oid))))
+/// What an object stores of the rows that it reads.
+pub(crate) fn find_personal_data(def: &Arc<ObjectDef>) -> Result<PersonalData> {
+    find_handler(def.kind).find_personal_data(def)
 }
 
 pub(crate) fn convert_ids(ids: &[u16]) -> Vec<ColumnId> {

@@ -13,12 +13,12 @@ use sightline_storage::catalog::ObjectDef;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::{Privileges, denied};
-use sightline_watch::model::{ModelState, Signature, read_parameters};
 
 use crate::cache::ModelCache;
 use crate::control::Control;
 use crate::model::Model;
 use crate::options::{ModelType, find_model_type};
+use crate::stored::{ModelState, Signature, read_parameters};
 
 /// It holds the statement's context, so a plan with a model is neither cached nor sent to other nodes.
 pub(crate) struct ModelHandle {

@@ -1,30 +1,29 @@
 //! CREATE MODEL: training, prediction and recommendations.
 //!
-//! `sightline-watch` stores models and decides when they are trained. This crate turns rows into parameters (`training`), and
-//! parameters into predictions (`functions`).
+//! A refresh of a model turns rows into parameters (`training`), and stores them as its next version ([`stored`]). `functions` turn
+//! parameters into predictions.
 
 mod cache;
 mod control;
 mod estimator;
 mod functions;
 mod handle;
+mod kind;
 mod model;
 mod onnx;
 mod options;
+pub mod stored;
+mod system;
 mod training;
 mod values;
 
 use sightline_context::registry::{NodeState, Registry};
-use sightline_watch::model::ModelTrainer;
+use sightline_lifecycle::kind::register_kind;
 
-/// Registers the trainer of models, their cache and their functions.
+/// Registers models, their relation, their cache and their functions.
 pub fn register(registry: &mut Registry) {
-    registry.add(ModelTrainer {
-        list_options: options::list_options,
-        check_options: options::check_options,
-        check_columns: |model, columns| training::Layout::new(model, columns).map(drop),
-        train: |ctx, model, query| Box::pin(training::train_model(ctx, model, query)),
-    });
+    register_kind(registry, &kind::ModelHandler);
+    system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     registry.add(NodeState::new(|_| Ok(cache::ModelCache::default())));
     functions::register(registry);
 }

@@ -6,13 +6,13 @@
 use arrow::array::ArrayRef;
 use serde::{Deserialize, Serialize};
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::model::Signature;
 
 use crate::control::Control;
 use crate::estimator::factorization::{Factorization, FactorizationHeader};
 use crate::estimator::metrics::Evaluation;
 use crate::estimator::tabular::Tabular;
 use crate::onnx::OnnxModel;
+use crate::stored::Signature;
 
 const FORMAT: u8 = 1;
 /// Decoded JSON takes up to this many times its length.

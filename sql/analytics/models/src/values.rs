@@ -7,8 +7,9 @@ use arrow::compute::cast;
 use arrow::datatypes::{DataType, Float64Type};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::ValueKind;
 use uuid::Uuid;
+
+use crate::stored::ValueKind;
 
 /// The kind that holds the values of a type; none if models cannot use it.
 pub(crate) fn classify_type(ty: &SqlType) -> Option<ValueKind> {

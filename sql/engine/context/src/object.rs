@@ -11,20 +11,41 @@ use std::sync::Arc;
 use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
 use sightline_syntax::parser;
 use sightline_syntax::parser::object::{Clauses, Source, stored};
-use sightline_syntax::words::ident;
+use sightline_syntax::words::{ident, qualified_ident};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::secret::Secret;
 
+use self::options::OptionSpec;
 use crate::authorize::{Action, authorize};
+use crate::catalog::history::History;
 use crate::dependencies::relations_of;
 use crate::query::QueryContext;
+use crate::registry::{self, ExtensionPoint};
 use crate::resolve::TEMPORARY;
 use crate::settings::{Settings, at_startup};
 
 /// Why a restore has paused an object. It is stored.
 pub const RESTORE_PAUSE_REASON: &str = "restored from a backup";
+
+/// What the layers below the objects need to know of a kind. `register_kind` of `sightline-lifecycle` adds it.
+pub struct KindTables {
+    pub kind: ObjectKind,
+    pub options: &'static [OptionSpec],
+    /// The names that TYPE accepts, each with its own options.
+    pub types: Vec<(&'static str, &'static [OptionSpec])>,
+    pub histories: &'static [History],
+}
+
+impl ExtensionPoint for KindTables {}
+
+impl KindTables {
+    pub(crate) fn find(kind: ObjectKind) -> &'static KindTables {
+        let found = registry::entries::<KindTables>().iter().find(|tables| tables.kind == kind);
+        found.expect("every kind of object is registered")
+    }
+}
 
 /// An object with its clauses read.
 #[derive(Clone, Debug)]
@@ -93,7 +114,7 @@ impl Object {
         if let (Some(table), Some(condition)) = (&self.clauses.data.table, &self.clauses.data.check) {
             let Some(table) = catalog.table(TableId(table.oid)) else { return Ok(None) };
             let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
-            return Ok(Some(format!("SELECT 1 FROM {}.{} WHERE ({condition}\n)", ident(schema), ident(&table.name))));
+            return Ok(Some(format!("SELECT 1 FROM {} WHERE ({condition}\n)", qualified_ident(schema, &table.name))));
         }
         let predicate = match &self.clauses.source {
             Some(Source::Blocks(_)) => return Ok(None),
@@ -106,7 +127,7 @@ impl Object {
         let Some((table, _)) = self.entity(catalog)? else { return Ok(None) };
         let schema = catalog.schema(table.schema).map_or("", |schema| &schema.name);
         let key = self.key().iter().map(|column| ident(column)).collect::<Vec<_>>().join(", ");
-        Ok(Some(format!("SELECT {key} FROM {}.{} WHERE ({predicate}\n)", ident(schema), ident(&table.name))))
+        Ok(Some(format!("SELECT {key} FROM {} WHERE ({predicate}\n)", qualified_ident(schema, &table.name))))
     }
 }
 

@@ -12,6 +12,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_foreign::convert::{Converted, build_style, convert_chunk};
+use sightline_lifecycle::runner::{Progress, Task};
 use sightline_session::dead_letters::{self, DeadLetter, Sender};
 use sightline_session::exec::write::{OrphanPartsGuard, TableWriter, Written};
 use sightline_session::session::{PendingWrite, Session};
@@ -20,7 +21,6 @@ use sightline_types::codec::{Cells, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::runner::{Progress, Task};
 
 use crate::changes::{Changes, Row};
 use crate::lookup::{Lookup, read_text};

@@ -8,15 +8,14 @@ use sightline_context::catalog::objects::schema_name;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_foreign::server::{Remote, Server, check_usage};
+use sightline_lifecycle::runner::{Cleanup, Progress};
 use sightline_session::dead_letters;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectKind, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::object::{Clauses, object_name};
-use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
-use sightline_watch::runner::{Cleanup, Progress};
 
 use crate::subscription::{
     Extra, SCHEMA_OPTION, authorize_server, build_spec, find_server, find_stored_server, list_remote_tables, name_slot,
@@ -31,7 +30,7 @@ pub(crate) async fn prepare_dead_letters(session: &mut Session, clauses: &Clause
 }
 
 /// Validates a definition and the local tables, and notes what it depends on.
-pub(crate) fn check_definition(ctx: &QueryContext, object: &mut Object, _: &[Column]) -> Result<()> {
+pub(crate) fn check_definition(ctx: &QueryContext, object: &mut Object) -> Result<()> {
     let catalog = &ctx.snapshot.catalog;
     let server = choose_server(catalog, object)?;
     build_spec(&ctx.snapshot, object)?;
@@ -89,7 +88,7 @@ pub(crate) async fn finish_definition(
     session.apply(allowed, vec![Op::PutObject(def)])
 }
 
-pub(crate) fn restart(_: &QueryContext, _: &Object, progress: &mut Progress, at: Option<i64>) -> Result<()> {
+pub(crate) fn restart(progress: &mut Progress, at: Option<i64>) -> Result<()> {
     if at.is_some() {
         return Err(Error::unsupported("a subscription cannot restart at a time")
             .hint("RESTART without AT copies the tables again."));

@@ -6,8 +6,8 @@ use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event};
 use sightline_connectors::failure::report_bad_response;
 use sightline_connectors::memory::Reservation;
 use sightline_foreign::server::{Remote, Server};
+use sightline_lifecycle::runner::Task;
 use sightline_types::error::Result;
-use sightline_watch::runner::Task;
 use tokio::time::{Instant, timeout};
 
 use crate::batch::{Batch, Loader};

@@ -8,38 +8,19 @@ mod batch;
 mod changes;
 mod define;
 mod follow;
+mod kind;
 mod lookup;
 mod subscription;
 mod tables;
 mod views;
 
-use sightline_connectors::failure::{Reaction, choose_reaction, is_row_error};
 use sightline_context::registry::Registry;
+use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::AfterCatalogChange;
-use sightline_types::error::{Error, SqlState};
-use sightline_types::object_kind::ObjectKind;
-use sightline_watch::runner::ObjectRunner;
 
-/// Registers the runner of subscriptions and their views.
+/// Registers subscriptions and their views.
 pub fn register(registry: &mut Registry) {
-    registry.add(ObjectRunner {
-        options: &[subscription::SCHEMA_OPTION, subscription::REMOVED_PARTITIONS_OPTION],
-        before_define: |session, _, clauses| Box::pin(define::prepare_dead_letters(session, clauses)),
-        after_define: |session, allowed, object, old| {
-            Box::pin(define::finish_definition(session, allowed, object, old))
-        },
-        should_pause,
-        restart: define::restart,
-        export: define::export_progress,
-        prepare_cleanup: define::prepare_cleanup,
-        ..ObjectRunner::new(ObjectKind::Subscription, define::check_definition, |task| Box::pin(follow::run(task)))
-    });
+    register_kind(registry, &kind::SubscriptionHandler);
     registry.add(AfterCatalogChange(define::warn_of_slots));
     views::register(registry);
-}
-
-fn should_pause(error: &Error) -> bool {
-    choose_reaction(error) == Reaction::Pause
-        || is_row_error(error)
-        || error.code() == SqlState::DEPENDENT_OBJECTS_STILL_EXIST
 }

@@ -6,14 +6,39 @@ use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::stored::decode_value;
 use sightline_foreign::server::{Remote, Server, check_usage};
+use sightline_lifecycle::kind::require_clause;
+use sightline_lifecycle::runner::Progress;
 use sightline_storage::catalog::{ObjectDef, TenantCatalog};
 use sightline_storage::records::RecordKey;
 use sightline_storage::snapshot::TenantSnapshot;
+use sightline_syntax::parser::object::Name;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::runner::Progress;
+use sightline_types::object_kind::ObjectKind;
 
 pub(crate) const SCHEMA_OPTION: &str = "schema";
 pub(crate) const REMOVED_PARTITIONS_OPTION: &str = "removed_partitions";
+
+/// What a subscription captures, and where.
+pub(crate) struct Selection<'a> {
+    /// The name that the server had when the clause was written.
+    server: &'a str,
+    /// Exactly one of these two has items.
+    publications: &'a [String],
+    tables: &'a [Name],
+}
+
+impl<'a> Selection<'a> {
+    pub(crate) fn read(object: &'a Object) -> Result<Selection<'a>> {
+        let (data, kind) = (&object.clauses.data, ObjectKind::Subscription);
+        let server = require_clause(data.server.as_deref(), kind, "SERVER")?;
+        let selection = match (&data.publications, &data.tables) {
+            (Some(publications), None) => Some(Selection { server, publications, tables: &[] }),
+            (None, Some(tables)) => Some(Selection { server, publications: &[], tables }),
+            _ => None,
+        };
+        require_clause(selection, kind, "either PUBLICATION or TABLES")
+    }
+}
 
 /// The value of [`Progress::extra`].
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -55,7 +80,7 @@ pub(crate) fn find_stored_server(catalog: &TenantCatalog, def: &ObjectDef) -> Op
 
 /// Looks up the name only if there is no OID, as after a restore that preceded that of the server.
 pub(crate) fn find_server(catalog: &TenantCatalog, object: &Object) -> Result<Server> {
-    let name = object.clauses.data.server.as_deref().unwrap_or_default();
+    let name = Selection::read(object)?.server;
     find_stored_server(catalog, &object.def).map_or_else(|| Server::find_named(catalog, name), Ok)
 }
 
@@ -67,8 +92,8 @@ pub(crate) fn authorize_server(ctx: &QueryContext, object: &Object) -> Result<Se
 }
 
 pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<CaptureSpec> {
-    let data = &object.clauses.data;
-    let tables = data.tables.iter().flatten().map(|name| match name.as_slice() {
+    let selection = Selection::read(object)?;
+    let tables = selection.tables.iter().map(|name| match name.as_slice() {
         [name] => Ok(RemoteName { schema: None, name: name.clone() }),
         [schema, name] => Ok(RemoteName { schema: Some(schema.clone()), name: name.clone() }),
         _ => Err(Error::new(
@@ -86,7 +111,7 @@ pub(crate) fn build_spec(snapshot: &TenantSnapshot, object: &Object) -> Result<C
     };
     Ok(CaptureSpec {
         slot: name_slot(snapshot, &object.def)?,
-        publications: data.publications.clone().unwrap_or_default(),
+        publications: selection.publications.to_vec(),
         keeps_removed_partitions,
         tables: tables.collect::<Result<_>>()?,
     })

@@ -11,12 +11,12 @@ use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
+use sightline_lifecycle::runner::{Progress, describe_state, read_lag};
 use sightline_storage::catalog::ObjectDef;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 use sightline_types::keywords::quote_qualified;
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::runner::{Progress, describe_state, read_lag};
 
 use crate::subscription::{Extra, find_position, find_server, name_slot};
 use crate::tables::Subscribed;

@@ -2,8 +2,10 @@
 
 use std::sync::Arc;
 
+use sightline_channels::types::{Addressing, ChannelType};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::Object;
+use sightline_lifecycle::kind::require_clause;
 use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
 use sightline_syntax::parser::object::campaign::{CampaignClauses, Entry, Rate, Step};
 use sightline_syntax::parser::object::{OptionValue, Reference};
@@ -51,14 +53,16 @@ impl Entity {
 
 /// The kinds of contacts that a type of channel sends to, the preferred one first. Empty if it needs no address.
 pub(crate) fn list_contact_kinds(channel_type: &str) -> &'static [&'static str] {
-    match channel_type {
-        "email" => &["email"],
-        "sms" => &["sms", "phone", "mobile"],
-        "whatsapp" => &["whatsapp", "phone", "mobile"],
-        "wechat" => &["wechat", "openid"],
-        "push" => &["push"],
-        _ => &[],
-    }
+    find_addressing(channel_type).map_or(&[], |addressing| addressing.contacts)
+}
+
+/// Whether a value is exactly one address for a type of channel.
+pub(crate) fn is_address(channel_type: &str, text: &str) -> bool {
+    find_addressing(channel_type).map_or(!text.is_empty(), |addressing| (addressing.is_address)(text))
+}
+
+fn find_addressing(channel_type: &str) -> Option<&'static Addressing> {
+    ChannelType::find(channel_type)?.addressing.as_ref()
 }
 
 /// A segment that is ON an entity.
@@ -110,10 +114,10 @@ pub(crate) struct Campaign {
 
 impl Campaign {
     pub(crate) fn new(catalog: &TenantCatalog, object: Object) -> Result<Campaign> {
-        let missing = |clause| Error::new(SqlState::SYNTAX_ERROR, format!("CREATE CAMPAIGN needs {clause}"));
         let clauses = object.clauses.campaign.as_deref().cloned().unwrap_or_default();
-        let (entry, segment) = clauses.entry.as_ref().ok_or_else(|| missing("ON SEGMENT or FOR SEGMENT"))?;
-        clauses.steps.as_ref().ok_or_else(|| missing("DO"))?;
+        let (entry, segment) =
+            require_clause(clauses.entry.as_ref(), ObjectKind::Campaign, "ON SEGMENT or FOR SEGMENT")?;
+        require_clause(clauses.steps.as_ref(), ObjectKind::Campaign, "DO")?;
         let (entry, segment) = (*entry, Segment::load(catalog, segment)?);
         let entity = catalog.object(segment.entity).ok_or_else(|| Error::internal("an entity is missing"))?;
         Ok(Campaign { entity: Entity::load(catalog, entity)?, object, clauses, entry, segment })

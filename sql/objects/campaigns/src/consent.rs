@@ -12,13 +12,13 @@ use std::sync::Arc;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::protect::is_protected;
 use sightline_context::query::QueryContext;
+use sightline_segments::entity::CONSENT_LOG;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::literal;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::privileges::denied;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::campaign::CONSENT_LOG;
 
 use crate::campaign::{Campaign, Entity};
 use crate::query::{Table, provide_keys, read_rows};

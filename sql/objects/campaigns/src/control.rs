@@ -14,19 +14,21 @@ use sightline_context::object::Object;
 use sightline_context::object::options::{invalid, unknown};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::decode_value;
+use sightline_lifecycle::statement::{ExecuteOptions, show_definition};
+use sightline_segments::version::read_segment_version;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::object::campaign::Entry;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
-use sightline_watch::campaign::{ACTIONS, ENROLMENTS, ExecuteOptions, read_segment_version, show_definition};
 
 use crate::campaign::Campaign;
 use crate::check::check_effects;
 use crate::flow::StoredFlow;
 use crate::rows::{DEAD, UNKNOWN};
 use crate::state::{CONFIRM, ENROL, FLOW, RETRY, Records, State};
+use crate::tables::{ACTIONS, ENROLMENTS};
 
 fn create_tables(ctx: &QueryContext, def: &ObjectDef) -> Result<Vec<Op>> {
     Ok(ENROLMENTS.create(ctx, def)?.into_iter().chain(ACTIONS.create(ctx, def)?).collect())

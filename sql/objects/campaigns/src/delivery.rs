@@ -16,10 +16,16 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use sightline_channels::outbox::{Delivery, Failure, update_channel_status};
+use sightline_channels::secret::Endpoint;
+use sightline_channels::template;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_lifecycle::record::try_ops;
+use sightline_lifecycle::work::tenant_name;
 use sightline_macros::boxed;
+use sightline_segments::entity::CONSENT_LOG;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
@@ -27,11 +33,6 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_syntax::parser::object::OptionValue;
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
-use sightline_watch::campaign::CONSENT_LOG;
-use sightline_watch::outbox::{Delivery, Failure, try_ops, update_channel_status};
-use sightline_watch::secret::Endpoint;
-use sightline_watch::template;
-use sightline_watch::work::tenant_name;
 
 use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
 use crate::consent::list_permitted;

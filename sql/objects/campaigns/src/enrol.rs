@@ -14,6 +14,7 @@ use serde_json::json;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::segment_name;
 use sightline_context::stored::decode_value;
+use sightline_segments::version::read_segment_version;
 use sightline_session::exec::write::{OrphanPartsGuard, TableWriter};
 use sightline_session::session::{PendingWrite, Session};
 use sightline_session::statement::table::typed;
@@ -24,13 +25,13 @@ use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
-use sightline_watch::campaign::{ENROLMENTS, read_segment_version};
 
 use crate::campaign::{Campaign, parse_length, qualify_table};
 use crate::flow::{Flow, StoredFlow, name_arm};
 use crate::query::{Row, Table, read_rows, start_query, write_object, write_time};
 use crate::rows::{ACTIVE, COMPLETED, Cursor, Enrolment, HOLDOUT, TREATMENT};
 use crate::state::{CONFIRM, ENROL, FLOW, Records, State};
+use crate::tables::ENROLMENTS;
 
 const GOAL_WITHIN: &str = "30 days";
 

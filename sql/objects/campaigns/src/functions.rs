@@ -24,13 +24,13 @@ use sightline_types::codec::Cells;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::campaign::ACTIONS;
 
 use crate::campaign::Entity;
 use crate::consent::{ConsentEntry, append_consents, authorize_consent, normalize_key};
 use crate::query::{Table, read_rows};
 use crate::rows::{DEAD, UNKNOWN};
 use crate::state::{RETRY, Records};
+use crate::tables::ACTIONS;
 
 const SET_CONSENT: &str = "set_consent";
 const RETRY_ACTION: &str = "retry_campaign_action";

@@ -39,31 +39,25 @@ mod enrol;
 pub mod erasure;
 mod flow;
 mod functions;
+mod kind;
 mod macros;
 mod query;
 mod queue;
 mod rows;
 mod scope;
 mod state;
+pub mod tables;
 pub mod tick;
 pub mod unsubscribe;
 mod views;
 mod window;
 
 use sightline_context::registry::{Registry, SqlMacros};
-use sightline_watch::campaign::CampaignRunner;
+use sightline_lifecycle::kind::register_kind;
 
-/// Registers the runner of campaigns, their views, and the functions for consent.
+/// Registers campaigns, their views, and the functions for consent.
 pub fn register(registry: &mut Registry) {
-    registry.add(CampaignRunner {
-        check: check::check_definition,
-        prepare: control::prepare_campaign,
-        start_run: control::start_run,
-        execute: control::execute_options,
-        dry_run: |session, campaign, limit| Box::pin(dry_run::simulate_campaign(session, campaign, limit)),
-        export_state: control::export_state,
-        import_state: control::import_state,
-    });
+    register_kind(registry, &kind::CampaignHandler);
     registry.add(SqlMacros { names: &[macros::HAS_CONSENT], expand: macros::expand_calls });
     registry.add(macros::DESCRIPTIONS);
     functions::register(registry);

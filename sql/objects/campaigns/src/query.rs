@@ -13,6 +13,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::resolve::{plain_name, target_name};
 use sightline_context::table_columns::of_columns;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_scan::{Place, Places};
 use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
@@ -22,7 +23,6 @@ use sightline_syntax::words::ident;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
-use sightline_watch::campaign::HiddenTable;
 
 pub(crate) type Row = Vec<Value>;
 /// The part and the position of a stored row.

@@ -26,6 +26,8 @@ use sightline_context::meter::Weight;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
 use sightline_context::stored::{decode_value, encode_value};
+use sightline_lifecycle::record::try_ops;
+use sightline_lifecycle::work::tenant_name;
 use sightline_macros::boxed;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
@@ -36,9 +38,6 @@ use sightline_syntax::parser::object::campaign::StepAction;
 use sightline_syntax::parser::object::literal;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
-use sightline_watch::campaign::{ACTIONS, ENROLMENTS};
-use sightline_watch::outbox::try_ops;
-use sightline_watch::work::tenant_name;
 use tracing::warn;
 
 use crate::batch::Batch;
@@ -51,6 +50,7 @@ use crate::queue::{Message, Room};
 use crate::rows::{CONVERTED, DEAD, DeadLetter, Enrolment, UNKNOWN};
 use crate::scope::{KEY, Output, ROW_ID, is_data_error, write_expression, write_query, write_where};
 use crate::state::{Counts, FAILURE, FLOW, OUTCOME, RECOUNT, RETRY, Records, State, TickError};
+use crate::tables::{ACTIONS, ENROLMENTS};
 
 /// How many enrolments a tick takes for each reason.
 const BATCH_ROWS: usize = 1000;

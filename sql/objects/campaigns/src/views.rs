@@ -16,12 +16,14 @@ use sightline_context::derived::check_history;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
 use sightline_functions::error::to_datafusion;
+use sightline_lifecycle::hidden_table::HiddenTable;
+use sightline_lifecycle::statement::show_definition;
+use sightline_segments::entity::CONSENT_LOG;
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::campaign::{Entry, StepAction};
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::campaign::{ACTIONS, CONSENT_LOG, ENROLMENTS, HiddenTable, show_definition};
 
 use crate::campaign::{Campaign, Entity};
 use crate::consent::authorize_consent;
@@ -32,6 +34,7 @@ use crate::rows::{
     self, ACTIVE, CANCELLED, COMPLETED, CONVERTED, DEAD, DONE, EXITED, HOLDOUT, SENT, SKIPPED, TREATMENT, UNKNOWN,
 };
 use crate::state::{FAILURE, Records, State, TickError, WAITING};
+use crate::tables::{ACTIONS, ENROLMENTS};
 
 const ENROLMENT_STATES: [&str; 5] = [ACTIVE, COMPLETED, CONVERTED, EXITED, CANCELLED];
 

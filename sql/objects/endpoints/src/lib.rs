@@ -1,11 +1,12 @@
 //! Saved queries that HTTP serves, background tasks, and the stored responses of idempotent requests.
 //!
-//! An endpoint is an object, so `sightline-watch` runs its statements and `sightline-plan` plans its calls. Tasks and idempotent
+//! An endpoint is an object, so `sightline-lifecycle` runs its statements and `sightline-plan` plans its calls. Tasks and idempotent
 //! requests store their responses in the `store`, in the command that commits their writes.
 
 mod address;
 mod endpoint;
 pub mod idempotency;
+mod kind;
 mod store;
 pub mod task;
 mod views;
@@ -13,15 +14,18 @@ mod views;
 pub use sightline_context::digest::digest as compute_etag;
 use sightline_context::digest::identity;
 use sightline_context::login::Login;
-pub use sightline_context::object::endpoint::RESERVED_NAMES;
 use sightline_context::registry::{NodeState, Registry};
+use sightline_lifecycle::kind::register_kind;
 use sightline_types::ids::RoleId;
+
+pub use sightline_context::object::endpoint::RESERVED_NAMES;
 
 pub use self::address::{build_path, build_signed_request};
 pub use self::endpoint::{Endpoint, ParameterInfo, Signature, Window};
 
-/// Registers the relations, the function and the state of this feature.
+/// Registers the kind of object, the relations, the function and the state of this feature.
 pub fn register(registry: &mut Registry) {
+    register_kind(registry, &kind::EndpointHandler);
     registry.add(NodeState::new(|_| Ok(idempotency::KeyLocks::default())));
     registry.add(NodeState::new(|_| Ok(task::ActiveTasks::default())));
     sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use datafusion::logical_expr::lit;
+use sightline_channels::outbox::files::{MailFile, MailOrder, StoredReports};
 use sightline_context::answer::Notice;
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::Database;
@@ -14,7 +15,6 @@ use sightline_session::chart::token::Terms;
 use sightline_session::session::Session;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
-use sightline_watch::outbox::files::{MailFile, MailOrder, StoredReports};
 
 use crate::address::Address;
 use crate::format::{Format, ReportFile};

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use minijinja::{Environment, ErrorKind, Value};
 use serde_json::{Map, Value as Json};
+use sightline_channels::template::render_with;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::template::render_with;
 
 use crate::job::Job;
 use crate::markdown::{Paragraph, parse_markdown};

@@ -20,9 +20,13 @@ use sightline_context::registry::{FunctionDescriptions, Registry};
 use sightline_system::functions::{Arg, Function, register_in_sys, returns};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::rule::RuleCompiler;
 
 use self::entity::Entity;
+
+pub use self::query::compile_segment;
+
+/// The option of a segment that has its rule.
+pub const OPTION: &str = "rule";
 
 const FUNCTIONS: &[Function] = &[
     Function::new("segment_query", &[Arg::Text, Arg::Text], returns::text, call_query),
@@ -49,12 +53,16 @@ const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
     ),
 ]);
 
-/// Registers the compiler of the option `rule`, the functions for rule builders and `sys.segment_rules`.
+/// Registers the functions for rule builders and `sys.segment_rules`.
 pub fn register(registry: &mut Registry) {
-    registry.add(RuleCompiler { check: |rule| tree::parse_rule(rule).map(drop), compile: query::compile_segment });
     registry.add(system::SEGMENT_RULES);
     register_in_sys(registry, FUNCTIONS);
     registry.add(DESCRIPTIONS);
+}
+
+/// Checks the form of a rule, without looking up its names.
+pub fn check_rule(rule: &str) -> Result<()> {
+    tree::parse_rule(rule).map(drop)
 }
 
 /// The text of an argument; empty if it was left out.

@@ -10,7 +10,8 @@ use crate::entity::{Entity, write_column};
 use crate::resolve::{Leaf, resolve_rule};
 use crate::tree::{Node, parse_rule};
 
-pub(crate) fn compile_segment(ctx: &QueryContext, segment: &Object, rule: &str) -> Result<String> {
+/// Returns the query of a segment with this rule. The context is that of the owner.
+pub fn compile_segment(ctx: &QueryContext, segment: &Object, rule: &str) -> Result<String> {
     compile_rule(ctx, &Entity::of_object(ctx, segment)?, rule)
 }
 

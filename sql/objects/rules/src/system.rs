@@ -13,8 +13,8 @@ use sightline_types::codec::json::normalize;
 use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::rule::OPTION;
 
+use crate::OPTION;
 use crate::entity::write_name;
 use crate::query::compile_segment;
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, Float64Array, Int64Array, StringViewArray};
 use serde::{Deserialize, Serialize};
 use sightline_types::error::Result;
-use sightline_watch::model::{Signature, ValueKind};
 
 use super::encoding::{Design, Encoding, multiply};
 use super::forest::Forest;
@@ -13,6 +12,7 @@ use super::kmeans::Centroids;
 use super::{apply_softmax, count_outputs, find_largest};
 use crate::control::Control;
 use crate::model::Predictions;
+use crate::stored::{Signature, ValueKind};
 use crate::values::from_strings;
 
 #[derive(Serialize, Deserialize)]

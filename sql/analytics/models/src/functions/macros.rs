@@ -10,11 +10,11 @@ use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::privileges::Privileges;
-use sightline_watch::model::{ModelColumn, Signature};
 use sqlparser::ast::{self, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, TableFactor, VisitorMut};
 
 use super::predict::{Output, name_function};
 use crate::handle::{authorize_model, find_model, wrong_model_type};
+use crate::stored::{ModelColumn, Signature};
 
 pub(super) const NAMES: [&str; 2] = ["predict", "predict_proba"];
 

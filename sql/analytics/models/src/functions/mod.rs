@@ -19,9 +19,9 @@ use sightline_syntax::column_names::unhide;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::privileges::Privileges;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::ModelColumn;
 
 use crate::handle::{ModelHandle, find_model};
+use crate::stored::ModelColumn;
 use crate::values::invalid_parameter;
 
 /// An example for the reference page, after the statement that creates its model.

@@ -21,13 +21,13 @@ use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::privileges::Privileges;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::Signature;
 
 use super::{find_column, open_model, read_column};
 use crate::control::Control;
 use crate::estimator::find_largest;
 use crate::handle::{ModelHandle, wrong_model_type};
 use crate::model::{Estimator, Model, Predictions, damaged};
+use crate::stored::Signature;
 use crate::values::{invalid_parameter, to_strings};
 
 const PREFIX: &str = "\u{2}predict ";

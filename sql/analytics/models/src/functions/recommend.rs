@@ -14,7 +14,6 @@ use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, Ru
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::privileges::Privileges;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::{ModelColumn, ValueKind};
 
 use super::{build_input, build_one_row, find_column, list_fields, open_model};
 use crate::control::Control;
@@ -22,6 +21,7 @@ use crate::estimator::factorization::{Factorization, Ranking, check_rating};
 use crate::handle::ModelHandle;
 use crate::model::{Model, damaged};
 use crate::options::ModelType;
+use crate::stored::{ModelColumn, ValueKind};
 use crate::values::{from_strings, invalid_parameter, to_numbers, to_strings};
 
 const DEFAULT_TOP: i64 = 10;

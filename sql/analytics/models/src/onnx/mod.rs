@@ -15,12 +15,12 @@ use arrow::buffer::OffsetBuffer;
 use arrow::compute::concat;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::{ModelColumn, Signature, ValueKind};
 
 use self::graph::{Graph, GraphInput};
 use self::tensor::{Tensor, Values, unsupported_strings};
 use crate::control::Control;
 use crate::model::Predictions;
+use crate::stored::{ModelColumn, Signature, ValueKind};
 use crate::values::to_numbers;
 
 /// The number of rows that the graph gets at once.

@@ -2,7 +2,6 @@
 
 use arrow::array::RecordBatch;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::model::{Signature, TrainedModel};
 
 use super::sample::Dictionary;
 use super::{pack_model, too_few_rows};
@@ -12,6 +11,7 @@ use crate::estimator::factorization::{Factorization, FactorizationHeader, Rankin
 use crate::estimator::metrics::{Evaluation, Metric};
 use crate::model::{Header, Parameters};
 use crate::options::Options;
+use crate::stored::{Signature, TrainedModel};
 use crate::values::{to_numbers, to_strings};
 
 /// An interaction is held in a growing list, in the split, in two sparse matrices and in the stored form.

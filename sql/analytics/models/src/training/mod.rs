@@ -16,7 +16,6 @@ use sightline_syntax::parser;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
-use sightline_watch::model::{ModelColumn, Signature, TrainedModel, ValueKind};
 
 use self::interactions::InteractionLog;
 use self::sample::Sample;
@@ -24,6 +23,7 @@ use crate::control::Control;
 use crate::model::{Header, Parameters};
 use crate::onnx::OnnxModel;
 use crate::options::{ModelType, Options};
+use crate::stored::{ModelColumn, Signature, TrainedModel, ValueKind};
 use crate::values::{classify_type, invalid_parameter};
 
 const MAX_ONNX_BYTES: usize = 256 << 20;

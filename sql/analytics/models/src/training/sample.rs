@@ -3,10 +3,10 @@
 use arrow::array::{Array, Float64Array, RecordBatch, StringViewArray};
 use hashbrown::HashMap;
 use sightline_types::error::Result;
-use sightline_watch::model::{ModelColumn, Signature, ValueKind};
 
 use crate::control::Control;
 use crate::options::Options;
+use crate::stored::{ModelColumn, Signature, ValueKind};
 use crate::values::{out_of_range, to_numbers, to_strings};
 
 /// What an entry of a dictionary takes beside its text.

@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::model::{Signature, TrainedModel, ValueKind};
 
 use super::sample::{Rows, Sample};
 use super::{pack_model, too_few_rows};
@@ -14,6 +13,7 @@ use crate::estimator::tabular::{Predictor, Tabular};
 use crate::estimator::{boosting, kmeans, linear};
 use crate::model::{Header, Parameters};
 use crate::options::{ModelType, Options};
+use crate::stored::{Signature, TrainedModel, ValueKind};
 use crate::values::{invalid_parameter, out_of_range};
 
 /// A text feature gets a column for each of this many of its most frequent values.

@@ -21,6 +21,7 @@ use sightline_types::sql_type::SqlType;
 use super::relation::{self, Relation};
 use super::rows::Value;
 use crate::authorize::{Action, authorize};
+use crate::object::KindTables;
 use crate::query::QueryContext;
 use crate::table_columns::of_columns;
 
@@ -52,16 +53,7 @@ const ALL: [History; 9] =
 
 /// Those that objects of a kind write to.
 pub fn of_kind(kind: ObjectKind) -> impl Iterator<Item = History> {
-    let own = [
-        (ObjectKind::Alert, ALERTS),
-        (ObjectKind::Channel, NOTIFICATIONS),
-        (ObjectKind::Segment, SEGMENTS),
-        (ObjectKind::Probe, PROBES),
-        (ObjectKind::Expectation, EXPECTATIONS),
-        (ObjectKind::Pipeline, LOADS),
-        (ObjectKind::Subscription, LOADS),
-    ];
-    own.into_iter().filter(move |(of, _)| *of == kind).map(|(_, history)| history).chain([DEFINITIONS])
+    KindTables::find(kind).histories.iter().copied().chain([DEFINITIONS])
 }
 
 /// A hidden table; rows are kept for so many microseconds by a column.

@@ -1,8 +1,9 @@
-//! Expectations. `sql/objects/watch` stores and schedules them, and this module gives them their meaning.
+//! Expectations. `sql/objects/lifecycle` stores and schedules them, and this module gives them their meaning.
 //!
 //! One with CHECK is a [`rule`] for each written row: the write path enforces those that fail the statement, and a [`screen`]
 //! applies the others. One with a query has runs ([`run`]). Both report to `sys.expectation_results` ([`views`]).
 
+mod kind;
 mod rule;
 mod run;
 mod screen;
@@ -14,10 +15,11 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::registry::Registry;
+use sightline_lifecycle::kind::{register_kind, require_clause};
 use sightline_session::dead_letters;
 use sightline_session::exec::write::expect::Expectations;
 use sightline_session::session::Session;
-use sightline_storage::catalog::{ObjectDef, TableDef, TableKind, TenantCatalog, Trigger};
+use sightline_storage::catalog::{TableDef, TableKind, TenantCatalog, Trigger};
 use sightline_syntax::parser::object::data::BadRowAction;
 use sightline_syntax::parser::object::{Clauses, object_name};
 use sightline_types::column::Column;
@@ -25,18 +27,34 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::runner::ObjectRunner;
 
 /// Applies expectations to the rows of a write.
 pub const EXPECTATIONS: Expectations =
     Expectations { compile_enforced: rule::compile_enforced, open_screen: screen::open_screen };
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(ObjectRunner {
-        before_define: |session, def, clauses| Box::pin(create_dead_letter_table(session, def, clauses)),
-        ..ObjectRunner::new(ObjectKind::Expectation, check_definition, |task| Box::pin(run::run_expectation(task)))
-    });
+    register_kind(registry, &kind::ExpectationHandler);
     views::register(registry);
+}
+
+/// What an expectation checks.
+struct Subject<'a> {
+    table: TableId,
+    /// The condition of CHECK; none if it has a query instead.
+    condition: Option<&'a str>,
+}
+
+impl<'a> Subject<'a> {
+    fn read(object: &'a Object) -> Result<Subject<'a>> {
+        let (data, kind) = (&object.clauses.data, ObjectKind::Expectation);
+        let table = TableId(require_clause(data.table.as_ref(), kind, "ON")?.oid);
+        let has_one = data.check.is_some() != object.clauses.source.is_some();
+        require_clause(
+            has_one.then_some(Subject { table, condition: data.check.as_deref() }),
+            kind,
+            "either CHECK or AS",
+        )
+    }
 }
 
 /// What a violation does.
@@ -71,20 +89,20 @@ fn find_table(catalog: &TenantCatalog, id: TableId) -> Result<&Arc<TableDef>> {
 
 /// Returns the table that ON names.
 fn find_subject<'a>(catalog: &'a TenantCatalog, object: &Object) -> Result<&'a Arc<TableDef>> {
-    find_table(catalog, TableId(object.clauses.data.table.as_ref().map_or(0, |table| table.oid)))
+    find_table(catalog, Subject::read(object)?.table)
 }
 
-async fn create_dead_letter_table(session: &mut Session, _: &ObjectDef, clauses: &Clauses) -> Result<()> {
+async fn create_dead_letter_table(session: &mut Session, clauses: &Clauses) -> Result<()> {
     match clauses.data.find_dead_letter_table().filter(|table| table.oid == 0 && clauses.data.check.is_some()) {
         Some(table) => dead_letters::prepare_table(session, &object_name(&table.name)).await.map(drop),
         None => Ok(()),
     }
 }
 
-fn check_definition(ctx: &QueryContext, object: &mut Object, columns: &[Column]) -> Result<()> {
+fn check_definition(ctx: &QueryContext, object: &Object, columns: &[Column]) -> Result<()> {
     let table = find_subject(&ctx.snapshot.catalog, object)?;
-    if object.clauses.data.check.is_some() {
-        return check_rule(ctx, object, table);
+    if let Some(condition) = Subject::read(object)?.condition {
+        return check_rule(ctx, object, condition, table);
     }
     authorize(&ctx.identity, Action::Read(&Relation::Table(table.clone())))?;
     if matches!(OnViolation::of(object), OnViolation::DeadLetter(_)) {
@@ -96,7 +114,7 @@ fn check_definition(ctx: &QueryContext, object: &mut Object, columns: &[Column])
     }
 }
 
-fn check_rule(ctx: &QueryContext, object: &Object, table: &Arc<TableDef>) -> Result<()> {
+fn check_rule(ctx: &QueryContext, object: &Object, condition: &str, table: &Arc<TableDef>) -> Result<()> {
     if table.kind != TableKind::Ordinary {
         let message = format!("{} \"{}\" cannot have an expectation with CHECK", table.kind.noun(), table.name);
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message).hint("Use an expectation with a query."));
@@ -105,7 +123,7 @@ fn check_rule(ctx: &QueryContext, object: &Object, table: &Arc<TableDef>) -> Res
         return Err(refuse_definition("an expectation with CHECK applies to each write, and has no trigger"));
     }
     let owner = as_owner(ctx, &object.def)?;
-    rule::compile_condition(&owner, object.clauses.data.check.as_deref().unwrap_or_default(), table)?;
+    rule::compile_condition(&owner, condition, table)?;
     if let OnViolation::DeadLetter(letters) = OnViolation::of(object) {
         screen::check_dead_letter_table(&owner, table, find_table(&ctx.snapshot.catalog, letters)?)?;
     }

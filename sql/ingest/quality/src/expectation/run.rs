@@ -7,10 +7,10 @@ use futures::TryStreamExt;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
+use sightline_lifecycle::runner::{Progress, Task};
 use sightline_syntax::parser;
 use sightline_syntax::words::qualified_ident;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::runner::{Progress, Task};
 
 use super::views::{Counts, record_results};
 use super::{OnViolation, find_subject};

@@ -10,11 +10,11 @@ use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
+use sightline_lifecycle::runner::{Progress, show_trigger};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::runner::{Progress, show_trigger};
 
 use super::run::read_last_violations;
 use super::{OnViolation, find_subject, find_table};

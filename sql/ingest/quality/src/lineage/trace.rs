@@ -13,9 +13,9 @@ use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::recursive_cte_types::PLAIN;
 use sightline_passes::walk::Walk;
 use sightline_plan::{SharedQuery, find_scanned_table};
+use sightline_segments::segment_bitmap::LOAD;
 use sightline_types::error::{Error, SqlState};
 use sightline_types::ids::{HIDDEN_SCHEMA, TableId};
-use sightline_watch::segment_bitmap::LOAD;
 
 use super::{ALL_COLUMNS, Edge, Origin, Usage};
 

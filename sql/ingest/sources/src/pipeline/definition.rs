@@ -25,6 +25,7 @@ use sightline_types::sql_type::SqlType;
 use sqlparser::ast::Query;
 
 use super::cursor::Cursor;
+use super::kind::read_target;
 use super::query::{
     build_tombstone_query, check_hidden_reads, check_plan, find_input, is_row_by_row, read_query_text,
     refuse_definition,
@@ -236,7 +237,7 @@ pub(super) fn fix_columns(ctx: &QueryContext, object: &mut Object, columns: &[Co
 }
 
 fn find_target(ctx: &QueryContext, object: &Object) -> Result<Arc<TableDef>> {
-    let table = object.clauses.data.table.as_ref().and_then(|table| ctx.snapshot.catalog.table(TableId(table.oid)));
+    let table = ctx.snapshot.catalog.table(read_target(object)?);
     let table =
         table.ok_or_else(|| Error::new(SqlState::UNDEFINED_TABLE, "the target of the pipeline does not exist"))?;
     if table.kind != TableKind::Ordinary {

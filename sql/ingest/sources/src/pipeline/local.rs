@@ -11,6 +11,7 @@ use sightline_context::identity::Identity;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_lifecycle::runner::Progress;
 use sightline_plan::{plan_query, run};
 use sightline_push::is_webhook_source;
 use sightline_session::session::Session;
@@ -20,7 +21,6 @@ use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_syntax::parser;
 use sightline_types::error::{Error, Result};
 use sightline_types::ids::{Index, TableId};
-use sightline_watch::runner::Progress;
 
 use super::batch::{Part, Piece};
 use super::query::find_input_of;

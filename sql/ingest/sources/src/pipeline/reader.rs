@@ -9,11 +9,11 @@ use sightline_connectors::database::Chunks;
 use sightline_connectors::stream::{ReadRequest, Start};
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_foreign::scan::read_table;
+use sightline_lifecycle::runner::Task;
 use sightline_session::session::Session;
 use sightline_storage::catalog::{TableKind, TenantCatalog};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
-use sightline_watch::runner::Task;
 use tokio::time::Instant;
 
 use super::batch::{Batch, Converter, Piece};

@@ -2,10 +2,10 @@
 
 use sightline_context::meter::Weight;
 use sightline_context::query::run_blocking;
+use sightline_lifecycle::runner::{Progress, Task};
 use sightline_session::dead_letters::{self, DeadLetter, Sender};
 use sightline_session::session::Session;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_watch::runner::{Progress, Task};
 
 use super::batch::{Batch, Part};
 use super::definition::Pipeline;

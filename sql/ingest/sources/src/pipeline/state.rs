@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
+use sightline_lifecycle::runner::Progress;
 use sightline_push::is_webhook_source;
 use sightline_storage::catalog::TableKind;
 use sightline_types::error::{Error, Result};
-use sightline_watch::runner::Progress;
 
 use super::cursor::Cursor;
 use super::local::format_end_position;

@@ -11,13 +11,13 @@ use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::SystemRelation;
+use sightline_lifecycle::runner::{Progress, describe_state, read_lag, show_trigger};
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::Reference;
 use sightline_types::codec::json;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::runner::{Progress, describe_state, read_lag, show_trigger};
 
 use super::local::count_waiting_rows;
 use super::query::find_input_of;

@@ -13,7 +13,6 @@ use sightline_context::error::from_datafusion;
 use sightline_context::meter::estimate_batch_bytes;
 use sightline_context::object::Object;
 use sightline_context::query::{QueryContext, run_blocking};
-use sightline_context::registry;
 use sightline_context::settings::Settings;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_plan::{plan_query, run};
@@ -30,7 +29,6 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::runner::ErasedRows;
 use sqlparser::ast::Query;
 
 use super::batch::Part;
@@ -248,8 +246,12 @@ impl Writer<'_> {
 }
 
 fn find_erased(ctx: &QueryContext, pipeline: &Pipeline, rows: &RecordBatch) -> Result<Option<BooleanArray>> {
-    let Some(hook) = registry::entries::<ErasedRows>().first() else { return Ok(None) };
-    (hook.0)(ctx, &pipeline.target, &pipeline.targets, &typed(rows.clone(), &pipeline.columns)?)
+    (crate::links::get().erased_rows.0)(
+        ctx,
+        &pipeline.target,
+        &pipeline.targets,
+        &typed(rows.clone(), &pipeline.columns)?,
+    )
 }
 
 fn substitute_input(ctx: &QueryContext, input: &Arc<TableDef>, rows: &RecordBatch) -> Result<Arc<QueryContext>> {

@@ -9,6 +9,7 @@ use sightline_connectors::stream::{Batch, ReadRequest, Reader, SourceSpec};
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
 use sightline_foreign::options::{Setting, resolve_settings};
+use sightline_lifecycle::record::try_ops;
 use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
@@ -16,7 +17,6 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::secret::Secret;
 use sightline_types::sql_type::SqlType;
-use sightline_watch::outbox::try_ops;
 use tracing::warn;
 
 use super::Source;

@@ -7,32 +7,29 @@
 use std::collections::HashMap;
 
 use serde_json::{Value as Json, json};
+use sightline_channels::template::{in_locale, language, render_batch};
 use sightline_context::object::Object;
-use sightline_context::object::mailbox::parse_mailboxes;
 use sightline_context::query::run_blocking;
+use sightline_segments::entity::CONSENT_LOG;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_syntax::parser::object::Clauses;
 use sightline_syntax::parser::object::campaign::{Step, StepAction};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
-use sightline_watch::campaign::{ACTIONS, CONSENT_LOG};
-use sightline_watch::template::{in_locale, language, render_batch};
 
 use super::Batch;
-use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
+use crate::campaign::{Campaign, is_address, list_contact_kinds, parse_rate};
 use crate::consent::list_permitted;
 use crate::query::{Row, Table, provide_keys, read_rows, write_object, write_time};
 use crate::queue::{Content, LIFETIME_US, Message, Outcome, list_messages};
 use crate::rows::{Action, SENT, UNKNOWN};
 use crate::scope::{Output, TRAITS, write_column, write_expression};
+use crate::tables::ACTIONS;
 use crate::unsubscribe::{Link, find_public_url};
 use crate::window::{Opening, Window};
 
 /// Bounds the rendered text that is held before it counts against the queue.
 const RENDERED_AT_ONCE: usize = 16;
-const PHONE_NUMBER_BYTES_MAX: usize = 64;
-/// For an OpenID, a topic or the token of a device.
-const DEVICE_ID_BYTES_MAX: usize = 1024;
 
 /// An enrolment that has passed the checks of its entity.
 struct Recipient {
@@ -324,19 +321,4 @@ fn check_fields(campaign: &Campaign, step: &str, template: &Clauses) -> Result<(
         }
     }
     Ok(())
-}
-
-/// Whether a value is exactly one address, so that a column cannot add recipients.
-fn is_address(channel_type: &str, text: &str) -> bool {
-    match channel_type {
-        "email" => parse_mailboxes(text).is_some_and(|all| all.len() == 1),
-        "sms" | "whatsapp" => {
-            let is_plain = |c: char| c.is_alphanumeric() || " +-().:".contains(c);
-            (1..=PHONE_NUMBER_BYTES_MAX).contains(&text.len()) && text.chars().all(is_plain)
-        }
-        "wechat" | "push" => {
-            (1..=DEVICE_ID_BYTES_MAX).contains(&text.len()) && text.chars().all(|c| c.is_ascii_graphic() && c != ',')
-        }
-        _ => !text.is_empty(),
-    }
 }

@@ -1,0 +1,28 @@
+//! Channels, templates and secrets: all that it takes to tell somebody.
+//!
+//! A transaction queues a notification in a channel's [`outbox`]. When it is due, a [`template`] words it, and the channel's
+//! type (one file of [`types`]) turns it into requests and judges the responses. This crate opens no socket:
+//! `server/src/outbound` carries the requests.
+
+pub mod attachment;
+pub mod channel;
+pub mod links;
+mod markup;
+pub mod outbox;
+pub mod secret;
+pub mod sending;
+mod system;
+pub mod template;
+pub mod types;
+
+use sightline_context::registry::{Registry, TemplateCheck};
+use sightline_lifecycle::kind::register_kind;
+
+/// Registers channels, templates and secrets, and their relations.
+pub fn register(registry: &mut Registry) {
+    register_kind(registry, &channel::ChannelHandler);
+    register_kind(registry, &template::kind::TemplateHandler);
+    register_kind(registry, &secret::kind::SecretHandler);
+    registry.add(TemplateCheck(template::check));
+    system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
+}

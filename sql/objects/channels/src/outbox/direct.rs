@@ -1,0 +1,55 @@
+//! Deliveries that their sender queues by itself, as campaigns do.
+
+use parking_lot::Mutex;
+use sightline_lifecycle::record::{put_state, state};
+use sightline_storage::cluster::Tenure;
+use sightline_storage::command::Op;
+use sightline_storage::records::{RecordKey, RecordKind};
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::Result;
+use sightline_types::ids::{ObjectId, TenantId};
+
+use super::{ChannelStatus, Delivery, RecentSends};
+use crate::secret::Endpoint;
+use crate::template::{Message, Wording};
+
+impl Delivery {
+    /// A delivery of a finished message, which is in no channel's queue.
+    pub fn new(channel: Endpoint, message: Message, tenure: Tenure, tenant: TenantId) -> Delivery {
+        Delivery {
+            key: RecordKey::first(RecordKind::Notification, channel.object.def.id),
+            channel,
+            message,
+            reached: 0.into(),
+            recipients: Mutex::default(),
+            recent: Mutex::default(),
+            wording: Wording::default(),
+            tenure,
+            tenant,
+            figure: None,
+            files: Vec::new(),
+            runs: Vec::new(),
+        }
+    }
+}
+
+/// The operation that stores a channel's latest result, for `sys.channels` and its rate limit. None if it has been dropped.
+///
+/// # Errors
+/// XX001 if its record is damaged.
+pub fn update_channel_status(
+    snapshot: &TenantSnapshot,
+    channel: ObjectId,
+    result: Result<i64, String>,
+    recent: RecentSends,
+) -> Result<Option<Op>> {
+    let mut status: ChannelStatus = state(snapshot, channel)?.unwrap_or_default();
+    match result {
+        Ok(at) => (status.last_ok_at, status.last_error) = (Some(at), None),
+        Err(error) => status.last_error = Some(error),
+    }
+    if recent.times.last() > status.recent.times.last() {
+        status.recent = recent;
+    }
+    Ok(snapshot.catalog.object(channel).map(|_| put_state(snapshot, channel, &status)))
+}

@@ -1,0 +1,103 @@
+//! Dashboards as objects.
+
+use std::sync::Arc;
+
+use sightline_context::duration::parse_duration_us;
+use sightline_context::object::Object;
+use sightline_context::object::options::{Omitted, OptionSpec, POLICIES, Takes};
+use sightline_context::query::QueryContext;
+use sightline_lifecycle::dump::{DumpedState, Restored};
+use sightline_lifecycle::erasure::PersonalData;
+use sightline_lifecycle::kind::{BASE_LEVEL, KindSpec, ObjectHandler, RestorePause, require_clause};
+use sightline_session::session::Session;
+use sightline_storage::catalog::ObjectDef;
+use sightline_storage::cluster::CONSOLE_LEVEL;
+use sightline_syntax::parser::object::{ROW_WIDTH, Row, Source};
+use sightline_types::column::Column;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
+
+use crate::controls;
+
+/// Each is a query for every look at the dashboard.
+const PANELS_MAX: usize = 100;
+
+const OPTIONS: &[OptionSpec] = &[
+    POLICIES,
+    ("title", Takes::Text, Omitted::Unset),
+    ("theme", Takes::OneOf(&["light", "dark", "print", "report"]), Omitted::Unset),
+    ("locale", Takes::OneOf(&["en", "zh", "zh-CN"]), Omitted::Unset),
+];
+
+pub(crate) struct DashboardHandler;
+
+impl ObjectHandler for DashboardHandler {
+    fn spec(&self) -> KindSpec {
+        KindSpec {
+            kind: ObjectKind::Dashboard,
+            options: OPTIONS,
+            histories: &[],
+            hidden_tables: &[],
+            restore_pause: RestorePause::IfTriggered,
+        }
+    }
+
+    fn check_clauses(&self, _: &QueryContext, object: &mut Object) -> Result<()> {
+        check_layout(&object.def, read_rows(object)?)?;
+        object.clauses.refresh.as_deref().map(parse_duration_us).transpose().map(drop)
+    }
+
+    /// An older node cannot parse parameters, ON CLICK or REFRESH ON CHANGE.
+    fn find_feature_level(&self, dashboard: &Object) -> u32 {
+        let has_clicks = read_rows(dashboard).is_ok_and(|rows| rows.iter().any(|row| !row.clicks.is_empty()));
+        let is_interactive = has_clicks || dashboard.clauses.parameters.is_some() || dashboard.clauses.is_live;
+        if is_interactive { CONSOLE_LEVEL } else { BASE_LEVEL }
+    }
+
+    fn export_state(&self, _: &QueryContext, _: &Object) -> Result<DumpedState> {
+        Ok(DumpedState::default())
+    }
+
+    fn import_state(&self, _: &mut Session, _: &Restored<'_>) -> Result<()> {
+        Ok(())
+    }
+
+    fn find_personal_data(&self, _: &Arc<ObjectDef>) -> Result<PersonalData> {
+        Ok(PersonalData::None)
+    }
+
+    fn check_query(&self, ctx: &QueryContext, dashboard: &mut Object) -> Result<Arc<[Column]>> {
+        controls::check_controls(ctx, dashboard).map(|()| Arc::default())
+    }
+
+    fn prepare_definition(&self, session: &mut Session, dashboard: &mut Object, _: Option<&Object>) -> Result<()> {
+        controls::check_clicks(&*session.context()?, dashboard, read_rows(dashboard)?)
+    }
+
+    /// `check_query` has recorded what the controls read before it planned them.
+    fn recover_reads(&self, _: &QueryContext, _: &mut Object) -> Result<bool> {
+        Ok(true)
+    }
+}
+
+fn read_rows(dashboard: &Object) -> Result<&[Row]> {
+    let rows = if let Some(Source::Rows(rows)) = &dashboard.clauses.source { Some(rows.as_slice()) } else { None };
+    require_clause(rows, ObjectKind::Dashboard, "AS")
+}
+
+/// Checks the rows of charts of a dashboard or report.
+///
+/// # Errors
+/// 42P17.
+pub fn check_layout(def: &ObjectDef, rows: &[Row]) -> Result<()> {
+    let wrong = if def.named.len() > PANELS_MAX {
+        format!("a dashboard can have at most {PANELS_MAX} charts")
+    } else if rows.iter().any(|row| row.shares().any(|share| share < 0.1) || row.said_width() > ROW_WIDTH) {
+        format!("the charts of a row share a WIDTH of {ROW_WIDTH}, of which each needs more than 1")
+    } else if rows.iter().filter_map(|row| row.height).any(|height| !(60..=2000).contains(&height)) {
+        "HEIGHT must be from 60 to 2000 pixels".to_string()
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, wrong))
+}

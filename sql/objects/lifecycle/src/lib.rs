@@ -1,0 +1,54 @@
+//! What all objects share: their definitions, triggers and runs. This crate asks the [`ObjectHandler`](kind::ObjectHandler) of a
+//! kind for everything else, and each handler is in the crate that owns the kind.
+//!
+//! 1. [`statement`] runs CREATE, ALTER, DROP and their kin. It stores a definition as SQL text.
+//! 2. [`trigger`] computes when an object is due. The timers are in `server/src/jobs`.
+//! 3. [`work`] performs an attempt of a run, whose end commits with its writes. Two common forms of a run build on it: a
+//!    [`refresh`] computes a stored result again, and a [`runner`] commits batches together with their position.
+//! 4. [`record`] stores the state of an object between its runs.
+//!
+//! [`dump`], [`hidden_table`] and [`erasure`] have the types in which a kind describes its data to dumps and to ERASE.
+
+pub mod catalog_functions;
+pub mod dump;
+pub mod erasure;
+mod functions;
+pub mod hidden_table;
+pub mod kind;
+pub mod pg_cron;
+pub mod record;
+pub mod refresh;
+pub mod runner;
+pub mod statement;
+pub mod system;
+pub mod trigger;
+pub mod work;
+
+use sightline_context::registry::{FunctionFamily, NodeState, Registry};
+use sightline_session::hooks::{FeatureStatements, ObjectStatements, RelationChangeCheck};
+use sightline_syntax::parser::feature::recovery::ResumeRestored;
+use sightline_types::object_kind::ObjectKind;
+
+/// Registers the statements, relations and functions that apply to objects of all kinds.
+pub fn register(registry: &mut Registry) {
+    registry.add(ObjectStatements { kinds: &ObjectKind::ALL, run: statement::run, columns: statement::list_columns });
+    registry.add(FeatureStatements {
+        handles: |statement| statement.downcast::<ResumeRestored>().is_some(),
+        run: |session, _| Box::pin(async { statement::control::resume_restored(session) }),
+        columns: |_| None,
+    });
+    registry.add(RelationChangeCheck(statement::define::check_readers));
+    system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
+    registry.add(runner::history::RELATION);
+    sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);
+    registry.add(FunctionFamily {
+        in_sys: true,
+        argument_type: |name, _| functions::argument(name),
+        rewrite_call: functions::fused,
+        ..FunctionFamily::new(functions::names(), functions::function)
+    });
+    registry.add(catalog_functions::DESCRIPTIONS);
+    registry.add(functions::DESCRIPTIONS);
+    registry.add(NodeState::new(|_| Ok(refresh::progress::Refreshes::default())));
+    registry.add(NodeState::new(|_| Ok(runner::Lags::default())));
+}

@@ -1,0 +1,66 @@
+//! Resolves the names in the clauses of an object to OIDs.
+
+use sightline_context::authorize::{Action, authorize};
+use sightline_context::object::find;
+use sightline_context::query::{QueryContext, Relation};
+use sightline_context::resolve::resolve_relation;
+use sightline_session::statement::names;
+use sightline_syntax::parser::object::{Name, object_name};
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
+
+/// The parser marks a name that may be that of a table as an entity's.
+pub const TABLE_REFERENCE: ObjectKind = ObjectKind::Entity;
+
+/// An object of the wanted kind. In place of an entity, a table will do.
+pub fn resolve_reference(ctx: &QueryContext, wanted: ObjectKind, name: &Name) -> Result<u32> {
+    match find(ctx, wanted, name) {
+        Ok(found) => Ok(found.id.0),
+        Err(_) if wanted == TABLE_REFERENCE => resolve_readable_table(ctx, name),
+        Err(e) => Err(e.hint(format!("Use CREATE {} first.", wanted.noun().to_uppercase()))),
+    }
+}
+
+/// For a kind whose clauses name the tables that it writes to, and never an entity.
+///
+/// # Errors
+/// 42P01, 42704, 42809.
+pub fn resolve_target(ctx: &QueryContext, wanted: ObjectKind, name: &Name) -> Result<u32> {
+    match wanted {
+        TABLE_REFERENCE => Ok(names::table(ctx, &object_name(name))?.id.0),
+        _ => resolve_reference(ctx, wanted, name),
+    }
+}
+
+/// # Errors
+/// 42P01, 42809, 42501.
+pub fn resolve_readable_table(ctx: &QueryContext, name: &Name) -> Result<u32> {
+    names::table(ctx, &object_name(name)).and_then(|_| resolve_readable(ctx, name))
+}
+
+/// A table or view that the session's role may read.
+pub(super) fn resolve_readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
+    let relation = resolve_relation(ctx, &object_name(name))?;
+    authorize(&ctx.identity, Action::Read(&relation))?;
+    match relation {
+        Relation::Table(table) => Ok(table.id.0),
+        Relation::View(view) => Ok(view.id.0),
+        Relation::Sequence(_) | Relation::System(..) => Err(Error::new(
+            SqlState::WRONG_OBJECT_TYPE,
+            format!("\"{}\" is not a table or view of a user", name.join(".")),
+        )),
+    }
+}
+
+/// What AFTER names: a refreshed object follows others that are refreshed, and all else follows schedules.
+pub(super) fn resolve_parent(ctx: &QueryContext, kind: ObjectKind, name: &Name) -> Result<u32> {
+    if !kind.is_refreshed() {
+        return Ok(find(ctx, ObjectKind::Schedule, name)?.id.0);
+    }
+    let mut refreshed = ObjectKind::ALL.into_iter().filter(|kind| kind.is_refreshed());
+    let found = refreshed.find_map(|kind| find(ctx, kind, name).ok());
+    // The error for a missing parent calls it a segment.
+    let found = found.map_or_else(|| find(ctx, ObjectKind::Segment, name), Ok)?;
+    authorize(&ctx.identity, Action::SeeObject(&found))?;
+    Ok(found.id.0)
+}

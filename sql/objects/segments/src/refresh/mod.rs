@@ -1,0 +1,202 @@
+//! Refreshes of materialized views ([`view`]) and segments ([`segment`]). Both are tables, and a refresh is operations on them in one
+//! transaction over one snapshot: readers see whole versions.
+//!
+//! An incremental refresh asks the storage for the rows that came and went since the last ([`Delta`]), runs queries over those alone,
+//! and replaces what they touch. Whether a query allows that is told by its [`incremental`]. Whenever the deltas cannot be had, or are most of
+//! the table, the refresh is a full one: the result is the same.
+
+mod changes;
+mod clock;
+pub(crate) mod freeze;
+pub(crate) mod incremental;
+pub mod restored;
+pub(crate) mod segment;
+pub(crate) mod view;
+mod windows;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use sightline_context::derived::has_protected_input;
+use sightline_context::digest::identity;
+use sightline_context::object::options::{Omitted, OptionSpec, Takes};
+use sightline_context::object::{Object, as_owner};
+use sightline_context::query::QueryContext;
+use sightline_lifecycle::record::{put_state, state};
+use sightline_lifecycle::refresh::Asked;
+use sightline_lifecycle::refresh::steps::Steps;
+use sightline_storage::snapshot::TableSnapshot;
+use sightline_syntax::parser::object::Source;
+use sightline_types::error::Result;
+use sightline_types::ids::{Index, TableId};
+use sightline_types::object_kind::ObjectKind;
+
+use self::changes::Changes;
+use self::incremental::Shape;
+
+/// Changes are looked at by themselves if they are no more than so many rows, or than so small a part of the table.
+const DELTA_ROWS: u64 = 10_000;
+const DELTA_ONE_IN: u64 = 5;
+
+pub(crate) const FULL_REFRESH_EVERY: OptionSpec = ("full_refresh_every", Takes::Duration, Omitted::Is("1 day"));
+
+/// How far an object is refreshed: its record. Times are microseconds since 1970.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Refreshed {
+    pub(crate) at: i64,
+    /// Whether that refresh was incremental, and when the last was that was not.
+    pub(crate) incremental: bool,
+    full_at: i64,
+    /// The last entry of the log that it has seen, and its tables then by OID; none where that is no state to go on from.
+    pub(crate) index: u64,
+    sources: BTreeMap<u32, Mark>,
+    /// What it has run.
+    query: String,
+    /// A hash of the users' types then: the label of an enum changes without any row.
+    types: String,
+    /// Whether row policies or masks bound its owner then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    protected: bool,
+    /// Of a segment's members; 0 before there were any.
+    pub version: i64,
+    /// Some versions with their times, the oldest first: they tell which are still within the history.
+    milestones: Vec<(i64, i64)>,
+    /// Under `freeze_after`, the start of the oldest bucket that may still change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) frozen_before: Option<i64>,
+    /// How many rows have arrived for frozen buckets.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) late_rows: i64,
+}
+
+fn is_zero(count: &i64) -> bool {
+    *count == 0
+}
+
+/// A table as a refresh has seen it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Mark {
+    version: u32,
+    next_row: u64,
+    rows: u64,
+}
+
+/// The rows that came to a table and went from it since the last refresh.
+struct Delta {
+    table: TableId,
+    arrived: Arc<TableSnapshot>,
+    departed: Option<Arc<TableSnapshot>>,
+}
+
+/// Refreshes a segment or materialized view, in the name of its owner.
+///
+/// # Errors
+/// Those of its query; for a segment 23502 and 23505 for keys that are NULL or come twice, 55000 for more change than `max_change`.
+pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -> Result<Steps> {
+    let ctx = as_owner(ctx, &object.def)?;
+    let mut steps = Steps::new(&ctx, &object.def);
+    if object.clauses.source == Some(Source::Static) {
+        return Ok(steps);
+    }
+    let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
+    let before: Refreshed = state(&ctx.snapshot, object.def.id)?.unwrap_or_default();
+    object.check_reads(&ctx, &query)?;
+    view::check_columns(&ctx, object)?;
+    let (shape, limits) = Shape::find_with_limits(&ctx, object, &query)?;
+    let types = identity(&ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body)).collect::<Vec<_>>());
+    // What a policy hides can change without any row. A change of the policy itself raises the table's version.
+    let protected = has_protected_input(&ctx, &object.def);
+    let fresh = !(protected || before.protected)
+        && types == before.types
+        // Buckets that have thawed have missed changes.
+        && (before.frozen_before.is_none() || object.option(freeze::OPTION).is_some())
+        && ctx.now_us - before.full_at < object.duration_us("full_refresh_every");
+    let deltas = match !asked.full && fresh && before.query == query && !matches!(shape, Shape::Whole(_)) {
+        true => deltas(&ctx, object, &before).await?.filter(|all| all.iter().all(|delta| shape.follows(delta.table))),
+        false => None,
+    };
+    let changes = match deltas {
+        Some(deltas) => Box::pin(Changes::find(&steps, deltas, &limits, before.at)).await?,
+        None => None,
+    };
+    let mut after = Refreshed {
+        at: ctx.now_us,
+        incremental: changes.is_some(),
+        full_at: if changes.is_some() { before.full_at } else { ctx.now_us },
+        index: ctx.snapshot.logged().0,
+        sources: object
+            .def
+            .reads
+            .iter()
+            .filter_map(|oid| Some((*oid, Mark::of(ctx.snapshot.tables.get(&TableId(*oid))?)?)))
+            .collect(),
+        query,
+        types,
+        protected,
+        ..before.clone()
+    };
+    let frozen = Box::pin(freeze::advance(&mut steps, object, &before, &mut after)).await?;
+    match (object.def.kind, changes.as_ref()) {
+        (_, Some(changes)) if changes.is_empty() => {}
+        (ObjectKind::Segment, changes) => {
+            let segment = segment::Segment::of(&ctx, object)?;
+            Box::pin(segment.refresh(&mut steps, &shape, changes, (&before, &mut after), asked)).await?;
+        }
+        (_, changes) => {
+            let view = view::View { table: steps.table(object.def.table())?.def.clone(), query: &after.query, frozen };
+            match changes {
+                Some(changes) => Box::pin(view.amend(&mut steps, &shape, changes)).await?,
+                None => Box::pin(view.replace(&mut steps)).await?,
+            }
+        }
+    }
+    steps.note([put_state(&ctx.snapshot, object.def.id, &after)]);
+    Ok(steps)
+}
+
+/// Those of the tables that have changed; none if that is not known of one, or too much.
+async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Result<Option<Vec<Delta>>> {
+    let (engine, since) = (&ctx.database.engine, Index(before.index));
+    let mut deltas = Vec::new();
+    for oid in &object.def.reads {
+        let Some(table) = ctx.snapshot.tables.get(&TableId(*oid)) else { return Ok(None) };
+        let Some((then, now)) = before.sources.get(oid).zip(Mark::of(table)) else { return Ok(None) };
+        if *then == now {
+            continue;
+        }
+        let arrived = Arc::new(engine.arrived(table, since, then.next_row).await?);
+        let gone = (then.rows + arrived.rows()).saturating_sub(now.rows);
+        if then.version != now.version || arrived.rows() + gone > DELTA_ROWS.max(now.rows / DELTA_ONE_IN) {
+            return Ok(None);
+        }
+        let departed = if gone > 0 { engine.departed(&ctx.snapshot, table, since, then.next_row).await? } else { None };
+        if departed.as_ref().map_or(0, TableSnapshot::rows) != gone {
+            return Ok(None);
+        }
+        deltas.push(Delta { table: table.def.id, arrived, departed: departed.map(Arc::new) });
+    }
+    Ok(Some(deltas))
+}
+
+impl Mark {
+    /// None if the transaction has changed it itself: its rows get their numbers only at COMMIT.
+    fn of(table: &TableSnapshot) -> Option<Mark> {
+        (!table.is_uncommitted()).then(|| Mark {
+            version: table.def.version,
+            next_row: table.next_row(),
+            rows: table.rows(),
+        })
+    }
+}
+
+/// `prefix0`, `prefix1` …: SQL that we write calls columns by their places, so that no name of a user's is in the way.
+fn numbered(prefix: &str, places: impl IntoIterator<Item = usize>) -> Vec<String> {
+    places.into_iter().map(|place| format!("{prefix}{place}")).collect()
+}
+
+/// `a = x AND b = y`, with any operator; true for no columns.
+fn pairwise(left: &[String], operator: &str, right: &[String]) -> String {
+    let pairs = left.iter().zip(right).map(|(left, right)| format!("({left} {operator} {right})"));
+    pairs.reduce(|all, pair| format!("{all} AND {pair}")).unwrap_or_else(|| "true".to_string())
+}
