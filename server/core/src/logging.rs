@@ -83,17 +83,16 @@ fn install(level: &str, format: LogFormat, writer: BoxMakeWriter, has_colors: bo
 }
 
 pub fn parse_filter(level: &str) -> Result<EnvFilter> {
-    EnvFilter::try_new(expand_server_targets(&expand_sql_targets(level))).map_err(|e| {
+    EnvFilter::try_new(expand_moved_targets(&expand_server_targets(&expand_sql_targets(level)))).map_err(|e| {
         Error::new(SqlState::new("F0000"), format!("invalid value for \"log_level\": \"{level}\""))
             .hint("It takes error, warn, info, debug or trace, or levels by module.")
             .source(e)
     })
 }
 
-/// The crates that log below `sightline_sql`, each with the modules of `sightline_sql` whose code it holds.
-const SQL_CRATES: [(&str, &[&str]); 8] = [
-    ("sightline_context", &["database", "notify", "sequence"]),
-    ("sightline_execution", &["memory"]),
+/// The released crates that log below `sightline_sql`, each with the modules of `sightline_sql` whose code it holds.
+const SQL_CRATES: [(&str, &[&str]); 7] = [
+    ("sightline_context", &["database", "memory", "notify", "sequence"]),
     ("sightline_files", &["files"]),
     ("sightline_plan", &["plan"]),
     ("sightline_scan", &["exec"]),
@@ -114,6 +113,24 @@ fn expand_sql_targets(filter: &str) -> String {
         }
     }
     expanded + filter
+}
+
+/// Released modules that log, each with the module that now holds its code.
+const MOVED_MODULES: [(&str, &str); 9] = [
+    ("sightline_context::memory", "sightline_execution::memory"),
+    ("sightline_storage::budget", "sightline_budget"),
+    ("sightline_storage::integrity", "sightline_parts::integrity"),
+    ("sightline_storage::table::store", "sightline_parts::store"),
+    ("sightline_watch::alert", "sightline_alerts::alert"),
+    ("sightline_watch::outbox", "sightline_channels::outbox"),
+    ("sightline_watch::runner", "sightline_lifecycle::runner"),
+    ("sightline_watch::work", "sightline_alerts::alert::run"),
+    ("sightline_watch::work", "sightline_lifecycle::work"),
+];
+
+/// Lets a directive that covers a moved module apply to its new place.
+fn expand_moved_targets(filter: &str) -> String {
+    expand_targets(filter, "", "", &MOVED_MODULES)
 }
 
 /// Modules of `sightline_server`, each with a place that holds its code, after `sightline_server_`.
@@ -139,12 +156,17 @@ const SERVER_MODULES: [(&str, &str); 17] = [
 
 /// The same for the modules of `sightline_server`. Its own name needs nothing, because a target matches as a prefix.
 fn expand_server_targets(filter: &str) -> String {
+    expand_targets(filter, "sightline_server::", "sightline_server_", &SERVER_MODULES)
+}
+
+/// Repeats each directive for the places of the modules that it covers. The prefixes complete the two names of a pair.
+fn expand_targets(filter: &str, module_prefix: &str, place_prefix: &str, modules: &[(&str, &str)]) -> String {
     let mut expanded = String::new();
     for (target, level) in split_directives(filter) {
-        let Some(path) = target.strip_prefix("sightline_server::") else { continue };
-        for (module, place) in SERVER_MODULES {
+        let Some(path) = target.strip_prefix(module_prefix) else { continue };
+        for (module, place) in modules {
             let below = path.strip_prefix(module).or(module.starts_with(path).then_some(""));
-            expanded.extend(below.map(|below| format!("sightline_server_{place}{below}={level},")));
+            expanded.extend(below.map(|below| format!("{place_prefix}{place}{below}={level},")));
         }
     }
     expanded + filter
@@ -208,7 +230,18 @@ fn log_panics() {
 
 #[cfg(test)]
 mod tests {
-    use super::{expand_server_targets, expand_sql_targets};
+    use super::{expand_moved_targets, expand_server_targets, expand_sql_targets};
+
+    #[test]
+    fn directives_follow_modules_that_have_moved() {
+        assert_eq!(expand_moved_targets("info"), "info");
+        let outbox = "warn,sightline_watch::outbox=debug";
+        assert_eq!(expand_moved_targets(outbox), format!("sightline_channels::outbox=debug,{outbox}"));
+        assert!(expand_moved_targets("sightline_storage=off").contains("sightline_parts::integrity=off,"));
+        assert!(
+            expand_moved_targets(&expand_sql_targets("sightline_sql=off")).contains("sightline_lifecycle::work=off,")
+        );
+    }
 
     #[test]
     fn directives_for_the_server_reach_its_crates() {
@@ -227,6 +260,6 @@ mod tests {
         assert_eq!(expand_sql_targets("info"), "info");
         let watch = "warn,sightline_sql::watch::outbox=debug";
         assert_eq!(expand_sql_targets(watch), format!("sightline_watch=debug,{watch}"));
-        assert_eq!(expand_sql_targets("sightline_sql=off").matches("=off").count(), 9);
+        assert_eq!(expand_sql_targets("sightline_sql=off").matches("=off").count(), 8);
     }
 }

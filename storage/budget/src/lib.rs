@@ -22,8 +22,6 @@ use std::time::Instant;
 
 use tokio::sync::Notify;
 
-/// So that a `log_level` for `sightline_storage` covers this crate too.
-const LOG_TARGET: &str = "sightline_storage::budget";
 const MIB: u64 = 1 << 20;
 /// The process may have so many percent more than the limit: freed memory is not given back to the system at once, and buffers
 /// that nobody counts come and go.
@@ -211,7 +209,7 @@ impl Budget {
     /// Names one who gives memory up when others need it; who was named first is asked first.
     pub fn add_spare(&self, spare: Weak<dyn Spare>) {
         if !self.spares.iter().any(|place| place.set(spare.clone()).is_ok()) {
-            tracing::error!(target: LOG_TARGET, "more give memory up than a node has place for");
+            tracing::error!("more give memory up than a node has place for");
         }
     }
 
@@ -278,7 +276,7 @@ impl Budget {
             if let Ok(held) = counter.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less)
                 && held < bytes
             {
-                tracing::error!(target: LOG_TARGET, holder = holder.name(), held, bytes, "more memory was given back than taken");
+                tracing::error!(holder = holder.name(), held, bytes, "more memory was given back than taken");
             }
         }
     }

@@ -25,9 +25,6 @@ use crate::cluster::name::Origin;
 use crate::encryption::CatalogSource;
 use crate::integrity::Integrity;
 
-/// So that a `log_level` for `sightline_storage` covers this module too.
-const LOG_TARGET: &str = "sightline_storage::table::store";
-
 /// The store of parts. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct PartStore {
@@ -194,7 +191,7 @@ impl PartStore {
             return;
         }
         let Err(e) = self.remove_for(&parts, Some(PATIENCE)).await else { return };
-        tracing::warn!(target: LOG_TARGET, parts = parts.len(), error = %e, "could not delete parts that nobody needs yet");
+        tracing::warn!(parts = parts.len(), error = %e, "could not delete parts that nobody needs yet");
         if self.bucket.is_some() {
             let store = self.clone();
             drop(tokio::spawn(async move { store.remove_in_time(&parts).await }));
@@ -212,9 +209,9 @@ impl PartStore {
     pub async fn remove_in_time(&self, parts: &[PartMeta]) {
         for attempt in 0..REMOVES_MAX {
             match self.remove(parts).await {
-                Ok(()) => return tracing::debug!(target: LOG_TARGET, parts = parts.len(), "parts deleted"),
+                Ok(()) => return tracing::debug!(parts = parts.len(), "parts deleted"),
                 Err(e) => {
-                    tracing::warn!(target: LOG_TARGET, parts = parts.len(), error = %e, "could not delete parts; a later sweep will")
+                    tracing::warn!(parts = parts.len(), error = %e, "could not delete parts; a later sweep will")
                 }
             }
             if self.bucket.is_none() {

@@ -10,7 +10,7 @@ use sightline_budget::{Budget, Hold, Holder};
 use tokio::sync::OnceCell;
 
 use super::checksums::{Checksums, estimate_table_bytes};
-use super::{LOG_TARGET, extract_file_name, list_folder};
+use super::{extract_file_name, list_folder};
 use crate::cluster::name::PartId;
 
 /// Each of the two generations takes at most this fraction of the memory limit, and then covers 8 times the limit in parts.
@@ -85,7 +85,7 @@ impl ChecksumCache {
             tokio::fs::write(folder.join(extract_file_name(&part.path)), checksums.encode()).await
         };
         if let Err(error) = write.await {
-            tracing::warn!(target: LOG_TARGET, part = part.path, %error, "could not save the checksums of a part");
+            tracing::warn!(part = part.path, %error, "could not save the checksums of a part");
         }
     }
 

@@ -33,8 +33,6 @@ pub use report::{Damage, DamageLog, IntegrityReport, ReadClock};
 use self::cache::ChecksumCache;
 use sightline_budget::Budget;
 
-/// So that a `log_level` for `sightline_storage` covers this module too.
-const LOG_TARGET: &str = "sightline_storage::integrity";
 /// Repairs that can run at the same time. Those of one part take turns.
 const REPAIR_LOCKS: usize = 16;
 

@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{LOG_TARGET, extract_file_name, list_folder};
+use super::{extract_file_name, list_folder};
 
 const FOLDER: &str = "damaged";
 const PENDING: &str = "PENDING";
@@ -23,7 +23,7 @@ pub(crate) fn set_aside(data_dir: &Path, path: &str) {
         io::copy(&mut File::open(data_dir.join(path))?, &mut File::create(folder.join(extract_file_name(path)))?)
     };
     if let Err(error) = copy() {
-        tracing::warn!(target: LOG_TARGET, part = path, %error, "could not keep the damaged copy of a part");
+        tracing::warn!(part = path, %error, "could not keep the damaged copy of a part");
     }
     prune_copies(data_dir);
 }
@@ -54,6 +54,6 @@ pub fn read_pending(data_dir: &Path) -> BTreeSet<String> {
 pub fn write_pending(data_dir: &Path, paths: &BTreeSet<String>) {
     let (folder, lines) = (data_dir.join(FOLDER), paths.iter().flat_map(|path| [path, "\n"]).collect::<String>());
     if let Err(error) = fs::create_dir_all(&folder).and_then(|()| fs::write(folder.join(PENDING), lines)) {
-        tracing::warn!(target: LOG_TARGET, %error, "could not save the list of damaged parts");
+        tracing::warn!(%error, "could not save the list of damaged parts");
     }
 }

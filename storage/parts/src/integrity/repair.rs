@@ -9,7 +9,7 @@ use sightline_macros::boxed;
 use sightline_types::error::{Error, SqlState};
 
 use super::read::{Failure, PartAccess, Purpose, Source};
-use super::{LOG_TARGET, REPAIR_LOCKS, hide_folders};
+use super::{REPAIR_LOCKS, hide_folders};
 use crate::PartStore;
 use crate::store::object_path;
 
@@ -57,7 +57,7 @@ impl Source<'_> {
         let problem = match self.read_checked(ranges).await {
             Err(Failure::Damaged(problem)) => problem,
             read => {
-                tracing::warn!(target: LOG_TARGET, part = part.path, problem, "read a part again after a failed check");
+                tracing::warn!(part = part.path, problem, "read a part again after a failed check");
                 return read;
             }
         };

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use sightline_types::ids::TenantId;
 use tokio::sync::Notify;
 
-use super::{LOG_TARGET, Purpose};
+use super::Purpose;
 
 /// Entries of a report. Peers ask for one twice a second.
 const REPORTED_MAX: usize = 100;
@@ -101,7 +101,7 @@ impl DamageLog {
             Purpose::Scrub => "scrub",
         };
         self.state.lock().open.entry(path.to_string()).or_insert_with(|| {
-            tracing::error!(target: LOG_TARGET, part = path, problem, found_by, "a part is damaged");
+            tracing::error!(part = path, problem, found_by, "a part is damaged");
             self.added.notify_one();
             let (path, problem, found_by) = (path.into(), problem.into(), found_by.into());
             (Damage { path, problem, found_by, found_at: self.now_us(), ..Damage::default() }, None)
@@ -112,7 +112,7 @@ impl DamageLog {
     pub fn record_repair(&self, path: &str) {
         let mut state = self.state.lock();
         let Some((damage, _)) = state.open.remove(path) else { return };
-        tracing::info!(target: LOG_TARGET, part = path, "a damaged part is intact again");
+        tracing::info!(part = path, "a damaged part is intact again");
         state.counts.repaired_parts += 1;
         state.repaired.push_front(Damage { repaired_at: Some(self.now_us()), repair_error: None, ..damage });
         state.repaired.truncate(REPORTED_MAX);
