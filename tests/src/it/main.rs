@@ -43,6 +43,7 @@ mod pg_client;
 mod plans;
 mod point;
 mod protocol;
+mod public_paths;
 mod races;
 mod read_files;
 mod reading;
