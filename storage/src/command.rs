@@ -240,6 +240,7 @@ impl Op {
     /// its kind checks before it proposes the operation.
     pub fn level(&self) -> u32 {
         match self {
+            Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
@@ -247,16 +248,12 @@ impl Op {
             {
                 ENCRYPTION_LEVEL
             }
-            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Report => SOURCES_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_SOURCES_TABLE => SOURCES_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Task => SOURCES_LEVEL,
-            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Model => CONSOLE_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_CONSOLE_TABLE => CONSOLE_LEVEL,
             _ if self.stores_extension_type() => ANALYSIS_LEVEL,
             Op::PutDefinition(definition) => definition.level(),
-            Op::CreateObject(object) | Op::PutObject(object) if object.kind > ObjectKind::Endpoint => ANALYSIS_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_ANALYSIS_TABLE => ANALYSIS_LEVEL,
-            Op::CreateObject(object) | Op::PutObject(object) if object.kind == ObjectKind::Endpoint => API_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_API_TABLE => API_LEVEL,
             // An image may hold anything that this binary can store.
@@ -268,6 +265,19 @@ impl Op {
             Op::Archive(_) | Op::AlignOid(_) | Op::ResetHistory => DEFINITIONS_LEVEL,
             _ => 1,
         }
+    }
+}
+
+/// The feature level of the first nodes that could decode an object of a kind.
+fn find_kind_level(kind: ObjectKind) -> u32 {
+    use ObjectKind::*;
+    match kind {
+        Schedule | Alert | Probe | Segment | MaterializedView | Entity => 1,
+        Channel | Template | Secret | Chart | Dashboard => 1,
+        Endpoint => API_LEVEL,
+        Model => ANALYSIS_LEVEL,
+        Campaign | Report => CONSOLE_LEVEL,
+        Pipeline | Subscription | Expectation => SOURCES_LEVEL,
     }
 }
 

@@ -65,7 +65,8 @@ pub trait ObjectHandler: Send + Sync {
         Vec::new()
     }
 
-    /// The options that are not in [`KindSpec::options`], because the kind checks their values itself.
+    /// The options that are not in [`KindSpec::options`], because the kind checks their values itself. If there are any, it
+    /// must also override [`check_options`](ObjectHandler::check_options).
     fn list_extra_options(&self, _object: &Object) -> Result<Vec<&'static str>> {
         Ok(Vec::new())
     }
@@ -90,7 +91,7 @@ pub trait ObjectHandler: Send + Sync {
         self.spec().kind.is_refreshed()
     }
 
-    // CREATE and ALTER. A restore calls only `check_query`, `create_relation` and `write_clauses`.
+    // CREATE and ALTER. A restore calls only `check_query`, `add_timer`, `create_relation` and `write_clauses`.
 
     /// May refuse a CREATE OR REPLACE of an existing object.
     fn check_replacement(&self, _old: &Object, _new: &Clauses) -> Result<()> {
@@ -123,7 +124,7 @@ pub trait ObjectHandler: Send + Sync {
         false
     }
 
-    /// The last step before a definition is stored, for what needs the session: warnings, and checks of statements.
+    /// Precedes the storing of a definition, for what needs the session: warnings, and checks of statements.
     fn prepare_definition(&self, _session: &mut Session, _object: &mut Object, _old: Option<&Object>) -> Result<()> {
         Ok(())
     }

@@ -31,7 +31,11 @@ use sightline_types::object_kind::ObjectKind;
 
 /// Registers the statements, relations and functions that apply to objects of all kinds.
 pub fn register(registry: &mut Registry) {
-    registry.add(ObjectStatements { kinds: &ObjectKind::ALL, run: statement::run, columns: statement::list_columns });
+    registry.add(ObjectStatements {
+        kinds: &ObjectKind::ALL,
+        run: |session, statement| Box::pin(statement::run(session, statement)),
+        columns: statement::list_columns,
+    });
     registry.add(FeatureStatements {
         handles: |statement| statement.downcast::<ResumeRestored>().is_some(),
         run: |session, _| Box::pin(async { statement::control::resume_restored(session) }),

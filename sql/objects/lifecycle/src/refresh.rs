@@ -1,5 +1,5 @@
 //! Refreshes of objects that store the result of a query. A refresh reads one snapshot and commits as one transaction, so
-//! readers see whole versions. Only one refresh of an object runs at a time: each waits for its turn.
+//! readers see whole versions.
 
 pub(crate) mod progress;
 pub mod steps;

@@ -11,7 +11,6 @@ mod shown;
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::rows::{Value, batch};
@@ -41,11 +40,13 @@ pub type ExecuteOptions = [(String, Option<String>)];
 
 const EXECUTE_COLUMNS: &[(&str, SqlType)] = &[("run_id", SqlType::BigInt)];
 
-pub(crate) fn run<'a>(session: &'a mut Session, statement: &'a ObjectStatement) -> BoxFuture<'a, Result<Answer>> {
+pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
     if matches!(statement.verb, Verb::Create(_) | Verb::Alter { .. } | Verb::InstallPack { .. }) {
+        // Takes this statement's snapshot first, or the transaction would keep that of the previous one.
+        session.context()?;
         session.transaction().keep_catalog();
     }
-    find_handler(statement.kind).run_statement(session, statement)
+    find_handler(statement.kind).run_statement(session, statement).await
 }
 
 /// Runs CREATE, ALTER, DROP, COMMENT, PAUSE, RESUME, EXECUTE or REFRESH. It looks for objects of `kind`, which may differ from

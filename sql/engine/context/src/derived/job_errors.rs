@@ -11,17 +11,18 @@ use crate::routine::Routine;
 
 /// Finds a table that is protected from the session's role, and that another role's job may read or write.
 pub(super) fn find_quotable_table<'a>(ctx: &'a QueryContext, def: &ObjectDef) -> Result<Option<&'a TableDef>> {
+    use ObjectKind::*;
     if !may_protect(ctx) || policy::is_owner(&ctx.identity, def.owner) {
         return Ok(None);
     }
     let catalog = &ctx.snapshot.catalog;
     let tables = match def.kind {
         // Its targets are not among its dependencies.
-        ObjectKind::Subscription => catalog.tables.values().map(|table| &**table).collect(),
-        ObjectKind::Schedule | ObjectKind::Pipeline | ObjectKind::Expectation => {
-            list_inputs(catalog, &list_mentioned(catalog, def)?, |_| false)
-        }
-        _ => Vec::new(),
+        Subscription => catalog.tables.values().map(|table| &**table).collect(),
+        Schedule | Pipeline | Expectation => list_inputs(catalog, &list_mentioned(catalog, def)?, |_| false),
+        // No wildcard, so that a new kind has to decide.
+        Alert | Probe | Segment | MaterializedView | Entity | Channel | Template | Secret => Vec::new(),
+        Chart | Dashboard | Endpoint | Model | Campaign | Report => Vec::new(),
     };
     Ok(tables.into_iter().find(|table| is_protected(ctx, table)))
 }

@@ -42,7 +42,7 @@ pub struct Request {
 /// The requests of one attempt.
 pub enum Requests<'a> {
     One(Request),
-    /// One for each recipient that an earlier attempt has not finished. `build` takes the recipient's position.
+    /// One for each recipient, given its position. The transport skips those that an earlier attempt has finished.
     Each {
         recipients: Vec<String>,
         build: Box<dyn Fn(usize) -> Request + Send + Sync + 'a>,

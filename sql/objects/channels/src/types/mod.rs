@@ -1,4 +1,5 @@
-//! The types of channels. Each is one file with its options and its sender. Default rate limits are those that vendors document.
+//! The types of channels. Each is one file with its options and, if it uses HTTP, its sender. Default rate limits are those
+//! that vendors document.
 
 mod dingtalk;
 mod email;

@@ -5,7 +5,7 @@
 use arrow::array::RecordBatch;
 use serde::{Deserialize, Serialize};
 use sightline_context::authorize::{Action, authorize};
-use sightline_context::catalog::history::LOADS;
+use sightline_context::catalog::history::{LOADS, of_kind};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
@@ -14,7 +14,6 @@ use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
-use sightline_types::object_kind::ObjectKind;
 
 use super::Progress;
 
@@ -58,7 +57,7 @@ impl Minute {
 }
 
 fn is_loader(def: &ObjectDef) -> bool {
-    matches!(def.kind, ObjectKind::Pipeline | ObjectKind::Subscription)
+    of_kind(def.kind).any(|history| history.name == LOADS.name)
 }
 
 fn build_open_minutes(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -13,8 +13,8 @@
 //! 6. `check_dependents` lets the objects that use it refuse the change, which they can now see.
 //! 7. `after_define` creates state, or computes the first result.
 //!
-//! A change of a table repeats the checks of step 3 for the objects that need the table. A [`restore`](super::restore) takes
-//! steps 2, 3 and 5, and creates the relation.
+//! A change of a table repeats `check_clauses` and `check_query` for the objects that need the table. A
+//! [`restore`](super::restore) takes steps 2, 3 and 5 without `expand_clauses`, and creates the relation.
 
 use std::sync::Arc;
 
@@ -139,7 +139,7 @@ async fn define(
         .await
 }
 
-/// Creates the missing tables of the histories that a kind writes to. A run could not: it must not change the catalog.
+/// Creates the missing tables of the histories that a kind writes to. Runs then only append to them.
 pub(super) fn create_histories(
     session: &mut Session,
     allowed: Allowed,

@@ -57,10 +57,9 @@ pub(super) fn resolve_parent(ctx: &QueryContext, kind: ObjectKind, name: &Name) 
     if !kind.is_refreshed() {
         return Ok(find(ctx, ObjectKind::Schedule, name)?.id.0);
     }
-    let mut refreshed = ObjectKind::ALL.into_iter().filter(|kind| kind.is_refreshed());
-    let found = refreshed.find_map(|kind| find(ctx, kind, name).ok());
-    // The error for a missing parent calls it a segment.
-    let found = found.map_or_else(|| find(ctx, ObjectKind::Segment, name), Ok)?;
+    let found = find(ctx, ObjectKind::MaterializedView, name)
+        .or_else(|_| find(ctx, ObjectKind::Segment, name))
+        .or_else(|e| find(ctx, ObjectKind::Model, name).map_err(|_| e))?;
     authorize(&ctx.identity, Action::SeeObject(&found))?;
     Ok(found.id.0)
 }
