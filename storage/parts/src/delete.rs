@@ -69,6 +69,7 @@ pub type LiveMasks = Vec<Option<BooleanBuffer>>;
 
 impl Deletion {
     /// How many rows are deleted.
+    #[inline]
     pub fn rows(&self) -> u64 {
         self.base.len() + self.recent.len()
     }
