@@ -11,7 +11,7 @@
 //! former home can commit nothing. So a message that is found leased was abandoned between steps 1 and 4, by a crash, a
 //! failover or a failed commit. Its outcome says that it may have arrived, even if it never left.
 //!
-//! The sender never repeats a message. The tick decides on that, and renders it anew.
+//! The sender never repeats a message. The tick decides on that, and renders it again.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Rows out of JSON objects: `json_populate_record`, `json_to_record`, their sets, and those of `jsonb`
 //! (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-JSON-PROCESSING>).
 //!
-//! `rewrite/records.rs` makes each a call of a base and the JSON, under a name that has the type of the rows if the text tells it.
+//! `rewrite/json_records.rs` makes each a call of a base and the JSON, under a name that has the type of the rows if the text tells it.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;

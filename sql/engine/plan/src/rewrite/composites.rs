@@ -1,5 +1,5 @@
 //! Values of composite types (<https://www.postgresql.org/docs/15/rowtypes.html>): `ROW(1, 'x')::t` and `(v).a`,
-//! in terms of calls that `plan/composites.rs` knows.
+//! in terms of calls that `datatype/composites.rs` knows.
 
 use datafusion::sql::sqlparser::ast::{AccessExpr, CastKind, Expr, Value};
 use sightline_context::user_types::cast_to;

@@ -1,4 +1,4 @@
-//! Windows: named ones where they are used, and frames as what `plan/frames.rs` computes
+//! Windows: named ones where they are used, and frames as what `window/frames.rs` computes
 //! (<https://www.postgresql.org/docs/15/sql-expressions.html#SYNTAX-WINDOW-FUNCTIONS>).
 
 use std::ops::ControlFlow;

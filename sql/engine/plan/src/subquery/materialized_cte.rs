@@ -2,7 +2,7 @@
 //! wherever it is read, and a chain of queries that each name the last one twice costs as many steps as it has queries
 //! (<https://www.postgresql.org/docs/15/queries-with.html#id-1.5.6.12.7>).
 //!
-//! `rewrite/with.rs` puts such a query under the alias [`MARK`]. There the planner finds a relation that only knows its
+//! `rewrite/cte_names.rs` puts such a query under the alias [`MARK`]. There the planner finds a relation that only knows its
 //! columns ([`Opaque`]), so that nobody looks into the query once for each name. When the query around is planned, each
 //! of them is planned to its end and becomes a [`Shared`], whose rows are kept in memory, or on disk once that is full.
 

@@ -296,7 +296,7 @@ fn order_using(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     tokens
 }
 
-/// `BETWEEN SYMMETRIC a AND b` gets a mark in front of a, an operator that nobody has; plan/rewrite/rows.rs knows it.
+/// `BETWEEN SYMMETRIC a AND b` gets a mark in front of a, an operator that nobody has; plan/src/rewrite/row_comparison.rs knows it.
 fn symmetric(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let places = (0..tokens.len()).filter(|n| significant(&&tokens[*n])).collect::<Vec<_>>();
     for window in places.windows(2) {

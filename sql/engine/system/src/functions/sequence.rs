@@ -1,4 +1,4 @@
-//! Functions that tell of sequences; those that draw from them are in `plan/sequences.rs`.
+//! Functions that tell of sequences; those that draw from them are in `plan/src/function/sequences.rs`.
 
 use sightline_context::catalog::names;
 use sightline_context::catalog::objects::{self, Object};

@@ -1,5 +1,5 @@
 //! Functions that answer rows of several columns: each is a function that answers a list of records, which the planner
-//! unnests (`plan/rewrite/relations.rs`). Some answer what a relation of the system has, and are read as that relation.
+//! unnests (`plan/src/rewrite/from_functions.rs`). Some answer what a relation of the system has, and are read as that relation.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;

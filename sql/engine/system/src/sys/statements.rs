@@ -1,7 +1,7 @@
 //! `pg_stat_statements` and `pg_stat_statements_info`, as version 1.10 of PostgreSQL's extension has them
 //! (<https://www.postgresql.org/docs/15/pgstatstatements.html>). What is not measured is 0, as there without `track_io_timing`.
 //!
-//! Names find them where the extension would put them, in `public` (see `plan/names.rs`).
+//! Names find them where the extension would put them, in `public` (see `context/src/resolve.rs`).
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
