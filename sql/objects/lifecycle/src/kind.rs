@@ -189,7 +189,8 @@ pub trait ObjectHandler: Send + Sync {
 
     // Runs
 
-    /// Performs an attempt of a run. [`Attempt`], [`run_refresh`] and [`run_once`](crate::runner::run_once) are the usual forms.
+    /// Performs an attempt of a run. The usual forms are [`Attempt`](crate::work::Attempt),
+    /// [`run_refresh`](crate::refresh::run_refresh) and [`run_once`](crate::runner::run_once).
     fn run<'a>(&self, _database: &'a Arc<Database>, work: &'a Work) -> BoxFuture<'a, Result<Worked>> {
         Box::pin(ready(Err(report_missing(work.def.kind, "runs"))))
     }
@@ -210,7 +211,7 @@ pub trait ObjectHandler: Send + Sync {
         false
     }
 
-    /// Computes the stored result again, for REFRESH and [`run_refresh`].
+    /// Computes the stored result again, for REFRESH and [`run_refresh`](crate::refresh::run_refresh).
     fn refresh<'a>(&self, _ctx: &'a QueryContext, object: &'a Object, _asked: Asked) -> BoxFuture<'a, Result<Steps>> {
         Box::pin(ready(Err(report_missing(object.def.kind, "stored result"))))
     }

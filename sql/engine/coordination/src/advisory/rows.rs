@@ -110,7 +110,7 @@ pub struct RowRequest<'a> {
     pub attempt: u64,
     /// Running the statement again would show it later commits.
     pub can_retry: bool,
-    /// It lets a statement with [`Priority`] go first.
+    /// It lets a statement with priority go first.
     pub yields: bool,
 }
 

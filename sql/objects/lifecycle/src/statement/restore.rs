@@ -1,4 +1,4 @@
-//! CREATE for an object from a dump. It is more lenient than [`define`](super::define): the object existed, so it comes back even if its
+//! CREATE for an object from a dump. It is more lenient than [`define`]: the object existed, so it comes back even if its
 //! trigger is in the past or its query fails, and its command may name tables that the dump has not created yet.
 
 use std::sync::Arc;

@@ -25,7 +25,7 @@ use std::sync::Arc;
 use sightline_types::error::Error;
 use sqlparser::parser::{Parser, ParserError};
 
-/// A parsed statement of a feature. Its handler recovers the type with [`downcast`](dyn FeatureStatement::downcast).
+/// A parsed statement of a feature. Its handler recovers the type with `downcast`.
 pub trait FeatureStatement: Any + Debug + Send + Sync {
     /// What PostgreSQL would call the command, such as `CREATE POLICY`.
     fn command(&self) -> &'static str;
