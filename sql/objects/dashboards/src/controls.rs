@@ -1,4 +1,4 @@
-//! What CREATE checks in the controls and the ON CLICK clauses of a dashboard.
+//! CREATE-time validation of a dashboard's controls and ON CLICK clauses.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use sightline_types::ids::ObjectId;
 
 use crate::chart::CHART_OPTIONS;
 
-/// Each can cost two queries for every view of the page.
+/// Each parameter can cost two queries per page view.
 const PARAMETERS_MAX: usize = 32;
 
 /// Plans the defaults and OPTIONS as the owner, and records the relations that they read.
@@ -69,7 +69,7 @@ fn check_query(owner: &Arc<QueryContext>, sql: &str) -> Result<()> {
     Ok(())
 }
 
-/// Checks that each click takes values that its chart has, and passes them to parameters that its target has.
+/// Checks that each click uses values that its chart supplies, and passes them to parameters that its target declares.
 pub(crate) fn check_clicks(ctx: &QueryContext, dashboard: &Object, rows: &[Row]) -> Result<()> {
     let catalog = &ctx.snapshot.catalog;
     for row in rows {

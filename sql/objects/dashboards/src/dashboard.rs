@@ -19,7 +19,7 @@ use sightline_types::object_kind::ObjectKind;
 
 use crate::controls;
 
-/// Each is a query for every look at the dashboard.
+/// Each panel costs one query per page view.
 const PANELS_MAX: usize = 100;
 
 const OPTIONS: &[OptionSpec] = &[

@@ -1,4 +1,4 @@
-//! Named charts and dashboards as objects: what CREATE checks, their relations, and their signed URLs.
+//! Named charts and dashboards as objects: their validation, system relations and signed URLs.
 //!
 //! `sightline-plan` plans a call of a chart, and `sightline-session` draws it.
 

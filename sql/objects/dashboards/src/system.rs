@@ -167,7 +167,8 @@ fn row(ctx: &QueryContext, def: &ObjectDef, own: Value, ending: &str) -> Vec<Val
     vec![own, path.into(), role_name(ctx, def.owner.0).into_owned().into(), def.comment.clone().into()]
 }
 
-/// Percent-encodes what would end or change a URL's path. Other scripts stay readable: clients encode them.
+/// Percent-encodes characters that would end or alter a URL path. Non-ASCII characters stay readable: clients encode
+/// them.
 fn escape_name(name: &str) -> String {
     let is_plain = |c: char| !c.is_ascii() || c.is_ascii_alphanumeric() || "-._~".contains(c);
     name.chars().map(|c| if is_plain(c) { c.to_string() } else { format!("%{:02X}", u32::from(c)) }).collect()

@@ -1,4 +1,5 @@
-//! Restores the hidden tables of objects. A dump has each as an ordinary table beside its object, the carrier.
+//! Restores the hidden tables of objects. A dump stores each as an ordinary table next to its object, called the
+//! carrier.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ use sightline_types::ids::TableId;
 
 use crate::label::name_carrier_table;
 
-/// A dump of the data alone neither creates the table nor ends the restore.
+/// Creates a missing carrier: a data-only dump neither creates the table nor finishes the restore.
 pub(crate) fn create_carrier(
     session: &mut Session,
     ctx: &QueryContext,
@@ -40,7 +41,7 @@ pub(crate) async fn apply_carriers(session: &mut Session, def: &Arc<ObjectDef>) 
     for hidden in HiddenTable::list(def) {
         let (ctx, name) = (session.context()?, name_carrier_table(def, hidden));
         let carrier = ctx.snapshot.catalog.tables.get(&(def.schema, name.clone()));
-        // A table of another owner is not from the dump, whatever it is called.
+        // A table with a different owner is not from the dump, even if its name matches.
         let Some(carrier) = carrier.filter(|table| table.owner == def.owner) else { continue };
         if hidden.count_rows(&ctx.snapshot, def) == 0 {
             let allowed = authorize(&ctx.identity, Action::ChangeTable(carrier))?;

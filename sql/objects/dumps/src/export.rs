@@ -41,16 +41,16 @@ use crate::label::{
 use crate::qualify::qualify_literals;
 use crate::roles;
 
-/// The dump catalog while it is built.
+/// The dump catalog under construction.
 struct Export {
     /// The real state, with a search path under which every name is printed with its schema.
     ctx: QueryContext,
     snapshot: TenantSnapshot,
     catalog: TenantCatalog,
     labels: Vec<(u32, String)>,
-    /// By the OIDs of the real objects.
+    /// Pairs of dependent and dependency, using the OIDs of the real objects.
     dependencies: Vec<(u32, u32)>,
-    /// The OIDs of the stand-in views, by those of their objects.
+    /// Maps the OID of an object to the OID of its stand-in view.
     stand_ins: BTreeMap<u32, u32>,
     /// Dump programs hide warnings unless they are verbose, so the restore repeats them.
     omitted_objects: Vec<String>,
@@ -133,13 +133,14 @@ impl Export {
         Ok(found)
     }
 
-    /// Labels the ordinary tables with what features store for them. Returns whether they store anything for any table.
+    /// Labels ordinary tables with the statements that features store for them. Returns whether any table has such
+    /// statements or is a source.
     fn add_table_statements(&mut self) -> Result<bool> {
         let mut found = false;
         for table in objects::tables(&self.ctx) {
             let statements = list_statements(&self.ctx, Some(table))?;
             found |= !statements.is_empty();
-            // A dump must not read a source, so it sees the empty table.
+            // A dump must not read from a source, so it sees an empty table.
             if table.kind == TableKind::Source {
                 let empty = TableDef { kind: TableKind::Ordinary, ..TableDef::clone(table) };
                 self.catalog.tables.insert((table.schema, table.name.clone()), Arc::new(empty));
@@ -225,7 +226,7 @@ impl Export {
         oid
     }
 
-    /// Shows a segment as an ordinary table, without what its definition adds to that.
+    /// Shows a segment as an ordinary table, without the properties that its definition adds.
     fn show_as_table(&mut self, segment: &ObjectDef) {
         let Some(table) = self.catalog.tables.get_mut(&(segment.schema, segment.name.clone())) else { return };
         let table = Arc::make_mut(table);
@@ -234,14 +235,15 @@ impl Export {
         table.columns.iter_mut().for_each(|column| column.default = None);
     }
 
-    /// Shows the hidden table of a segment's manual members beside the segment, if it has rows. Returns their number.
+    /// Shows the hidden table of a segment's manual members next to the segment, unless it is empty. Returns the row
+    /// count.
     fn add_manual_table(&mut self, segment: &ObjectDef) -> Result<u64> {
         let hidden = self.catalog.hidden_table(&segment.hidden_name(history::OVERRIDES.name)).cloned();
         let acl = list_of(&self.catalog.access, segment.id.0, segment.owner);
         self.add_carrier_table(segment, hidden, name_manual_table(segment), acl)
     }
 
-    /// Shows the hidden tables of an object beside it, as far as the session's role may read them.
+    /// Shows the hidden tables of an object next to it, if the session's role may read them.
     fn add_hidden_tables(&mut self, def: &ObjectDef, warnings: &mut Vec<Notice>) -> Result<()> {
         for hidden in HiddenTable::list(def) {
             let Some(table) = hidden.find(&self.catalog, def).cloned() else { continue };
@@ -261,7 +263,8 @@ impl Export {
         Ok(())
     }
 
-    /// The access list of a table for those who may read an object. None unless the session's role is among them.
+    /// A table ACL that grants SELECT to the roles that may read an object. `None` unless the session's role is one of
+    /// them.
     fn list_readers(&self, def: &ObjectDef) -> Option<Acl> {
         let (ctx, select) = (&self.ctx, Privileges::SELECT);
         if !privileges::has(&ctx.identity, &privileges::Object::of(def), select)
@@ -276,7 +279,7 @@ impl Export {
         Some(acl)
     }
 
-    /// Shows a hidden table of an object as an ordinary table, if it has rows. Returns their number.
+    /// Shows a hidden table of an object as an ordinary table, unless it is empty. Returns the row count.
     fn add_carrier_table(
         &mut self,
         object: &ObjectDef,
@@ -326,7 +329,7 @@ impl Export {
         let id = SchemaId(self.allocate_oid());
         let marker = || Arc::new(SchemaDef { id, name: MARKER.to_string(), owner: SUPERUSER, comment: None });
         let marker = self.catalog.schemas.entry(MARKER.to_string()).or_insert_with(marker);
-        // One that an unfinished restore has left lists OIDs of this database in its comment.
+        // A marker left by an unfinished restore lists OIDs of this database in its comment.
         Arc::make_mut(marker).comment = None;
         let marker = marker.id;
         let (ctx, sql) = (&self.ctx, roles::write_roles(&self.ctx));
@@ -369,7 +372,7 @@ fn set_search_path(ctx: &QueryContext, path: &[String]) -> Result<QueryContext> 
     Ok(QueryContext { settings: Arc::new(settings), ..ctx.with_snapshot(ctx.snapshot.clone(), None) })
 }
 
-/// Whether the object is a materialized view with nothing that PostgreSQL lacks.
+/// Whether the object is a materialized view that uses only PostgreSQL features.
 fn is_plain_view(ctx: &QueryContext, def: &Arc<ObjectDef>) -> bool {
     def.kind == ObjectKind::MaterializedView
         && (&def.trigger, &def.options, &def.paused) == (&Trigger::Manual, &JobOptions::default(), &None)
@@ -383,7 +386,7 @@ fn find_omitted(ctx: &QueryContext) -> BTreeSet<u32> {
     let hidden = catalog.objects.values().filter(|def| authorize(&ctx.identity, Action::SeeObject(def)).is_err());
     let (mut pending, mut omitted) = (hidden.collect::<Vec<_>>(), BTreeSet::new());
     while let Some(def) = pending.pop() {
-        // A materialized view is restored without its label, too.
+        // A materialized view can be restored even without its label.
         if omitted.insert(def.id.0) && def.kind != ObjectKind::MaterializedView {
             pending.extend(catalog.needing(def.id.0));
         }
@@ -391,7 +394,7 @@ fn find_omitted(ctx: &QueryContext) -> BTreeSet<u32> {
     omitted
 }
 
-/// The whole access list of an object, or for a relation only who has MAINTAIN.
+/// The full ACL of an object or, for a relation, only its MAINTAIN grants.
 fn list_grants(ctx: &QueryContext, def: &ObjectDef) -> Option<Grants> {
     let mut acl = list_of(&ctx.snapshot.catalog.access, def.id.0, def.owner)?;
     if def.kind.is_relation() {

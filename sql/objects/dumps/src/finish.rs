@@ -1,4 +1,5 @@
-//! The end of a restore: hidden tables get their rows, segments their manual members, materialized views are filled, and paused objects start.
+//! Finishes a restore: loads hidden tables and the manual members of segments, populates materialized views, and
+//! resumes paused objects.
 
 use std::sync::Arc;
 
@@ -27,29 +28,30 @@ use sightline_types::object_kind::ObjectKind;
 use crate::label::{Contents, name_manual_table};
 use crate::restore::run_statements;
 
-/// Why an object is paused from its label until the end of the restore.
+/// The pause reason of an object from when its label is applied until the restore finishes.
 pub(crate) const PAUSE_REASON: &str = "the restore has not finished";
 
-/// What is left for the end of the restore. It is stored as the comment of the marker schema, since a parallel restore uses several
-/// sessions.
+/// Work deferred to the end of the restore. It is stored as the comment of the marker schema, since a parallel restore
+/// uses several sessions.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Pending {
     /// The role that is to own the database.
     owner: Option<String>,
-    /// The segments and materialized views that had been filled, by OID. Each comes after those that it reads.
+    /// The segments and materialized views that were populated at dump time, by OID, in dependency order.
     relations: Vec<(u32, Contents)>,
-    /// What features store for the tenant.
+    /// The tenant-level statements that features store.
     #[serde(default)]
     statements: Vec<DumpedStatement>,
 }
 
 impl Pending {
-    /// Whether a whole database is being restored. A dump of some schemas or tables has neither the marker nor the last statement.
+    /// Whether a whole database is being restored. A dump of some schemas or tables has neither the marker nor the last
+    /// statement.
     pub(crate) fn exists(ctx: &QueryContext) -> bool {
         ctx.snapshot.catalog.schemas.contains_key(MARKER)
     }
 
-    /// Creates the marker schema if it is missing: the label of the database comes before it.
+    /// Records the owner. Creates the marker schema if it is missing, because the database's label precedes it.
     pub(crate) fn record_owner(session: &mut Session, owner: String) -> Result<()> {
         let ctx = session.write_context()?;
         if !Pending::exists(&ctx) {
@@ -71,7 +73,7 @@ impl Pending {
     /// Returns the marker schema and its record, if the session's role may change it.
     fn load(ctx: &QueryContext) -> Option<(&Arc<SchemaDef>, Pending)> {
         let marker = ctx.snapshot.catalog.schemas.get(MARKER)?;
-        // The record is acted on with the rights of the session, so another role must not have written it.
+        // The record is applied with the session's privileges, so it must not come from another role.
         ctx.identity.roles.contains(&marker.owner).then_some(())?;
         Some((marker, marker.comment.as_deref().and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default()))
     }
@@ -115,7 +117,7 @@ pub(crate) async fn finish_restore(session: &mut Session) -> Result<()> {
             Some(segment) if segment.kind == ObjectKind::Segment => {
                 warn_of_missing_members(session, segment, contents)?
             }
-            // The dump refreshes them only after this statement, which is too late for what starts here.
+            // The dump refreshes views only after this statement, which is too late for the objects resumed here.
             Some(view) if !held.is_empty() => fill_view(session, view).await?,
             _ => {}
         }
@@ -148,12 +150,12 @@ async fn set_owner(session: &mut Session, tenant: &str, owner: &str) -> Result<(
     Ok(())
 }
 
-/// Moves the rows of the table that has carried a segment's inclusions and exclusions, and drops it.
+/// Moves a segment's inclusions and exclusions out of their carrier table, and drops the carrier.
 async fn apply_manual_members(session: &mut Session, segment: &Arc<ObjectDef>) -> Result<()> {
     let ctx = session.context()?;
     let catalog = &ctx.snapshot.catalog;
     let has_rule = catalog.table(segment.table()).is_some_and(|table| table.kind == TableKind::Segment);
-    // A table of another owner is not from the dump, whatever it is called.
+    // A table with a different owner is not from the dump, even if its name matches.
     let is_carrier = |table: &&Arc<TableDef>| has_rule && table.owner == segment.owner;
     let carrier = catalog.tables.get(&(segment.schema, name_manual_table(segment)));
     let Some(carrier) = carrier.filter(is_carrier) else { return Ok(()) };
@@ -166,7 +168,7 @@ async fn apply_manual_members(session: &mut Session, segment: &Arc<ObjectDef>) -
     copy_overrides(&ctx, segment, carrier.id, hidden).await?.finish(session.transaction())?;
     let ctx = session.context()?;
     table::drop_relations(session, &ctx, &[carrier.id.0], false)?;
-    // Members that came from the dump already follow these rows.
+    // Members loaded from the dump already reflect these rows.
     if is_restored(&ctx.snapshot, segment.id)? {
         Ok(())
     } else {

@@ -1,4 +1,5 @@
-//! The ordinary statements of a dump that name a stand-in after its label has replaced it, or before it exists.
+//! Intercepts the ordinary statements of a dump that name a stand-in after its label has replaced it, or before it
+//! exists.
 
 use std::sync::Arc;
 
@@ -47,7 +48,7 @@ pub(crate) fn intercept_statement(session: &mut Session, body: &Body) -> Result<
         }
         Body::Rename(rename) if rename.kind == Kind::Schema => match (&rename.to, names::last(&rename.name).as_str()) {
             (RenameTo::Owner(_), MARKER) => Ok(Interception::Done),
-            // That is how the catalog shows the owner that `public` has from the start.
+            // The catalog shows the initial owner of `public` under this name.
             (RenameTo::Owner(role), "public") => skip_if(role == "pg_database_owner"),
             _ => Ok(Interception::Run),
         },
@@ -82,7 +83,7 @@ fn has_primary_key(ctx: &QueryContext, alter: &AlterTable) -> bool {
         })
 }
 
-/// What a qualified name in a dump stands for.
+/// What a qualified name in a dump refers to.
 enum Target {
     /// An object that has replaced its stand-in.
     Object(Arc<ObjectDef>),
@@ -107,7 +108,7 @@ fn find_target(ctx: &QueryContext, name: &ObjectName) -> Option<Target> {
     })
 }
 
-/// A dump that cleans the database first drops the stand-in, and means the object.
+/// A dump that cleans the database first drops the stand-in by name, so drop the object that replaced it.
 fn drop_replaced(session: &mut Session, name: &ObjectName, cascade: bool) -> Result<Interception> {
     let ctx = session.context()?;
     match find_target(&ctx, name) {
@@ -126,7 +127,7 @@ fn prepare_load(session: &mut Session, name: &ObjectName) -> Result<Interception
                 return Ok(Interception::Run);
             }
             authorize(&ctx.identity, Action::ChangeObject(&segment))?;
-            // A refresh must not come between the rows: it would add the same keys.
+            // A refresh must not run during the load: it would insert the same keys.
             let is_idle = segment.paused.is_some() || segment.trigger == Trigger::Manual;
             if is_idle && is_restored(&ctx.snapshot, segment.id)? {
                 return Ok(Interception::LoadMembers);
@@ -144,7 +145,7 @@ fn prepare_load(session: &mut Session, name: &ObjectName) -> Result<Interception
     }
 }
 
-/// A dump of the data alone neither creates this table nor ends the restore.
+/// Creates the missing table of manual members: a data-only dump neither creates it nor finishes the restore.
 fn create_manual_table(session: &mut Session, ctx: &QueryContext, segment: &ObjectDef) -> Result<()> {
     let allowed = authorize(&ctx.identity, Action::ChangeObject(segment))?;
     let columns = relation::find("sys", "segment_overrides").into_iter().flat_map(|shape| &shape.columns);

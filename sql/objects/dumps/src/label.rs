@@ -22,7 +22,7 @@ pub(crate) enum Header {
     Object(ObjectHeader),
     /// The SQL adds a table's primary key ahead of the data, since a `GROUP BY` may rely on it.
     PrimaryKey {},
-    /// What features store for an ordinary table.
+    /// The statements that features store for an ordinary table.
     Table { statements: Vec<DumpedStatement> },
 }
 
@@ -38,7 +38,7 @@ pub(crate) struct TenantHeader {
     /// The objects that the dump was not allowed to read, by kind and name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) omitted_objects: Vec<String>,
-    /// What features store for the tenant.
+    /// The tenant-level statements that features store.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) statements: Vec<DumpedStatement>,
     /// The silences of all alerts.
@@ -46,7 +46,7 @@ pub(crate) struct TenantHeader {
     pub(crate) silences: Vec<Silence>,
 }
 
-/// What an object's CREATE does not say.
+/// The properties of an object that its CREATE statement omits.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ObjectHeader {
@@ -56,13 +56,13 @@ pub(crate) struct ObjectHeader {
     pub(crate) paused: Option<Pause>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) grants: Option<Grants>,
-    /// None unless it is a segment or materialized view that has been filled.
+    /// `None` unless it is a populated segment or materialized view.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) contents: Option<Contents>,
-    /// What features store for its table.
+    /// The statements that features store for its table.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) statements: Vec<DumpedStatement>,
-    /// What its kind exports, under names other than those above.
+    /// The state that its kind exports. Its keys must differ from the fields above.
     #[serde(flatten)]
     pub(crate) state: DumpedState,
 }
@@ -77,7 +77,7 @@ pub(crate) struct Pause {
 /// The privileges that PostgreSQL's GRANT cannot express.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Grants {
-    /// The name by which the items refer to the owner, who may be another role after the restore.
+    /// The owner's name in `items`. The owner may be a different role after the restore.
     pub(crate) owner: String,
     /// Items of an access list, as `grantee=letters/grantor`.
     pub(crate) items: Vec<String>,
@@ -96,7 +96,7 @@ pub(crate) fn encode_label(header: &Header, sql: &str) -> String {
 }
 
 /// # Errors
-/// 22023 if the text is no label.
+/// 22023 if the text is not a valid label.
 pub(crate) fn decode_label(label: &str) -> Result<(Header, &str)> {
     let (header, sql) = label.split_once('\n').unwrap_or((label, ""));
     Ok((serde_json::from_str(header).map_err(|_| invalid_label())?, sql))

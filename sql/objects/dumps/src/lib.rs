@@ -1,11 +1,12 @@
-//! Logical dumps: how objects, segment members and a tenant's roles get through programs that know only PostgreSQL.
+//! Logical dumps: how objects, segment members and a tenant's roles pass through tools that know only PostgreSQL.
 //!
-//! A session that takes a dump sees a catalog with stand-ins (`export`): a segment is a table with its members, and any other object
-//! is an empty view. Each has a security label with the real definition (`label`). On restore the label replaces its stand-in
-//! (`restore`), and whatever has a trigger stays paused until the last statement of the dump (`finish`).
+//! A session that takes a dump sees a catalog with stand-ins (`export`): a segment is a table of its members, and any
+//! other object is an empty view. Each has a security label with the real definition (`label`). On restore the label
+//! replaces its stand-in (`restore`), and objects with a trigger stay paused until the last statement of the dump
+//! (`finish`).
 //!
-//! Dump programs handle relations by themselves, so this crate knows segments and materialized views. Every other kind supplies
-//! its state and its hidden tables (`carriers`) through its handler.
+//! Dump tools handle relations themselves, so this crate special-cases segments and materialized views. Every other
+//! kind supplies its state and its hidden tables (`carriers`) through its handler.
 
 mod carriers;
 mod export;

@@ -1,4 +1,5 @@
-//! Adds the schema to names in string literals, as in `in_segment('vip', id)`: a dump is restored with an empty search path.
+//! Adds the schema to names in string literals, as in `in_segment('vip', id)`: a dump is restored with an empty search
+//! path.
 
 use sightline_context::catalog::{objects, qualified, split_name};
 use sightline_context::chart_call;
@@ -11,7 +12,7 @@ use sightline_types::object_kind::ObjectKind;
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
-/// Returns the query with qualified names, and the OIDs of what they name; none if it has no such name.
+/// Returns the query with qualified names, and the OIDs that they resolve to; `None` if it has no such name.
 pub(crate) fn qualify_literals(ctx: &QueryContext, path: &[String], query: &str) -> Option<(String, Vec<u32>)> {
     let mut tokens = Tokenizer::new(&PostgreSqlDialect {}, query).tokenize_with_location().ok()?;
     tokens.retain(|token| !matches!(token.token, Token::Whitespace(_)));

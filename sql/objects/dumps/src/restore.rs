@@ -31,7 +31,7 @@ use crate::finish::{PAUSE_REASON, Pending};
 use crate::label::{Contents, Grants, Header, ObjectHeader, TenantHeader, decode_label, name_manual_table};
 use crate::roles;
 
-/// Why an object is paused that the end of the restore does not resume.
+/// The pause reason of an object that stays paused after the restore finishes.
 const LASTING_PAUSE_REASON: &str = "restored from a dump";
 
 /// The relation that a label replaces.
@@ -66,7 +66,7 @@ pub(crate) async fn apply_label(session: &mut Session, target: &Name, label: &st
     }
 }
 
-/// Runs statements of features, each with its own search path.
+/// Runs feature statements, each with its own search path.
 pub(crate) async fn run_statements(session: &mut Session, statements: &[DumpedStatement]) -> Result<()> {
     for dumped in statements {
         let parsed = parser::parse(&dumped.sql)?;
@@ -106,7 +106,8 @@ async fn restore_tenant(session: &mut Session, header: TenantHeader, sql: &str) 
         }
     }
     Pending::record_statements(session, header.statements)?;
-    // The owner of a tenant is set outside of the transaction that creates the roles, so that has to wait for the end.
+    // A tenant's owner is set outside the transaction that creates the roles, so it is deferred to the end of the
+    // restore.
     match header.owner {
         Some(owner) => Pending::record_owner(session, owner),
         None => Ok(()),
@@ -123,7 +124,7 @@ fn restore_object(session: &mut Session, target: &Name, header: ObjectHeader, cr
     for locale in ctx.snapshot.catalog.objects_named(kind, schema, &name) {
         authorize(&ctx.identity, Action::ChangeObject(locale))?;
     }
-    // It is checked as the role that restores it: a dump grants its owner's privileges last.
+    // Check the object as the restoring role, because a dump grants the owner's privileges last.
     let def = ObjectDef {
         kind,
         schema,

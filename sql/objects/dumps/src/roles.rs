@@ -1,5 +1,5 @@
-//! A tenant's own roles in a dump. A dump of a whole server lists only the roles that its first connection sees, so each tenant's dump
-//! carries its own.
+//! A tenant's own roles in a dump. A dump of a whole server lists only the roles that its first connection sees, so
+//! each tenant's dump carries its own.
 
 use std::fmt::Write;
 
@@ -65,7 +65,8 @@ fn write_attributes(role: &RoleDef, with_password: bool) -> String {
     text
 }
 
-/// Runs the statements of [`write_roles`], and returns the names of the roles that it has created. A role that exists stays as it is.
+/// Runs the statements of [`write_roles`], and returns the names of the created roles. Existing roles are left
+/// unchanged.
 pub(crate) async fn restore_roles(session: &mut Session, sql: &str) -> Result<Vec<String>> {
     let mut created = Vec::new();
     for statement in parser::parse(sql)? {

@@ -1,4 +1,4 @@
-//! What the statements of a schedule ask for: which run they are; and objects by their names.
+//! SQL functions that describe the current run to a schedule's statements, and that look up objects by name.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ pub(crate) const FUNCTIONS: &[Function] = &[
     Function::new("current_run_id", &[], returns::int8, |ctx, _| Ok(setting(ctx, RUN_ID))),
     Function::new("object_id", &[Arg::Text, Arg::Text], returns::oid, |ctx, args| Ok(named(ctx, args)?[0].id.0.into())),
     Function::new("object_definition", &[Arg::Text, Arg::Text], returns::text, |ctx, args| {
-        // What it runs is told to those only who see it in `sys`.
+        // Only roles that see the object in `sys` see its definition.
         let shown = |def: &Arc<ObjectDef>| {
             authorize(&ctx.identity, Action::SeeObject(def)).and_then(|_| Ok(show_definition(ctx, def)?.to_string()))
         };
@@ -47,7 +47,7 @@ pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
     ),
 ]);
 
-/// The objects of a kind and a name.
+/// The objects with the kind and name given in `args`.
 fn named(ctx: &QueryContext, args: &[Value]) -> Result<Vec<Arc<ObjectDef>>> {
     let noun = args[0].text().unwrap_or_default();
     let kind = ObjectKind::ALL.into_iter().find(|kind| kind.noun().eq_ignore_ascii_case(noun));
@@ -56,12 +56,12 @@ fn named(ctx: &QueryContext, args: &[Value]) -> Result<Vec<Arc<ObjectDef>>> {
     find_all(ctx, kind, &names::split(args[1].text().unwrap_or_default())?)
 }
 
-/// A number that the session was given with its run; outside of one there is none.
+/// A numeric session setting of the current run; NULL outside a run.
 fn setting(ctx: &QueryContext, name: &str) -> Value {
     ctx.settings.get(name).and_then(|value| value.parse::<i64>().ok()).into()
 }
 
-/// Whether it is one of these functions, none of which is immutable.
+/// Whether `name` is one of these functions, none of which is immutable.
 pub fn is_object_function(name: &str) -> bool {
     FUNCTIONS.iter().any(|function| function.name == name)
 }

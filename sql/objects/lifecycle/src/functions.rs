@@ -1,5 +1,5 @@
-//! `run_schedule('nightly')` and its kin: what the statements about objects do, for clients that refuse statements they do not know,
-//! and `wait_run`, which waits for the end of a run. Each call is a transaction of its own, as `setval` is.
+//! Function equivalents of the object statements, such as `run_schedule('nightly')`, for clients that reject unknown
+//! statements, and `wait_run`, which waits for a run to end. Like `setval`, each call is its own transaction.
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -32,7 +32,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::pg_cron;
 
-/// A function, the words that its statement begins with, the most arguments that it takes, and what it answers.
+/// A function's name, the leading keywords of its statement, its maximum number of arguments, and its return type.
 type Twin = (&'static str, &'static str, usize, DataType);
 
 static FUNCTIONS: [Twin; 23] = [
@@ -125,20 +125,20 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
     FUNCTIONS.iter().map(|(name, ..)| *name)
 }
 
-/// Who waits for a run looks at least so often.
+/// The polling interval of `wait_run`.
 const LOOKS_EVERY: Duration = Duration::from_secs(1);
 
-/// The type of an argument of these, if the function is one.
+/// The argument type of the named function, if this module defines it.
 pub(crate) fn argument(name: &str) -> Option<SqlType> {
     names().any(|known| known == name).then_some(if name == "wait_run" { SqlType::BigInt } else { SqlType::Text })
 }
 
-/// The function of this name, if it is one of these.
+/// The named function, if this module defines it.
 pub(crate) fn function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {
     control(ctx, name, false)
 }
 
-/// `wait_run(run_alert('a'))` as one call: DataFusion awaits no function inside of another.
+/// Fuses `wait_run(run_alert('a'))` into one call, because DataFusion cannot await nested async functions.
 pub(crate) fn fused(ctx: &Arc<QueryContext>, call: &ScalarFunction) -> Option<Expr> {
     let ("wait_run", [Expr::ScalarFunction(inner)]) = (call.name(), call.args.as_slice()) else { return None };
     Some(control(ctx, inner.name(), true)?.call(inner.args.clone()))
@@ -154,7 +154,7 @@ fn control(ctx: &Arc<QueryContext>, name: &str, waits: bool) -> Option<Arc<Scala
 
 struct Control {
     name: &'static str,
-    /// It answers how the run ends that it begins.
+    /// Whether it waits for the run that it starts, and returns the final status.
     waits: bool,
     words: &'static str,
     returns: DataType,
@@ -163,13 +163,13 @@ struct Control {
 }
 
 impl Control {
-    /// The statement that a call stands for.
+    /// The statement equivalent to a call.
     fn statement(&self, arguments: &[&str]) -> Result<String> {
         let comment =
             |said: &[&str]| said.first().map(|text| format!(" COMMENT {}", literal(text))).unwrap_or_default();
         let tail = match (self.name, arguments) {
             ("cron_schedule", [job, cron, command]) => return Ok(pg_cron::write_schedule(job, cron, command)),
-            // pg_cron has no schemas for its jobs, so a name is one whatever stands in it.
+            // pg_cron jobs have no schema, so the name is a single identifier whatever it contains.
             ("cron_unschedule", [job]) => return Ok(format!("DROP SCHEDULE {}", written(&[(*job).to_string()]))),
             ("install_pack", all) => {
                 return Ok(format!(
@@ -196,7 +196,7 @@ impl Control {
         Ok(format!("{} {}{tail}", self.words, written(&sightline_context::catalog::split_name(arguments[0])?)))
     }
 
-    /// Runs a statement in a transaction of its own, and answers the number that it answers.
+    /// Runs a statement in its own transaction, and returns the number in its result or command tag.
     async fn run(&self, statement: &str) -> Result<Option<i64>> {
         self.ctx.limits.require_home(self.name)?;
         let (identity, settings) = (&self.ctx.identity, &self.ctx.settings);
@@ -229,13 +229,13 @@ impl Control {
         Ok(number)
     }
 
-    /// Whether a run of this job calls, whose work would be lost with the job.
+    /// Whether the caller is a run of this job, whose work would be lost if the job were dropped.
     fn is_called_by(&self, job: Option<i64>) -> bool {
         let run = self.ctx.settings.get(RUN_ID).and_then(|run| run.parse::<i64>().ok());
         run.is_some_and(|run| job == Some(run >> 32))
     }
 
-    /// How a run has ended, once it has; none if there is no such run, or no more.
+    /// Waits for a run to end and returns its status; `None` if the run does not exist or is no longer retained.
     async fn ended(&self, run: i64) -> Result<Option<&'static str>> {
         let (object, number) = ((run >> 32) as u32, run as u32);
         let (engine, tenant) = (&self.ctx.database.engine, self.ctx.identity.tenant);
@@ -252,7 +252,7 @@ impl Control {
                 status => return Ok(status.map(|status| status.name())),
             }
             drop(snapshot);
-            // A run that ends is an entry of the log.
+            // The end of a run is a log entry.
             let _looked = tokio::time::timeout(LOOKS_EVERY, applied.changed()).await;
         }
     }
@@ -317,7 +317,7 @@ impl Control {
     }
 }
 
-/// The WHERE for instances that have these labels, which are an object of JSON.
+/// The WHERE clause that selects the instances with these labels, given as a JSON object.
 fn having(labels: &str) -> Result<String> {
     let wrong = |e| Error::new(SqlState::INVALID_PARAMETER_VALUE, "labels must be a JSON object").source(e);
     let labels: serde_json::Map<String, serde_json::Value> = serde_json::from_str(labels).map_err(wrong)?;

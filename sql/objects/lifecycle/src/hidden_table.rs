@@ -17,24 +17,25 @@ use crate::kind::find_handler;
 pub struct HiddenTable {
     /// Part of its stored name.
     pub purpose: &'static str,
-    /// They are stored, and must not change.
+    /// The columns are persisted, and must not change.
     pub columns: &'static [(&'static str, SqlType)],
-    /// What messages call its rows.
+    /// The noun for its rows in messages.
     pub noun: &'static str,
-    /// What the name of its carrier ends with, in parentheses. Dumps contain it, so it must not change.
+    /// The parenthesized suffix of its carrier's name. Dumps contain it, so it must not change.
     pub carrier_suffix: &'static str,
-    /// Whether a refresh computes it from the object's query. Whoever may read the object may then dump it, and a restore
-    /// discards its carrier if it has rows already. Otherwise it is a record that only the owner's readers see.
+    /// Whether a refresh computes it from the object's query. If so, any role that may read the object may dump it, and
+    /// a restore discards the carrier if the table already has rows. Otherwise it holds records that are visible only
+    /// to roles that may read the owner's tables.
     pub is_derived: bool,
 }
 
 impl HiddenTable {
-    /// A table that is not derived, and that has one name everywhere.
+    /// A non-derived table that uses `name` as its purpose, noun and carrier suffix.
     pub const fn of_records(name: &'static str, columns: &'static [(&'static str, SqlType)]) -> HiddenTable {
         HiddenTable { purpose: name, columns, noun: name, carrier_suffix: name, is_derived: false }
     }
 
-    /// Those that an object can have.
+    /// The hidden tables that an object can have.
     pub fn list(def: &ObjectDef) -> impl Iterator<Item = &'static HiddenTable> + use<> {
         find_handler(def.kind).spec().hidden_tables.iter().copied()
     }
@@ -43,7 +44,7 @@ impl HiddenTable {
         catalog.hidden_table(&def.hidden_name(self.purpose))
     }
 
-    /// 0 if it does not exist.
+    /// The row count, or 0 if the table does not exist.
     pub fn count_rows(&self, snapshot: &TenantSnapshot, def: &ObjectDef) -> u64 {
         let stored = self.find(&snapshot.catalog, def).and_then(|table| snapshot.tables.get(&table.id));
         stored.map_or(0, |table| table.rows())

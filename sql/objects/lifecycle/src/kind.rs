@@ -1,7 +1,8 @@
-//! The trait by which a kind of object plugs in.
+//! The trait that each kind of object implements.
 //!
-//! The first six methods of [`ObjectHandler`] have no default. A kind that forgot one of them would lose state in a dump, keep
-//! an erased person, or store a definition that an older node misreads, and no test of another kind would notice.
+//! The first six methods of [`ObjectHandler`] have no default. A kind that omitted one could lose state in a dump,
+//! retain erased personal data, or store a definition that an older node misreads, and no test of another kind would
+//! catch it.
 
 use std::future::ready;
 use std::sync::Arc;
@@ -35,27 +36,28 @@ use crate::statement::query::plan_own_query;
 use crate::statement::{references, run_common};
 use crate::work::{Work, Worked};
 
-/// The feature level of what every release can run.
+/// The feature level that every release supports.
 pub const BASE_LEVEL: u32 = 1;
 
-/// All that distinguishes one kind of object. [`define`](crate::statement::define) shows the order of the calls in CREATE and ALTER.
+/// The behaviour specific to one kind of object. [`define`](crate::statement::define) gives the call order for CREATE
+/// and ALTER.
 pub trait ObjectHandler: Send + Sync {
     fn spec(&self) -> KindSpec;
 
-    /// Refuses missing or contradictory clauses, and may fill in those that follow from others. It also runs for a restored
-    /// object, and after a change of a table that the object needs.
+    /// Rejects missing or contradictory clauses, and may fill in implied ones. It also runs for a restored object, and
+    /// after a change to a table that the object depends on.
     fn check_clauses(&self, ctx: &QueryContext, object: &mut Object) -> Result<()>;
 
     /// The feature level that every node needs to run this definition.
     fn find_feature_level(&self, object: &Object) -> u32;
 
-    /// What a dump carries beside the definition and the hidden tables.
+    /// The state to dump in addition to the definition and the hidden tables.
     fn export_state(&self, ctx: &QueryContext, object: &Object) -> Result<DumpedState>;
 
     /// Applies the result of [`export_state`](ObjectHandler::export_state) to an object that has just been restored.
     fn import_state(&self, session: &mut Session, restored: &Restored<'_>) -> Result<()>;
 
-    /// What the object stores of the rows that it reads, which decides what ERASE does with it.
+    /// What the object retains from the rows that it reads, which determines how ERASE treats it.
     fn find_personal_data(&self, def: &Arc<ObjectDef>) -> Result<PersonalData>;
 
     // Names and options
@@ -65,23 +67,23 @@ pub trait ObjectHandler: Send + Sync {
         Vec::new()
     }
 
-    /// The options that are not in [`KindSpec::options`], because the kind checks their values itself. If there are any, it
-    /// must also override [`check_options`](ObjectHandler::check_options).
+    /// The options that are not in [`KindSpec::options`], because the kind checks their values itself. If there are
+    /// any, it must also override [`check_options`](ObjectHandler::check_options).
     fn list_extra_options(&self, _object: &Object) -> Result<Vec<&'static str>> {
         Ok(Vec::new())
     }
 
-    /// Checks the type and the options. `run_options` are those of all jobs, for hints.
+    /// Checks the type and the options. `run_options` are the options common to all jobs, used in hints.
     fn check_options(&self, object: &Object, run_options: &[&str]) -> Result<()> {
         object.check_options(run_options)
     }
 
-    /// Objects of one name can coexist if their locales differ.
+    /// The object's locale. Objects can share a name if their locales differ.
     fn find_locale<'a>(&self, _clauses: &'a Clauses) -> &'a str {
         ""
     }
 
-    /// The OID of what a clause names.
+    /// Resolves a name in a clause to an OID.
     fn resolve_reference(&self, ctx: &QueryContext, wanted: ObjectKind, name: &Name) -> Result<u32> {
         references::resolve_reference(ctx, wanted, name)
     }
@@ -103,18 +105,18 @@ pub trait ObjectHandler: Send + Sync {
         old.with(given)
     }
 
-    /// Precedes the resolution of names, and may create the tables that the clauses name.
+    /// Runs before name resolution, and may create the tables that the clauses name.
     fn before_define<'a>(&self, _session: &'a mut Session, _clauses: &'a Clauses) -> BoxFuture<'a, Result<()>> {
         Box::pin(ready(Ok(())))
     }
 
-    /// Generates clauses from others. They are stored, so this does not run again.
+    /// Derives clauses from other clauses. The results are stored, so this does not run again.
     fn expand_clauses(&self, _ctx: &QueryContext, _object: &mut Object) -> Result<()> {
         Ok(())
     }
 
-    /// Plans the queries as the owner and sets `def.reads`, without connecting anywhere. Returns the columns of the main query.
-    /// It runs whenever [`check_clauses`](ObjectHandler::check_clauses) does.
+    /// Plans the queries as the owner and sets `def.reads`, without connecting anywhere. Returns the columns of the
+    /// main query. It runs whenever [`check_clauses`](ObjectHandler::check_clauses) does.
     fn check_query(&self, ctx: &QueryContext, object: &mut Object) -> Result<Arc<[Column]>> {
         plan_own_query(ctx, object)
     }
@@ -124,12 +126,12 @@ pub trait ObjectHandler: Send + Sync {
         false
     }
 
-    /// Precedes the storing of a definition, for what needs the session: warnings, and checks of statements.
+    /// Runs before a definition is stored, for work that needs the session: warnings and statement checks.
     fn prepare_definition(&self, _session: &mut Session, _object: &mut Object, _old: Option<&Object>) -> Result<()> {
         Ok(())
     }
 
-    /// Creates or adapts the table of an object that is a relation too. A new object takes the OID of that table.
+    /// Creates or alters the table of an object that is also a relation. A new object takes the OID of that table.
     fn create_relation(
         &self,
         _session: &mut Session,
@@ -151,17 +153,18 @@ pub trait ObjectHandler: Send + Sync {
         Ok(Vec::new())
     }
 
-    /// May refuse the new definition of an object of any kind on behalf of the objects of this kind. `ctx` already shows it.
+    /// Lets objects of this kind veto the new definition of an object of any kind. `ctx` already contains that
+    /// definition.
     fn check_dependents(&self, _ctx: &QueryContext, _old: &Object, _new: &Object) -> Result<()> {
         Ok(())
     }
 
-    /// Follows the storing of a definition, in the same transaction.
+    /// Runs after a definition is stored, in the same transaction.
     fn after_define<'a>(&self, _session: &'a mut Session, _change: Change<'a>) -> BoxFuture<'a, Result<()>> {
         Box::pin(ready(Ok(())))
     }
 
-    /// Refuses a change of a table that the query survives, but the stored result does not.
+    /// Rejects a table change that leaves the query valid but invalidates the stored result.
     fn check_stored_result(&self, _ctx: &QueryContext, _object: &Object) -> Result<()> {
         Ok(())
     }
@@ -177,7 +180,7 @@ pub trait ObjectHandler: Send + Sync {
         run_common(session, statement, statement.kind)
     }
 
-    /// The columns that one of its own verbs returns.
+    /// The result columns of a verb specific to this kind.
     fn list_result_columns(&self, _verb: &Verb) -> Option<&'static [(&'static str, SqlType)]> {
         None
     }
@@ -200,8 +203,8 @@ pub trait ObjectHandler: Send + Sync {
         Ok(Vec::new())
     }
 
-    /// Whether a run brings the object up to date, as opposed to performing a command. If so, no run may stand for a time
-    /// in the future, and restored rows count as a change.
+    /// Whether a run brings the object up to date, as opposed to executing a command. If so, a run cannot have a
+    /// scheduled time in the future, and restored rows count as a change.
     fn tracks_tables(&self) -> bool {
         true
     }
@@ -211,7 +214,7 @@ pub trait ObjectHandler: Send + Sync {
         false
     }
 
-    /// Computes the stored result again, for REFRESH and [`run_refresh`](crate::refresh::run_refresh).
+    /// Recomputes the stored result, for REFRESH and [`run_refresh`](crate::refresh::run_refresh).
     fn refresh<'a>(&self, _ctx: &'a QueryContext, object: &'a Object, _asked: Asked) -> BoxFuture<'a, Result<Steps>> {
         Box::pin(ready(Err(report_missing(object.def.kind, "stored result"))))
     }
@@ -228,39 +231,41 @@ pub trait ObjectHandler: Send + Sync {
         false
     }
 
-    /// Edits the progress for RESTART, which may have a time.
+    /// Updates the progress for RESTART, which may specify a time.
     fn restart(&self, _ctx: &QueryContext, object: &Object, _progress: &mut Progress, _at: Option<i64>) -> Result<()> {
         Err(Error::unsupported(format!("a {} cannot restart", object.def.kind.noun())))
     }
 
-    /// Resolves in advance what the cleanup of a follower needs, since its secrets or its tenant may be dropped with it.
+    /// Resolves in advance what the cleanup of a follower needs, since its secrets or its tenant may be dropped with
+    /// it.
     fn prepare_cleanup(&self, _ctx: &Arc<QueryContext>, _object: &Object) -> Result<Option<Cleanup>> {
         Ok(None)
     }
 
     // Restores
 
-    /// Sets `def.reads` of a restored object whose queries cannot be planned yet. Returns false to refuse the object instead.
+    /// Sets `def.reads` of a restored object whose queries cannot be planned yet. Returns false to refuse the object
+    /// instead.
     fn recover_reads(&self, ctx: &QueryContext, object: &mut Object) -> Result<bool> {
         let queries = Vec::from_iter(object.query(&ctx.snapshot.catalog)?);
         crate::statement::restore::record_reads(ctx, object, &queries)
     }
 
-    /// Follows the loading of the hidden tables at the end of a restore. `has_new_rows` tells whether any was loaded.
+    /// Runs at the end of a restore, after the hidden tables are loaded. `has_new_rows` is true if any was loaded.
     fn finish_restore(&self, _session: &mut Session, _def: &ObjectDef, _has_new_rows: bool) -> Result<()> {
         Ok(())
     }
 }
 
-/// The facts about a kind that do not depend on an object.
+/// The static properties of a kind.
 #[derive(Clone, Copy, Debug)]
 pub struct KindSpec {
     pub kind: ObjectKind,
-    /// Its options, beside those of all jobs.
+    /// Its options, in addition to those common to all jobs.
     pub options: &'static [OptionSpec],
     /// The histories that its objects write to. The first object creates their tables.
     pub histories: &'static [History],
-    /// The tables that each object can have, and that dumps carry.
+    /// The hidden tables that each object can have. Dumps include them.
     pub hidden_tables: &'static [&'static HiddenTable],
     pub restore_pause: RestorePause,
 }
@@ -272,7 +277,7 @@ pub enum RestorePause {
     IfTriggered,
     /// Until the restore has finished.
     Always,
-    /// Until somebody resumes it, because it acts on other systems, where the original may still be active.
+    /// Until it is resumed explicitly, because it acts on external systems, where the original may still be active.
     UntilResumed,
 }
 
@@ -289,7 +294,7 @@ pub struct Change<'a> {
 }
 
 impl Change<'_> {
-    /// Whether the object is new, or its query may now return other rows.
+    /// Whether the object is new, or its query may now return different rows.
     pub fn has_new_query(&self) -> bool {
         let new = self.object;
         self.old.is_none_or(|old| {
@@ -319,7 +324,7 @@ pub fn find_handler(kind: ObjectKind) -> &'static dyn ObjectHandler {
     found.expect("every kind of object is registered").1
 }
 
-/// Unwraps a clause that a kind requires. `words` name it in the error.
+/// Unwraps a clause that a kind requires. `words` is the clause's name in the error.
 ///
 /// # Errors
 /// 42601.
@@ -332,7 +337,7 @@ pub fn require_clause<T>(clause: Option<T>, kind: ObjectKind, words: &str) -> Re
 /// The text of an object's `AS query`.
 ///
 /// # Errors
-/// 42601 without one.
+/// 42601 if there is none.
 pub fn require_query(object: &Object) -> Result<&str> {
     let query = if let Some(Source::Query(text)) = &object.clauses.source { Some(text.as_str()) } else { None };
     require_clause(query, object.def.kind, "AS")

@@ -1,13 +1,13 @@
-//! What all objects share: their definitions, triggers and runs. This crate asks the [`ObjectHandler`](kind::ObjectHandler) of a
-//! kind for everything else, and each handler is in the crate that owns the kind.
+//! The lifecycle common to all objects: definitions, triggers and runs. Everything else is delegated to the kind's
+//! [`ObjectHandler`](kind::ObjectHandler), which lives in the crate that owns the kind.
 //!
-//! 1. [`statement`] runs CREATE, ALTER, DROP and their kin. It stores a definition as SQL text.
+//! 1. [`statement`] runs CREATE, ALTER, DROP and related statements. It stores a definition as SQL text.
 //! 2. [`trigger`] computes when an object is due. The timers are in `server/src/jobs`.
-//! 3. [`work`] performs an attempt of a run, whose end commits with its writes. Two common forms of a run build on it: a
-//!    [`refresh`] computes a stored result again, and a [`runner`] commits batches together with their position.
+//! 3. [`work`] executes one attempt of a run, and commits the run's end with its writes. Two common forms of run build
+//!    on it: a [`refresh`] recomputes a stored result, and a [`runner`] commits batches together with their position.
 //! 4. [`record`] stores the state of an object between its runs.
 //!
-//! [`dump`], [`hidden_table`] and [`erasure`] have the types in which a kind describes its data to dumps and to ERASE.
+//! [`dump`], [`hidden_table`] and [`erasure`] define the types that describe a kind's data to dumps and to ERASE.
 
 pub mod catalog_functions;
 pub mod dump;

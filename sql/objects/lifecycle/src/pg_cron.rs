@@ -1,5 +1,5 @@
-//! pg_cron's functions as statements about schedules (<https://github.com/citusdata/pg_cron>). Its jobs run in UTC and have
-//! no schema, so a job's name is one identifier.
+//! Translates pg_cron's functions into schedule statements (<https://github.com/citusdata/pg_cron>). Its jobs run in
+//! UTC and have no schema, so a job's name is one identifier.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 
-/// Starts the name of a job that was scheduled without one.
+/// The name prefix of a job that was scheduled without a name.
 const UNNAMED: &str = "unnamed cron job ";
 
 pub(crate) fn generate_name() -> String {

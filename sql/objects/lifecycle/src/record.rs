@@ -11,12 +11,12 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 
-/// Where an object stands; none before its first run.
+/// The stored state of an object; `None` before its first run.
 pub fn state<T: DeserializeOwned>(snapshot: &TenantSnapshot, object: ObjectId) -> Result<Option<T>> {
     snapshot.records.get(&RecordKey::first(RecordKind::State, object)).map(decoded).transpose()
 }
 
-/// The operation that notes where an object stands, unless somebody else has since the snapshot.
+/// The operation that stores an object's state, unless another writer has changed it since the snapshot.
 pub fn put_state(snapshot: &TenantSnapshot, object: ObjectId, state: &impl Serialize) -> Op {
     put(snapshot, RecordKey::first(RecordKind::State, object), state)
 }
@@ -36,10 +36,10 @@ pub fn remove(snapshot: &TenantSnapshot, key: &RecordKey) -> Op {
     Op::PutRecord(snapshot.records.change(key.clone(), None))
 }
 
-/// Proposes operations that were computed from a snapshot read in `tenure`. Returns false if another writer was faster.
+/// Proposes operations that were computed from a snapshot read in `tenure`. Returns false on a write conflict.
 ///
 /// # Errors
-/// Those of the log.
+/// Errors from the log.
 #[boxed]
 pub async fn try_ops(
     database: &Database,

@@ -1,5 +1,5 @@
-//! Refreshes of objects that store the result of a query. A refresh reads one snapshot and commits as one transaction, so
-//! readers see whole versions.
+//! Refreshes of objects that store the result of a query. A refresh reads one snapshot and commits as one transaction,
+//! so readers see whole versions.
 
 pub(crate) mod progress;
 pub mod steps;
@@ -25,24 +25,24 @@ pub struct Asked {
 }
 
 impl Asked {
-    /// For the first result of a query, which no limit on changes applies to.
+    /// For the first result of a query, which is exempt from change limits.
     pub const FROM_SCRATCH: Asked = Asked { full: true, approve: true };
 }
 
 /// Refreshes an object in the session's transaction.
 ///
 /// # Errors
-/// 25006 in a read-only transaction; those of its query.
+/// 25006 in a read-only transaction; any error of its query.
 #[boxed]
 pub async fn refresh_now(session: &mut Session, id: ObjectId, asked: Asked) -> Result<()> {
     session.writable()?;
     refresh_in_turn(session, id, asked).await.map(drop)
 }
 
-/// The run of an object whose trigger refreshes it.
+/// Executes a run of an object whose trigger refreshes it.
 ///
 /// # Errors
-/// Those of its query, and of the commit.
+/// Errors of its query or of the commit.
 #[boxed]
 pub async fn run_refresh(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     let mut attempt = Attempt::begin(work.open_session(database).await?, work);
@@ -58,7 +58,7 @@ pub async fn run_refresh(database: &Arc<Database>, work: &Work) -> Result<Worked
 /// Returns how many rows have changed.
 async fn refresh_in_turn(session: &mut Session, id: ObjectId, asked: Asked) -> Result<u64> {
     session.take_turn(TableId(id.0)).await?;
-    // As it is defined now: its record and its rows may be of a newer definition than the caller has seen.
+    // Reload the definition: the state record and rows may belong to a newer one than the caller has seen.
     let ctx = session.context()?;
     let object = Object::by_oid(&ctx.snapshot.catalog, id.0)?;
     let steps = find_handler(object.def.kind).refresh(&ctx, &object, asked).await?;

@@ -1,4 +1,4 @@
-//! Runs that commit batches together with their position: those of pipelines, subscriptions and expectations.
+//! Runs that commit batches together with their position, used by pipelines, subscriptions and expectations.
 
 pub(crate) mod history;
 mod progress;
@@ -31,7 +31,7 @@ pub struct Cleanup {
     pub run: Box<dyn Fn() -> BoxFuture<'static, Result<()>> + Send + Sync>,
 }
 
-/// The name of the progress in a dump.
+/// The key of the progress in the dumped state.
 const DUMPED_PROGRESS: &str = "progress";
 
 /// Refuses unknown options, and secrets as values. For a kind that checks the values of all its options itself.
@@ -50,19 +50,19 @@ pub fn check_option_names(object: &Object, run_options: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Returns what to run after a follower is dropped.
+/// Returns the cleanup to run after a follower is dropped.
 ///
 /// # Errors
-/// Those of opening a session as its owner, and of reading its secrets.
+/// Errors from opening a session as its owner, or from reading its secrets.
 pub fn prepare_cleanup(database: &Arc<Database>, tenant: TenantId, def: &Arc<ObjectDef>) -> Result<Option<Cleanup>> {
     let ctx = Session::open_internal(database, tenant, def.owner, Vec::new())?.context()?;
     find_handler(def.kind).prepare_cleanup(&ctx, &Object::load(def)?)
 }
 
-/// The progress as a dump carries it. OIDs and row numbers do not survive a dump, so `edit` has to remove them.
+/// Exports the progress for a dump. OIDs and row numbers do not survive a dump, so `edit` has to remove them.
 ///
 /// # Errors
-/// XX001 if the record is damaged; those of `edit`.
+/// XX001 if the record is damaged; any error of `edit`.
 pub fn export_progress(
     ctx: &QueryContext,
     object: &Object,
@@ -83,7 +83,7 @@ pub fn import_progress(session: &mut Session, restored: &Restored<'_>) -> Result
     progress.map_or(Ok(()), |progress| progress.store(session, restored.allowed, restored.def.id))
 }
 
-/// Returns the trigger of an object as it is written.
+/// Returns the trigger of an object as SQL text.
 pub fn show_trigger(ctx: &QueryContext, def: &ObjectDef) -> String {
     crate::statement::trigger_shown(ctx, &def.trigger)
 }

@@ -49,11 +49,11 @@ pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> R
     find_handler(statement.kind).run_statement(session, statement).await
 }
 
-/// Runs CREATE, ALTER, DROP, COMMENT, PAUSE, RESUME, EXECUTE or REFRESH. It looks for objects of `kind`, which may differ from
-/// the kind that the statement names.
+/// Runs CREATE, ALTER, DROP, COMMENT, PAUSE, RESUME, EXECUTE or REFRESH. It looks for objects of `kind`, which may
+/// differ from the kind that the statement names.
 ///
 /// # Errors
-/// 42704 or 42P01 for a missing object, 42501, and those of each verb.
+/// 42704 or 42P01 for a missing object, 42501, and the errors of each verb.
 #[boxed]
 pub async fn run_common(session: &mut Session, statement: &ObjectStatement, kind: ObjectKind) -> Result<Answer> {
     let ctx = session.context()?;
@@ -111,10 +111,10 @@ pub(crate) fn list_columns(statement: &ObjectStatement) -> Option<Arc<[Column]>>
     Some(columns.iter().map(build).collect())
 }
 
-/// The answer of a statement that returns rows.
+/// Builds the result of a statement that returns rows.
 ///
 /// # Errors
-/// XX000 if they do not fit its columns.
+/// XX000 if the rows do not match its columns.
 pub fn return_rows(statement: &ObjectStatement, rows: Vec<Vec<Value>>) -> Result<Answer> {
     let columns = list_columns(statement).unwrap_or_default();
     let rows = Box::pin(futures::stream::iter([Ok(batch(columns.iter().map(|c| (c.name.as_str(), &c.ty)), rows)?)]));
@@ -202,7 +202,7 @@ async fn alter(
     if def == **old {
         return Ok(());
     }
-    // Queries keep the name of what they read as it was written.
+    // Stored queries refer to the object by the name that they were written with.
     let catalog = &ctx.snapshot.catalog;
     let views = catalog.views.values().filter(|view| view.depends_on.contains(&def.id.0)).map(|view| &view.name);
     let objects = catalog.objects.values().filter(|other| other.reads.contains(&def.id.0)).map(|other| &other.name);

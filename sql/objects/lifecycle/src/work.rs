@@ -1,9 +1,9 @@
-//! Attempts of runs, which act as the object's owner and have no client.
+//! Run attempts, which execute as the object's owner without a client connection.
 //!
-//! An attempt is one transaction, and its last operation is the end of the run, [`RunEnd`]. So its writes exist if and only if
-//! the run has ended, wherever the server dies. The end names the attempt and the tenure that started it, so an attempt that has
-//! lost the run cannot commit. Work that cannot share a transaction returns [`Worked::Done`], and the caller records the end:
-//! such a run may happen twice.
+//! An attempt is one transaction whose last operation, [`RunEnd`], ends the run. Its writes therefore exist if and only
+//! if the run has ended, no matter when the server crashes. The end identifies the attempt and the tenure that started
+//! it, so an attempt that no longer owns the run cannot commit. Work that cannot share a transaction returns
+//! [`Worked::Done`], and the caller records the end: such a run may execute twice.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use tracing::warn;
 use crate::kind::find_handler;
 use crate::record::try_ops;
 
-/// How often an attempt starts over after a conflict with another writer.
+/// The maximum number of tries when an attempt conflicts with other writers.
 const TRIES_MAX: usize = 50;
 
 /// One attempt of a run.
@@ -32,35 +32,35 @@ const TRIES_MAX: usize = 50;
 pub struct Work {
     pub tenant: TenantId,
     pub def: Arc<ObjectDef>,
-    /// The moment that the run stands for, and that of the last one that succeeded. Microseconds since 1970.
+    /// The scheduled times of this run and of the last successful one, in microseconds since 1970.
     pub scheduled_at: i64,
     pub last_success_at: Option<i64>,
     pub lease: Lease,
 }
 
-/// Which attempt it is: the right to say how it ended.
+/// Identifies an attempt, and entitles its holder to record the outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Lease {
-    /// The OID of what runs.
+    /// The OID of the running object.
     pub object: u32,
     pub number: u32,
     pub attempt: u32,
     pub epoch: u64,
 }
 
-/// What an attempt has done.
+/// The outcome of an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Worked {
-    /// Its work, and that it has ended is durable with it.
+    /// The work and the end of the run were committed together.
     Ended,
-    /// Its work, on so many rows; that it has ended is still to be noted.
+    /// The work is done and affected `rows` rows; the caller must still record the end.
     Done { rows: u64 },
-    /// Nothing: its condition is not true.
+    /// No work was done, because the condition is not true.
     Skipped,
 }
 
 impl Lease {
-    /// The end of the attempt.
+    /// Builds the record that ends the attempt.
     pub fn ends(&self, status: RunStatus, at: i64) -> RunEnd {
         RunEnd {
             object: self.object,
@@ -92,14 +92,14 @@ impl Work {
         settings
     }
 
-    /// Opens a session of the owner that sees all that was committed before the attempt.
+    /// Opens a session as the owner that sees everything committed before the attempt.
     ///
     /// # Errors
     /// 57P03 if this node has lost the tenant.
     #[boxed]
     pub async fn open_session(&self, database: &Arc<Database>) -> Result<Session> {
         let mut session = Session::open_internal(database, self.tenant, self.def.owner, self.settings())?;
-        // Terms only grow, so the session is in the same tenure.
+        // Terms only increase, so the session is in the same tenure.
         self.find_tenure(database)?;
         session.pass_barrier().await?;
         Ok(session)
@@ -111,7 +111,7 @@ impl Work {
         if database.engine.epoch(&tenure) == self.lease.epoch { Ok(tenure) } else { Err(home_moved()) }
     }
 
-    /// Whether the attempt still goes on, as far as everybody else knows.
+    /// Whether the committed state still shows this attempt as running.
     fn goes_on(&self, database: &Database) -> bool {
         let Ok(snapshot) = database.engine.snapshot(self.tenant) else { return false };
         let run = snapshot.jobs.get(&self.lease.object).and_then(|job| job.runs.get(&self.lease.number));
@@ -121,10 +121,10 @@ impl Work {
     }
 }
 
-/// Does the work of an attempt. Dropping it stops the work, and undoes it unless it is durable already.
+/// Executes an attempt. Dropping the future cancels the work, and rolls it back unless it is already durable.
 ///
 /// # Errors
-/// Whatever its statements find wrong; 40001 if others were always faster, or if the attempt is over for everybody else.
+/// Any error of its statements; 40001 if every try conflicted, or if the attempt is no longer recorded as running.
 #[boxed]
 pub async fn run_work(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     let mut tries = 1;
@@ -155,7 +155,7 @@ impl Attempt {
     /// Commits the work with the end of the run, or rolls it back if `result` is an error.
     ///
     /// # Errors
-    /// That one, or those of the commit.
+    /// The error in `result`, or a commit error.
     #[boxed]
     pub async fn finish(self, result: Result<()>) -> Result<Worked> {
         let Attempt { mut session, end } = self;
@@ -179,11 +179,11 @@ pub fn tenant_name(database: &Database, tenant: TenantId) -> String {
     database.engine.meta().tenant(tenant).map_or_else(|| tenant.to_string(), |def| def.name.clone())
 }
 
-/// Records the end of an attempt that was not part of its transaction, with what the object's kind reports of it.
-/// Does nothing if the attempt has ended otherwise.
+/// Records the end of an attempt outside the attempt's transaction, together with the kind's report on it. Does nothing
+/// if the attempt has already ended.
 ///
 /// # Errors
-/// Those of the log.
+/// Errors from the log.
 #[boxed]
 pub async fn record_end(database: &Arc<Database>, work: &Work, end: RunEnd) -> Result<()> {
     let tenure = work.find_tenure(database)?;

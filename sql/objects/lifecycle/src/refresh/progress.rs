@@ -1,4 +1,4 @@
-//! How far the refreshes are that go on, for `sys.progress`.
+//! The progress of running refreshes, for `sys.progress`.
 
 use std::sync::{Arc, Weak};
 
@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use sightline_storage::catalog::ObjectDef;
 use sightline_types::ids::TenantId;
 
-/// One refresh.
+/// The progress of one refresh.
 #[derive(Clone, Debug)]
 pub(crate) struct Progress {
     pub(crate) tenant: TenantId,
@@ -16,12 +16,12 @@ pub(crate) struct Progress {
     /// Microseconds since 1970.
     pub(crate) started_at: i64,
     pub(crate) phase: &'static str,
-    /// Rows of this phase so far, and how many are expected.
+    /// The rows processed in this phase, and the expected total.
     pub(crate) done: u64,
     pub(crate) total: Option<u64>,
 }
 
-/// Those of a node. Each is shown as long as its refresh holds it.
+/// The running refreshes of a node. An entry is listed as long as its refresh holds a reference to it.
 #[derive(Debug, Default)]
 pub(crate) struct Refreshes(Mutex<Vec<Weak<Mutex<Progress>>>>);
 

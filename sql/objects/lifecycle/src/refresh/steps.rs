@@ -1,4 +1,4 @@
-//! The steps that refreshes are made of. All queries see the same snapshot, and the rows that earlier steps have kept at hand.
+//! The building blocks of refreshes. All queries see the same snapshot, plus the rows buffered by earlier steps.
 
 use std::sync::Arc;
 
@@ -33,10 +33,10 @@ use sightline_types::ids::TableId;
 
 use super::progress::{Progress, Refreshes};
 
-/// Up to so many keys are written into a query, where they reach its scans; more are only joined.
+/// The maximum number of keys inlined into a query, where they are pushed down to scans. Larger sets are only joined.
 const LISTED_MAX: u64 = 2000;
 
-/// A refresh on its way. Dropping it deletes the parts that it has written.
+/// A refresh in progress. Dropping it deletes the parts that it has written.
 pub struct Steps {
     pub ctx: Arc<QueryContext>,
     made: Vec<(PendingWrite, OrphanPartsGuard)>,
@@ -45,7 +45,7 @@ pub struct Steps {
     pub rows: u64,
 }
 
-/// Rows at hand; `{}` is their name in FROM.
+/// Buffered rows. `Display` prints their name for use in FROM.
 pub struct Held {
     name: String,
     pub given: Arc<TransientRelation>,
@@ -66,7 +66,7 @@ impl Steps {
         Steps { ctx: ctx.clone(), made: Vec::new(), progress, rows: 0 }
     }
 
-    /// Hands all that was made to a transaction.
+    /// Moves all pending writes into a transaction.
     ///
     /// # Errors
     /// 53400.
@@ -91,13 +91,13 @@ impl Steps {
         self.ctx.snapshot.tables.get(&id).cloned().ok_or_else(|| Error::internal("the table of an object is missing"))
     }
 
-    /// Runs a query and keeps its rows at hand.
+    /// Runs a query and buffers its rows.
     #[boxed]
     pub async fn hold(&mut self, sql: &str) -> Result<Held> {
         self.hold_as(&self.ctx.clone(), sql).await
     }
 
-    /// As [`hold`](Steps::hold), while a table has only these rows.
+    /// As [`hold`](Steps::hold), with the contents of one table replaced by `rows`.
     #[boxed]
     pub async fn hold_over(&mut self, rows: &Arc<TableSnapshot>, sql: &str) -> Result<Held> {
         let mut snapshot = TenantSnapshot::clone(&self.ctx.snapshot);
@@ -105,7 +105,7 @@ impl Steps {
         self.hold_as(&Arc::new(self.ctx.with_snapshot(Arc::new(snapshot), None)), sql).await
     }
 
-    /// As [`hold`](Steps::hold), as another statement sees it.
+    /// As [`hold`](Steps::hold), in the given query context.
     async fn hold_as(&mut self, ctx: &Arc<QueryContext>, sql: &str) -> Result<Held> {
         let (columns, mut rows) = start(ctx, sql).await?;
         let (mut batches, memory) = (Vec::new(), MemoryConsumer::new("refresh").register(&ctx.memory.pool()));
@@ -124,7 +124,7 @@ impl Steps {
         Held { name, given }
     }
 
-    /// The one row of a query whose columns are all bigint.
+    /// Returns the single row of a query whose columns are all bigint.
     pub async fn counts<const N: usize>(&self, sql: &str) -> Result<[i64; N]> {
         let batches: Vec<RecordBatch> = start(&self.ctx, sql).await?.1.try_collect().await?;
         let row =
@@ -132,7 +132,7 @@ impl Steps {
         Ok(std::array::from_fn(|n| row.column(n).as_primitive::<Int64Type>().value(0)))
     }
 
-    /// Writes the rows of a query to a table, and answers how many they were.
+    /// Writes the rows of a query to a table, and returns the row count.
     #[boxed]
     pub async fn insert(&mut self, into: &Arc<TableDef>, sql: &str) -> Result<u64> {
         let (columns, mut rows) = start(&self.ctx, sql).await?;
@@ -159,7 +159,7 @@ impl Steps {
         Ok(())
     }
 
-    /// Deletes the rows of a table, called `o`, that a condition pairs with rows at hand, called `t`.
+    /// Deletes the rows of a table (alias `o`) that join the buffered rows (alias `t`) on `condition`.
     #[boxed]
     pub async fn delete(&mut self, from: TableId, using: &Held, condition: &str) -> Result<()> {
         let sql = format!("DELETE FROM {} AS o USING {using} AS t WHERE {condition}", named(from));
@@ -167,7 +167,7 @@ impl Steps {
         let Body::Change(delete) = &statement.body else {
             return Err(Error::internal("a DELETE is read as something else"));
         };
-        // No word of it is a user's.
+        // The statement contains no user-written SQL.
         let identity = Identity { superuser: true, refreshes: true, ..self.ctx.identity.clone() };
         let ctx = Arc::new(QueryContext { identity, ..self.ctx.with_snapshot(self.ctx.snapshot.clone(), None) });
         let made = change::make(&ctx, delete, (&[], Vec::new())).await?;
@@ -178,12 +178,12 @@ impl Steps {
         self.remove(PendingWrite { ops: vec![Op::Truncate(table)], ..PendingWrite::default() })
     }
 
-    /// Operations that no later step needs to know of.
+    /// Adds operations that later steps do not need to see.
     pub fn note(&mut self, ops: impl IntoIterator<Item = Op>) {
         self.take(PendingWrite { ops: ops.into_iter().collect(), ..PendingWrite::default() });
     }
 
-    /// The keys of rows that go are free for those that come.
+    /// Adds a deletion and makes it visible to later steps, so that inserts can reuse the deleted keys.
     pub fn remove(&mut self, arrived: PendingWrite) -> Result<()> {
         self.ctx = Arc::new(self.ctx.with_pending_ops(&arrived.ops)?);
         self.take(arrived);
@@ -195,10 +195,10 @@ impl Steps {
         self.made.push((arrived, unclaimed));
     }
 
-    /// A condition that is true at least where `column` is one of the values that the first column of these rows has.
+    /// A predicate that is true at least where `column` equals a value in the first column of `held`.
     pub fn among(&self, column: &str, held: &Held) -> Result<String> {
         let ty = &held.given.def.columns[0].ty;
-        // The text of other values may hang on settings, or not be theirs alone.
+        // For other types, the text form may depend on settings or be ambiguous.
         let exact = ty.arrow().is_integer() || ty.arrow() == arrow::datatypes::DataType::Utf8View;
         if held.rows() > LISTED_MAX || !exact {
             return Ok("true".to_string());
@@ -235,7 +235,7 @@ impl std::fmt::Display for Held {
     }
 }
 
-/// A table in FROM, for SQL that has the right to read it.
+/// The name of a table in FROM, for SQL that is authorized to read it.
 pub fn named(table: TableId) -> String {
     ident(&plain_name(table))
 }

@@ -70,7 +70,8 @@ fn build_open_minutes(ctx: &QueryContext, relation: &'static Relation) -> Result
     relation.of(rows)
 }
 
-/// Adds the batch between two states to the open minute of `after`. Returns the operation that stores a minute that has ended.
+/// Adds the batch between two states to the open minute of `after`. If that closes a minute, returns the operation that
+/// stores it.
 pub(super) fn record_batch(
     snapshot: &TenantSnapshot,
     def: &ObjectDef,
@@ -100,7 +101,7 @@ pub(super) fn record_error(snapshot: &TenantSnapshot, def: &ObjectDef, at: i64, 
     append_row(snapshot, Minute { at, ..Minute::default() }.build_row(def, Some(error)))
 }
 
-/// A tenant whose loaders predate the history gets its table with their next change.
+/// If a tenant's loaders predate the history, its table is missing until one of them is next changed.
 fn append_row(snapshot: &TenantSnapshot, row: Vec<Value>) -> Result<Option<Op>> {
     if snapshot.catalog.hidden_table(LOADS.name).is_none() {
         return Ok(None);

@@ -18,7 +18,7 @@ use sightline_types::ids::{ObjectId, TenantId};
 use super::Minute;
 use crate::record::{decoded, put};
 
-/// What is committed with each batch. Dumps and backups include it. Times are microseconds since 1970.
+/// The state committed with each batch. Dumps and backups include it. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Progress {
@@ -28,7 +28,7 @@ pub struct Progress {
     pub extra: serde_json::Value,
     pub rows: u64,
     pub dead_letters: u64,
-    /// How much was left to read, in the source's unit.
+    /// The remaining backlog, in the source's unit.
     pub lag: Option<u64>,
     /// When the source received the last row.
     pub source_time: Option<i64>,

@@ -1,7 +1,8 @@
 //! One run, or one connection of a follower, and the commits of its batches.
 //!
-//! Each batch writes the progress record by compare-and-swap, and each change of the definition raises that record's version.
-//! A task that has been paused, replaced or overtaken therefore cannot commit. Neither can one whose node has lost the tenant.
+//! Each batch writes the progress record by compare-and-swap, and each change of the definition increments that
+//! record's version. A task that has been paused, replaced or superseded therefore cannot commit. Neither can one whose
+//! node has lost the tenant.
 
 use std::sync::Arc;
 
@@ -26,17 +27,17 @@ use crate::kind::find_handler;
 use crate::record::try_ops;
 use crate::work::{Work, Worked, tenant_name};
 
-/// How often a pause is proposed while other definitions change.
+/// The maximum number of tries to commit a pause that conflicts with other catalog changes.
 const PAUSE_TRIES: usize = 10;
 
-/// What [`run_task`](crate::kind::ObjectHandler::run_task) works with.
+/// The context of [`run_task`](crate::kind::ObjectHandler::run_task).
 pub struct Task {
     pub database: Arc<Database>,
     pub tenant: TenantId,
     pub object: Object,
     /// As last committed.
     pub progress: Progress,
-    /// The time that the run stands for, or when the follower started.
+    /// The scheduled time of the run, or the start time of the follower.
     pub scheduled_at: i64,
     tenure: Tenure,
     /// The version of the progress record.
@@ -51,9 +52,9 @@ pub struct Task {
 /// Why a follower has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Followed {
-    /// It is paused, replaced or dropped, or has lost a race. It can start again at once if it is still wanted.
+    /// It was paused, replaced or dropped, or lost a race. It can restart immediately if it is still needed.
     Interrupted,
-    /// An error that may pass. `has_committed` tells whether a batch preceded it.
+    /// A possibly transient error. `has_committed` is true if a batch was committed before it.
     Failed { has_committed: bool },
 }
 
@@ -87,7 +88,7 @@ impl Task {
         self.work.is_none()
     }
 
-    /// Opens a session of the owner, with the object's settings, in an implicit transaction.
+    /// Opens a session as the owner, with the object's settings, in an implicit transaction.
     ///
     /// # Errors
     /// 57P03 if this node has lost the tenant.
@@ -113,7 +114,7 @@ impl Task {
     /// Commits the session's writes and the progress in one command, and begins another transaction.
     ///
     /// # Errors
-    /// 40001 if it has lost a race, and may be repeated; 55006 if the task is outdated; those of a commit.
+    /// 40001 on a write conflict, which can be retried; 55006 if the task is outdated; any commit error.
     #[boxed]
     pub async fn commit(&mut self, session: &mut Session, progress: Progress) -> Result<()> {
         self.commit_batch(session, progress, None).await
@@ -122,7 +123,7 @@ impl Task {
     /// As [`commit`](Task::commit), and ends the run in the same command.
     ///
     /// # Errors
-    /// The same.
+    /// As for `commit`.
     #[boxed]
     pub async fn finish(&mut self, session: &mut Session, progress: Progress) -> Result<()> {
         let (at, rows) = (self.read_clock(), Some(progress.rows.saturating_sub(self.initial_rows)));
@@ -154,7 +155,7 @@ impl Task {
     /// As [`commit`](Task::commit), and replaces the definition in the same command. The task is outdated afterwards.
     ///
     /// # Errors
-    /// The same.
+    /// As for `commit`.
     #[boxed]
     pub async fn redefine(&mut self, session: &mut Session, progress: Progress, def: ObjectDef) -> Result<()> {
         let is_committed = session.commit_with(vec![self.build_put(&progress), Op::PutObject(def)]).await?;
@@ -164,7 +165,7 @@ impl Task {
     /// Publishes the lag without a commit, and clears a stored error.
     ///
     /// # Errors
-    /// 55006 if the task is outdated; those of the log.
+    /// 55006 if the task is outdated; errors from the log.
     #[boxed]
     pub async fn report_healthy(&mut self, lag: Option<u64>) -> Result<()> {
         self.publish_lag(lag);
@@ -205,7 +206,7 @@ impl Task {
         Ok(())
     }
 
-    /// Whether somebody else has changed the definition or the progress.
+    /// Whether another writer has changed the definition or the progress.
     fn is_outdated(&self) -> bool {
         let id = self.object.def.id;
         let snapshot = self.database.engine.snapshot(self.tenant);
@@ -222,12 +223,13 @@ impl Task {
         }
     }
 
-    /// Whether an error says nothing about the source or the definition.
+    /// Whether an error is unrelated to the source and the definition.
     fn is_interruption(&self, error: &Error) -> bool {
         error.code() == SqlState::SERIALIZATION_FAILURE || self.database.is_interruption(&self.tenure, error)
     }
 
-    /// Stores an error, and pauses the object if the error calls for it. A failure to do so shows when the error recurs.
+    /// Stores an error, and pauses the object if the error requires it. If that fails, it is retried when the error
+    /// recurs.
     async fn record_error(&mut self, error: &Error) {
         let parts = [Some(error.message()), error.get_detail(), error.get_hint()].into_iter().flatten();
         let text = format!("{}: {}", error.code(), parts.collect::<Vec<_>>().join("\n"));
@@ -287,7 +289,7 @@ fn read_version(snapshot: &TenantSnapshot, id: ObjectId) -> u64 {
 /// Performs an attempt of a run as a [`Task`].
 ///
 /// # Errors
-/// Those of the task, which are also stored with its progress.
+/// Errors of the task, which are also stored with its progress.
 #[boxed]
 pub async fn run_once(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     let tenure = work.find_tenure(database)?;
@@ -296,7 +298,7 @@ pub async fn run_once(database: &Arc<Database>, work: &Work) -> Result<Worked> {
     match result {
         Ok(()) if task.has_ended => return Ok(Worked::Ended),
         Ok(()) => task.report_healthy(None).await?,
-        // The batches so far stay, and the next run continues from there.
+        // The committed batches are kept, and the next run continues from there.
         Err(error) if task.is_outdated() && error.code().as_str() == "55006" && task.has_committed => {}
         Err(error) if task.is_outdated() || task.is_interruption(&error) => return Err(error),
         Err(error) => {

@@ -25,10 +25,10 @@ use crate::kind::find_handler;
 use crate::runner::Progress;
 use crate::trigger::Times;
 
-/// Moments that a pause has passed over are counted so far.
+/// The cap on the count of runs skipped during a pause.
 const COUNTED_MAX: u64 = 10_000;
 
-/// The objects of these names, or all of the kind that the session may pause.
+/// The named objects or, without names, all objects of the kind that the session may pause.
 pub(super) fn named(ctx: &QueryContext, kind: ObjectKind, names: Option<&[Name]>) -> Result<Vec<Arc<ObjectDef>>> {
     match names {
         Some(names) => names.iter().map(|name| find(ctx, kind, name)).collect(),
@@ -40,7 +40,7 @@ pub(super) fn named(ctx: &QueryContext, kind: ObjectKind, names: Option<&[Name]>
     }
 }
 
-/// PAUSE or RESUME. Who pauses an object wants nothing of what is due meanwhile: it is counted, and not made up for.
+/// PAUSE or RESUME. Runs that fall due during a pause are unwanted, so they are counted as skipped and not caught up.
 pub(super) fn pause(session: &mut Session, ctx: &QueryContext, old: &ObjectDef, pause: bool) -> Result<()> {
     let allowed = authorize(&ctx.identity, Action::UseObject(old))?;
     if pause {
@@ -103,7 +103,7 @@ pub(super) fn decision(ctx: &QueryContext, id: ObjectId, job: &Job, failures: u3
     Op::DecideRuns(Decision { object: id.0, seen, epoch, decided, watched: job.watched, failures, runs })
 }
 
-/// EXECUTE: a run is queued with the statement's transaction, and begins when that is durable.
+/// EXECUTE: queues a run in the statement's transaction. The run starts once that transaction is durable.
 pub fn execute(session: &mut Session, ctx: &QueryContext, def: &ObjectDef, given: &ExecuteOptions) -> Result<Value> {
     let allowed = authorize(&ctx.identity, Action::UseObject(def))?;
     let handler = find_handler(def.kind);
@@ -117,7 +117,7 @@ pub fn execute(session: &mut Session, ctx: &QueryContext, def: &ObjectDef, given
             _ => return Err(unknown(key, &["scheduled_at", "on_overlap"])),
         }
     }
-    // The time of its state never goes back, so one run in the future would hold up all later ones.
+    // The timestamp of the object's state never decreases, so a run in the future would block all later ones.
     if handler.tracks_tables() && !(0..=ctx.now_us).contains(&scheduled_at) {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "scheduled_at must lie between 1970 and now"));
     }

@@ -1,19 +1,20 @@
-//! CREATE, and ALTER of clauses. A definition takes its names, time zone and search path from the session that writes it, and
-//! whatever would fail or never be due is refused at once, while somebody is there to read the error.
+//! CREATE, and ALTER of clauses. A definition takes its names, time zone and search path from the session that writes
+//! it. A definition that would fail or never be due is rejected immediately, while a client is there to see the error.
 //!
-//! Both statements end in `define`, which takes these steps in the statement's transaction. An error in any of them rolls back
-//! all, including the tables that earlier steps have created. The names are methods of the kind's [`ObjectHandler`](crate::kind::ObjectHandler).
+//! Both statements call `define`, which takes these steps in the statement's transaction. An error in any step rolls
+//! back all of them, including tables created by earlier steps. The names below are methods of the kind's
+//! [`ObjectHandler`](crate::kind::ObjectHandler).
 //!
 //! 1. `before_define` may create tables that the clauses name, so it precedes every lookup.
-//! 2. Names become OIDs, and the trigger and the options of runs move into fields of the definition.
-//! 3. `expand_clauses`, `check_clauses` and `check_query` validate it, and find the relations that it reads. With those, all
-//!    its dependencies are known, and a cycle among them is refused.
-//! 4. `prepare_definition` and `create_relation` do what needs the session and must precede the definition.
+//! 2. Names are resolved to OIDs, and the trigger and the run options move into fields of the definition.
+//! 3. `expand_clauses`, `check_clauses` and `check_query` validate it, and find the relations that it reads. With
+//!    those, all its dependencies are known, and a cycle among them is refused.
+//! 4. `prepare_definition` and `create_relation` do the work that needs the session and must precede step 5.
 //! 5. The definition is stored as its next version.
-//! 6. `check_dependents` lets the objects that use it refuse the change, which they can now see.
+//! 6. `check_dependents` lets dependent objects, which can now see the change, veto it.
 //! 7. `after_define` creates state, or computes the first result.
 //!
-//! A change of a table repeats `check_clauses` and `check_query` for the objects that need the table. A
+//! Altering a table repeats `check_clauses` and `check_query` for the objects that depend on it. A
 //! [`restore`](super::restore) takes steps 2, 3 and 5 without `expand_clauses`, and creates the relation.
 
 use std::sync::Arc;
@@ -40,7 +41,7 @@ use crate::kind::{Change, find_handler, require_clause};
 use crate::trigger;
 
 /// # Errors
-/// 42710 or 42P07 if the name is taken, 42501, and whatever is wrong with the clauses.
+/// 42710 or 42P07 if the name is taken, 42501, and any error in the clauses.
 #[boxed]
 pub async fn create(session: &mut Session, create: &CreateObject) -> Result<()> {
     let (ctx, kind, handler) = (session.context()?, create.kind, find_handler(create.kind));
@@ -91,12 +92,12 @@ fn report_duplicate(session: &mut Session, create: &CreateObject, name: &str) ->
     Ok(())
 }
 
-/// Gives an object these clauses. Its trigger, comment and options of runs stay unless they are among them.
+/// Replaces an object's clauses. Its trigger, comment and run options are kept unless `clauses` sets them.
 pub(super) async fn alter(session: &mut Session, allowed: Allowed, def: ObjectDef, clauses: Clauses) -> Result<()> {
     define(session, allowed, def, clauses, None).await
 }
 
-/// The OID of `def` is 0 for a new object. `create` is none for ALTER.
+/// The OID of `def` is 0 for a new object. `create` is `None` for ALTER.
 async fn define(
     session: &mut Session,
     allowed: Allowed,
@@ -156,7 +157,8 @@ pub(super) fn store(session: &mut Session, allowed: Allowed, mut def: ObjectDef)
         return Err(Error::unsupported(format!("the {} cannot be temporary", def.kind.noun())));
     }
     let new = Object::load(&Arc::new(def.clone()))?;
-    // The log checks only the kind. A node that misreads the clauses would act on them once it becomes the tenant's home.
+    // The log checks only the kind. A node that misreads the clauses would act on them once it becomes the tenant's
+    // home.
     ctx.meta.require_level(handler.find_feature_level(&new))?;
     if let Some(old) = ctx.snapshot.catalog.object(def.id) {
         let ops = handler.adapt_state(&ctx, old, &new)?;
@@ -179,7 +181,7 @@ pub(super) fn store(session: &mut Session, allowed: Allowed, mut def: ObjectDef)
     Ok(def)
 }
 
-/// Refuses a change of relations after which an object that reads them would fail.
+/// Rejects a change to relations that would break an object that reads them.
 ///
 /// # Errors
 /// 2BP01.
@@ -201,7 +203,7 @@ pub(crate) fn check_readers(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
     Ok(())
 }
 
-/// Looks up what the clauses name, and moves into the definition what it has fields for.
+/// Resolves the names in the clauses, and moves the clauses that have a dedicated field into the definition.
 pub(super) fn resolve_clauses(ctx: &QueryContext, mut def: ObjectDef, mut clauses: Clauses) -> Result<Object> {
     let handler = find_handler(def.kind);
     if let Some(clause) = clauses.trigger.take() {
@@ -227,7 +229,7 @@ pub(super) fn resolve_clauses(ctx: &QueryContext, mut def: ObjectDef, mut clause
             reference.oid = handler.resolve_reference(ctx, wanted, &reference.name)?;
         }
         if let Some(named) = ctx.snapshot.catalog.object(ObjectId(reference.oid)) {
-            // Using a job means running or pausing it, which a reference does not do.
+            // The right to use a job covers running or pausing it. A reference does neither, so visibility is enough.
             let action = if named.kind.runs() { Action::SeeObject(named) } else { Action::UseObject(named) };
             authorize(&ctx.identity, action)?;
         }

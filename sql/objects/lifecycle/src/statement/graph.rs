@@ -1,4 +1,4 @@
-//! Objects that need others: nothing needs itself, what is waited for belongs together, and who needs goes first.
+//! Validates the dependency graph of objects: it has no cycles, and the parents of a schedule share one root.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,8 @@ use sightline_storage::catalog::{ObjectDef, TenantCatalog, Trigger};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 
-/// Whether schedules still hang together once this one is as it says: nothing waits for itself, and what waits for several waits for
-/// runs that one and the same schedule begins.
+/// Checks that the graph stays valid with this definition: no object depends on itself, and all parents of a schedule
+/// descend from the same root schedule.
 ///
 /// # Errors
 /// 42P17.
@@ -43,7 +43,7 @@ pub(super) fn check(catalog: &TenantCatalog, def: &ObjectDef) -> Result<()> {
     Ok(())
 }
 
-/// All that is waited for, at any distance.
+/// The objects in `from` and all their ancestors.
 fn behind<'a>(parents: &impl Fn(ObjectId) -> &'a [ObjectId], from: &[ObjectId]) -> BTreeSet<ObjectId> {
     let (mut seen, mut left) = (BTreeSet::new(), from.to_vec());
     while let Some(id) = left.pop() {
@@ -54,7 +54,7 @@ fn behind<'a>(parents: &impl Fn(ObjectId) -> &'a [ObjectId], from: &[ObjectId]) 
     seen
 }
 
-/// Those of them that wait for nothing.
+/// The objects among `from` and its ancestors that have no parents.
 fn roots<'a>(parents: &impl Fn(ObjectId) -> &'a [ObjectId], from: &[ObjectId]) -> Vec<ObjectId> {
     behind(parents, from).into_iter().filter(|id| parents(*id).is_empty()).collect()
 }

@@ -1,4 +1,4 @@
-//! The options of WITH: how an object runs. Each is told in one table, which reads it, shows it and names it in a hint.
+//! The WITH options that control how an object runs. One table drives parsing, display and the names in hints.
 
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::options::invalid;
@@ -10,12 +10,12 @@ use sightline_types::object_kind::ObjectKind;
 
 use crate::trigger::duration;
 
-/// What an option holds.
+/// The type of an option, and the field that stores it.
 #[derive(Clone, Copy)]
 enum Place {
     Overlap,
     CatchUp,
-    /// A length of time; none stands for the usual.
+    /// A duration; `None` means the default.
     Usual(fn(&mut JobOptions) -> &mut Option<i64>),
     Length(fn(&mut JobOptions) -> &mut i64),
     Count(fn(&mut JobOptions) -> &mut u32),
@@ -51,7 +51,7 @@ fn value_of<T: Copy>(key: &str, names: &[(&'static str, T)], written: &str) -> R
     })
 }
 
-/// What `on_overlap` says.
+/// Parses a value of `on_overlap`.
 ///
 /// # Errors
 /// 22023.
@@ -59,7 +59,7 @@ pub(super) fn overlap(written: &str) -> Result<Overlap> {
     value_of("on_overlap", &NAMES_OF_OVERLAP, written)
 }
 
-/// Those that a kind of object has.
+/// The names of the run options that a kind of object accepts.
 pub(super) fn names(kind: ObjectKind) -> Vec<&'static str> {
     OPTIONS.iter().filter(|_| kind.runs()).map(|(name, _)| *name).collect()
 }
@@ -68,10 +68,10 @@ fn place(key: &str) -> Option<Place> {
     OPTIONS.iter().find(|(name, _)| *name == key).map(|(_, place)| *place)
 }
 
-/// Takes these options out of all that are given, into the definition.
+/// Moves the run options from `given` into the definition.
 ///
 /// # Errors
-/// 22023 for a value that is none, 42601 for an option that is said twice.
+/// 22023 for an invalid value, 42601 for a duplicate option.
 pub(super) fn take(def: &mut ObjectDef, given: &mut Vec<(String, OptionValue)>) -> Result<()> {
     let mut options = def.options.clone();
     for (n, (key, value)) in given.iter().enumerate() {
@@ -95,7 +95,7 @@ pub(super) fn take(def: &mut ObjectDef, given: &mut Vec<(String, OptionValue)>) 
     Ok(())
 }
 
-/// Makes options what they are unless they are given.
+/// Resets the named options to their defaults.
 pub(super) fn reset(options: &mut JobOptions, keys: &[String]) {
     let mut usual = JobOptions::default();
     for place in keys.iter().filter_map(|key| place(key)) {
@@ -109,7 +109,7 @@ pub(super) fn reset(options: &mut JobOptions, keys: &[String]) {
     }
 }
 
-/// The options that are not as usual, as they would be written.
+/// The non-default options, in their SQL form.
 pub(super) fn written(options: &JobOptions) -> Vec<(String, OptionValue)> {
     let (mut options, mut usual) = (options.clone(), JobOptions::default());
     let mut written = Vec::new();

@@ -93,15 +93,15 @@ pub fn plan_stored_query(ctx: &QueryContext, object: &mut Object, text: &str) ->
     Ok(planned.columns)
 }
 
-/// The names that parameters cannot have, because callers pass them beside the parameters.
+/// Names that parameters cannot use, because callers pass them alongside the parameters.
 #[derive(Clone, Copy)]
 pub struct ReservedNames {
     pub contains: fn(&str) -> bool,
-    /// What an error calls one of them.
+    /// The noun for such a name in errors.
     pub noun: &'static str,
 }
 
-/// Those in the address of an endpoint.
+/// The names reserved in an endpoint's URL.
 pub const REQUEST_OPTIONS: ReservedNames =
     ReservedNames { contains: |name| endpoint::RESERVED_NAMES.contains(&name), noun: "an option of requests" };
 
@@ -129,7 +129,7 @@ pub fn check_parameters(ctx: &QueryContext, object: &Object, reserved: ReservedN
     Ok(())
 }
 
-/// Whether a query, or a view among what it reads, asks what time it is.
+/// Whether a query, or a view that it reads, depends on the current time.
 fn depends_on_time(ctx: &QueryContext, query: &Query, reads: &[u32]) -> Result<bool> {
     let clock = |expr: &Expr| {
         if matches!(expr, Expr::Function(call) if reads_clock(call)) {
@@ -146,7 +146,7 @@ fn depends_on_time(ctx: &QueryContext, query: &Query, reads: &[u32]) -> Result<b
     Ok(has_time(query) || walk::expressions(query, clock).is_break())
 }
 
-/// Whether a call answers something else as time goes by.
+/// Whether the result of a call depends on the current time.
 pub fn reads_clock(call: &Function) -> bool {
     const CLOCKS: [&str; 10] = [
         "now",

@@ -9,10 +9,10 @@ use sightline_syntax::parser::object::{Name, object_name};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
-/// The parser marks a name that may be that of a table as an entity's.
+/// The parser tags a name that may refer to a table as an entity reference.
 pub const TABLE_REFERENCE: ObjectKind = ObjectKind::Entity;
 
-/// An object of the wanted kind. In place of an entity, a table will do.
+/// Resolves an object of the wanted kind. A table is accepted in place of an entity.
 pub fn resolve_reference(ctx: &QueryContext, wanted: ObjectKind, name: &Name) -> Result<u32> {
     match find(ctx, wanted, name) {
         Ok(found) => Ok(found.id.0),
@@ -21,7 +21,7 @@ pub fn resolve_reference(ctx: &QueryContext, wanted: ObjectKind, name: &Name) ->
     }
 }
 
-/// For a kind whose clauses name the tables that it writes to, and never an entity.
+/// Resolves a reference for a kind whose clauses name target tables, never an entity.
 ///
 /// # Errors
 /// 42P01, 42704, 42809.
@@ -38,7 +38,7 @@ pub fn resolve_readable_table(ctx: &QueryContext, name: &Name) -> Result<u32> {
     names::table(ctx, &object_name(name)).and_then(|_| resolve_readable(ctx, name))
 }
 
-/// A table or view that the session's role may read.
+/// Resolves a table or view that the session's role may read.
 pub(super) fn resolve_readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
     let relation = resolve_relation(ctx, &object_name(name))?;
     authorize(&ctx.identity, Action::Read(&relation))?;
@@ -52,7 +52,8 @@ pub(super) fn resolve_readable(ctx: &QueryContext, name: &Name) -> Result<u32> {
     }
 }
 
-/// What AFTER names: a refreshed object follows others that are refreshed, and all else follows schedules.
+/// Resolves a name in AFTER. The parent of a refreshed object is another refreshed object; any other parent is a
+/// schedule.
 pub(super) fn resolve_parent(ctx: &QueryContext, kind: ObjectKind, name: &Name) -> Result<u32> {
     if !kind.is_refreshed() {
         return Ok(find(ctx, ObjectKind::Schedule, name)?.id.0);

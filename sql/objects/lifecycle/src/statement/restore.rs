@@ -1,5 +1,5 @@
-//! CREATE for an object from a dump. It is more lenient than [`define`]: the object existed, so it comes back even if its
-//! trigger is in the past or its query fails, and its command may name tables that the dump has not created yet.
+//! CREATE for an object from a dump. It is more lenient than [`define`]: the object existed, so it is restored even if
+//! its trigger is in the past or its query fails, and its command may name tables that the dump has not created yet.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use sightline_types::ids::RoleId;
 use super::{control, define, graph, query};
 use crate::kind::find_handler;
 
-/// An object that can be stored.
+/// A validated object, ready to be stored.
 pub struct CheckedObject {
     pub object: Object,
     columns: Arc<[Column]>,
@@ -33,12 +33,12 @@ pub fn check_restored(ctx: &QueryContext, def: ObjectDef, mut clauses: Clauses) 
         _ => Vec::new(),
     };
     let (since, time_zone) = (def.since, def.time_zone.clone());
-    // As of 1970 no trigger is in the past.
+    // With the clock set to 1970, no trigger is in the past.
     let in_the_past = QueryContext { now_us: 0, ..ctx.with_snapshot(ctx.snapshot.clone(), None) };
     let mut object = define::resolve_clauses(&in_the_past, def, clauses)?;
     let (def, catalog) = (Arc::make_mut(&mut object.def), &ctx.snapshot.catalog);
     (def.since, def.time_zone) = (since, time_zone);
-    // Their new OIDs may sort differently.
+    // Keep the dumped order of the parents: their new OIDs may sort differently.
     if let Trigger::After { parents, .. } = &mut def.trigger {
         let find_position = |parent: &ObjectDef| parent_names.iter().position(|name| name.last() == Some(&parent.name));
         parents.sort_by_key(|id| catalog.object(*id).and_then(|parent| find_position(parent)));
@@ -83,7 +83,8 @@ pub fn store_restored(
     define::store(session, allowed, ObjectDef { owner, clauses, ..ObjectDef::clone(&object.def) })
 }
 
-/// Resumes an object as if it were created now: nothing earlier is due, and the restored rows are no change for a schedule.
+/// Resumes an object as if it were created now: no earlier run is due, and a schedule does not treat the restored rows
+/// as a change.
 pub fn start_restored(session: &mut Session, def: &ObjectDef) -> Result<()> {
     let ctx = session.context()?;
     let now_us = ctx.database.engine.clock().now_us();

@@ -14,7 +14,7 @@ use super::options;
 use crate::kind::find_handler;
 use crate::trigger;
 
-/// The statement that creates an object, with names for the session's search path.
+/// The statement that creates an object, with names qualified as the session's search path requires.
 ///
 /// # Errors
 /// 42601 if a later version has written its clauses.
@@ -43,12 +43,12 @@ pub fn show_definition(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Creat
     })
 }
 
-/// When something is due, as it is written.
+/// A trigger as SQL text.
 pub fn trigger_shown(ctx: &QueryContext, trigger: &Trigger) -> String {
     trigger::shown(trigger, &|oid| name(ctx, oid)).to_string()
 }
 
-/// The name of an object or relation, with its schema unless the search finds it.
+/// The name of an object or relation, schema-qualified unless the search path finds it.
 fn name(ctx: &QueryContext, oid: u32) -> Name {
     let catalog = &ctx.snapshot.catalog;
     let Some(def) = catalog.object(ObjectId(oid)) else {

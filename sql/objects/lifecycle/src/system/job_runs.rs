@@ -1,4 +1,4 @@
-//! `sys.job_runs`: runs that go on or wait, and the last that ended, of whatever runs by itself. What did not run has a row as well,
+//! `sys.job_runs`: the running, queued and recently finished runs of all jobs. Skipped and missed runs also have a row,
 //! with the reason.
 
 use arrow::array::RecordBatch;

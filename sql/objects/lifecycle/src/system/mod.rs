@@ -1,4 +1,4 @@
-//! The relations of `sys` that list objects of all kinds, and what the relations of single kinds are built from.
+//! The `sys` relations that list objects of all kinds, and helpers for building kind-specific relations.
 
 mod job_runs;
 pub mod objects;

@@ -1,4 +1,5 @@
-//! `sys.objects` and the other relations about objects of all kinds. A role sees those that it has a privilege on.
+//! `sys.objects` and the other relations about objects of all kinds. A role sees the objects that it has a privilege
+//! on.
 
 use std::sync::Arc;
 
@@ -29,7 +30,7 @@ pub fn visible(
         .map(|def| (def, ctx.snapshot.jobs.get(&def.id.0)))
 }
 
-/// A row for each object of a kind: its OID, schema and name, and more.
+/// Builds a row for each visible object of a kind: its OID, schema and name, followed by the values from `more`.
 pub fn listed(
     ctx: &QueryContext,
     relation: &Relation,
@@ -46,13 +47,13 @@ pub fn listed(
     }))
 }
 
-/// The next moment about which nothing is decided yet.
+/// The next due time that the scheduler has not processed yet.
 pub fn next_run(def: &ObjectDef, job: Option<&Job>) -> Option<i64> {
     let decided = job.map_or(0, |job| job.decided);
     Times::of(&def.trigger).ok()?.after(decided.max(def.since)).filter(|_| def.paused.is_none())
 }
 
-/// The last run that has begun and ended.
+/// The last run that started and finished.
 pub fn last_run(job: &Job) -> Option<&Arc<Run>> {
     job.runs.values().rev().find(|run| run.started_at.is_some() && run.status.is_over())
 }

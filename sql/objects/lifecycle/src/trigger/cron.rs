@@ -1,4 +1,5 @@
-//! Cron expressions in a time zone, by croner: five fields, or six with seconds in front; names, `L`, `W`, `#` and `@daily`.
+//! Cron expressions in a time zone, evaluated by croner: five fields, or six with leading seconds; names, `L`, `W`, `#`
+//! and `@daily`.
 
 use chrono::{DateTime, TimeZone};
 use croner::parser::{CronParser, Seconds, Year};
@@ -7,7 +8,7 @@ use sightline_types::zone::Tz;
 
 use super::grid::zone;
 
-/// An expression that was read.
+/// A parsed cron expression.
 #[derive(Clone, Debug)]
 pub(super) struct Cron {
     pattern: croner::Cron,
@@ -15,10 +16,10 @@ pub(super) struct Cron {
 }
 
 impl Cron {
-    /// Reads an expression.
+    /// Parses an expression.
     ///
     /// # Errors
-    /// 22023 for what is none, and for a zone that is none.
+    /// 22023 for an invalid expression or time zone.
     pub(super) fn new(expression: &str, zone_name: &str) -> Result<Cron> {
         let zone = zone(zone_name)?;
         let parser =
@@ -32,7 +33,7 @@ impl Cron {
         Ok(Cron { pattern, zone })
     }
 
-    /// The first moment after this one.
+    /// The first due time after `us`.
     pub(super) fn after(&self, us: i64) -> Option<i64> {
         let start: DateTime<Tz> = self.zone.timestamp_micros(us).single()?;
         let next = self.pattern.find_next_occurrence(&start, false).ok()?;

@@ -1,4 +1,4 @@
-//! EVERY: a grid of moments in a time zone.
+//! EVERY: a grid of due times in a time zone.
 
 use chrono::Offset;
 use chrono::{DateTime, Datelike, Days, Months, NaiveDate, NaiveDateTime, TimeDelta, TimeZone};
@@ -8,19 +8,19 @@ use sightline_types::zone::Tz;
 
 use super::YEARS;
 
-/// A grid without STARTS begins at a midnight; one of weeks at that of a Monday.
+/// A grid without STARTS is anchored at midnight, on a Monday if its interval is whole weeks.
 const MIDNIGHT: Option<NaiveDate> = NaiveDate::from_ymd_opt(2000, 1, 1);
 const MONDAY: Option<NaiveDate> = NaiveDate::from_ymd_opt(2000, 1, 3);
 
-/// More than any clock was ever moved by, with the offset of its zone: Samoa left out a whole day.
+/// Exceeds the largest clock change plus its zone's offset: Samoa skipped a whole day.
 const SEARCHED_SECONDS: i64 = 40 * 3600;
 
-/// A grid that can be asked.
+/// A grid prepared for evaluation.
 #[derive(Clone, Debug)]
 pub(super) struct Grid {
     zone: Tz,
     span: Span,
-    /// Where it begins: as a moment for what is shorter than a day, and by the clocks of the zone.
+    /// The origin: as an instant for elapsed-time intervals, and as local time for days and months.
     anchor_us: i64,
     anchor: NaiveDateTime,
     /// Nothing is due before it.
@@ -29,10 +29,10 @@ pub(super) struct Grid {
 }
 
 impl Grid {
-    /// Makes a grid ready to be asked.
+    /// Prepares a grid for evaluation.
     ///
     /// # Errors
-    /// 22023 for a zone that is none, 22008 for a beginning that is too far away.
+    /// 22023 for an invalid time zone, 22008 for a start that is out of range.
     pub(super) fn new(every: &Every) -> Result<Grid> {
         let zone = zone(&every.zone)?;
         let far = || Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "the times of a trigger are out of range");
@@ -50,7 +50,7 @@ impl Grid {
         Ok(Grid { zone, span: every.span, anchor_us, anchor, starts, ends: every.ends })
     }
 
-    /// The first moment after this one.
+    /// The first due time after `us`.
     pub(super) fn after(&self, us: i64) -> Option<i64> {
         let us = self.starts.map_or(us, |starts| us.max(starts.saturating_sub(1)));
         let next = match self.span {
@@ -73,11 +73,11 @@ impl Grid {
             }
             Span::Elapsed(_) => return None,
         };
-        // Clocks that are moved put a moment off by a day at most.
+        // A clock change shifts a due time by at most a day.
         (passed - 2..=passed + 2).find_map(|n| moment(self.zone, self.step(n)?).filter(|at| *at > us))
     }
 
-    /// The `n`th line of the grid, by the clocks of the zone. Of a month that is too short it is the last day.
+    /// The `n`th grid point in local time. In a month that is too short, it is clamped to the last day.
     fn step(&self, n: i64) -> Option<NaiveDateTime> {
         let count = |width: u32| n.unsigned_abs().checked_mul(width.into());
         match self.span {
@@ -94,7 +94,7 @@ impl Grid {
     }
 }
 
-/// The zone of this name, in any case.
+/// Looks up a time zone by name, ignoring case.
 ///
 /// # Errors
 /// 22023 if there is none.
@@ -105,13 +105,14 @@ pub(super) fn zone(name: &str) -> Result<Tz> {
     })
 }
 
-/// What the clocks show.
+/// Converts an instant to local time.
 fn local(zone: Tz, us: i64) -> Option<NaiveDateTime> {
     let utc = DateTime::from_timestamp_micros(us)?.naive_utc();
     utc.checked_add_offset(zone.offset_from_utc_datetime(&utc).fix())
 }
 
-/// When the clocks show this. If they do twice it is the first time, and if they never do, the moment at which they are moved.
+/// Converts local time to an instant. An ambiguous time maps to its first occurrence, and a skipped time to the instant
+/// of the clock change.
 fn moment(zone: Tz, shown: NaiveDateTime) -> Option<i64> {
     if let Some(at) = zone.from_local_datetime(&shown).earliest() {
         return Some(at.timestamp_micros());

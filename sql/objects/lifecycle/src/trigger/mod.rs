@@ -1,9 +1,9 @@
-//! Triggers: which moments they mean, and how they are written.
+//! Triggers: their due times and their SQL form.
 //!
-//! [`Times`] answers one question, "what comes after this moment", and reads no clock, so that it can be asked for a year in a
-//! millisecond. A grid of hours counts time that passes; days, months and cron follow the clocks of their zone, as croner does: what
-//! falls into the hour that is left out comes right behind it, and what falls into the hour that comes twice comes once, at first.
-//! Cron expressions with several hours or minutes match whatever the clocks show instead.
+//! [`Times`] computes the next due time after a given instant. It reads no clock, so a year of due times can be
+//! computed in a millisecond. A grid of hours counts elapsed time. Days, months and cron follow the wall clock of their
+//! zone, as croner does: a time in a skipped hour fires right after the gap, and a time in a repeated hour fires once,
+//! at its first occurrence. Cron expressions with several hours or minutes instead match whatever the wall clock shows.
 
 mod cron;
 mod grid;
@@ -21,13 +21,13 @@ use self::grid::Grid;
 pub(crate) use self::written::shown;
 pub use self::written::{duration, read};
 
-/// The windows in which [`Times::last`] looks for the last moment, microseconds: from a minute to a long year. Each is searched from its
-/// beginning, and none has more than some sixty moments if the one before had none.
+/// The lookback windows of [`Times::last`] in microseconds, from a minute to over a year, then unbounded. Each is
+/// scanned from its start, and holds at most about sixty due times if the previous one held none.
 const WINDOWS: [i64; 6] = [60_000_000, 3_600_000_000, 86_400_000_000, 2_764_800_000_000, 34_560_000_000_000, i64::MAX];
 
 static START_US: OnceLock<i64> = OnceLock::new();
 
-/// Sets the moment that `@reboot` means in this process.
+/// Sets the time at which `@reboot` is due in this process.
 pub fn set_start_time(us: i64) {
     START_US.get_or_init(|| us);
 }
@@ -37,7 +37,7 @@ pub fn is_at_start(trigger: &Trigger) -> bool {
     matches!(trigger, Trigger::Cron { expression, .. } if ["@reboot", "@restart"].iter().any(|word| word.eq_ignore_ascii_case(expression.trim())))
 }
 
-/// The moments of a trigger, microseconds since 1970.
+/// The due times of a trigger, in microseconds since 1970.
 #[derive(Clone, Debug)]
 pub struct Times(Kind);
 
@@ -46,15 +46,15 @@ enum Kind {
     Grid(Grid),
     Cron(Box<Cron>),
     Once(i64),
-    /// It hangs on something else than time.
+    /// The trigger is not time-based.
     Never,
 }
 
 impl Times {
-    /// Makes a trigger ready to be asked.
+    /// Compiles a trigger for evaluation.
     ///
     /// # Errors
-    /// 22023 for a zone or a cron expression that is none.
+    /// 22023 for an invalid time zone or cron expression.
     pub fn of(trigger: &Trigger) -> Result<Times> {
         Ok(Times(match trigger {
             Trigger::Every(every) | Trigger::Change { every: Some(every), .. } => Kind::Grid(Grid::new(every)?),
@@ -65,7 +65,7 @@ impl Times {
         }))
     }
 
-    /// The first moment after this one.
+    /// The first due time after `us`.
     pub fn after(&self, us: i64) -> Option<i64> {
         match &self.0 {
             Kind::Grid(grid) => grid.after(us),
@@ -75,9 +75,9 @@ impl Times {
         }
     }
 
-    /// The last moment after the first of these and not after the second.
+    /// The last due time in `(after, until]`.
     pub fn last(&self, after: i64, until: i64) -> Option<i64> {
-        // Most often there is none, or one.
+        // Usually there is at most one.
         let first = self.after(after).filter(|first| *first <= until)?;
         let within = |window: &i64| {
             let from = until.saturating_sub(*window).max(first);
@@ -90,7 +90,7 @@ impl Times {
         Some(last)
     }
 
-    /// How many moments there are after the first and not after the second; `most` if there are more.
+    /// The number of due times in `(after, until]`, capped at `most`.
     pub fn count(&self, after: i64, until: i64, most: u64) -> u64 {
         let (mut count, mut at) = (0, after);
         while let Some(next) = self.after(at).filter(|next| *next <= until && count < most) {
@@ -99,13 +99,13 @@ impl Times {
         count
     }
 
-    /// How long it is from this moment to the next.
+    /// The time from `us` to the next due time.
     pub fn interval(&self, us: i64) -> Option<i64> {
         self.after(us).map(|next| next.saturating_sub(us))
     }
 }
 
-/// Years that a trigger may speak of: what both chrono and PostgreSQL's time stamps hold.
+/// The years that a trigger may use: the range that both chrono and PostgreSQL timestamps support.
 const YEARS: Range<i32> = -4000..200_000;
 
 #[cfg(test)]

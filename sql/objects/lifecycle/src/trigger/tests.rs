@@ -1,4 +1,4 @@
-//! Times of triggers: by hand where clocks are moved, and by chance over forty years of all zones.
+//! Tests of due times: fixed cases around clock changes, and randomized cases over forty years in all time zones.
 
 use chrono::{DateTime, Datelike, NaiveDateTime, Timelike};
 use sightline_context::settings::Settings;
@@ -37,7 +37,7 @@ fn cron(expression: &str, zone: &str) -> Times {
     times(&Trigger::Cron { expression: expression.to_string(), zone: zone.to_string() })
 }
 
-/// The next moments after one, in the order of time.
+/// The next `count` due times after `after`, in order.
 fn next(times: &Times, after: &str, count: usize) -> Vec<i64> {
     let mut at = us(after);
     let step = |_| {
@@ -74,7 +74,7 @@ impl Chance {
     }
 }
 
-/// In Berlin 02:00 to 03:00 is left out on 2026-03-29, and comes twice on 2026-10-25.
+/// In Berlin, 02:00 to 03:00 is skipped on 2026-03-29 and repeated on 2026-10-25.
 #[test]
 fn what_falls_into_a_missing_hour_comes_behind_it_and_into_a_double_one_once() {
     let nightly = cron("30 2 * * *", "Europe/Berlin");
@@ -138,7 +138,7 @@ fn a_grid_begins_and_ends() {
     assert_eq!(grid.last(0, i64::MAX), Some(us("2026-01-01 00:30+00")));
 }
 
-/// Days and months are those that the clocks show, in all zones.
+/// Days and months follow local time in all zones.
 #[test]
 fn days_and_months_are_those_of_the_zone() {
     let mut chance = Chance(SeededRandom(1));
@@ -151,7 +151,7 @@ fn days_and_months_are_those_of_the_zone() {
         let second = grid.after(first).expect("there is one");
         let (a, b) = (shown_at(zone, first), shown_at(zone, second));
         assert!(first > from && first - from <= if months { 32 * DAY } else { 49 * HOUR }, "{zone} {from}");
-        // Midnight, unless that was left out: then it is the next time that there was.
+        // Midnight or, if a clock change skipped it, the next valid time.
         assert!((a.hour(), a.minute()) == (0, 0) || moved(zone, first), "{zone} {from}: {a}");
         if months {
             assert_eq!((a.month0() + 1) % 12, b.month0(), "{zone} {from}: {a}, {b}");
@@ -161,7 +161,7 @@ fn days_and_months_are_those_of_the_zone() {
     }
 }
 
-/// Cron goes on for ever, never back, and shows the time that it says where there is that time.
+/// Cron always has a next due time, never goes backwards, and fires at the specified local time if that exists.
 #[test]
 fn cron_keeps_to_the_clocks_of_the_zone() {
     let mut chance = Chance(SeededRandom(2));
@@ -181,7 +181,7 @@ fn cron_keeps_to_the_clocks_of_the_zone() {
     }
 }
 
-/// The last moment of a span and their number are those that one finds by walking through it.
+/// The last due time in a range and the count match those found by iterating over the range.
 #[test]
 fn the_last_moment_is_found_without_walking() {
     let mut chance = Chance(SeededRandom(3));

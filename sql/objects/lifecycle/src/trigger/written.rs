@@ -1,4 +1,4 @@
-//! Triggers between how they are written and what is stored of them. What is shown is read as it was.
+//! Converts triggers between their SQL clause and their stored form. A printed trigger parses back to the same value.
 
 use sightline_context::duration::{parse_duration_us, parse_interval};
 use sightline_context::settings::Settings;
@@ -13,14 +13,15 @@ use sightline_types::zone::Zone;
 use super::Times;
 use super::grid::zone;
 
-/// What is due more often would do nothing else.
+/// The shortest interval. A job that was due more often would leave no time for other work.
 const SHORTEST_US: i64 = US_PER_SECOND;
 
-/// The trigger that a clause means. What it does not say, the session's settings do: its zone stays that of the trigger.
-/// `now_us` is what `'tomorrow'` counts from; `find` looks up the OIDs of what the clause names.
+/// Converts a clause to a trigger. The session's settings supply the defaults, and the time zone is stored with the
+/// trigger. `now_us` is the reference time for `'tomorrow'`; `find` resolves the names in the clause to OIDs.
 ///
 /// # Errors
-/// 22023 for a zone, an interval or an expression that is none or would never be due, those of the types, and those of `find`.
+/// 22023 for an invalid time zone, interval or expression, or a trigger that would never be due; input errors of the
+/// date and time types; any error of `find`.
 pub fn read(
     clause: &TriggerClause,
     settings: &Settings,
@@ -69,7 +70,7 @@ pub fn read(
         TriggerClause::Manual => Trigger::Manual,
     };
     let times = Times::of(&trigger)?;
-    // A moment that is over is a mistake as well: nobody would see that nothing happens.
+    // A time in the past is also an error: otherwise the trigger would silently never fire.
     if trigger.is_by_time() && !super::is_at_start(&trigger) && times.after(now_us).is_none() {
         let text = "the trigger would never be due";
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
@@ -104,7 +105,7 @@ pub(crate) fn shown(trigger: &Trigger, name: &dyn Fn(u32) -> Name) -> TriggerCla
     }
 }
 
-/// A moment in UTC, which every session reads alike.
+/// Formats an instant in UTC, so that every session parses it the same way.
 fn moment_shown(us: i64) -> String {
     let mut out = Vec::new();
     write_timestamp(&mut out, us, true, &Style::default());
@@ -115,7 +116,7 @@ fn refused(text: &str, why: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid interval \"{text}\" for a trigger")).detail(why)
 }
 
-/// The width of a grid: time that passes, days, or months, but no mixture of them.
+/// Parses the interval of a grid: elapsed time, days or months, but not a mixture.
 fn span(text: &str) -> Result<Span> {
     let interval = parse_interval(text)?;
     let us = interval.nanoseconds / 1000;
@@ -140,7 +141,7 @@ fn width(span: Span) -> String {
     }
 }
 
-/// A length of time in the largest unit that holds it exactly, from seconds to hours.
+/// Formats a duration in the largest unit that represents it exactly, from seconds to hours.
 pub fn duration(us: i64) -> String {
     const UNITS: [(i64, &str); 3] = [(3_600_000_000, "hour"), (60_000_000, "minute"), (US_PER_SECOND, "second")];
     if us == 0 {
