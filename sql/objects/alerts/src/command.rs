@@ -1,4 +1,4 @@
-//! The DO of a schedule or alert, and the WHEN of a schedule: checked when they are defined, and performed by each run.
+//! The DO of a schedule or alert, and the WHEN of a schedule: validated at definition, and executed by each run.
 
 use std::sync::Arc;
 
@@ -14,16 +14,17 @@ use sightline_syntax::parser::object::Command;
 use sightline_syntax::parser::{self, Body, Statement};
 use sightline_types::error::{Error, Result, SqlState};
 
-/// Whether a statement runs alone: it changes more than a transaction can undo, so that it cannot end the run with what it does.
+/// Whether a statement must run alone. Its effects are not transactional, so they cannot commit with the end of the
+/// run.
 pub(crate) fn runs_alone(body: &Body) -> bool {
     matches!(body, Body::Maintain(_) | Body::Tenant(_) | Body::Cluster(_))
         || matches!(body, Body::Feature(statement) if statement.runs_alone())
 }
 
-/// Checks a command and its condition; with `shares` its transaction has more in it.
+/// Validates a command and its condition. `shares` means that its transaction also does other work.
 ///
 /// # Errors
-/// 42601 for what cannot be read, 0A000 and 25001 for what cannot run so, and whatever is wrong with names and types.
+/// 42601 for a syntax error, 0A000 and 25001 for a statement that cannot run here, and name and type errors.
 pub(crate) fn check(session: &mut Session, command: &Command, condition: Option<&str>, shares: bool) -> Result<()> {
     let inside = |e| inside(e, if shares { "command of an alert" } else { "command of a schedule" });
     check_condition(session, condition).map_err(inside)?;
@@ -31,7 +32,7 @@ pub(crate) fn check(session: &mut Session, command: &Command, condition: Option<
     if statements.is_empty() {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "a schedule needs a statement to run"));
     }
-    // What an earlier statement makes is not there yet.
+    // Objects that an earlier statement creates do not exist yet.
     let mut known = true;
     for statement in &statements {
         may_run(statement, shares || statements.len() > 1)?;
@@ -43,7 +44,7 @@ pub(crate) fn check(session: &mut Session, command: &Command, condition: Option<
     Ok(())
 }
 
-/// Warns of a schedule that inserts into a table whose changes it waits for.
+/// Warns of a schedule that inserts into a table whose changes trigger it.
 pub(crate) fn warn_of_circle(session: &mut Session, schedule: &ObjectDef, command: &Command) -> Result<()> {
     let ctx = session.context()?;
     for statement in parser::parse(&command.text)? {
@@ -58,7 +59,7 @@ pub(crate) fn warn_of_circle(session: &mut Session, schedule: &ObjectDef, comman
     Ok(())
 }
 
-/// Checks a condition: an expression that is true or false.
+/// Checks that a condition is a valid boolean expression.
 ///
 /// # Errors
 /// As for [`check`].
@@ -68,7 +69,7 @@ fn check_condition(session: &mut Session, condition: Option<&str>) -> Result<()>
     statements.iter().try_for_each(|statement| session.check_later(statement))
 }
 
-/// The query that answers a condition, one row if it is true.
+/// A query that returns one row if the condition is true.
 fn condition_query(condition: &str) -> String {
     format!("SELECT 1 WHERE ({condition}\n)")
 }
@@ -97,7 +98,7 @@ fn may_run(statement: &Statement, several: bool) -> Result<()> {
     }
 }
 
-/// Whether it is planned before it runs, and makes nothing that others would name.
+/// Whether a statement is planned before it runs, and creates nothing that later statements could reference.
 fn is_planned(body: &Body) -> bool {
     matches!(body, Body::Query(_) | Body::Insert(_) | Body::Change(_) | Body::Merge(_) | Body::Chain(_))
 }
@@ -131,12 +132,12 @@ pub(crate) async fn is_true(session: &mut Session, condition: &str) -> Result<bo
     Ok(found)
 }
 
-/// Runs a statement to its end, and answers how many rows it has written.
+/// Runs a statement to completion, and returns how many rows it wrote.
 pub(crate) async fn perform(session: &mut Session, statement: &Arc<Statement>) -> Result<u64> {
     let prepared = session.prepare(statement.clone(), &[]).await?;
     match session.execute(&prepared, Vec::new()).await? {
         Answer::Done { tag } => Ok(tag.rsplit_once(' ').and_then(|(_, rows)| rows.parse().ok()).unwrap_or_default()),
-        // Whatever computing them does is done; nobody reads them.
+        // Drain the rows for their side effects; nobody reads them.
         Answer::Rows { rows, .. } | Answer::Fetched { rows, .. } | Answer::CopyOut { rows, .. } => {
             rows.try_for_each(|_| async { Ok(()) }).await.map(|()| 0)
         }

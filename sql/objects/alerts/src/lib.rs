@@ -32,7 +32,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));
 }
 
-/// Forgets the in-memory state of these tenants, which is outdated once another node has been their home.
+/// Discards the in-memory state of these tenants, which is stale once another node has been their home.
 pub fn reset_tenants(database: &Database, tenants: &[TenantId]) {
     database.extension::<alert::figure::Traces>().lock().retain(|(tenant, ..), _| !tenants.contains(tenant));
 }

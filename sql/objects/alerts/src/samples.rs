@@ -1,4 +1,4 @@
-//! What the server has measured, of itself and by probes, as rows that alerts can watch.
+//! Stores server metrics and probe results as rows that alerts can watch.
 
 use std::collections::BTreeMap;
 
@@ -22,18 +22,18 @@ pub struct Sample {
     pub value: f64,
 }
 
-/// What a probe has found.
+/// The result of a probe.
 #[derive(Clone, Debug)]
 pub struct Probed {
     pub latency_ms: f64,
-    /// The status of HTTP, or a SQLSTATE.
+    /// The HTTP status or a SQLSTATE.
     pub status: Option<String>,
-    /// None if all is well.
+    /// `None` on success.
     pub error: Option<String>,
 }
 
 impl Probed {
-    /// The operation that makes it a row of `sys.probe_results`.
+    /// Returns the operation that appends the result to `sys.probe_results`.
     ///
     /// # Errors
     /// XX000 if the tenant has never had a probe.
@@ -55,7 +55,7 @@ impl Probed {
 /// Creates the table behind a tenant's `sys.metrics` if it is missing.
 ///
 /// # Errors
-/// Those of the log.
+/// Errors from writing the log.
 #[boxed]
 pub async fn create_metrics_table(database: &Database, tenure: &Tenure, tenant: TenantId) -> Result<()> {
     let snapshot = database.engine.snapshot(tenant)?;
@@ -65,10 +65,10 @@ pub async fn create_metrics_table(database: &Database, tenure: &Tenure, tenant: 
     Ok(())
 }
 
-/// Adds rows to the `sys.metrics` of a tenant, whose table is made if it is missing.
+/// Adds rows to a tenant's `sys.metrics`, creating the table if it is missing.
 ///
 /// # Errors
-/// 57P03 unless this node is the tenant's home; those of the log.
+/// 57P03 unless this node is the tenant's home; errors from writing the log.
 #[boxed]
 pub async fn record_samples(database: &Database, tenant: TenantId, samples: Vec<Sample>) -> Result<()> {
     let (tenure, at) = (database.find_tenure(tenant)?, database.engine.clock().now_us());

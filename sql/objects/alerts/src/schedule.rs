@@ -26,7 +26,7 @@ use crate::alert::schedule::report_run;
 use crate::alert::statement::lasting;
 use crate::command;
 
-/// What a schedule runs. Its clauses for NOTIFY are those of an alert.
+/// What a schedule runs. Its NOTIFY clauses are the same as an alert's.
 #[derive(PartialEq)]
 pub(crate) struct Schedule<'a> {
     pub(crate) command: &'a Command,

@@ -17,7 +17,7 @@ use sightline_types::object_kind::ObjectKind;
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
-/// A change that statements may notice.
+/// A catalog change that may affect statements.
 struct Change<'a> {
     schema: &'a str,
     name: &'a str,
@@ -26,7 +26,7 @@ struct Change<'a> {
     description: String,
 }
 
-/// Sends a warning for each object whose statements name something that `before` has and the session's catalog has not.
+/// Warns of each object whose statements name something that is in `before` but no longer in the session's catalog.
 pub(crate) fn warn_of_stale_names(session: &mut Session, before: &TenantCatalog) {
     let has_statements = |kind| matches!(kind, ObjectKind::Schedule | ObjectKind::Alert);
     if !before.objects.values().any(|def| has_statements(def.kind)) {
@@ -117,7 +117,7 @@ fn find_changes<'a>(before: &'a TenantCatalog, after: &'a TenantCatalog) -> Vec<
     changes
 }
 
-/// For each changed column: the words of statements that notice, its name, and what happened.
+/// For each changed column: the words that mark a statement as affected, the column's name, and the change.
 fn compare_columns<'a>(old: &'a TableDef, new: &'a TableDef) -> Vec<(Vec<&'a str>, &'a str, &'static str)> {
     let changed = old.columns.iter().filter_map(|column| {
         let name = column.name.as_str();

@@ -1,4 +1,5 @@
-//! The chart in a mail. A notification says what it is to be, and it is drawn for each attempt; a chart that fails keeps no mail back.
+//! The chart in an email. The notification specifies it, and each attempt renders it. A failed chart does not block the
+//! email.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,12 +21,12 @@ use sightline_types::ids::{RoleId, TenantId};
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::zone::Zone;
 
-/// The rest of a channel's queue waits meanwhile.
+/// The time limit for rendering, which blocks the rest of the channel's queue.
 const DRAWING_MAX: Duration = Duration::from_secs(30);
 /// Sharp on a phone, and as text within 72 columns.
 const SIZE: [(&str, &str); 3] = [("scale", "2"), ("width", "720"), ("height", "380")];
 
-/// What a mail is to show; it is part of the record of its notification.
+/// The specification of an email's chart, stored in the notification's record.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Figure {
     pub subject: Subject,
@@ -38,23 +39,23 @@ pub struct Figure {
 pub enum Subject {
     /// A chart or dashboard, as a role sees it.
     Object { oid: u32, role: u32 },
-    /// What a column of an alert has been: for each instance its name, and times with values.
+    /// The history of an alert's column: for each instance, its name and its timestamped values.
     Values { column: String, instances: Vec<(String, Vec<(i64, f64)>)> },
 }
 
-/// A chart as a mail has it.
+/// A chart rendered for an email.
 #[derive(Clone, Debug)]
 pub struct Attachment {
     pub png: Vec<u8>,
     pub alt_text: String,
-    /// For the plain part.
+    /// For the plain-text part.
     pub text: String,
-    /// Of a dashboard: the name of the file, and its bytes.
+    /// For a dashboard: the file name and contents.
     pub pdf: Option<(String, Vec<u8>)>,
 }
 
 impl Figure {
-    /// That of `name?region=east` for the current role, and the name.
+    /// Resolves a reference such as `name?region=east` for the current role. Returns the figure and the object's name.
     ///
     /// # Errors
     /// 42704, 42501.
@@ -74,7 +75,7 @@ impl Figure {
 /// Draws a figure.
 ///
 /// # Errors
-/// Those of its chart; 57014 if it takes too long.
+/// The chart's errors; 57014 on timeout.
 pub(crate) async fn draw_attachment(database: &Arc<Database>, tenant: TenantId, figure: Figure) -> Result<Attachment> {
     let drawn = async {
         match figure.subject {
@@ -133,7 +134,7 @@ async fn draw_object(
     Ok(Attachment { png: picture.bytes.unwrap_or_default(), alt_text: picture.alt_text, text, pdf })
 }
 
-/// Lines; bars while no instance has a past.
+/// Builds a line chart, or a bar chart if no instance has more than one value.
 fn of_values(
     column: String,
     instances: &[(String, Vec<(i64, f64)>)],

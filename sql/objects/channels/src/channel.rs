@@ -28,7 +28,7 @@ use crate::outbox::files::MailOrder;
 use crate::outbox::{Notification, Outbox};
 use crate::types::{ChannelType, TYPES};
 
-/// Those of all types. A type may give one of them another default.
+/// The options common to all channel types. A type may override a default.
 const OPTIONS: &[OptionSpec] = &[
     ("locale", Takes::Text, Omitted::Is("en")),
     ("rate_limit", Takes::Rate, Omitted::Unset),
@@ -108,7 +108,7 @@ async fn run_statement(session: &mut Session, statement: &ObjectStatement) -> Re
     })
 }
 
-/// EXECUTE CHANNEL: a message, with a chart if one is named, is queued with the statement's transaction. Answers its id.
+/// EXECUTE CHANNEL: queues a message in the statement's transaction, with a chart if one is named. Returns its id.
 async fn queue_message(
     session: &mut Session,
     ctx: &QueryContext,

@@ -1,8 +1,8 @@
-//! Channels, templates and secrets: all that it takes to tell somebody.
+//! Channels, templates and secrets: everything needed to send notifications.
 //!
-//! A transaction queues a notification in a channel's [`outbox`]. When it is due, a [`template`] words it, and the channel's
-//! type (one file of [`types`]) turns it into requests and judges the responses. This crate opens no socket:
-//! `server/src/outbound` carries the requests.
+//! A transaction queues a notification in a channel's [`outbox`]. When it is due, a [`template`] renders it, and the
+//! channel's type (one file of [`types`]) turns it into requests and classifies the responses. This crate opens no
+//! socket: `server/src/outbound` sends the requests.
 
 pub mod attachment;
 pub mod channel;

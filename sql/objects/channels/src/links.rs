@@ -1,4 +1,4 @@
-//! The calls from channels to crates above. Each has one provider, which `sql/src/links.rs` names.
+//! Calls from this crate into higher-level crates. Each has one provider, which `sql/src/links.rs` names.
 
 use std::sync::OnceLock;
 

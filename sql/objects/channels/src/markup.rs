@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 
 use crate::types::ChannelType;
 
-/// What a receiver interprets in a text.
+/// The markup that a receiver interprets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Markup {
     /// The text messages of WeCom, DingTalk and Feishu: tags such as `<at>` and `<@id>`, and links.

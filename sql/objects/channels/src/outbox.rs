@@ -1,9 +1,9 @@
-//! What channels have to deliver. A notification is queued by the transaction that gives rise to it, as a record of its channel, and
-//! becomes a row of the history when it is over.
+//! The delivery queues of channels. The transaction that causes a notification queues it as a record of its channel.
+//! Once finished, it becomes a row of the history.
 //!
-//! Who delivers asks [`next_delivery`], sends, and tells [`record_delivery`]. An attempt is durable before it is made, so
-//! a crash between the two sends it again, with the same id and the same words: at least once. Notifications of one alert and group
-//! keep their order; those of others do not wait for them.
+//! The sender calls [`next_delivery`], sends, and calls [`record_delivery`]. An attempt is durable before it is made,
+//! so a crash between the two calls resends it with the same id and text: delivery is at least once. Notifications of
+//! one alert and group stay in order, and do not block others.
 
 mod direct;
 pub mod files;
@@ -44,9 +44,9 @@ use crate::template::{Excerpt, Message, Wording, language};
 pub use self::direct::update_channel_status;
 pub use self::recipients::{Outcome, Recipients};
 
-/// A channel holds no more bytes than this, which is some 20,000 usual notifications; what comes then fails at once.
+/// The size limit of a channel's queue: about 20,000 typical notifications. Beyond it, new ones fail immediately.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
-/// The wait after the first failed attempt, and the longest; microseconds.
+/// The initial and the maximum backoff after a failed attempt, in microseconds.
 const BACKOFF_US: i64 = 1_000_000;
 const BACKOFF_US_MAX: i64 = 300_000_000;
 
@@ -57,15 +57,15 @@ pub type Fields = serde_json::Map<String, serde_json::Value>;
 pub struct Suppression {
     /// Names what suppresses all its instances, if anything does.
     pub find: fn(&Arc<Database>, &TenantSnapshot, &Notification) -> Result<Option<String>>,
-    /// The operation that has its instances reported once that ends.
+    /// Returns the operation that has its instances reported when the suppression ends.
     pub record: fn(&TenantSnapshot, &Notification) -> Result<Op>,
 }
 
-/// Something to be told, and how telling it has gone so far. Times are microseconds since 1970.
+/// A notification and its delivery state. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Notification {
     pub id: String,
-    /// OID and name of the alert; of the channel for a test.
+    /// The OID and name of the alert, or of the channel for a test.
     pub object: u32,
     pub name: String,
     /// None for a test, which has a message instead.
@@ -81,7 +81,7 @@ pub struct Notification {
     #[serde(default)]
     pub recipients: Recipients,
     pub message: Option<String>,
-    /// In place of the usual one.
+    /// Overrides the default subject.
     pub subject: Option<String>,
     pub figure: Option<Figure>,
     /// The runs of reports that are attached.
@@ -95,20 +95,20 @@ pub struct Notification {
     pub instances: Vec<Reported>,
     pub template: Option<u32>,
     pub created_at: i64,
-    /// Others of its group join it until its first attempt.
+    /// Whether later notifications of its group are merged into it until its first attempt.
     pub gathers: bool,
     pub attempts: u32,
-    /// How many attempts have certainly not arrived.
+    /// The number of attempts that are known not to have arrived.
     pub refusals: u32,
     /// As [`Delivery::reached`].
     pub reached: usize,
-    /// None while an attempt goes on.
+    /// `None` while an attempt is in progress.
     pub next_attempt_at: Option<i64>,
     pub provider_status: Option<u16>,
     pub error: Option<String>,
 }
 
-/// An instance as a notification tells of it.
+/// An instance as reported in a notification.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Reported {
     pub fingerprint: String,
@@ -120,7 +120,7 @@ pub struct Reported {
     pub reason: Option<String>,
 }
 
-/// How a channel has last fared: its record.
+/// The stored result of a channel's latest deliveries.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct ChannelStatus {
     pub(crate) last_ok_at: Option<i64>,
@@ -138,23 +138,23 @@ pub struct RecentSends {
     pub times: Vec<i64>,
 }
 
-/// What the channels of a tenant have stored of their latest attempts.
+/// Loads the recent attempts that a tenant's channels have stored.
 pub fn load_recent_sends(snapshot: &TenantSnapshot) -> impl Iterator<Item = RecentSends> {
     let channels = snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Channel);
     channels.filter_map(|def| Some(state::<ChannelStatus>(snapshot, def.id).ok()??.recent))
 }
 
-/// What a channel is to do next.
+/// A channel's next action.
 #[derive(Debug)]
 pub enum Next {
     Send(Box<Delivery>),
-    /// Nothing before this time, in microseconds since 1970, unless more is queued.
+    /// Nothing is due before this time, in microseconds since 1970, unless more is queued.
     Wait(i64),
     /// Its queue is empty, or belongs to another node.
     Idle,
 }
 
-/// An attempt that is to be made.
+/// A pending delivery attempt.
 #[derive(Debug)]
 pub struct Delivery {
     pub channel: Endpoint,
@@ -179,18 +179,18 @@ pub struct Delivery {
 #[derive(Debug, Default)]
 pub struct Failure {
     pub error: String,
-    /// The status of HTTP or SMTP.
+    /// The HTTP or SMTP status.
     pub status: Option<u16>,
     /// Another attempt would fail as well.
     pub permanent: bool,
-    /// It may have arrived all the same.
+    /// The message may have arrived anyway.
     pub unsure: bool,
-    /// How long the other side wants to be left alone, microseconds.
+    /// The retry delay that the receiver asked for, in microseconds.
     pub retry_after_us: Option<i64>,
 }
 
 impl Notification {
-    /// One that is made now, and waits so long for others.
+    /// Creates a notification that waits `wait_us` for others of its group.
     pub fn due(now_us: i64, wait_us: i64) -> Notification {
         Notification {
             created_at: now_us,
@@ -249,7 +249,8 @@ impl Notification {
         ]
     }
 
-    /// Time, lane and id: the queue is in order, and what must wait for what is known without reading it.
+    /// The record key: time, lane and id. It orders the queue, and shows which notifications wait for which without
+    /// decoding them.
     fn key(&self, channel: ObjectId) -> RecordKey {
         let lane = identity(&(self.object, &self.group, self.template));
         let lane = self.retired.as_ref().map_or(lane.clone(), |retired| format!("{lane}-{}", retired.oid));
@@ -261,7 +262,8 @@ impl Notification {
         self.instances.iter().map(|instance| instance.episode_id.as_str()).collect()
     }
 
-    /// It doubles with each attempt, and is cut by up to a half, so that those who failed together do not come back together.
+    /// Exponential backoff, reduced by up to half as jitter, so that notifications that failed together do not retry
+    /// together.
     fn backoff_us(&self) -> i64 {
         let full = (BACKOFF_US << self.attempts.saturating_sub(1).min(20)).min(BACKOFF_US_MAX);
         let chance = i64::from_str_radix(&identity(&(&self.id, self.attempts))[..12], 16).unwrap_or_default();
@@ -273,13 +275,13 @@ fn lane(key: &RecordKey) -> Option<&str> {
     key.name.split(' ').nth(1)
 }
 
-/// Changes of one channel's queue, on their way to be operations.
+/// Collects changes to one channel's queue as operations.
 pub struct Outbox<'a> {
     pub channel: Object,
     snapshot: &'a TenantSnapshot,
     ops: Vec<Op>,
     ended: Vec<Vec<Value>>,
-    /// What was queued before, once that is counted.
+    /// The size of the existing queue, computed on first use.
     bytes: Option<usize>,
 }
 
@@ -327,7 +329,7 @@ impl<'a> Outbox<'a> {
         self.ended.push(notification.row(&self.channel.def.name, status, None, delivered_at));
     }
 
-    /// Notes what came of an attempt.
+    /// Records the outcome of an attempt.
     fn attempted(
         &mut self,
         mut notification: Notification,
@@ -361,7 +363,7 @@ impl<'a> Outbox<'a> {
         Ok(())
     }
 
-    /// The oldest notification that is due and waits for no other, or else when there is one.
+    /// The oldest notification that is due and not blocked by another, or else the time when one becomes due.
     fn first_due(&self, now_us: i64) -> Result<Result<Notification, Option<i64>>> {
         let (mut lanes, mut soonest) = (HashSet::new(), None::<i64>);
         let queued = self.snapshot.records.of(RecordKind::Notification, self.channel.def.id);
@@ -375,13 +377,13 @@ impl<'a> Outbox<'a> {
         Ok(Err(soonest))
     }
 
-    /// Lets those behind a notification join it, or take it back. Answers it unless nothing is left to tell.
+    /// Merges later notifications into `first`, or lets one cancel it. Returns `None` if nothing is left to send.
     fn condensed(&mut self, mut first: Notification) -> Result<Option<Notification>> {
         let key = first.key(self.channel.def.id);
         let queued = self.snapshot.records.of(RecordKind::Notification, key.object);
         for (_, record) in queued.filter(|(other, _)| **other != key && lane(other) == lane(&key)) {
             let next: Notification = decoded(record)?;
-            // Only what was held up: who can be reached is told even of a short episode.
+            // Cancel only delayed notifications: a reachable receiver is notified even of a short episode.
             let unsent = first.refusals == first.attempts && (first.attempts > 0 || first.gathers);
             if unsent
                 && self.channel.says("supersede", "true")
@@ -404,10 +406,10 @@ impl<'a> Outbox<'a> {
     }
 }
 
-/// What a channel is to do next; an attempt is recorded by the time that it is answered.
+/// Returns a channel's next action. An attempt is recorded before it is returned.
 ///
 /// # Errors
-/// 3D000, 42704 if tenant or channel are gone; those of the disk.
+/// 3D000 or 42704 if the tenant or the channel is gone; I/O errors.
 #[boxed]
 pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: ObjectId) -> Result<Next> {
     let group = database.engine.group(tenant)?;
@@ -432,7 +434,7 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
             if !delivery.runs.is_empty() {
                 match (links::get().report_mailer.load)(database, tenant, &delivery.runs).await {
                     Ok(files) => delivery.files = files,
-                    // A mail never goes without its reports.
+                    // An email is never sent without its reports.
                     Err(error) => {
                         let failure = Failure { error: error.message().to_string(), ..Failure::default() };
                         record_delivery(database, &delivery, &Err(failure)).await?;
@@ -446,7 +448,7 @@ pub async fn next_delivery(database: &Arc<Database>, tenant: TenantId, channel: 
     }
 }
 
-/// Notes what came of an attempt: the status that the other side has answered, or a failure.
+/// Records the outcome of an attempt: the receiver's status, or a failure.
 ///
 /// # Errors
 /// As for [`next_delivery`].
@@ -473,7 +475,7 @@ pub async fn record_delivery(
     }
 }
 
-/// Draws the chart of a mail, in the language of its channel. If that fails the mail says so.
+/// Draws the chart of an email in the channel's language. If that fails, the email says so.
 async fn illustrate(database: &Arc<Database>, delivery: &mut Delivery) {
     let Some(mut figure) = delivery.figure.take() else { return };
     let chinese = language(delivery.channel.object.option("locale").unwrap_or_default()) == "zh";
@@ -529,7 +531,7 @@ fn attempt_of(
             }));
         }
         (Err(error), _) => (error, true),
-        // The right key may come back.
+        // The correct secret key may be restored later.
         (_, Err(error)) => (error, false),
     };
     let failure = Failure { error: error.message().to_string(), permanent, ..Failure::default() };

@@ -13,7 +13,7 @@ use sightline_types::error::Result;
 use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::secret::Secret;
 
-/// A channel or probe with the values of its secrets: all that is needed to reach the other side.
+/// A channel or probe with the values of its secrets: everything needed to connect to the remote service.
 #[derive(Debug)]
 pub struct Endpoint {
     pub object: Object,
@@ -21,10 +21,10 @@ pub struct Endpoint {
 }
 
 impl Endpoint {
-    /// Opens the secrets that its options name.
+    /// Decrypts the secrets that the object's options name.
     ///
     /// # Errors
-    /// 55000 if the key is not theirs.
+    /// 55000 if they were sealed with another key.
     pub fn open(key: &SecretKey, snapshot: &TenantSnapshot, object: Object) -> Result<Endpoint> {
         Endpoint::open_with(key, snapshot.tenant, object, |oid| snapshot.catalog.object(ObjectId(oid)).cloned())
     }
@@ -47,13 +47,13 @@ impl Endpoint {
         Ok(Endpoint { object, secrets })
     }
 
-    /// The value of an option, be it a secret or not.
+    /// The value of an option, whether or not it is a secret.
     pub fn reveal(&self, option: &str) -> Option<&str> {
         let secret = self.secrets.iter().find(|(key, _)| key == option);
         secret.map(|(_, value)| value.reveal()).or_else(|| self.object.option(option))
     }
 
-    /// What the other side has said, fit to be shown: servers repeat what they were sent, or the token in it.
+    /// Removes secrets from a response so that it can be shown: servers may echo the request or a token in it.
     pub fn redact(&self, text: &str) -> String {
         /// Shorter pieces of a secret are words such as `https` and `send`.
         const TOKEN_BYTES_MIN: usize = 8;

@@ -1,4 +1,4 @@
-//! What `sys` tells of channels, of their templates and secrets, and of what they deliver. No value of a secret is here.
+//! The `sys` relations for channels, templates, secrets and notifications. They never show the value of a secret.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
@@ -108,7 +108,7 @@ const NOTIFICATIONS: &str = "15116\tsys\tnotifications\tv
     error:text                   Why the last attempt failed, or NULL.
     instances:jsonb              The reported instances, as an array of objects.";
 
-/// Those that are not over yet; who sees which is decided together with the others.
+/// Lists the pending notifications. Their visibility is checked together with that of the stored ones.
 fn notifications(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let (catalog, records) = (&ctx.snapshot.catalog, &ctx.snapshot.records);
     // The messages of campaigns are in `sys.campaign_actions`.

@@ -1,5 +1,5 @@
-//! The words of a notification, by minijinja. A field that is missing is an error, values are escaped as the FORMAT needs it, and a
-//! template has only so many steps and bytes.
+//! Renders notifications with minijinja. A missing field is an error, values are escaped according to the FORMAT, and a
+//! template's steps and bytes are limited.
 
 pub(crate) mod kind;
 
@@ -22,33 +22,34 @@ use sightline_types::zone::Tz;
 use crate::markup::{Markup, map_row_strings};
 use crate::outbox::Notification;
 
-/// Steps of a template: enough for some dozen fields of each of 10,000 instances.
+/// The step limit of a template: enough for a few dozen fields of each of 10,000 instances.
 const FUEL: u64 = 2_000_000;
 const BYTES_MAX: usize = 4 << 20;
-/// minijinja recurses as deep as an expression is long, or a value nested; of the stack only what is used is memory.
+/// minijinja's recursion depth grows with the length of an expression and the nesting of a value. Only the used part of
+/// the stack takes memory.
 const SOURCE_BYTES_MAX: usize = 32 << 10;
 const STACK_BYTES: usize = 256 << 20;
-/// Without a template of its own. Their first line is the subject.
+/// The default templates. Their first line is the subject.
 const ENGLISH: &str = include_str!("templates/en.j2");
 const CHINESE: &str = include_str!("templates/zh.j2");
 
-/// A notification in words.
+/// A rendered notification.
 #[derive(Clone, Debug, Default)]
 pub struct Message {
     /// The same in each attempt.
     pub id: String,
     pub subject: String,
     pub body: String,
-    /// That of the body: `text`, `markdown`, `html` or `json`.
+    /// The format of the body: `text`, `markdown`, `html` or `json`.
     pub format: String,
-    /// The body for who takes only text.
+    /// The body for receivers that accept only plain text.
     pub text: String,
-    /// All that a template can name (docs/channels.md).
+    /// The fields available to templates (docs/channels.md).
     pub fields: Json,
     pub chart: Option<crate::attachment::Attachment>,
 }
 
-/// Whether a template can be read.
+/// Checks that a template parses.
 ///
 /// # Errors
 /// 42601, 54000.
@@ -63,10 +64,10 @@ pub fn check(source: &str) -> Result<()> {
     read.map_err(|e| Error::new(SqlState::SYNTAX_ERROR, format!("invalid template: {e}")))
 }
 
-/// What a template makes of these fields.
+/// Renders a template with these fields.
 ///
 /// # Errors
-/// 22023 for whatever goes wrong in it.
+/// 22023 for any rendering error.
 pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
     with_deep_stack(|| rendered(source, format, fields, None))?
 }
@@ -74,7 +75,7 @@ pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
 /// Renders the subject and the body of a template for each set of fields. Blocks while the templates run.
 ///
 /// # Errors
-/// XX000 without a thread. Each message has its own 22023.
+/// XX000 if no thread can be spawned. Each message can fail separately with 22023.
 pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<Result<(String, String)>>> {
     let render_one = |(template, fields): &(&Clauses, Json)| {
         let format = template.format.as_deref().unwrap_or("text");
@@ -89,7 +90,7 @@ pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<
 /// As [`render`] for plain text, with the filters and the formatter that `configure` adds.
 ///
 /// # Errors
-/// 22023 for whatever goes wrong in it.
+/// 22023 for any rendering error.
 pub fn render_with(source: &str, fields: &Json, configure: impl FnOnce(&mut Environment<'_>) + Send) -> Result<String> {
     with_deep_stack(|| {
         let mut environment = Environment::new();
@@ -106,7 +107,7 @@ fn with_deep_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T> {
     })
 }
 
-/// Escapes everything that a template prints, but for what its author wrote: the template's string literals, the
+/// Escapes everything that a template prints, except what its author wrote: the template's string literals, the
 /// annotations, the message, and values marked `safe`.
 fn escape_output(environment: &mut Environment<'_>, source: &str, fields: &Json, markup: Markup) {
     let mut from_rows = HashSet::new();
@@ -144,7 +145,7 @@ fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -
 }
 
 fn run_template<'a>(mut environment: Environment<'a>, source: &'a str, format: &str, fields: &Json) -> Result<String> {
-    // The only value that can be changed, and so be made to hold itself, which is printed for ever.
+    // A namespace is the only mutable value. It could be made to contain itself, and printing it would never end.
     environment.remove_global("namespace");
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_fuel(Some(FUEL));
@@ -161,7 +162,7 @@ fn run_template<'a>(mut environment: Environment<'a>, source: &'a str, format: &
     Ok(String::from_utf8_lossy(&out.0).into_owned())
 }
 
-/// All that is needed to word a notification, so that it can be worded again in a shorter form.
+/// The inputs for rendering a notification, kept so that it can be rendered again in a shorter form.
 #[derive(Clone, Debug, Default)]
 pub struct Wording {
     fields: Json,
@@ -249,7 +250,8 @@ impl Wording {
     }
 }
 
-/// The template of that name in this locale, else in its language, else without a locale, else any. None if it is gone with its alert.
+/// Finds the template of that name in this locale, else in its language, else without a locale, else any. `None` if it
+/// was dropped along with its alert.
 pub fn in_locale(catalog: &TenantCatalog, oid: u32, locale: &str) -> Result<Option<Object>> {
     let Some(named) = catalog.object(ObjectId(oid)) else { return Ok(None) };
     let all = catalog.objects_named(ObjectKind::Template, named.schema, &named.name);
@@ -270,7 +272,7 @@ fn fields(database: &str, n: &Notification) -> Json {
     let time = |us| {
         DateTime::from_timestamp_micros(us).map(|t| t.with_timezone(&zone).to_rfc3339_opts(SecondsFormat::Secs, true))
     };
-    // The worst first: a message may be cut.
+    // Worst first, because a message may be truncated.
     let mut instances = n.instances.iter().collect::<Vec<_>>();
     instances.sort_by_cached_key(|i| (std::cmp::Reverse(i.severity), json!(i.labels).to_string()));
     let instances = instances.into_iter().map(|instance| {

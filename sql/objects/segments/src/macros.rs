@@ -1,8 +1,8 @@
-//! Functions of ours that stand for a piece of SQL, which is put in their place before a query is planned: `segment()`,
-//! `segment_changes()` and `alert_rows()` in FROM, `in_segment()`, and `hop()`.
+//! Built-in functions that expand to SQL before a query is planned: `segment()`, `segment_changes()` and `alert_rows()`
+//! in FROM, `in_segment()`, and `hop()`.
 //!
-//! As any function they read with the rights of the session, also inside of a view. The name of a segment must be a literal: it decides
-//! which columns there are.
+//! Like any function, they read with the session's privileges, even inside a view. The name of a segment must be a
+//! literal, because it determines the columns.
 
 use std::ops::ControlFlow;
 
@@ -26,9 +26,9 @@ use sqlparser::ast::{
 use crate::refresh::segment::Segment;
 use crate::segment_bitmap::{LOAD, Members, TEST};
 
-/// Their names.
+/// The names of the macros.
 pub(crate) const NAMES: [&str; 5] = ["segment", "segment_changes", "alert_rows", "in_segment", "hop"];
-/// What stands for the nth argument in the text of a piece.
+/// The prefix of the placeholder for the nth argument in an expansion.
 const ARGUMENT: &str = "\u{2}argument ";
 
 pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
@@ -52,7 +52,7 @@ pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
     ),
 ]);
 
-/// Puts the pieces in, and answers the OIDs of the segments, charts and endpoints that they read.
+/// Expands the macros, and returns the OIDs of the segments, charts and endpoints that they read.
 ///
 /// # Errors
 /// 42883 for wrong arguments, 42P01, 42501.
@@ -80,7 +80,7 @@ impl VisitorMut for Pass<'_> {
     }
 
     fn pre_visit_select(&mut self, select: &mut ast::Select) -> ControlFlow<Error> {
-        // A column is called as the function that was written.
+        // The column is named after the original function.
         for item in &mut select.projection {
             if let ast::SelectItem::UnnamedExpr(Expr::Function(call)) = item
                 && let Some(name) = find_macro(&call.name)
@@ -199,7 +199,7 @@ impl Pass<'_> {
         ))
     }
 
-    /// The segment that the first argument names, if all of it may be read.
+    /// The segment that the first argument names, if the session may read all of it.
     fn segment(&mut self, function: &str, args: &[Option<Expr>]) -> Result<Object> {
         let Some(Some(Expr::Value(value))) = args.first() else { return Err(usage(function)) };
         let name = split_name(&value.clone().into_string().ok_or_else(|| usage(function))?)?;
@@ -208,7 +208,7 @@ impl Pass<'_> {
         let read = table.columns.iter().map(|column| column.id);
         authorize(&self.ctx.identity, Action::ReadColumns(table, &read.collect::<Vec<_>>()))?;
         derived::check_session(self.ctx, segment.def.id.0)?;
-        // The right was checked here, and not where the table is named: the plan is for this statement alone.
+        // The privilege is checked here and not at the table reference, so the plan must not be reused.
         self.ctx.mark_uncacheable();
         self.objects.push(segment.def.id.0);
         Ok(segment)
@@ -226,13 +226,13 @@ impl Pass<'_> {
     }
 }
 
-/// The starts of all windows that hold a time: they begin at each `slide`, and last for `size`.
+/// The starts of all windows that contain a time. Windows begin every `slide`, and last for `size`.
 fn hop() -> String {
     let (time, slide, size) = (argument(0), format!("{}::interval", argument(1)), argument(2));
     format!("generate_series(time_bucket({slide}, {time} - {size}::interval) + {slide}, {time}, {slide})")
 }
 
-/// The names of a function's arguments, and how many it needs.
+/// The names of a function's arguments, and how many are required.
 fn signature(function: &str) -> (&'static [&'static str], usize) {
     match function {
         "segment" => (&["name", "version"], 1),
@@ -274,7 +274,7 @@ fn argument(n: usize) -> String {
     ident(&format!("{ARGUMENT}{n}"))
 }
 
-/// The piece with the arguments in their places.
+/// Substitutes the arguments into an expansion.
 fn filled<T: VisitMut>(mut piece: T, args: &[Option<Expr>]) -> T {
     let _: ControlFlow<()> = walk::expressions_mut(&mut piece, |expr| {
         if let Expr::Identifier(name) = expr

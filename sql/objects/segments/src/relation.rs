@@ -31,7 +31,7 @@ use crate::refresh::incremental::Shape;
 use crate::refresh::segment::{CHANGE_COLUMNS, OWN_COLUMNS, Segment};
 use crate::segment::Membership;
 
-/// Makes or changes the tables of an object whose query has these columns. A new object gets the OID of its table.
+/// Creates or alters the tables of an object whose query has these columns. A new object gets the OID of its table.
 pub(crate) fn prepare(
     session: &mut Session,
     allowed: Allowed,
@@ -173,7 +173,7 @@ fn segment_table(ctx: &QueryContext, segment: &Object, mut traits: Vec<(String, 
     Ok(table)
 }
 
-/// Of the first so many columns.
+/// A primary key on the first `keys` columns.
 pub(crate) fn primary_key(table: &TableDef, keys: usize, segment: ObjectId) -> IndexDef {
     let column = |id| IndexColumn {
         key: IndexKey::Column(id),
@@ -199,10 +199,10 @@ pub(crate) fn primary_key(table: &TableDef, keys: usize, segment: ObjectId) -> I
     }
 }
 
-/// Before a commit: what the transaction has done to each static segment is its next version.
+/// Before a commit, records the transaction's changes to each static segment as its next version.
 ///
 /// # Errors
-/// Those of reading and writing its tables.
+/// Errors from reading and writing the segment's tables.
 pub(crate) async fn version_static_segments(ctx: &QueryContext, transaction: &mut Transaction) -> Result<()> {
     let (before, after) = transaction.before_and_after(&ctx.database.engine, ctx.identity.tenant)?;
     let ctx = Arc::new(ctx.with_snapshot(after, None));

@@ -1,7 +1,7 @@
-//! The members of a segment whose key is one integer, as a bitmap: what `in_segment` asks.
+//! The members of a segment with a single integer key, as a bitmap for `in_segment`.
 //!
-//! It is planned as `member_of((SELECT members(oid)), key)`. The subquery reads the segment once, which has to wait; the test of each
-//! key does not, so it may stand wherever an expression may.
+//! It is planned as `member_of((SELECT members(oid)), key)`. The subquery reads the segment once, asynchronously. The
+//! test of each key is synchronous, so it can appear in any expression.
 
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
@@ -41,15 +41,15 @@ use sightline_types::sql_type::SqlType;
 /// The names of the two functions.
 pub const LOAD: &str = "\u{2}members";
 pub(crate) const TEST: &str = "\u{2}member of";
-/// What a key takes at worst, when it is alone in its container and its bitmap.
+/// The worst-case size of a key, when it is alone in its container and its bitmap.
 const KEY_BYTES_MAX: usize = 128;
 /// Keys below this are held as plain bits: 8 MiB at most.
 const DENSE_BELOW: u64 = 1 << 26;
 
-/// A set of integers, by their bits.
+/// A set of integers, stored as bitmaps.
 #[derive(Debug)]
 pub(crate) struct Members {
-    /// A bit for each key from 0 on, as far as there are keys below [`DENSE_BELOW`].
+    /// One bit per key from 0, sized to cover the keys below [`DENSE_BELOW`].
     dense: Vec<u64>,
     sparse: RoaringTreemap,
     _memory: MemoryReservation,
@@ -59,7 +59,7 @@ pub(crate) struct Members {
 pub(crate) type Loaded = Mutex<HashMap<i64, Arc<Members>>>;
 
 impl Members {
-    /// Whether keys of this type can be held so.
+    /// Whether the set can hold keys of this type.
     pub(crate) fn hold(ty: &SqlType) -> bool {
         matches!(ty, SqlType::SmallInt | SqlType::Integer | SqlType::BigInt)
     }
@@ -79,21 +79,21 @@ impl Members {
         Ok(Some(Members { dense, sparse, _memory: memory }))
     }
 
-    /// Those that the table of a segment has, whoever asks.
+    /// Reads all members from a segment's table, regardless of the current role.
     async fn of_segment(ctx: &Arc<QueryContext>, table: &TableDef) -> Result<Members> {
         let sql = format!("SELECT {} FROM {}", ident(&table.columns[0].name), ident(&plain_name(table.id)));
         let rows = run(ctx, plan_query(ctx, &sightline_syntax::parser::query(&sql)?, &[])?, Vec::new()).await?;
         Members::of(ctx, rows).await?.ok_or_else(|| Error::internal("a segment has a key that is NULL"))
     }
 
-    /// So many bytes of the statement's memory.
+    /// Reserves `bytes` of the statement's memory.
     pub(crate) fn reserve(ctx: &QueryContext, bytes: usize) -> Result<MemoryReservation> {
         let memory = MemoryConsumer::new("members of a segment").register(&ctx.memory.pool());
         memory.try_grow(bytes).map_err(from_datafusion)?;
         Ok(memory)
     }
 
-    /// Takes these keys out, and answers the places of those that were not in.
+    /// Removes these keys, and returns the positions of those that were absent.
     pub(crate) fn remove(&mut self, keys: &[i64]) -> Vec<u32> {
         let mut was_in = |key: u64| match self.dense.get_mut((key / 64) as usize) {
             Some(word) => std::mem::replace(word, *word & !(1 << (key % 64))) != *word,
@@ -102,7 +102,7 @@ impl Members {
         (0..).zip(keys).filter(|(_, key)| !was_in(key.cast_unsigned())).map(|(place, _)| place).collect()
     }
 
-    /// Ascending, the negative ones last.
+    /// The keys in ascending order, but with the negative ones last.
     pub(crate) fn keys(&self) -> impl Iterator<Item = i64> {
         let bits = |(n, word): (u64, u64)| (0..64).filter(move |bit| word >> bit & 1 == 1).map(move |bit| n * 64 + bit);
         (0..)
@@ -125,7 +125,8 @@ impl Members {
     }
 }
 
-/// Adds small keys to plain bits, where their order costs nothing, and the others to a bitmap. Answers how many more bytes both take.
+/// Adds small keys to the dense bitset, which needs no sorting, and the others to the sparse bitmap. Returns the
+/// additional bytes used.
 fn add(keys: &[i64], dense: &mut Vec<u64>, sparse: &mut RoaringTreemap) -> usize {
     let (before, mut others) = (dense.len(), Vec::new());
     for key in keys.iter().map(|key| key.cast_unsigned()) {
@@ -150,7 +151,7 @@ fn add(keys: &[i64], dense: &mut Vec<u64>, sparse: &mut RoaringTreemap) -> usize
     bytes
 }
 
-/// What [`LOAD`] does.
+/// The implementation of [`LOAD`].
 async fn load(ctx: &Arc<QueryContext>, oid: i64) -> Result<()> {
     let table = u32::try_from(oid).ok().and_then(|oid| ctx.snapshot.tables.get(&TableId(oid)));
     let table = &table.ok_or_else(|| Error::internal("a segment is missing"))?.def;

@@ -1,4 +1,4 @@
-//! What `sys` tells of segments and materialized views, and of their refreshes.
+//! The `sys` relations for segments, materialized views and their refreshes.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
@@ -104,7 +104,7 @@ fn matviews_refresh(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     })
 }
 
-/// The columns that both have, from the trigger on.
+/// The columns that segments and materialized views share, starting at the trigger.
 fn refreshing(ctx: &QueryContext, object: &Object, job: &Job) -> Result<Vec<Value>> {
     let (def, refreshed) = (&object.def, state::<Refreshed>(&ctx.snapshot, object.def.id)?);
     let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
@@ -114,7 +114,7 @@ fn refreshing(ctx: &QueryContext, object: &Object, job: &Job) -> Result<Vec<Valu
     });
     let (mode, reason) = shape.unwrap_or_else(|e| Shape::Whole(e.message().to_string())).explained();
     let at = refreshed.as_ref().map(|refreshed| refreshed.at);
-    // A REFRESH by hand since has mended it.
+    // A later manual REFRESH clears the failure.
     let failed = last_run(job).filter(|run| run.status.is_failure() && run.started_at >= at);
     let held = def.kind == ObjectKind::Segment && object.option("max_change").is_some();
     let health = match failed.map(|run| run.sqlstate.as_deref()) {

@@ -23,7 +23,7 @@ pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
          version can be read, and fails otherwise.",
 )]);
 
-/// The present version of a segment; or the one that is given, if it can be read.
+/// The current version of a segment, or the given version if it can be read.
 fn segment_version(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let oid = args[0].text().map_or(Ok(args[0].oid().unwrap_or_default()), |name| names::regclass_in(ctx, name))?;
     let def = ctx.snapshot.catalog.object(ObjectId(oid)).filter(|def| def.kind == ObjectKind::Segment);

@@ -117,7 +117,7 @@ impl ObjectHandler for ViewHandler {
 async fn run_statement(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
     let (ctx, kind) = (session.context()?, ObjectKind::MaterializedView);
     match &statement.verb {
-        // Tools know a segment as a materialized view.
+        // Client tools see a segment as a materialized view.
         Verb::Refresh { name, with_data: true, .. } | Verb::Comment { name, .. }
             if find(&ctx, kind, name).is_err() && find(&ctx, ObjectKind::Segment, name).is_ok() =>
         {
@@ -146,6 +146,6 @@ fn discard_rows(session: &mut Session, ctx: &QueryContext, def: &ObjectDef) -> R
         remove(&ctx.snapshot, &RecordKey::first(RecordKind::State, def.id)),
         Op::PutObject(def.clone()),
     ];
-    // The last makes a new catalog, and so an end of the plans that would read it.
+    // The last operation creates a new catalog version, which invalidates the plans that read the view.
     session.apply(authorize(&ctx.identity, Action::UseObject(def))?, ops)
 }

@@ -49,7 +49,7 @@ struct Evaluation<'a> {
     alert: &'a Object,
     t: i64,
     rule: Rule,
-    /// The alert follows changes, so what it saw last was true until now.
+    /// The alert is triggered by changes, so its last observation has held until now.
     unchanged: bool,
     after_outage: bool,
     /// The instances that have no transition yet.
@@ -133,7 +133,7 @@ impl Evaluation<'_> {
 }
 
 impl AlertStatus {
-    /// What becomes of each instance that there is or was.
+    /// Computes the transition of each current or previous instance.
     pub(crate) fn advance(
         &self,
         alert: &Object,
@@ -158,7 +158,7 @@ impl AlertStatus {
             transitions: Vec::new(),
         };
 
-        // A statement that is wrong does not get right by waiting.
+        // Waiting does not fix an invalid statement.
         let pending_us = if observed.is_err_and(|e| e.code().as_str().starts_with("42")) { 0 } else { rule.pending_us };
         let on_no_rows =
             if alert.says("missing", "fire") && on_no_data == Fallback::Keep { Fallback::Firing } else { on_no_data };

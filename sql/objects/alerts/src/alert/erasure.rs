@@ -10,7 +10,8 @@ use sightline_types::ids::ObjectId;
 
 use super::AlertStatus;
 
-/// Clears the labels and values of the instances that have a mention. The instances stay, so that their incidents get resolved.
+/// Clears the labels and values of the instances that mention the person. The instances stay, so that their incidents
+/// get resolved.
 ///
 /// # Errors
 /// XX001 if the alert's record is damaged.

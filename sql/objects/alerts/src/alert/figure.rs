@@ -1,7 +1,7 @@
-//! What the mails of an alert show: the chart that it names, or else how its number has come to cross the threshold.
+//! The chart in an alert's emails: the one that the alert names, or else a plot of its value crossing the threshold.
 //!
-//! The last values of each instance are remembered in memory only. They are no state: nothing is decided by them, an evaluation that
-//! changes nothing writes nothing, and after a start the first pictures are shorter.
+//! The recent values of each instance are kept in memory only. They are not durable state: no decision depends on them,
+//! an evaluation that changes nothing writes nothing, and the first charts after a restart cover less time.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -23,10 +23,10 @@ use sqlparser::ast::{Expr, SelectItem};
 use super::observe::Observed;
 use super::{ERROR, NO_DATA, own_labels};
 
-/// So many values of an instance, and so many instances of a node: 20 MB.
+/// The maximum number of values per instance, and of instances per node: 20 MB in total.
 const VALUES_MAX: usize = 64;
 const TRACES_MAX: usize = 16_384;
-/// The instances in one picture.
+/// The maximum number of instances in one chart.
 const SHOWN_MAX: usize = 8;
 
 /// Times and values, by tenant, fingerprint and column.
@@ -41,7 +41,7 @@ struct Threshold {
     severity: Option<Severity>,
 }
 
-/// Notes the values of an evaluation, if a mail may come to show them.
+/// Records the values of an evaluation, if an email may show them later.
 pub(super) fn remember(ctx: &QueryContext, alert: &Object, observed: &Observed, t: i64) {
     let mut channels = alert
         .clauses
@@ -56,7 +56,7 @@ pub(super) fn remember(ctx: &QueryContext, alert: &Object, observed: &Observed, 
     for (fingerprint, row) in &observed.rows {
         let Some((column, value)) = measure(&thresholds, &row.values) else { continue };
         let trace = traces.entry((ctx.identity.tenant, fingerprint.clone(), column.clone())).or_default();
-        // An evaluation that lost a race is made again.
+        // An evaluation that lost a race is retried.
         trace.retain(|(at, _)| *at < t);
         trace.drain(..(trace.len() + 1).saturating_sub(VALUES_MAX));
         trace.push_back((t, value));
@@ -66,7 +66,7 @@ pub(super) fn remember(ctx: &QueryContext, alert: &Object, observed: &Observed, 
     }
 }
 
-/// Makes room for a quarter more. The tenants that have the most give up their oldest.
+/// Frees a quarter of the capacity. The tenants with the most traces lose their oldest ones.
 fn evict(traces: &mut HashMap<Traced, VecDeque<(i64, f64)>>) {
     let mut all = Vec::from_iter(traces.drain());
     all.sort_by_key(|((tenant, ..), trace)| (tenant.0, std::cmp::Reverse(trace.back().map(|(at, _)| *at))));
@@ -76,7 +76,7 @@ fn evict(traces: &mut HashMap<Traced, VecDeque<(i64, f64)>>) {
     traces.extend(ranked.into_iter().take(TRACES_MAX * 3 / 4).map(|(_, trace)| trace));
 }
 
-/// None if it has no number to show.
+/// The chart for a notification, or `None` if there is no number to plot.
 pub(super) fn figure(ctx: &QueryContext, alert: &Object, notification: &Notification) -> Option<Figure> {
     let mut shown = Vec::from_iter(
         notification.instances.iter().filter(|instance| ![NO_DATA, ERROR].contains(&instance.fingerprint.as_str())),
@@ -95,7 +95,7 @@ pub(super) fn figure(ctx: &QueryContext, alert: &Object, notification: &Notifica
             .map(|(name, value)| (name.to_string(), value.to_string())),
     );
     if let Some(chart) = &alert.clauses.chart {
-        // Its parameters are labels of the same names, with or without `p_` in front.
+        // The chart's parameters come from labels of the same name, with or without the prefix `p_`.
         let label =
             |name: &str| worst.labels.get(name).or_else(|| worst.labels.get(name.strip_prefix("p_")?)).map(plain);
         let object = Object::by_oid(&ctx.snapshot.catalog, chart.oid).ok()?;
@@ -122,14 +122,14 @@ fn plain(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_string)
 }
 
-/// The values of its key.
+/// The display name of an instance: its key values.
 fn name(alert: &Object, instance: &Reported) -> String {
     let fixed = own_labels(alert);
     Vec::from_iter(instance.labels.iter().filter(|(name, _)| !fixed.contains_key(*name)).map(|(_, value)| plain(value)))
         .join(", ")
 }
 
-/// The first number that has a threshold, or else the first.
+/// The first numeric value that has a threshold, or else the first numeric value.
 fn measure<'a>(thresholds: &[Threshold], values: &'a Fields) -> Option<(&'a String, f64)> {
     let judged = thresholds.iter().filter_map(|threshold| values.get_key_value(&threshold.column));
     judged.chain(values).find_map(|(column, value)| Some((column, value.as_f64()?)))

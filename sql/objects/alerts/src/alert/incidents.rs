@@ -22,7 +22,7 @@ use sightline_types::object_kind::ObjectKind;
 use super::route::{News, build_notifications};
 use super::{AlertStatus, Transition, own_labels};
 
-/// The record that says the incidents were closed. It holds the LABELS that the instances still have.
+/// The key of the record that marks the incidents as closed. It holds the LABELS that the instances still have.
 fn closed_key(object: ObjectId) -> RecordKey {
     RecordKey { kind: RecordKind::State, object, name: "closed".to_string() }
 }
@@ -59,7 +59,7 @@ fn close(
     Ok(all)
 }
 
-/// Queues notifications. Those of a channel in `dropped` outlive it, if its receiver tracks incidents.
+/// Queues notifications. Those for a channel in `dropped` outlive the channel, if its receiver tracks incidents.
 fn queue(
     snapshot: &TenantSnapshot,
     notifications: Vec<(u32, Notification)>,
@@ -110,7 +110,7 @@ pub(crate) fn close_changed(ctx: &QueryContext, old: &Object, new: &Object) -> R
     Ok(queue(&ctx.snapshot, notifications, &BTreeSet::new())?.into_iter().chain(closed).collect())
 }
 
-/// After [`close_changed`], gives the instances their new labels and has those that still fire reported again.
+/// After [`close_changed`], relabels the instances and marks those that still fire to be reported again.
 pub(super) fn reopen(snapshot: &TenantSnapshot, object: &Object, status: &mut AlertStatus) -> Result<Option<Op>> {
     let key = closed_key(object.def.id);
     let Some(record) = snapshot.records.get(&key) else { return Ok(None) };

@@ -62,7 +62,7 @@ impl ObjectHandler for AlertHandler {
         BASE_LEVEL
     }
 
-    /// Only its silences: the first evaluation finds the instances again.
+    /// Exports only the silences: the first evaluation rediscovers the instances.
     fn export_state(&self, ctx: &QueryContext, alert: &Object) -> Result<DumpedState> {
         let silences = list_silences(ctx, alert.def.id)?;
         Ok(DumpedState::new(DUMPED_SILENCES, Some(silences).filter(|all| !all.is_empty())))

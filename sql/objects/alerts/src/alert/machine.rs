@@ -1,79 +1,80 @@
-//! The life of one instance of an alert, as a pure function: [`next`]. All that it reads is in [`Phase`], which is durable, so that a
-//! restart changes nothing. Times are microseconds since 1970, durations microseconds.
+//! The state machine of one alert instance, as a pure function: [`next`]. All its state is in [`Phase`], which is
+//! durable, so a restart has no effect. Times are microseconds since 1970, and durations are microseconds.
 
 use serde::{Deserialize, Serialize};
 use sightline_types::alert::{Event, Severity};
 
-/// Where an instance stands; the later the worse.
+/// The state of an instance, ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
-    /// Such an instance is not remembered.
+    /// Instances in this state are not stored.
     #[default]
     Ok,
     Resolved,
-    /// True, but not yet for as long as FOR says.
+    /// The condition is true, but the FOR period has not elapsed.
     Pending,
-    /// False, but not yet for as long as KEEP FIRING FOR says.
+    /// The condition is false, but the KEEP FIRING FOR period has not elapsed.
     Recovering,
     Firing,
 }
 
-/// What an evaluation has found of an instance.
+/// The result of an evaluation for one instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Input {
     True(Severity),
     False,
-    /// Others have a row, and it has none.
+    /// Other instances have a row, but this one has none.
     Missing,
-    /// There are no rows at all, or the query has failed.
+    /// The query returned no rows or failed.
     Unknown,
 }
 
-/// What an alert says of time.
+/// The timing settings of an alert.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
     pub pending_us: i64,
     pub keep_us: i64,
     pub repeat_us: i64,
-    /// After so many evaluations without its row a pending instance is over, and with `resolves_missing` one that fires.
+    /// A pending instance ends after this many evaluations without its row. With `resolves_missing`, so does a firing
+    /// one.
     pub missing_evals: u32,
     pub resolves_missing: bool,
     pub resolved_retention_us: i64,
 }
 
-/// All that the machine knows of an instance.
+/// The full state of an instance in the state machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phase {
     pub state: State,
     pub severity: Severity,
-    /// The highest of this episode: who was told of that is told of its end.
+    /// The highest severity of this episode. Routes that were notified at that severity are notified of its end.
     pub peak: Severity,
     /// When this episode began.
     pub active_since: i64,
     pub fired_at: Option<i64>,
     pub last_true_at: i64,
-    /// When it last was as severe as `severity` says.
+    /// When the instance was last observed at `severity`.
     pub last_severe_at: i64,
-    /// It was last found less severe than that.
+    /// Whether the last observation was less severe than `severity`.
     pub eases: bool,
     pub last_event_at: Option<i64>,
-    /// Evaluations in a row without its row.
+    /// The number of consecutive evaluations without its row.
     pub missing: u32,
-    /// Somebody has acknowledged it: nothing is repeated until then.
+    /// When the acknowledgement expires. No notification is repeated before then.
     pub acked_until: Option<i64>,
 }
 
-/// What became of an instance.
+/// The result of one step of the state machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
     pub phase: Phase,
     pub event: Option<Event>,
-    /// For the history, where the states do not tell.
+    /// The reason to record in the history, if the states alone do not explain the transition.
     pub reason: Option<&'static str>,
 }
 
-/// What becomes of an instance by an evaluation at `t`.
+/// Advances an instance by an evaluation at `t`.
 pub fn next(phase: Phase, input: Input, t: i64, rule: &Rule) -> Step {
     let missing = match input {
         Input::Missing => phase.missing.saturating_add(1),
@@ -100,7 +101,7 @@ pub fn next(phase: Phase, input: Input, t: i64, rule: &Rule) -> Step {
     }
 }
 
-/// What becomes of an instance whose alert has other keys from now on.
+/// Ends an instance because the key columns of its alert have changed.
 pub fn orphaned(phase: Phase, t: i64) -> Step {
     let reason = Some("definition");
     if phase.fires() { resolved(phase, t, reason) } else { Step { reason, ..quiet(Phase::default()) } }
@@ -121,7 +122,7 @@ fn firing(before: Phase, severity: Severity, t: i64, rule: &Rule) -> Step {
         return told(Phase { acked_until: None, ..as_found }, Event::Escalated, t);
     }
     if severity < phase.severity && t - phase.last_severe_at >= rule.keep_us {
-        // Few are told of it, so it does not put off the next repetition.
+        // Few routes receive this event, so it does not postpone the next repeat.
         return Step { event: Some(Event::Deescalated), ..quiet(as_found) };
     }
     let phase = if severity == phase.severity { as_found } else { phase };
@@ -150,13 +151,13 @@ impl Phase {
         matches!(self.state, State::Firing | State::Recovering)
     }
 
-    /// After a long time in which nobody looked, FOR counts anew.
+    /// Restarts the FOR period after a long gap between evaluations.
     #[must_use]
     pub fn after_outage(self, t: i64) -> Phase {
         if self.state == State::Pending { Phase { active_since: t, ..self } } else { self }
     }
 
-    /// What it was when it was last looked at it has been until `t`: an alert that follows changes would have been told otherwise.
+    /// Extends the last observation to `t`: any change in between would have triggered a change-driven alert.
     #[must_use]
     pub fn unchanged_until(self, t: i64) -> Phase {
         let last_severe_at = if self.eases { self.last_severe_at } else { t };
@@ -167,7 +168,7 @@ impl Phase {
         }
     }
 
-    /// When time alone changes it.
+    /// When the passage of time alone next changes the phase.
     pub fn deadline(&self, rule: &Rule) -> Option<i64> {
         match self.state {
             State::Ok => None,
@@ -188,7 +189,7 @@ impl Phase {
 }
 
 impl State {
-    /// As it is shown.
+    /// The display name.
     pub fn name(self) -> &'static str {
         match self {
             State::Ok => "ok",

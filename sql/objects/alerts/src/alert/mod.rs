@@ -1,10 +1,10 @@
 //! One evaluation of an alert.
 //!
-//! 1. `observe` runs its query, and finds each row true or false.
-//! 2. `AlertStatus::advance` takes each instance through the [`machine`]. An error, no data, and no data for one key are
-//!    *health instances* of their own, so that they change no other instance.
-//! 3. `route` makes notifications of the events, but for those that are silenced or inhibited (`silence`).
-//! 4. The new standing, its history and the notifications are operations of one transaction, with the end of the run.
+//! 1. `observe` runs the query and classifies each row as true or false.
+//! 2. `AlertStatus::advance` steps each instance through the [`machine`]. An error, no data, and no data for one key
+//!    are separate *health instances*, so that they affect no other instance.
+//! 3. `route` turns the events into notifications, unless they are silenced or inhibited (`silence`).
+//! 4. The new status, its history and the notifications commit in one transaction with the end of the run.
 
 mod advance;
 pub mod erasure;
@@ -43,26 +43,26 @@ use self::observe::Observed;
 
 pub use sightline_channels::outbox::Fields;
 
-/// The fingerprints of health instances. That of no data for one key is [`KEY_NO_DATA`] and the key's fingerprint.
+/// The fingerprints of health instances. For no data on one key, it is [`KEY_NO_DATA`] plus the key's fingerprint.
 const NO_DATA: &str = "nodata";
 const KEY_NO_DATA: &str = "nodata:";
 const ERROR: &str = "error";
-/// What fires is told again so often, unless REPEAT says else: four hours, as Alertmanager does.
+/// The default REPEAT interval for firing instances: four hours, as in Alertmanager.
 const REPEAT_US: i64 = 4 * 3_600_000_000;
-/// An alert that waits for changes looks so often whether an error, a silence or an inhibition is over.
+/// How often a change-driven alert checks whether an error, a silence or an inhibition has ended.
 pub(crate) const RECHECK_US: i64 = 30_000_000;
-/// An alert has at most as many instances as so many answers of its query may have rows.
+/// An alert keeps at most this many times `max_instances` instances.
 const RESULTS_KEPT: usize = 4;
 
-/// Where an alert stands: its record.
+/// The stored status of an alert.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct AlertStatus {
-    /// The time of the evaluation that wrote it, and when the next was to be.
+    /// The time of the evaluation that wrote it, and when the next one was due.
     pub(crate) at: i64,
     due: Option<i64>,
-    /// The columns that its instances are told apart by.
+    /// The columns that identify an instance.
     key: Vec<String>,
-    /// All that are not ok, by fingerprint.
+    /// The instances that are not ok, by fingerprint.
     pub(crate) instances: BTreeMap<String, Instance>,
     /// The labels of the keys that had a row in the last evaluation with rows, if a missing key fires.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -75,17 +75,17 @@ pub(crate) struct Instance {
     pub(crate) phase: Phase,
     pub(crate) labels: Fields,
     pub(crate) values: Fields,
-    /// Who has acknowledged it, when, and what he said.
+    /// Who acknowledged it, when, and with what comment.
     pub(crate) ack: Option<(String, i64, Option<String>)>,
-    /// It tells of no data or an error that is not to make the alert fire.
+    /// Whether it reports no data or an error without making the alert fire.
     pub(crate) informs: bool,
-    /// That it fires was sent in this episode.
+    /// Whether a firing notification was sent in this episode.
     told: bool,
-    /// That it fires was suppressed, and is to be sent when that ends.
+    /// Whether a firing notification was suppressed, and must be sent when the suppression ends.
     owed: bool,
 }
 
-/// What an evaluation has made of an instance.
+/// The effect of an evaluation on one instance.
 #[derive(Debug)]
 pub(crate) struct Transition {
     pub(crate) fingerprint: String,
@@ -95,21 +95,21 @@ pub(crate) struct Transition {
     pub(crate) reason: Option<&'static str>,
 }
 
-/// What an evaluation comes to.
+/// The result of an evaluation.
 pub(crate) struct Evaluated {
     pub(crate) ops: Vec<Op>,
-    /// When it is due even if nothing changes.
+    /// When the next evaluation is due even if nothing changes.
     pub(crate) wake_at: Option<i64>,
-    /// Fingerprints of what has begun to fire.
+    /// The fingerprints of the instances that have started firing.
     pub(crate) fired: BTreeSet<String>,
     /// How many instances have each event, for the log.
     pub(crate) events: BTreeMap<Event, usize>,
 }
 
-/// Works out what follows from what the query has answered.
+/// Computes the effects of a query result.
 ///
 /// # Errors
-/// XX001 if a record is damaged; an error of the query is a finding.
+/// XX001 if a record is damaged. A query error is an input, not a failure of this function.
 pub(crate) fn evaluate(
     ctx: &Arc<QueryContext>,
     alert: &Object,
@@ -134,7 +134,7 @@ pub(crate) fn evaluate(
         bound(alert, &mut instances)?;
     }
     let recheck = (observed.is_err() || instances.values().any(|i| i.owed)).then_some(t + RECHECK_US);
-    // A deadline that has passed without effect must not make it run in a circle.
+    // A deadline that has passed without effect must not cause a busy loop.
     let deadline = |i: &Instance| i.phase.deadline(&rule).map(|at| if at > t { at } else { t + RECHECK_US });
     let forgetting = instances.iter().filter_map(|(fingerprint, i)| advance::forget_at(alert, fingerprint, i));
     let wake_at = instances.values().filter_map(deadline).chain(recheck).chain(forgetting.filter(|at| *at > t)).min();
@@ -147,7 +147,7 @@ pub(crate) fn evaluate(
     Ok(Evaluated { ops, wake_at, fired, events })
 }
 
-/// Keys that come and go must not let the record grow for ever.
+/// Limits the number of instances, so that key churn cannot grow the record without bound.
 fn bound(alert: &Object, instances: &mut BTreeMap<String, Instance>) -> Result<()> {
     let most = RESULTS_KEPT * alert.number::<usize>("max_instances").unwrap_or_default();
     if instances.len() > most {
@@ -161,7 +161,8 @@ fn bound(alert: &Object, instances: &mut BTreeMap<String, Instance>) -> Result<(
     Ok(())
 }
 
-/// The operation which notes that a notification was suppressed after all, so that its instances are told of when that ends.
+/// Returns the operation that marks a queued notification as suppressed, so that its instances are reported when the
+/// suppression ends.
 pub(crate) fn owe(snapshot: &TenantSnapshot, notification: &Notification) -> Result<Op> {
     let alert = ObjectId(notification.object);
     let mut standing: AlertStatus = state(snapshot, alert)?.unwrap_or_default();
@@ -190,18 +191,18 @@ fn own_labels(alert: &Object) -> Fields {
     fields(alert.clauses.labels.as_deref())
 }
 
-/// What LABELS or ANNOTATIONS say.
+/// Converts LABELS or ANNOTATIONS to fields.
 pub(crate) fn fields(pairs: Option<&[(String, String)]>) -> Fields {
     pairs.into_iter().flatten().map(|(key, value)| (key.clone(), value.as_str().into())).collect()
 }
 
 impl AlertStatus {
-    /// Where an alert stands in the statement's snapshot.
+    /// Loads the status of an alert from the statement's snapshot.
     pub(crate) fn of(ctx: &QueryContext, alert: &Object) -> Result<AlertStatus> {
         Ok(state(&ctx.snapshot, alert.def.id)?.unwrap_or_default())
     }
 
-    /// The time of the next evaluation: it never goes back, though a run by hand may have overtaken one of the grid.
+    /// The time of the next evaluation. It is monotonic, even if a manual run has overtaken a scheduled one.
     pub(crate) fn time_after(&self, ctx: &QueryContext) -> i64 {
         ctx.now_us.max(self.at + 1)
     }
@@ -227,7 +228,7 @@ impl Transition {
         Transition { fingerprint: fingerprint.to_string(), from, instance, event, reason }
     }
 
-    /// Neither a repetition nor that a resolved instance is forgotten is news.
+    /// Whether the transition belongs in the history. Repeats and the expiry of a resolved instance do not.
     fn is_history(&self) -> bool {
         let (from, to) = (self.from, self.instance.phase);
         (from.state, from.severity) != (to.state, to.severity) && (from.state, to.state) != (State::Resolved, State::Ok)
@@ -262,7 +263,7 @@ pub(crate) fn health_of(fingerprint: &str) -> Option<&'static str> {
     [NO_DATA, ERROR].into_iter().find(|cause| fingerprint.split(':').next() == Some(cause))
 }
 
-/// The event by which an instance begins to fire.
+/// The event that an instance raises when it starts firing.
 fn onset(fingerprint: &str) -> Event {
     match health_of(fingerprint) {
         Some(NO_DATA) => Event::NoData,
@@ -276,7 +277,7 @@ pub(crate) fn eval_id(alert: u32, t: i64) -> String {
     identity(&(alert, t))
 }
 
-/// The id of the time from when an instance is true until it is resolved.
+/// The id of an episode: the period from when an instance becomes true until it is resolved.
 pub(crate) fn episode_id(alert: u32, fingerprint: &str, phase: &Phase) -> String {
     identity(&(alert, fingerprint, phase.active_since))
 }

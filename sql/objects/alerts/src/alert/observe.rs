@@ -1,4 +1,4 @@
-//! Runs the query of an alert, and reads its rows as labels, values and a verdict.
+//! Runs the query of an alert, and converts each row to labels, values and a condition result.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -24,19 +24,19 @@ use sqlparser::ast::Expr;
 use super::machine::Input;
 use super::own_labels;
 
-/// Without KEYED BY columns whose names begin so are the key, as in GreptimeDB.
+/// Without KEYED BY, the columns with this prefix form the key, as in GreptimeDB.
 const LABEL: &str = "label_";
 
 const UNKNOWN_LEVEL: &str = "-1";
 
-/// The most bytes of all rows as text: instances are in memory, and written by each evaluation.
+/// The size limit of all rows as text. Instances are held in memory and written by each evaluation.
 const BYTES_MAX: usize = 4 << 20;
-/// Below this a double has a number to the cent.
+/// Below this, a double is precise to the cent.
 const EXACT_MAX: f64 = 1e13;
 
-/// What the query has answered.
+/// The result of an alert's query.
 pub(crate) struct Observed {
-    /// The columns that tell rows apart, by name.
+    /// The names of the key columns.
     pub(super) key: Vec<String>,
     /// By fingerprint.
     pub(super) rows: BTreeMap<String, Row>,
@@ -45,11 +45,11 @@ pub(crate) struct Observed {
     compared: Vec<Vec<usize>>,
     /// The columns in which a NULL means no data, unless a WHEN is true.
     required: BTreeSet<usize>,
-    /// Each row as it came, with its fingerprint.
+    /// The original rows, each with its fingerprint.
     raw: Vec<(String, RecordBatch)>,
 }
 
-/// What is known of one key.
+/// The observation for one key.
 pub(super) struct Row {
     pub(super) labels: Fields,
     pub(super) values: Fields,
@@ -57,7 +57,8 @@ pub(super) struct Row {
     pub(super) input: Input,
 }
 
-/// The query; with WHEN clauses it has one more column, the number of the first that is true, or else [`UNKNOWN_LEVEL`] if one is NULL.
+/// The query to run. WHEN clauses add a column with the index of the first true clause, or else [`UNKNOWN_LEVEL`] if
+/// one is NULL.
 pub(crate) fn query(alert: &Object) -> Result<String> {
     let query = require_query(alert)?;
     let Some(levels) = &alert.clauses.levels else { return Ok(query.to_string()) };
@@ -77,7 +78,7 @@ fn find_compared(condition: &str, columns: &[Column]) -> Result<Vec<usize>> {
     Ok(if condition.to_ascii_lowercase().contains("'nan'") { Vec::new() } else { found })
 }
 
-/// The columns that a condition reads without saying what their NULL means.
+/// The columns that a condition reads without handling NULL.
 fn find_required(condition: &str, columns: &[Column]) -> Result<BTreeSet<usize>> {
     let condition = parser::parse_expr(condition)?;
     let mut required = list_named(&condition, columns);
@@ -124,10 +125,10 @@ fn list_named(expr: &Expr, columns: &[Column]) -> BTreeSet<usize> {
 }
 
 impl Observed {
-    /// Plans the query; there are no rows yet.
+    /// Plans the query without running it.
     ///
     /// # Errors
-    /// Those of planning; 42703 if KEYED BY names a column that it has not.
+    /// Planning errors; 42703 if KEYED BY names a column that the query lacks.
     pub(crate) fn planned(ctx: &Arc<QueryContext>, alert: &Object) -> Result<(Observed, Planned)> {
         let planned = plan_query(ctx, &parser::query(&query(alert)?)?, &[])?;
         let columns = planned.columns[..planned.columns.len() - usize::from(alert.clauses.levels.is_some())].to_vec();
@@ -156,12 +157,12 @@ impl Observed {
     /// Runs the query.
     ///
     /// # Errors
-    /// Its own; 21000 for two rows of one key, 54000 for too many: no row is passed over in silence.
+    /// The query's errors; 21000 for two rows with one key; 54000 for too many rows. No row is silently skipped.
     pub(crate) async fn of(ctx: &Arc<QueryContext>, alert: &Object) -> Result<Observed> {
         alert.check_reads(ctx, &query(alert)?)?;
         let (mut observed, planned) = Observed::planned(ctx, alert)?;
         let most: usize = alert.number("max_instances").unwrap_or_default();
-        // All rows are one instance: one is enough to know, unless DO is to see them.
+        // All rows form one instance, so one row is enough unless DO needs them all.
         let as_one = observed.key.is_empty() && alert.clauses.levels.is_none();
         let (types, mut bytes) = (planned.columns.clone(), 0);
         let mut batches = run(ctx, planned, Vec::new()).await?;
@@ -196,7 +197,7 @@ impl Observed {
         Ok(observed)
     }
 
-    /// A row of these values in JSON, and its fingerprint, which hangs on the alert's OID and the key alone.
+    /// Builds a row from JSON values. Its fingerprint depends only on the alert's OID and the key.
     fn row(&self, alert: &Object, texts: &[String]) -> (String, Row) {
         let has_nan = |columns: &Vec<usize>| columns.iter().any(|column| texts[*column].trim_matches('"') == "NaN");
         let level = texts.last().map_or("", String::as_str);
@@ -210,9 +211,10 @@ impl Observed {
         };
         let (mut row, mut key) = (Row { labels: own_labels(alert), values: Fields::new(), input }, BTreeMap::new());
         for (Column { name, .. }, text) in self.columns.iter().zip(texts) {
-            // A number beyond a double stays a text; so does what is nested too deep to be read again inside of a record.
+            // A number outside the range of a double stays text, as does a value nested too deeply to be parsed back
+            // from a record.
             let flat = text.matches(['[', '{']).count() < 100 || text.starts_with('"');
-            // That holds for digits too: two keys of twenty must not look alike.
+            // So does a number with too many digits: two 20-digit keys must not look alike.
             let rounded =
                 |value: &serde_json::Value| value.as_f64().is_some_and(|n| value.is_f64() && n.abs() >= EXACT_MAX);
             let value = serde_json::from_str(text)
@@ -229,7 +231,7 @@ impl Observed {
         (identity(&(alert.def.id.0, key)), row)
     }
 
-    /// Whether there is nothing to judge at all. A keyed row that cannot be judged is no data for its key only.
+    /// Whether there is no data at all. A keyed row with an unknown result means no data for its key only.
     pub(super) fn is_empty(&self) -> bool {
         self.rows.values().all(|row| self.key.is_empty() && row.input == Input::Unknown)
     }
@@ -252,7 +254,7 @@ impl Observed {
         self.raw.len() as u64
     }
 
-    /// What `alert_rows()` answers: the rows of these instances.
+    /// The result of `alert_rows()`: the rows of these instances.
     pub(crate) fn given(&self, fingerprints: &BTreeSet<String>) -> Result<TransientRelation> {
         let rows = self.raw.iter().filter(|(of, _)| fingerprints.contains(of)).map(|(_, row)| row.clone());
         TransientRelation::of_query(ALERT_ROWS, &self.columns, rows.collect(), None)

@@ -1,4 +1,4 @@
-//! From the events of an evaluation to notifications: one for each channel, event and group.
+//! Turns the events of an evaluation into notifications: one for each channel, event and group.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,14 +18,14 @@ use super::figure::figure;
 use super::silence::Suppressors;
 use super::{Transition, episode_id, fields, health_of, onset};
 
-/// An event of an instance, and what keeps it from being sent.
+/// An event of an instance, and what suppresses it, if anything.
 pub(super) struct News<'a> {
     pub(super) of: &'a Transition,
     pub(super) event: Event,
     pub(super) suppressed_by: Option<String>,
 }
 
-/// Queues what is to be sent, notes what is suppressed, and remembers both in the instances.
+/// Queues notifications, records the suppressed ones, and marks both in the instances.
 pub(super) fn route(
     ctx: &Arc<QueryContext>,
     alert: &Object,
@@ -67,7 +67,7 @@ pub(super) fn build_notifications(
     let mut grouped = BTreeMap::new();
     for News { of, event, suppressed_by } in news.iter().filter(|news| takes(route, news, of_schedule)) {
         let resolved = *event == Event::Resolved;
-        // An incident that was opened on the other side must be closed there.
+        // An incident that was opened at the receiver must be closed there.
         let suppressed_by = suppressed_by.as_ref().filter(|_| !(stateful && resolved && of.instance.told));
         let group = by
             .iter()
@@ -146,7 +146,7 @@ fn takes(route: &Route, News { of, event, suppressed_by: _ }: &News<'_>, of_sche
         }
         None => event != Event::Deescalated,
     };
-    // A route that was not sent "no data" has no use for its end.
+    // A route that did not receive "no data" does not need its resolution.
     let opened = *event != Event::Resolved || !of.instance.informs || lists(onset(&of.fingerprint));
     lists(*event) && opened && route.min_severity.is_none_or(|least| severity >= least)
 }

@@ -19,7 +19,7 @@ use super::evaluate;
 use super::observe::Observed;
 use crate::command::perform_all;
 
-/// Unless it has a timeout, an alert's query may take as long as it is to the next evaluation, and no longer than this; microseconds.
+/// Without a timeout, an alert's query may run for the interval to the next evaluation, up to this many microseconds.
 const EVALUATION_US_MAX: i64 = 60_000_000;
 
 pub(super) async fn run_alert(database: &Arc<Database>, work: &Work) -> Result<Worked> {
@@ -33,8 +33,8 @@ pub(super) async fn run_alert(database: &Arc<Database>, work: &Work) -> Result<W
     Ok(worked)
 }
 
-/// Evaluates an alert with `now()` at the moment that the run stands for. If its query fails, that is what is committed; if its DO
-/// does, the evaluation is without it: people are told all the same.
+/// Evaluates an alert with `now()` set to the run's scheduled time. If the query fails, the failure is committed as the
+/// result. If DO fails, the evaluation commits without it, so that notifications are still sent.
 async fn evaluate_in_time(
     session: &mut Session,
     work: &Work,
@@ -47,7 +47,7 @@ async fn evaluate_in_time(
         work.def.options.timeout_us.filter(|us| *us > 0).unwrap_or(usual.unwrap_or(i64::MAX).min(EVALUATION_US_MAX));
     session.transaction().started_us = work.scheduled_at;
     let ctx = session.context()?;
-    // As it is defined now: its incidents may have been closed for a newer definition than the run's.
+    // Use the current definition: incidents may have been closed for a newer definition than the run's.
     let alert = Object::load(ctx.snapshot.catalog.object(work.def.id).unwrap_or(&work.def))?;
     let mut found = None;
     let tried = tokio::time::timeout(Duration::from_micros(timeout_us.unsigned_abs()), async {

@@ -12,7 +12,7 @@ use sightline_types::error::Result;
 use super::machine::{self, Input, Step};
 use super::{AlertStatus, ERROR, Instance, Transition, incidents, own_labels, route, rule};
 
-/// The operations that report the end of a run: its error, or none for a success.
+/// Returns the operations that report the end of a run. `error` is `None` for a success.
 pub(crate) fn report_run(ctx: &Arc<QueryContext>, schedule: &Object, error: Option<&str>) -> Result<Vec<Op>> {
     let mut status = AlertStatus::of(ctx, schedule)?;
     if status.instances.is_empty() && (error.is_none() || schedule.clauses.notify.is_none()) {

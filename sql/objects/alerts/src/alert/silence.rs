@@ -1,4 +1,4 @@
-//! What keeps notifications back: silences, and other alerts that fire. States and history go on regardless.
+//! Suppression of notifications by silences and by other firing alerts. States and history are unaffected.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -28,23 +28,23 @@ use sqlparser::ast::{Expr, Value};
 
 use super::AlertStatus;
 
-/// Whose silences are those of all alerts.
+/// The pseudo-object that owns the silences that apply to all alerts.
 pub const ALL: ObjectId = ObjectId(0);
 
-/// The record of a silence; its name is its id. Times are microseconds since 1970.
+/// The record of a silence, named by its id. Times are microseconds since 1970.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Silence {
     pub(crate) predicate: Option<String>,
     pub(crate) starts_at: i64,
     pub(crate) ends_at: Option<i64>,
-    /// It holds only so many microseconds from each moment of this cron expression in this zone.
+    /// For a recurring silence: its length in microseconds, the cron expression that starts it, and the time zone.
     pub(crate) recurs: Option<(i64, String, String)>,
     pub(crate) author: String,
     pub(crate) comment: Option<String>,
 }
 
 impl Silence {
-    /// Those of an alert, or of [`ALL`].
+    /// The silences of an alert, or of [`ALL`].
     pub(crate) fn all_of(snapshot: &TenantSnapshot, alert: ObjectId) -> Result<Vec<(&RecordKey, Silence)>> {
         snapshot.records.of(RecordKind::Silence, alert).map(|(key, record)| Ok((key, decoded(record)?))).collect()
     }
@@ -85,7 +85,7 @@ pub fn restore_silences(session: &mut Session, allowed: Allowed, alert: ObjectId
     session.apply(allowed, ops)
 }
 
-/// A condition over the labels of instances; none matches all.
+/// A condition on the labels of instances. `None` matches all.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Matcher(Option<Expr>);
 
@@ -94,7 +94,8 @@ impl Matcher {
         predicate.map(parser::parse_expr).transpose().map(Matcher)
     }
 
-    /// Refuses what cannot match. It is evaluated in the name of the alert's owner, so it may call and read nothing.
+    /// Rejects an invalid condition. It is evaluated as the alert's owner, so it must not call functions or read
+    /// tables.
     ///
     /// # Errors
     /// 42703 for a name that is not among the labels, if those are known; 0A000; 42804.
@@ -114,7 +115,7 @@ impl Matcher {
         found.break_value().map_or_else(|| self.test(ctx, &Fields::new()).map(drop), Err)
     }
 
-    /// A label that an instance has not is NULL; one of another type than it is compared with does not match.
+    /// A missing label is NULL. A label that is compared with a value of another type does not match.
     pub(crate) fn matches(&self, ctx: &Arc<QueryContext>, labels: &Fields) -> bool {
         matches!(self.test(ctx, labels), Ok(true))
     }
@@ -137,24 +138,24 @@ impl Matcher {
     }
 }
 
-/// 42703 for a label that an alert has not.
+/// The 42703 error for an unknown label.
 pub(crate) fn no_label(name: &str, labels: &[String]) -> Error {
     let known = if labels.is_empty() { "none".to_string() } else { labels.join(", ") };
     Error::new(SqlState::UNDEFINED_COLUMN, format!("label \"{name}\" does not exist"))
         .hint(format!("Labels come from KEYED BY and LABELS; the alert has {known}."))
 }
 
-/// All that keeps back notifications of one alert now.
+/// Everything that currently suppresses the notifications of one alert.
 pub(crate) struct Suppressors<'a> {
     ctx: &'a Arc<QueryContext>,
     silences: Vec<(&'a str, Matcher)>,
-    /// Alerts by name, and the labels of what fires of them.
+    /// The alert name and the labels of each firing instance of the inhibiting alerts.
     firing: Vec<(String, Fields)>,
     equal: Vec<String>,
 }
 
 impl<'a> Suppressors<'a> {
-    /// Whether there may be any.
+    /// Whether the alert may have any suppressors.
     pub(crate) fn are_possible(snapshot: &TenantSnapshot, alert: &Object) -> bool {
         let silenced = |of| snapshot.records.of(RecordKind::Silence, of).next().is_some();
         alert.clauses.inhibited.is_some() || silenced(alert.def.id) || silenced(ALL)
@@ -182,7 +183,7 @@ impl<'a> Suppressors<'a> {
         Ok(Suppressors { ctx, silences, firing, equal })
     }
 
-    /// What keeps back those of an instance: `silence <id>` or `alert <name>`.
+    /// What suppresses an instance with these labels: `silence <id>` or `alert <name>`.
     pub(crate) fn of_labels(&self, labels: &Fields) -> Option<String> {
         let silence = self.silences.iter().find(|(_, matcher)| matcher.matches(self.ctx, labels));
         let alert = || {
@@ -192,7 +193,7 @@ impl<'a> Suppressors<'a> {
     }
 }
 
-/// By what, if all that it tells of was silenced or inhibited while it waited.
+/// Returns the suppressor of a notification whose instances were all silenced or inhibited while it was queued.
 pub(crate) fn find_suppressor(
     database: &Arc<Database>,
     snapshot: &TenantSnapshot,

@@ -1,4 +1,4 @@
-//! What only alerts have: checks of their clauses, DRY RUN, ACKNOWLEDGE, SILENCE, and packs of them.
+//! Statements specific to alerts: clause validation, DRY RUN, ACKNOWLEDGE, SILENCE, and alert packs.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ const PACKS: [(&str, &str); 3] = [
     ("cluster", include_str!("packs/cluster.sql")),
     ("security", include_str!("packs/security.sql")),
 ];
-/// A silence that has ended is still shown so long, microseconds.
+/// How long an ended silence stays visible, in microseconds.
 const SILENCE_KEPT_US: i64 = 7 * US_PER_DAY;
 
 pub(super) const DRY_RUN_COLUMNS: &[(&str, SqlType)] = &[
@@ -86,7 +86,7 @@ pub(super) async fn run_statement(session: &mut Session, statement: &ObjectState
     Ok(done(format!("{tag} {count}")))
 }
 
-/// Refuses what an alert says wrong, and warns of blind spots.
+/// Rejects invalid clauses of an alert, and warns of blind spots.
 pub(super) fn check(session: &mut Session, ctx: &QueryContext, alert: &Object) -> Result<()> {
     let c = &alert.clauses;
     let wait = c.group.iter().flat_map(|(_, wait)| wait);
@@ -166,7 +166,7 @@ fn look_back(query: &str) -> Result<Option<i64>> {
     Ok(longest)
 }
 
-/// A duration of a second or more, in microseconds.
+/// Parses a duration of at least a second into microseconds.
 pub(crate) fn lasting(text: &str) -> Result<i64> {
     let short = || {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid duration \"{text}\""))
@@ -175,7 +175,7 @@ pub(crate) fn lasting(text: &str) -> Result<i64> {
     Some(parse_duration_us(text)?).filter(|us| *us >= US_PER_SECOND).ok_or_else(short)
 }
 
-/// What an evaluation would do now, the worst first.
+/// The transitions that an evaluation would make now, worst first.
 async fn dry_run(ctx: &QueryContext, alert: &Object, limit: Option<u64>) -> Result<Vec<Vec<Value>>> {
     derived::check_session(ctx, alert.def.id.0)?;
     let observed = Observed::of(&as_owner(ctx, &alert.def)?, alert).await?;
@@ -199,7 +199,7 @@ async fn dry_run(ctx: &QueryContext, alert: &Object, limit: Option<u64>) -> Resu
     Ok(transitions.into_iter().take(limit.map_or(usize::MAX, |limit| limit as usize)).map(row).collect())
 }
 
-/// ACKNOWLEDGE with its FOR and COMMENT, or without them UNACKNOWLEDGE. Answers for how many instances.
+/// Runs ACKNOWLEDGE if `said` has its FOR and COMMENT, or else UNACKNOWLEDGE. Returns the number of instances affected.
 fn acknowledge(
     session: &mut Session,
     ctx: &Arc<QueryContext>,
@@ -265,7 +265,7 @@ fn silence(
     )
 }
 
-/// Ends the silences that were said of the same, with this condition or with any. Answers how many.
+/// Ends the target's silences with this condition, or all of them if none is given. Returns their number.
 fn unsilence(
     session: &mut Session,
     ctx: &Arc<QueryContext>,
@@ -285,7 +285,7 @@ fn unsilence(
     session.apply(allowed, ops).map(|()| count)
 }
 
-/// Checks the right to an alert or to all, and a condition over labels.
+/// Checks the privilege on one alert or on all alerts, and validates a condition on labels.
 fn matcher(
     ctx: &Arc<QueryContext>,
     alert: Option<&Object>,
@@ -294,7 +294,7 @@ fn matcher(
     let allowed = authorize(&ctx.identity, alert.map_or(Action::SilenceAll, |alert| Action::UseObject(&alert.def)))?;
     // A condition would test the labels of instances.
     alert.filter(|_| condition.is_some()).map_or(Ok(()), |alert| derived::check_session(ctx, alert.def.id.0))?;
-    // An alert whose query fails can be silenced all the same.
+    // An alert whose query fails can still be silenced.
     let labels =
         alert.and_then(|alert| Some(Observed::planned(&as_owner(ctx, &alert.def).ok()?, alert).ok()?.0.labels(alert)));
     let matcher = Matcher::new(condition)?;

@@ -1,4 +1,4 @@
-//! What `sys` tells of alerts: where they and their instances stand, what became of them, and what silences them.
+//! The `sys` relations for alerts: their status, instances, history and silences.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! `cron.job` and `cron.job_run_details`: schedules with pg_cron's names (<https://github.com/citusdata/pg_cron>), for tools that look
-//! there.
+//! `cron.job` and `cron.job_run_details`: schedules under pg_cron's names (<https://github.com/citusdata/pg_cron>), for
+//! tools that expect them.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
@@ -62,7 +62,7 @@ pub(super) const JOB_RUN_DETAILS: &str = "15062\tcron\tjob_run_details\tv
     start_time:timestamptz  When the last attempt began.
     end_time:timestamptz    When the run ended; NULL until then.";
 
-/// Only runs that began, as there.
+/// Lists only runs that have started, as pg_cron does.
 pub(super) fn job_run_details(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names =
         ["jobid", "runid", "database", "username", "command", "status", "return_message", "start_time", "end_time"];

@@ -1,4 +1,4 @@
-//! `sys.probes`, and the histories of what the server measures.
+//! `sys.probes`, and the histories of the server's measurements.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;

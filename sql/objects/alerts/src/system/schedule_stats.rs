@@ -1,4 +1,4 @@
-//! `sys.schedule_stats`: sums over all runs of each schedule, with the names that TimescaleDB has for them.
+//! `sys.schedule_stats`: totals over all runs of each schedule, under TimescaleDB's names.
 
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
@@ -57,7 +57,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     rows.finish()
 }
 
-/// How long 95 % of the runs that are remembered took at most.
+/// The 95th percentile of the durations of the retained runs.
 fn long_duration(job: &Job) -> Option<i64> {
     let lasted = |run: &std::sync::Arc<sightline_storage::jobs::Run>| Some(run.ended_at? - run.started_at?);
     let mut durations = job.runs.values().filter(|run| run.status.is_over()).filter_map(lasted).collect::<Vec<_>>();

@@ -1,4 +1,5 @@
-//! `sys.schedules`: what runs by itself, when it does next, and what became of it last. Everybody sees those that he has a privilege on.
+//! `sys.schedules`: each schedule with its next run and its last outcome. A role sees the schedules on which it has a
+//! privilege.
 
 use std::sync::Arc;
 
@@ -82,9 +83,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     );
     for (def, job) in visible(ctx) {
         let next = next_run(def, job.map(Arc::as_ref));
-        // Runs that began: others did not take place.
+        // Only runs that started count.
         let last = job.and_then(|job| job.runs.values().rev().find(|run| run.started_at.is_some()));
-        // It stays visible while the next run is in progress.
+        // The last outcome stays visible while the next run is in progress.
         let has_outcome =
             |run: &&Arc<Run>| run.status == RunStatus::Succeeded || run.status.is_failure() || run.sqlstate.is_some();
         let ended = job.and_then(|job| job.runs.values().rev().find(has_outcome));

@@ -1,4 +1,4 @@
-//! Deliveries that their sender queues by itself, as campaigns do.
+//! Deliveries from senders that have their own queue, such as campaigns.
 
 use parking_lot::Mutex;
 use sightline_lifecycle::record::{put_state, state};

@@ -40,7 +40,7 @@ pub struct StoredReports {
     pub links: Vec<String>,
 }
 
-/// Implemented by the crate of reports.
+/// Implemented by the reports crate.
 pub struct ReportMailer {
     /// Renders the reports, and stores them in the session's transaction.
     pub store: for<'a> fn(&'a mut Session, MailOrder<'a>) -> BoxFuture<'a, Result<StoredReports>>,

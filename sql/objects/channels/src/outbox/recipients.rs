@@ -10,11 +10,11 @@ use super::Failure;
 /// A summary names at most this many recipients, the failed ones first.
 const LISTED_MAX: usize = 20;
 
-/// What became of the latest attempt for one recipient.
+/// The outcome of the latest attempt for one recipient.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Outcome {
-    /// The error, and the status of HTTP or SMTP.
+    /// The error, and the HTTP or SMTP status.
     Failed(String, Option<u16>),
     Retrying(String, Option<u16>),
     Delivered(Option<u16>),

@@ -63,7 +63,7 @@ impl ObjectHandler for SecretHandler {
         Ok(())
     }
 
-    /// What `prepare_definition` has sealed. A restore skips that step, and leaves it empty.
+    /// Returns the value that `prepare_definition` sealed. A restore skips that step, and leaves it empty.
     fn write_clauses(&self, object: &Object) -> String {
         object.def.clauses.clone()
     }

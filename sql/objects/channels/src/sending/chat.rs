@@ -1,4 +1,5 @@
-//! Notifications that are one JSON request, as those of webhooks and chat bots. A template of FORMAT json is the body, byte for byte.
+//! Notifications that are sent as one JSON request, as for webhooks and chat bots. The output of a FORMAT json template
+//! is the body, byte for byte.
 
 use ring::hmac;
 use serde::de::IgnoredAny;
@@ -11,12 +12,12 @@ use crate::markup::Markup;
 use crate::outbox::{Delivery, Failure};
 use crate::template::Message;
 
-/// Who knows the address of a bot can speak by it.
+/// A bot's URL is a secret, because anyone who knows it can post as the bot.
 pub(crate) const BOT_URL: OptionSpec = ("url", Takes::Secret, Omitted::Refused);
 pub(crate) const SIGN_SECRET: OptionSpec = ("sign_secret", Takes::Secret, Omitted::Unset);
 pub(crate) const MENTIONED_MOBILES: OptionSpec = ("mentioned_mobiles", Takes::Text, Omitted::Unset);
 
-/// The messages that a chat takes.
+/// The message format and size limits of a chat service.
 #[derive(Clone, Copy)]
 pub(crate) struct Chat {
     /// The largest request body, less some room for a signature.
@@ -36,7 +37,7 @@ pub(crate) struct ChatMessage<'a> {
 }
 
 impl Chat {
-    /// The request with the longest form of the message that the chat takes.
+    /// Builds the request with the longest form of the message that the service accepts.
     pub(crate) async fn build_request(self, delivery: &Delivery) -> Result<Request, Failure> {
         let mobiles =
             Vec::from_iter(list_items(&delivery.channel, MENTIONED_MOBILES.0).into_iter().map(str::to_string));
@@ -87,12 +88,12 @@ pub(crate) fn sign(key: &str, text: &str) -> hmac::Tag {
     hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), text.as_bytes())
 }
 
-/// What WeCom, DingTalk and Feishu interpret in a message.
+/// The markup that WeCom, DingTalk and Feishu interpret in a message.
 pub(crate) fn choose_bot_markup(is_rich: bool) -> Option<Markup> {
     Some(if is_rich { Markup::Markdown } else { Markup::Tags })
 }
 
-/// Reads the code with which those bots answer. `transient` are the codes for being busy or called too often.
+/// Classifies the response code of those bots. `transient` lists the codes for overload and rate limiting.
 pub(crate) fn judge_bot(by_status: Verdict, body: &str, transient: &[i64]) -> Verdict {
     let answer: Value = serde_json::from_str(body).unwrap_or_default();
     match ["errcode", "code", "StatusCode"].iter().find_map(|name| answer[name].as_i64()) {

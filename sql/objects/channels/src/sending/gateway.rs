@@ -12,7 +12,7 @@ use crate::outbox::{Delivery, Failure};
 use crate::template::render;
 use crate::types::{AUTHORIZATION, EXPECT_TEXT, IDEMPOTENT, RETRY_TEXT, URL};
 
-/// Parts of the codes by which SMS gateways report that they are busy or called too often.
+/// Substrings of the codes by which SMS gateways report overload or rate limiting.
 const TRANSIENT_GATEWAY_CODES: [&str; 5] =
     ["LIMIT_CONTROL", "Throttling", "LimitExceeded", "SYSTEM_ERROR", "InternalError"];
 const PHONE_NUMBER_BYTES_MAX: usize = 64;

@@ -1,5 +1,5 @@
-//! What the types of channels share when they send: the form of a request, and how a response is judged. Many services reject
-//! a message with status 200.
+//! Sending code shared by the channel types: the form of a request, and the classification of responses. Many services
+//! reject a message with status 200.
 
 pub(crate) mod chat;
 pub(crate) mod gateway;
@@ -25,9 +25,9 @@ pub enum Transport {
 pub struct HttpSender {
     /// Takes the time in microseconds since 1970, for signatures.
     pub prepare: for<'a> fn(&'a Delivery, i64) -> BoxFuture<'a, Result<Requests<'a>, Failure>>,
-    /// The status that counts, given that of the response and its body.
+    /// Returns the effective status, given the response's status and body.
     pub(crate) read_status: fn(u16, &str) -> u16,
-    /// Corrects the verdict of a status by the body. None if the body says nothing.
+    /// Overrides the status-based verdict using the body. `None` if the body is inconclusive.
     pub(crate) read_body: fn(Verdict, &str) -> Option<Verdict>,
 }
 
@@ -63,7 +63,7 @@ impl Request {
 }
 
 impl HttpSender {
-    /// A sender whose receiver answers with its status alone.
+    /// A sender whose receiver reports the result in the status alone.
     pub(crate) const fn new(
         prepare: for<'a> fn(&'a Delivery, i64) -> BoxFuture<'a, Result<Requests<'a>, Failure>>,
     ) -> HttpSender {
@@ -111,12 +111,12 @@ pub fn fail_permanently(error: impl ToString) -> Failure {
     Failure { error: error.to_string(), permanent: true, ..Failure::default() }
 }
 
-/// The failure of a task that was to render a message.
+/// Converts the panic of a rendering task into a failure.
 fn report_panic(error: &tokio::task::JoinError) -> Failure {
     Failure { error: error.to_string(), ..Failure::default() }
 }
 
-/// A text of so many bytes at most, in whole characters.
+/// Truncates a text to at most `bytes` bytes, at a character boundary.
 pub fn cut(text: &str, bytes: usize) -> String {
     if text.len() <= bytes {
         text.to_string()
@@ -125,7 +125,7 @@ pub fn cut(text: &str, bytes: usize) -> String {
     }
 }
 
-/// The items of an option that has commas between them.
+/// The items of a comma-separated option.
 pub(crate) fn list_items<'a>(of: &'a Endpoint, option: &str) -> Vec<&'a str> {
     of.reveal(option)
         .into_iter()

@@ -17,7 +17,7 @@ use sightline_syntax::parser::object::{AlterObject, Clauses, ObjectStatement, Ve
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 
-/// What FORMAT may say.
+/// The valid values of FORMAT.
 const FORMATS: [&str; 4] = ["text", "markdown", "html", "json"];
 
 /// The clauses of a template.

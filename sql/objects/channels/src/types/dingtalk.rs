@@ -25,7 +25,7 @@ const SENDER: HttpSender = HttpSender {
 
 const CHAT: Chat = Chat { body_bytes_max: 19_800, text_limits: &[], build_payload };
 
-/// Its codes for being busy or called too often.
+/// DingTalk's codes for overload and rate limiting.
 const TRANSIENT_CODES: &[i64] = &[-1, 130_101, 410_100, 660_026];
 
 async fn prepare(delivery: &Delivery, now_us: i64) -> Result<Requests<'_>, Failure> {

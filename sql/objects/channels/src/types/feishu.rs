@@ -25,12 +25,12 @@ const CHAT: Chat = Chat { body_bytes_max: 19_800, text_limits: &[], build_payloa
 /// Feishu rejects a burst whatever the rate per minute is.
 const RATE_LIMIT: OptionSpec = ("rate_limit", Takes::RateWithBurst(5), Omitted::Is("100/min, 5/s"));
 
-/// Its codes for being busy or called too often.
+/// Feishu's codes for overload and rate limiting.
 const TRANSIENT_CODES: &[i64] = &[11_232, 11_233];
 
 async fn prepare(delivery: &Delivery, now_us: i64) -> Result<Requests<'_>, Failure> {
     let mut request = CHAT.build_request(delivery).await?;
-    // The signature is a member of the body. It has the secret in its key, and signs nothing.
+    // The signature is a member of the body. The HMAC key contains the secret, and the signed text is empty.
     if let Some(secret) = delivery.channel.reveal(SIGN_SECRET.0)
         && let Some(members) = request.body.trim_end().strip_suffix('}').map(str::trim_end)
     {

@@ -51,10 +51,10 @@ pub struct ChannelType {
     pub transport: Transport,
     /// None if the channel itself is the recipient.
     pub addressing: Option<Addressing>,
-    /// They hide the options of all channels that have the same names.
+    /// These override the common channel options of the same name.
     pub(crate) options: &'static [OptionSpec],
     pub(crate) feature_level: u32,
-    /// What the receiver interprets, given whether the message has FORMAT markdown or json.
+    /// The markup that the receiver interprets, given whether the message has FORMAT markdown or json.
     pub(crate) choose_markup: fn(bool) -> Option<Markup>,
 }
 

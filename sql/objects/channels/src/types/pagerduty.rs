@@ -10,7 +10,7 @@ use crate::sending::{HttpSender, Request, Requests, Transport, cut};
 use crate::template::Message;
 
 const SUMMARY_BYTES_MAX: usize = 1024;
-/// An event may have 512 KB.
+/// An event is limited to 512 KB.
 const DETAIL_BYTES_MAX: usize = 30_000;
 
 pub(super) const TYPE: ChannelType = ChannelType::new("pagerduty", OPTIONS, Transport::Http(SENDER));

@@ -13,7 +13,7 @@ pub(super) const TYPE: ChannelType = ChannelType {
     ..ChannelType::new("push", OPTIONS, Transport::Http(gateway::SENDER))
 };
 
-/// The request of ntfy. Like Apple's and Google's services it takes about 4 kB.
+/// The default request is ntfy's. Like Apple's and Google's services, it accepts about 4 kB.
 const OPTIONS: &[OptionSpec] = &gateway::list_options(
     "1200",
     r#"{"topic": {{ to | tojson }}, "title": {{ subject | tojson }}, "message": {{ body | tojson }}}"#,

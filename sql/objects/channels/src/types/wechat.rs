@@ -13,13 +13,13 @@ pub(super) const TYPE: ChannelType = ChannelType {
     ..ChannelType::new("wechat", OPTIONS, Transport::Http(HttpSender { read_body, ..gateway::SENDER }))
 };
 
-/// A message has 2,048 bytes, and a Chinese character takes three.
+/// A message is limited to 2,048 bytes, and a Chinese character takes three.
 const OPTIONS: &[OptionSpec] = &gateway::list_options(
     "680",
     r#"{"touser": {{ to | tojson }}, "msgtype": "text", "text": {"content": {{ text | tojson }}}}"#,
 );
 
-/// Its codes for being busy or called too often, and for an access token that has been replaced or has expired.
+/// WeChat's codes for overload, rate limiting, and a replaced or expired access token.
 const TRANSIENT_CODES: [i64; 6] = [-1, 45_009, 45_011, 40_001, 40_014, 42_001];
 
 fn read_body(by_status: Verdict, body: &str) -> Option<Verdict> {

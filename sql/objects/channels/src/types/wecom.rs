@@ -23,11 +23,11 @@ const CHAT: Chat = Chat {
     build_payload,
 };
 
-/// Its codes for being busy or called too often.
+/// WeCom's codes for overload and rate limiting.
 const TRANSIENT_CODES: &[i64] = &[-1, 45_009, 45_033];
 
 fn build_payload(ChatMessage { text, is_markdown, mobiles, .. }: ChatMessage<'_>) -> Value {
-    // Its markdown cannot mention by number.
+    // WeCom's Markdown messages cannot mention users by phone number.
     if is_markdown && mobiles.is_empty() {
         json!({"msgtype": "markdown", "markdown": {"content": text}})
     } else {

@@ -1,4 +1,4 @@
-//! What an incremental refresh must look at: the rows that came and went, and those that a time limit has moved across.
+//! The input of an incremental refresh: inserted and deleted rows, and the rows that a time limit has moved across.
 
 use std::collections::BTreeMap;
 

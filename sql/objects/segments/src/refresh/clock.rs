@@ -77,7 +77,7 @@ pub(super) fn fix_clock<T: VisitMut>(mut node: T, at_us: i64) -> Result<T> {
     done.break_value().map_or(Ok(node), Err)
 }
 
-/// Finds the limits, and replaces each by NULL. Any clock that remains in the query cannot be followed.
+/// Finds the limits, and replaces each by NULL. Any clock call that remains in the query prevents incremental refresh.
 pub(super) fn take_limits(ctx: &QueryContext, query: &mut Query) -> Vec<TimeLimit> {
     let mut finder = LimitFinder { ctx, with_names: Vec::new(), scopes: Vec::new(), limits: Vec::new() };
     let _: ControlFlow<()> = walk::tree_mut(query, &mut finder);

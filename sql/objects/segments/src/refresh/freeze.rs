@@ -139,7 +139,7 @@ fn check_retention(view: &Object, table: &TableDef, open_us: i64) -> Result<()> 
         .hint(format!("Lower {OPTION}, or make the retention longer than {OPTION} plus one bucket.")))
 }
 
-/// Warns at once of a retention under which later refreshes fail, whatever the length of a bucket.
+/// Warns early of a retention that will make later refreshes fail, whatever the length of a bucket.
 pub(crate) fn warn_of_retention(ctx: &QueryContext, view: &Object) -> Option<Notice> {
     let mut tables = view.def.reads.iter().filter_map(|oid| ctx.snapshot.catalog.table(TableId(*oid)));
     let table = tables.find(|table| table.retention_us.is_some_and(|us| us <= view.duration_us(OPTION)))?;

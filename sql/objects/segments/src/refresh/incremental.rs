@@ -1,4 +1,4 @@
-//! Whether the query of a segment or materialized view can follow the changes of its tables, how, and if not, why.
+//! Decides whether and how the query of a segment or materialized view can be refreshed incrementally, or why not.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -33,18 +33,18 @@ use sqlparser::ast::{
 use super::clock::{TimeLimit, take_limits};
 use super::windows::find_partition_key;
 
-/// What a change of the tables does to the answer.
+/// How changes to the tables affect the query's result.
 #[derive(Debug)]
 pub(crate) enum Shape {
-    /// Anything, for this reason.
+    /// Anything may change, so a full refresh is needed. Holds the reason.
     Whole(String),
-    /// Each row of a view comes of one row of its table.
+    /// Each row of a view derives from one row of its table.
     Rows,
-    /// Each row of a view comes of one group.
+    /// Each row of a view derives from one group.
     Groups {
-        /// The columns that are the group's key, by their places.
+        /// The positions of the grouping columns.
         key: Vec<usize>,
-        /// The aggregate by which each column of two rows of one group becomes one, if all but the key have one.
+        /// For each column, the aggregate that merges two rows of one group, if all non-key columns have one.
         merged_by: Option<Vec<&'static str>>,
         /// The query without its HAVING, if it has one.
         unfiltered: Option<String>,
@@ -54,25 +54,25 @@ pub(crate) enum Shape {
         /// The positions of the key's columns in the view, and their names in the table.
         key: Vec<(usize, String)>,
     },
-    /// Whether a key is in a segment hangs on the rows that have it.
+    /// A key's membership in a segment depends only on the rows with that key.
     Keys {
-        /// The columns with the key, of each table that has them.
+        /// The key columns of each table that has them.
         columns: BTreeMap<TableId, Vec<String>>,
-        /// It hangs on one row.
+        /// Whether membership depends on a single row.
         row_local: bool,
-        /// The query answers no key twice.
+        /// Whether the query returns each key at most once.
         unique: bool,
     },
 }
 
-/// Why it is [`Shape::Whole`].
+/// The reason for [`Shape::Whole`].
 type Why = String;
 
 impl Shape {
     /// The shape of an object's query.
     ///
     /// # Errors
-    /// Those of planning it.
+    /// Planning errors.
     pub(crate) fn of(ctx: &Arc<QueryContext>, object: &Object, query: &str) -> Result<Shape> {
         Ok(Shape::find_with_limits(ctx, object, query)?.0)
     }
@@ -136,7 +136,7 @@ impl Shape {
         Ok(Shape::Keys { columns: [(table, names.ok_or_else(unpartitioned)?)].into(), row_local: false, unique: false })
     }
 
-    /// Whether a change of this table can be followed.
+    /// Whether changes to this table can be applied incrementally.
     pub(super) fn follows(&self, table: TableId) -> bool {
         if let Shape::Keys { columns, .. } = self { columns.contains_key(&table) } else { true }
     }
@@ -156,19 +156,19 @@ impl Shape {
     }
 }
 
-/// A query that is one SELECT over tables, and gives the same answer for the same rows.
+/// A query that is one SELECT over tables, and is deterministic.
 struct Simple<'a> {
     query: &'a ast::Query,
     select: &'a Select,
     planned: &'a Planned,
     aggregates: bool,
-    /// What each is called, and how it is joined to those before it.
+    /// Each table with its alias and its join to the preceding tables.
     tables: Vec<(String, Arc<TableDef>, Option<&'a JoinConstraint>)>,
-    /// A function makes several rows of one.
+    /// Whether a set-returning function expands one row into several.
     spreads: bool,
 }
 
-/// A column by the place of its table in FROM.
+/// A column: the position of its table in FROM, and its name.
 type Column = (usize, String);
 
 impl<'a> Simple<'a> {
@@ -334,7 +334,7 @@ impl<'a> Simple<'a> {
         Some((table.id, equal.iter().map(find).collect::<Option<_>>()?))
     }
 
-    /// The places of the columns that GROUP BY names.
+    /// The positions of the columns that GROUP BY names.
     fn groups(&self) -> Result<Vec<usize>, Why> {
         let GroupByExpr::Expressions(groups, _) = &self.select.group_by else {
             let has_star = self.item(self.select.projection.len().saturating_sub(1)).is_none();
@@ -358,7 +358,7 @@ impl<'a> Simple<'a> {
         Ok(places.collect::<Result<std::collections::BTreeSet<_>, _>>()?.into_iter().collect())
     }
 
-    /// The expression of a column of the answer; none behind a `*`.
+    /// The expression of a result column; `None` at or after a `*`.
     fn item(&self, place: usize) -> Option<&'a Expr> {
         let expr = |item: &'a SelectItem| match item {
             SelectItem::UnnamedExpr(expr) | SelectItem::ExprWithAlias { expr, .. } => Some(expr),
@@ -380,7 +380,7 @@ impl<'a> Simple<'a> {
         Some((at, name))
     }
 
-    /// Columns of the table at this place, each with one that its join makes it equal.
+    /// The columns of the table at this position, each paired with a column that the join equates it with.
     fn equalities(&self, at: usize, on: &JoinConstraint) -> Vec<(Column, Column)> {
         let mut found = Vec::new();
         if let JoinConstraint::Using(names) = on {
@@ -412,12 +412,12 @@ fn list_equalities(condition: &Expr) -> Vec<(&Expr, &Expr)> {
     pairs
 }
 
-/// Whether rows can be found again by a value of this type.
+/// Whether rows can be looked up by a value of this type.
 fn can_be_key(ty: &SqlType) -> bool {
     *ty != SqlType::Json && !ty.arrow().is_nested()
 }
 
-/// None for the literals that sqlparser does not print as it has read them.
+/// Prints a query. `None` if it has literals that sqlparser does not round-trip.
 fn print_exactly(query: &ast::Query) -> Option<String> {
     Some(query.to_string()).filter(|text| parser::query(text).is_ok_and(|read| read == *query))
 }
@@ -445,7 +445,7 @@ fn check_calls(query: &ast::Query) -> Result<(), Why> {
 
 /// Describes a call whose result depends on more than its arguments.
 pub(super) fn find_varying_call(expr: &Expr) -> ControlFlow<String> {
-    /// They hang on the time zone and on styles, which are the object's own.
+    /// These depend on the time zone and on style settings, which are stored with the object.
     const BY_SETTINGS: [&str; 15] = [
         "time_bucket",
         "hop",
@@ -484,7 +484,7 @@ pub(super) fn find_varying_call(expr: &Expr) -> ControlFlow<String> {
     }
 }
 
-/// The aggregate that makes one of two results of this one.
+/// The aggregate that merges two partial results of this one.
 fn merger(item: &Expr) -> Option<&'static str> {
     let Expr::Function(ast::Function { name, args: FunctionArguments::List(list), .. }) = item else { return None };
     let name = last(name);

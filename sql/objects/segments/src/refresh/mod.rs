@@ -1,9 +1,9 @@
-//! Refreshes of materialized views ([`view`]) and segments ([`segment`]). Both are tables, and a refresh is operations on them in one
-//! transaction over one snapshot: readers see whole versions.
+//! Refreshes of materialized views ([`view`]) and segments ([`segment`]). Both are tables, and a refresh changes them
+//! in one transaction over one snapshot, so readers see whole versions.
 //!
-//! An incremental refresh asks the storage for the rows that came and went since the last ([`Delta`]), runs queries over those alone,
-//! and replaces what they touch. Whether a query allows that is told by its [`incremental`]. Whenever the deltas cannot be had, or are most of
-//! the table, the refresh is a full one: the result is the same.
+//! An incremental refresh fetches the rows inserted and deleted since the last refresh ([`Delta`]), runs queries over
+//! only those, and replaces the affected rows. [`incremental`] decides whether a query allows that. If the deltas are
+//! unavailable or too large, a full refresh computes the same result.
 
 mod changes;
 mod clock;
@@ -35,32 +35,34 @@ use sightline_types::object_kind::ObjectKind;
 use self::changes::Changes;
 use self::incremental::Shape;
 
-/// Changes are looked at by themselves if they are no more than so many rows, or than so small a part of the table.
+/// A refresh is incremental only if the changes are at most this many rows, or one in `DELTA_ONE_IN` of the table's
+/// rows.
 const DELTA_ROWS: u64 = 10_000;
 const DELTA_ONE_IN: u64 = 5;
 
 pub(crate) const FULL_REFRESH_EVERY: OptionSpec = ("full_refresh_every", Takes::Duration, Omitted::Is("1 day"));
 
-/// How far an object is refreshed: its record. Times are microseconds since 1970.
+/// The stored refresh state of an object. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Refreshed {
     pub(crate) at: i64,
-    /// Whether that refresh was incremental, and when the last was that was not.
+    /// Whether the last refresh was incremental, and the time of the last full one.
     pub(crate) incremental: bool,
     full_at: i64,
-    /// The last entry of the log that it has seen, and its tables then by OID; none where that is no state to go on from.
+    /// The last log entry that the refresh saw, and the state of its source tables by OID. A table is omitted if an
+    /// incremental refresh cannot continue from that state.
     pub(crate) index: u64,
     sources: BTreeMap<u32, Mark>,
-    /// What it has run.
+    /// The query that it ran.
     query: String,
-    /// A hash of the users' types then: the label of an enum changes without any row.
+    /// A hash of the user-defined types at that time: an enum label can change without any row changing.
     types: String,
-    /// Whether row policies or masks bound its owner then.
+    /// Whether row policies or masks applied to its owner at that time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     protected: bool,
-    /// Of a segment's members; 0 before there were any.
+    /// The version of a segment's members; 0 before the first.
     pub version: i64,
-    /// Some versions with their times, the oldest first: they tell which are still within the history.
+    /// A sample of versions with their times, oldest first, to determine which are still within the history.
     milestones: Vec<(i64, i64)>,
     /// Under `freeze_after`, the start of the oldest bucket that may still change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -74,7 +76,7 @@ fn is_zero(count: &i64) -> bool {
     *count == 0
 }
 
-/// A table as a refresh has seen it.
+/// The state of a table at a refresh.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Mark {
     version: u32,
@@ -82,17 +84,18 @@ struct Mark {
     rows: u64,
 }
 
-/// The rows that came to a table and went from it since the last refresh.
+/// The rows inserted into and deleted from a table since the last refresh.
 struct Delta {
     table: TableId,
     arrived: Arc<TableSnapshot>,
     departed: Option<Arc<TableSnapshot>>,
 }
 
-/// Refreshes a segment or materialized view, in the name of its owner.
+/// Refreshes a segment or materialized view as its owner.
 ///
 /// # Errors
-/// Those of its query; for a segment 23502 and 23505 for keys that are NULL or come twice, 55000 for more change than `max_change`.
+/// The query's errors. For a segment, 23502 for NULL keys, 23505 for duplicate keys, and 55000 if the change exceeds
+/// `max_change`.
 pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -> Result<Steps> {
     let ctx = as_owner(ctx, &object.def)?;
     let mut steps = Steps::new(&ctx, &object.def);
@@ -105,7 +108,8 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
     view::check_columns(&ctx, object)?;
     let (shape, limits) = Shape::find_with_limits(&ctx, object, &query)?;
     let types = identity(&ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body)).collect::<Vec<_>>());
-    // What a policy hides can change without any row. A change of the policy itself raises the table's version.
+    // What a policy hides can change without any row changing. A change of the policy itself raises the table's
+    // version.
     let protected = has_protected_input(&ctx, &object.def);
     let fresh = !(protected || before.protected)
         && types == before.types
@@ -155,7 +159,7 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
     Ok(steps)
 }
 
-/// Those of the tables that have changed; none if that is not known of one, or too much.
+/// The deltas of the changed tables; `None` if one is unavailable or too large.
 async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Result<Option<Vec<Delta>>> {
     let (engine, since) = (&ctx.database.engine, Index(before.index));
     let mut deltas = Vec::new();
@@ -180,7 +184,7 @@ async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Resu
 }
 
 impl Mark {
-    /// None if the transaction has changed it itself: its rows get their numbers only at COMMIT.
+    /// `None` if the current transaction has changed the table: its rows are numbered only at COMMIT.
     fn of(table: &TableSnapshot) -> Option<Mark> {
         (!table.is_uncommitted()).then(|| Mark {
             version: table.def.version,
@@ -190,7 +194,7 @@ impl Mark {
     }
 }
 
-/// `prefix0`, `prefix1` …: SQL that we write calls columns by their places, so that no name of a user's is in the way.
+/// `prefix0`, `prefix1` …: generated SQL names columns by position, to avoid conflicts with user-defined names.
 fn numbered(prefix: &str, places: impl IntoIterator<Item = usize>) -> Vec<String> {
     places.into_iter().map(|place| format!("{prefix}{place}")).collect()
 }

@@ -14,7 +14,7 @@ use sightline_types::ids::{ObjectId, TableId};
 use super::Refreshed;
 
 impl Refreshed {
-    /// Versions go on from the dumped one, without its history. The next refresh is a full one.
+    /// Versions continue from the dumped one, without its history. The next refresh is a full one.
     pub fn create_restored(version: i64, query: String, now_us: i64) -> Refreshed {
         Refreshed { at: now_us, version, query, ..Refreshed::default() }
     }

@@ -1,8 +1,9 @@
-//! The refresh of a segment: who is to be in it is compared with who is, and the difference is its next version.
+//! The refresh of a segment: it compares the desired members with the current ones, and the difference becomes the next
+//! version.
 //!
-//! Its table has the key, the traits, `entered_at` and `since_version`; they are called `c0`, `c1` … here. A hidden table has each
-//! change with the row as it was before, so that an older version is the present one with later changes undone, and history ends by
-//! retention. Another has what was included and excluded by hand.
+//! The segment's table has the key, the traits, `entered_at` and `since_version`, called `c0`, `c1` … here. A hidden
+//! table stores each change with the previous row, so an older version is the current one with later changes undone,
+//! and retention limits the history. Another hidden table stores manual inclusions and exclusions.
 
 mod lookup;
 
@@ -50,7 +51,7 @@ pub(crate) const CHANGE_COLUMNS: [(&str, SqlType); 4] = [
     ("changed_at", SqlType::TimestampTz),
     ("reason", SqlType::Text),
 ];
-/// How many versions are remembered with their times, over the length of the history.
+/// How many versions are stored with their times, over the length of the history.
 const MILESTONES: i64 = 30;
 
 /// A segment and its tables.
@@ -58,26 +59,26 @@ pub(crate) struct Segment<'a> {
     object: &'a Object,
     table: Arc<TableSnapshot>,
     changes: Arc<TableDef>,
-    /// None while there are none.
+    /// `None` while there are no overrides.
     overrides: Option<Arc<TableDef>>,
-    /// How many columns the key has, and key and traits together.
+    /// The number of key columns, and of key and trait columns together.
     keys: usize,
     width: usize,
 }
 
-/// Who is to be in a segment: a query of key and traits.
+/// The desired members of a segment: a query of key and traits.
 struct Wanted {
     rows: String,
-    /// The keys that it speaks of; none for all.
+    /// The keys that the query covers; `None` for all.
     touched: Option<Held>,
     unique: bool,
 }
 
-/// Who moves: the rows of [`difference`](Segment::difference), and how many enter, exit and are updated.
+/// Membership changes: the rows of [`difference`](Segment::difference), and how many enter, exit and are updated.
 struct Moves {
     diff: Held,
     counts: [i64; 3],
-    /// Where the rows lie that go, if that is known already.
+    /// The positions of the rows to delete, if already known.
     places: Option<Deletes>,
     /// Whether `diff` was made by lookups, and has a valid column `reason`.
     has_reason: bool,
@@ -118,7 +119,7 @@ impl<'a> Segment<'a> {
         let unique = matches!(shape, Shape::Keys { unique: true, .. });
         let mut wanted = Wanted { rows: self.rule(&after.query), touched: None, unique };
         if let (Shape::Keys { columns, row_local, .. }, Some(changes)) = (shape, changes) {
-            // The delta whose new rows alone decide.
+            // The delta whose new rows alone determine membership.
             let local = changes.deltas.first().filter(|_| *row_local && changes.crossed.is_empty());
             if let Some(delta) = local
                 && let Some(moves) = self.compare_by_lookup(steps, &wanted.rows, delta, &columns[&delta.table]).await?
@@ -138,7 +139,8 @@ impl<'a> Segment<'a> {
         self.publish(steps, wanted, &self.members(), (reason, guard), after).await
     }
 
-    /// The next version of a static segment, whose table a transaction has changed from `before` to what the statement sees.
+    /// Records the next version of a static segment, whose table a transaction has changed from `before` to what the
+    /// statement sees.
     pub(crate) async fn record(&self, ctx: &Arc<QueryContext>, before: Option<&Arc<TableSnapshot>>) -> Result<Steps> {
         let mut steps = Steps::new(ctx, &self.object.def);
         let old = match before {
@@ -158,8 +160,8 @@ impl<'a> Segment<'a> {
         Ok(steps)
     }
 
-    /// Notes that the keys which a query of `ctx` answers are in the segment or not, or with none that the rule holds for them again.
-    /// Answers those keys too, for [`obey`](Segment::obey).
+    /// Records that the keys which `query` returns in `ctx` are included or excluded, or, if `include` is `None`,
+    /// follow the rule again. Also returns those keys, for [`obey`](Segment::obey).
     pub(crate) async fn overrule(
         &self,
         ctx: &Arc<QueryContext>,
@@ -191,7 +193,8 @@ impl<'a> Segment<'a> {
         Ok((steps, keys.given))
     }
 
-    /// The version that follows from new overrides of these keys; none before the first refresh, which will heed them.
+    /// Writes the version that results from new overrides of these keys. Does nothing before the first refresh, which
+    /// will apply them.
     pub(crate) async fn obey(&self, ctx: &QueryContext, keys: Arc<TransientRelation>) -> Result<Steps> {
         let mut steps = Steps::new(&as_owner(ctx, &self.object.def)?, &self.object.def);
         let Some(mut after) = state::<Refreshed>(&ctx.snapshot, self.object.def.id)? else { return Ok(steps) };
@@ -202,9 +205,9 @@ impl<'a> Segment<'a> {
         let wanted =
             Wanted { rows: self.evaluated_for(&steps, &rule, &touched)?, touched: Some(touched), unique: false };
         self.publish(&mut steps, wanted, &self.members(), ("manual", None), &mut after).await?;
-        // These keys have seen rows that may be gone again by the next refresh, and in no delta then.
+        // These keys were evaluated on rows that may be deleted before the next refresh, and would then be in no delta.
         after.sources.retain(|oid, then| steps.table(TableId(*oid)).is_ok_and(|t| Mark::of(&t) == Some(*then)));
-        // They have also seen a later time than the other keys.
+        // They were also evaluated at a later time than the other keys.
         if has_clock(&sightline_syntax::parser::query(&query)?) {
             after.sources.clear();
         }
@@ -212,7 +215,7 @@ impl<'a> Segment<'a> {
         Ok(steps)
     }
 
-    /// The query of its rows as they were in a version, which is an expression.
+    /// The query for the segment's rows as of `version`, which is an SQL expression.
     pub(crate) fn as_of(&self, version: &str) -> String {
         let later = format!("SELECT * FROM {} WHERE version > {version}", self.for_readers(true));
         let all =
@@ -227,7 +230,7 @@ impl<'a> Segment<'a> {
         )
     }
 
-    /// The query of its changes after one version and up to another: each of them, or for each key what they come to.
+    /// The query for the changes after `from` through `to`: every change if `raw`, or else the net change per key.
     pub(crate) fn changes(&self, from: &str, to: &str, raw: bool) -> String {
         let key = self.key_columns(|place, name, _| format!("c{place} AS {}", ident(name)));
         let within = format!("{} WHERE version > {from} AND version <= {to}", self.for_readers(true));
@@ -239,12 +242,12 @@ impl<'a> Segment<'a> {
              version, changed_at, reason FROM (SELECT *, first_value(change) OVER w AS began, lead(version) OVER w AS later FROM {within} \
              WINDOW w AS (PARTITION BY {} ORDER BY version)) AS q WHERE later IS NULL AND {}",
             self.key("c").join(", "),
-            // Who has left and come back may have other traits.
+            // A member that has exited and re-entered may have different traits.
             if self.width > self.keys { "(began <> 'entered' OR change <> 'exited')" } else { "began = change" }
         )
     }
 
-    /// Compares, and if anything differs makes the next version of it.
+    /// Compares the desired members with the old ones, and writes the next version if they differ.
     async fn publish(
         &self,
         steps: &mut Steps,
@@ -282,7 +285,7 @@ impl<'a> Segment<'a> {
         self.write(steps, moves, (reason, guard), after).await
     }
 
-    /// The next version, if anybody moves.
+    /// Writes the next version, if any member has changed.
     async fn write(
         &self,
         steps: &mut Steps,
@@ -339,7 +342,8 @@ impl<'a> Segment<'a> {
         Ok(())
     }
 
-    /// The query of what differs: the key and the old row as `c…`, the new traits as `n…`, `change`, and `copies` of the key.
+    /// The query for the differences: the key and the old row as `c…`, the new traits as `n…`, `change`, and `copies`
+    /// of the key.
     fn difference(&self, wanted: &Wanted, old: &str) -> String {
         let only_touched =
             |rows: &str| wanted.touched.as_ref().map_or_else(|| rows.to_string(), |touched| self.only(rows, touched));
@@ -441,7 +445,7 @@ impl<'a> Segment<'a> {
             .map(drop)
     }
 
-    /// The keys that have exited and that the entity's table still has. Mostly their rows were changed, and it need not be read whole.
+    /// The exited keys that are still in the entity's table. Usually their rows were updated, which avoids a full scan.
     async fn still_there(
         &self,
         steps: &mut Steps,
@@ -463,8 +467,8 @@ impl<'a> Segment<'a> {
         steps.hold(&sql).await
     }
 
-    /// Where the key is one integer and there are no traits no join is needed. Each member is taken out of the bitmap of who is to
-    /// be in: who is not found there exits, and who is left in it enters.
+    /// Compares without a join, for a single integer key and no traits. Each member is removed from the bitmap of
+    /// desired members: those not found exit, and the keys that remain enter.
     async fn by_bitmap(&self, steps: &mut Steps, rule: &str) -> Result<Moves> {
         const BATCH_ROWS: usize = 8192;
         steps.phase("computing", None);
@@ -524,7 +528,7 @@ impl<'a> Segment<'a> {
         Error::new(SqlState::NOT_NULL_VIOLATION, format!("a key of segment \"{}\" is null", self.object.def.name))
     }
 
-    /// Key and traits of its query.
+    /// Selects the key and the traits from the segment's query.
     fn rule(&self, query: &str) -> String {
         format!(
             "SELECT {} FROM ({query}\n) AS r",
@@ -541,7 +545,7 @@ impl<'a> Segment<'a> {
         format!("SELECT {} FROM {table}", by_places(self.table.def.columns.iter().map(|c| &c.name)))
     }
 
-    /// Its table, or that of its changes, in the query of a user.
+    /// The name of the segment's table, or of its change table, for use in a user's query.
     fn for_readers(&self, changes: bool) -> String {
         ident(&segment_name(self.object.def.id, changes))
     }
@@ -551,7 +555,7 @@ impl<'a> Segment<'a> {
         format!("SELECT q.* FROM {keys} AS t JOIN ({rows}) AS q ON {}", self.same("q", "t"))
     }
 
-    /// As [`only`](Segment::only), for rows that cost something to compute.
+    /// As [`only`](Segment::only), for rows that are expensive to compute.
     fn evaluated_for(&self, steps: &Steps, rule: &str, keys: &Held) -> Result<String> {
         Ok(format!("{} WHERE {}", self.only(rule, keys), steps.among("q.c0", keys)?))
     }
@@ -560,7 +564,7 @@ impl<'a> Segment<'a> {
         numbered(prefix, 0..self.keys)
     }
 
-    /// Something of the place, name and type of each column of the key, with commas.
+    /// Applies `each` to the position, name and type of each key column, and joins the results with commas.
     fn key_columns(&self, each: impl Fn(usize, &str, &SqlType) -> String) -> String {
         let columns = self.table.def.columns[..self.keys].iter().enumerate();
         columns.map(|(place, column)| each(place, &column.name, &column.ty)).collect::<Vec<_>>().join(", ")
@@ -585,13 +589,13 @@ fn by_places<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
 }
 
 impl Refreshed {
-    /// The oldest version that can still be made of the present one: all changes since are within the history.
+    /// The oldest version that can still be reconstructed: all later changes are within the history.
     pub(crate) fn oldest_version(&self, segment: &Object, now_us: i64) -> i64 {
         let begins = now_us.saturating_sub(segment.duration_us("history"));
         self.milestones.iter().find(|(_, at)| *at >= begins).map_or(self.version, |(version, _)| version - 1)
     }
 
-    /// Forgets the versions that are behind the history: a longer one does not bring their changes back.
+    /// Discards the versions older than the history: extending the history does not bring their changes back.
     pub(crate) fn forget(&mut self, segment: &Object, now_us: i64) {
         let oldest = self.oldest_version(segment, now_us);
         self.milestones.retain(|(version, _)| *version > oldest);

@@ -21,7 +21,7 @@ use super::{numbered, pairwise};
 /// NULL is a group like any other.
 const SAME: &str = "IS NOT DISTINCT FROM";
 
-/// Refuses a view whose `*` has come to mean other columns in the places of its own.
+/// Rejects a view whose `*` now expands to different columns at the positions of the stored ones.
 pub(crate) fn check_columns(ctx: &QueryContext, view: &Object) -> Result<()> {
     let table = ctx.snapshot.catalog.table(view.def.table()).filter(|table| table.kind == TableKind::MaterializedView);
     let Some((table, query)) = table.zip(view.query(&ctx.snapshot.catalog)?) else { return Ok(()) };
@@ -47,7 +47,7 @@ pub(super) struct View<'a> {
 }
 
 impl View<'_> {
-    /// Writes all rows again that are not frozen.
+    /// Rewrites all rows that are not frozen.
     pub(super) async fn replace(&self, steps: &mut Steps) -> Result<()> {
         steps.phase("computing", Some(steps.table(self.table.id)?.rows()).filter(|rows| *rows > 0));
         if self.frozen.is_some() {
@@ -83,7 +83,7 @@ impl View<'_> {
         let old =
             select_touched(&by_places(&self.table, &format!("SELECT * FROM {}", named(self.table.id))), key, &touched);
         let new = match (shape, &went) {
-            // Rows that are alike cannot be told apart: all of them go, and those that stay are written again.
+            // Identical rows are indistinguishable: delete them all, and reinsert those that remain.
             (Shape::Rows, Some(went)) => {
                 format!("({old} EXCEPT ALL SELECT * FROM {went}) UNION ALL SELECT * FROM {came}")
             }
@@ -158,7 +158,7 @@ impl View<'_> {
         by_places(&self.table, query) + &condition.unwrap_or_default()
     }
 
-    /// The query of the present rows with the touched keys.
+    /// The query for the current rows with the touched keys.
     fn compute_touched(&self, steps: &Steps, key: &[usize], touched: &Held) -> Result<String> {
         let query = self.select_open(self.query);
         let Some(first) = key.first() else { return Ok(query) };
@@ -180,7 +180,7 @@ fn select_touched(rows: &str, key: &[usize], touched: &Held) -> String {
     format!("SELECT q.* FROM ({rows}) AS q JOIN {touched} AS t ON {}", pairwise(&own, SAME, &theirs))
 }
 
-/// A query of one SELECT with one more condition in its WHERE.
+/// Adds a condition to the WHERE of a single-SELECT query.
 fn add_condition(query: &str, condition: &str) -> Result<String> {
     let mut query = parser::query(query)?;
     if let SetExpr::Select(select) = query.body.as_mut() {
@@ -190,14 +190,14 @@ fn add_condition(query: &str, condition: &str) -> Result<String> {
     Ok(query.to_string())
 }
 
-/// Each key of these rows once; one row if there is no key.
+/// The distinct keys of these rows; one row if there is no key.
 async fn touched(steps: &mut Steps, key: &[usize], rows: &[&Held]) -> Result<Held> {
     let key = if key.is_empty() { "1 AS one".to_string() } else { numbered("c", key.iter().copied()).join(", ") };
     let each = rows.iter().map(|rows| format!("SELECT DISTINCT {key} FROM {rows}"));
     steps.hold(&each.collect::<Vec<_>>().join(" UNION ")).await
 }
 
-/// As many columns of a query as the view has: a `*` may mean more by now.
+/// Selects as many columns of a query as the view has: a `*` may now expand to more.
 fn by_places(table: &TableDef, query: &str) -> String {
     let columns = numbered("c", 0..table.columns.len()).join(", ");
     format!("SELECT {columns} FROM ({query}\n) AS v({columns})")

@@ -4,10 +4,10 @@
 use datafusion::common::DFSchema;
 use datafusion::logical_expr::{Distinct, Expr, LogicalPlan};
 
-/// For each column of a plan, the column of the table that it equals, if that divides all work so far.
+/// For each column of a plan, the table column that it equals, if that column partitions every step so far.
 type Keys = Vec<Option<String>>;
 
-/// The result columns that divide the work, by position, each with the name of the table's column.
+/// The result columns that partition the computation, by position, each with the name of the table's column.
 pub(super) fn find_partition_key(plan: &LogicalPlan) -> Vec<(usize, String)> {
     trace_keys(plan).into_iter().flatten().enumerate().filter_map(|(place, name)| Some((place, name?))).collect()
 }

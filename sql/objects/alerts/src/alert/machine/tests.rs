@@ -1,4 +1,4 @@
-//! Each row of the table in docs/alerts.md, as evaluations one unit of time apart.
+//! Tests each row of the table in docs/alerts.md, with evaluations one time unit apart.
 
 use super::*;
 
@@ -14,8 +14,8 @@ const FOR: Rule = Rule { pending_us: 3, ..PLAIN };
 const KEEP: Rule = Rule { keep_us: 2, ..PLAIN };
 const REPEAT: Rule = Rule { repeat_us: 2, ..PLAIN };
 
-/// `w` and `c` are true as a warning and as critical, `-` is false, `m` missing, `?` no data or an error. Before the next of them
-/// `a` acknowledges, `A` does so for three units, and `o` is an outage.
+/// Inputs: `w` and `c` are true with severity warning and critical, `-` is false, `m` is missing, and `?` is no data or
+/// an error. Before the next input, `a` acknowledges, `A` acknowledges for three units, and `o` is an outage.
 fn live(rule: &Rule, inputs: &str) -> (String, Phase) {
     let (mut phase, mut t, mut said) = (Phase::default(), 0, Vec::new());
     for letter in inputs.chars() {
