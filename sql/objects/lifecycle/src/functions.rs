@@ -298,7 +298,7 @@ impl Control {
             let given_id = job.as_ref().map(|(def, _)| i64::from(def.id.0));
             if self.name == "cron_unschedule" && self.is_called_by(given_id.or_else(find_id)) {
                 return Err(Error::unsupported("a job cannot call cron.unschedule for itself")
-                    .hint("DROP SCHEDULE can stand in it, and is done together with its work."));
+                    .hint("Use DROP SCHEDULE in the job, which commits together with its work."));
             }
             let statement = job
                 .as_ref()

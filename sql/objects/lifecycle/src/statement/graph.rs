@@ -36,8 +36,8 @@ pub(super) fn check(catalog: &TenantCatalog, def: &ObjectDef) -> Result<()> {
             let names = names.collect::<Vec<_>>().join(" and ");
             let text = format!("schedule \"{}\" waits for schedules that do not run together", schedule.name);
             return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, text)
-                .detail(format!("They are begun by {names}."))
-                .hint("All that a schedule waits for must hang on one that has a time."));
+                .detail(format!("They are started by {names}."))
+                .hint("All schedules that it waits for must descend from the same root schedule."));
         }
     }
     Ok(())

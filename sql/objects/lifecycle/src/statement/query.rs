@@ -87,7 +87,7 @@ pub fn plan_stored_query(ctx: &QueryContext, object: &mut Object, text: &str) ->
         let name = &object.def.name;
         let message = format!("the query of {noun} \"{name}\" changes with time, and ON CHANGE would not see that");
         return Err(
-            Error::new(SqlState::INVALID_OBJECT_DEFINITION, message).hint("Add AND EVERY '1 hour' behind ON CHANGE.")
+            Error::new(SqlState::INVALID_OBJECT_DEFINITION, message).hint("Add AND EVERY '1 hour' after ON CHANGE.")
         );
     }
     Ok(planned.columns)

@@ -74,8 +74,8 @@ pub fn read(
     if trigger.is_by_time() && !super::is_at_start(&trigger) && times.after(now_us).is_none() {
         let text = "the trigger would never be due";
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
-            .detail(format!("{clause} means no moment from now on."))
-            .hint("Use MANUAL for what runs only when it is asked to."));
+            .detail(format!("{clause} matches no time in the future."))
+            .hint("Use MANUAL to run it only on request."));
     }
     Ok(trigger)
 }
