@@ -15,8 +15,16 @@ source=${arguments[-1]}
 [[ $source == rocksdb/*.cc && -f $sources ]] || exec "$compiler" "$@"
 unset 'arguments[-1]'
 
-# The build script replaces build_version.cc, and the command-line tools are never linked.
-mapfile -t files < <(grep -vE '^(util/build_version\.cc|tools/(ldb_|sst_dump_).*)$' "$sources")
+# The build script replaces build_version.cc. Nothing that we call reaches the others: the linker drops their callers in
+# the C API, and would name the symbol if one were needed after all.
+readonly omitted=(
+    '^util/build_version\.cc$'
+    '^tools/(ldb_|sst_dump_)'
+    '^utilities/(agg_merge|backup|blob_db|option_change_migration|secondary_index|simulator_cache|sorted_run_builder)/'
+    '^utilities/(cache_dump_load|env_mirror|persistent_cache/(block_cache|volatile))'
+    '^utilities/transactions/(lock/|optimistic_|pessimistic_|transaction_|write_)'
+)
+mapfile -t files < <(grep -vE -f <(printf '%s\n' "${omitted[@]}") "$sources")
 
 for ((first = 0; first < ${#files[@]}; first += batch_size)); do
     [[ rocksdb/${files[first]} == "$source" ]] || continue
