@@ -151,6 +151,19 @@ class Requests(ServerTest):
         self.assertEqual(self.admin.get("endpoints/top?p_region=a", {"Origin": "https://shop.example"}).status, 403)
         self.assertEqual(self.app.run("SELECT endpoint_url('top?p_other=1')").refusal[:2], (400, "22023"))
 
+    def test_quoted_names_in_addresses(self):
+        self.db.run("""CREATE SCHEMA "S.1"; CREATE ENDPOINT "S.1"."Top.2" AS SELECT 1 AS id;
+            CREATE ENDPOINT "a.b" AS SELECT 2 AS id; CREATE ENDPOINT c AS SELECT 3 AS id;
+            CREATE CHART "S.1"."按 Day" AS SELECT 5 AS n""")
+        self.db.run('CREATE ENDPOINT """c""" AS SELECT 4 AS id')
+        for name, found in [('"S.1"."Top.2"', 1), ('"a.b"', 2), ("a.b", 2), ('public."a.b"', 2), ("c", 3), ('"c"', 4)]:
+            self.assertEqual(list_ids(self.admin.get(f"endpoints/{name}")), [found], name)
+            signed = self.db.run(f"SELECT endpoint_url('{name}')")
+            self.assertEqual(list_ids(self.admin.get(signed)), [found], name)
+        self.assertEqual(self.admin.get('endpoints/"A.b"').refusal[:2], (404, "42704"))
+        picture = self.db.run("""SELECT chart_url('"S.1"."按 Day".svg')""")
+        self.assertEqual(self.admin.get(picture).status, 200)
+
     def test_task_results(self):
         sql = "SELECT i, repeat('数', 100) AS text FROM generate_series(1, 2000) i ORDER BY i"
         path = self.admin.start_task(sql, {"Accept": "text/csv"})

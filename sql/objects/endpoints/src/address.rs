@@ -4,7 +4,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::endpoint::RESERVED_NAMES;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::FunctionDescriptions;
-use sightline_session::chart::{Request, full_name, token};
+use sightline_session::chart::{Request, build_address_name, token};
 use sightline_system::functions::{Arg, Function, returns};
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
@@ -47,7 +47,7 @@ fn sign_address(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let (name, query) = wanted.split_once('?').unwrap_or((wanted, ""));
     let arguments = Vec::from_iter(form_urlencoded::parse(query.as_bytes()).into_owned());
     let def = build_signed_request(name, &[]).object(ctx)?;
-    let name = full_name(ctx, &def).join(".");
+    let name = build_address_name(ctx, &def).join(".");
     let request = build_signed_request(&name, &arguments);
     let parameters = Vec::from_iter(request.arguments.iter().map(|(name, _)| name.as_str()));
     Endpoint::load(ctx, &def)?.object().check_arguments(&parameters)?;

@@ -10,7 +10,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
 use sightline_macros::boxed;
 use sightline_plan::plan_query;
-use sightline_session::chart::full_name;
+use sightline_session::chart::{build_address_name, full_name};
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser;
@@ -90,7 +90,7 @@ impl Endpoint {
     pub(crate) fn load(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Endpoint> {
         let name = full_name(ctx, def);
         let is_plain = schema_name(ctx, def.schema.0) == Some("public") && !def.name.contains('.');
-        let path_name = if is_plain { def.name.clone() } else { name.join(".") };
+        let path_name = if is_plain { def.name.clone() } else { build_address_name(ctx, def).join(".") };
         Ok(Endpoint { object: Object::load(def)?, sql_name: written(&name), path_name })
     }
 

@@ -10,7 +10,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::registry::FunctionDescriptions;
 use sightline_macros::boxed;
 use sightline_session::answer::Answer;
-use sightline_session::chart::{Request, full_name, token};
+use sightline_session::chart::{Request, build_address_name, full_name, token};
 use sightline_session::session::Session;
 use sightline_syntax::parser::object::{Name, literal, written};
 use sightline_syntax::words::ident;
@@ -103,7 +103,7 @@ impl Address {
         if options.run.is_none() {
             report.check_arguments(&Vec::from_iter(options.arguments.iter().map(|(name, _)| name.as_str())))?;
         }
-        let qualified = Address { name: full_name(ctx, &report.def).join("."), ..self.clone() };
+        let qualified = Address { name: build_address_name(ctx, &report.def).join("."), ..self.clone() };
         let signature = token::issue_pass(ctx, Some(&qualified.build_signed_request()), terms)?;
         let mut url = build_url(ctx, &format!("{}.{}", qualified.name, self.format.extension()));
         url.query_pairs_mut().extend_pairs(&self.arguments).append_pair(token::SIGNATURE, &signature);

@@ -10,7 +10,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Registry, SystemRelation};
-use sightline_session::chart::full_name;
+use sightline_session::chart::build_address_name;
 use sightline_syntax::parser::object::Block;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
@@ -61,7 +61,7 @@ fn build_reports(ctx: &QueryContext, relation: &'static Relation) -> Result<Reco
             Value::json(&Vec::from_iter(described)),
             list_table_titles(&report).into(),
             Vec::from_iter(formats).into(),
-            build_path(ctx, &full_name(ctx, def)).into(),
+            build_path(ctx, &build_address_name(ctx, def)).into(),
             role_name(ctx, def.owner.0).into_owned().into(),
             def.comment.clone().into(),
         ])

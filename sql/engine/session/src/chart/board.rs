@@ -18,7 +18,7 @@ use sightline_types::function_error::from_function;
 
 use super::controls::Control;
 use super::panel::{Drill, FixedParameters, PanelCharts, has_parameter};
-use super::{PANEL, Picture, Request, full_name, is_reserved, query};
+use super::{PANEL, Picture, Request, build_address_name, full_name, is_reserved, query};
 use crate::session::Session;
 
 /// The default height of a row, in pixels.
@@ -102,7 +102,7 @@ impl Board {
         if is_page {
             let described_controls = session.describe_controls(object, &controls).await?;
             board.description = json!({
-                "name": full_name(&ctx, &object.def).join("."),
+                "name": build_address_name(&ctx, &object.def).join("."),
                 "title": arguments.iter().rfind(|(name, _)| name == "title").map(|(_, title)| title),
                 "role": ctx.identity.role_name,
                 "timezone": ctx.settings.time_zone(),

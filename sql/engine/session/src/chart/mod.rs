@@ -82,16 +82,32 @@ impl Request {
         Request::new(kind, file, url::form_urlencoded::parse(query.as_bytes()).into_owned().collect())
     }
 
-    /// What it names, if the role may see that.
+    /// The object that it names, if the role may use it. Double quotes delimit a name unless an object has them in its own.
     pub fn object(&self, ctx: &QueryContext) -> Result<Arc<ObjectDef>> {
-        let dotted = |e| find(ctx, self.kind, &[self.name.join(".")]).map_err(|_| e);
-        let def = find(ctx, self.kind, &self.name).or_else(dotted)?;
+        let text = self.name.join(".");
+        let dotted = |e| find(ctx, self.kind, std::slice::from_ref(&text)).map_err(|_| e);
+        let quoted = |e| if text.contains('"') { find(ctx, self.kind, &split_quoted_name(&text)) } else { Err(e) };
+        let def = find(ctx, self.kind, &self.name).or_else(dotted).or_else(quoted)?;
         authorize(&ctx.identity, Action::UseObject(&def)).map(|_| def)
     }
 
     fn argument(&self, name: &str) -> Option<&String> {
         self.arguments.iter().rfind(|(key, _)| key == name).map(|(_, value)| value)
     }
+}
+
+/// Splits `Sales."2026.q1"` at the dots outside quotes. Unlike SQL, an address keeps the case of unquoted parts.
+fn split_quoted_name(text: &str) -> Name {
+    let mut is_quoted = false;
+    let parts = text.split(|c| {
+        is_quoted ^= c == '"';
+        c == '.' && !is_quoted
+    });
+    let unquote = |part: &str| match part.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+        Some(inner) => inner.replace("\"\"", "\""),
+        None => part.to_string(),
+    };
+    parts.map(unquote).collect()
 }
 
 /// Whether a name means something else than a parameter in a call or an address.
@@ -255,6 +271,12 @@ pub(crate) fn bytes(row: &RecordBatch, column: usize) -> Result<Vec<u8>> {
 
 pub fn full_name(ctx: &QueryContext, def: &ObjectDef) -> Name {
     ctx.snapshot.catalog.schema(def.schema).iter().map(|schema| &schema.name).chain([&def.name]).cloned().collect()
+}
+
+/// The full name as [`Request::new`] reads it from an address. It is quoted if the schema's name has a dot, which would end it.
+pub fn build_address_name(ctx: &QueryContext, def: &ObjectDef) -> Name {
+    let name = full_name(ctx, def);
+    if name[0].contains('.') { written(&name).splitn(2, '.').map(str::to_string).collect() } else { name }
 }
 
 fn query(ctx: &QueryContext, chart: &ObjectDef, format: Format, arguments: &[(String, Option<String>)]) -> String {

@@ -7,7 +7,7 @@ use sightline_context::query::QueryContext;
 use sightline_syntax::parser::object::{Click, ClickAction, Row};
 use sightline_types::error::{Error, Result, SqlState};
 
-use super::{DRILL, Request, full_name};
+use super::{DRILL, Request, build_address_name};
 
 /// The charts that a panel can show: its own, then the target of each drill.
 pub(super) struct PanelCharts<'a> {
@@ -143,7 +143,7 @@ fn describe_click(ctx: &QueryContext, click: &Click, fixed: &FixedParameters<'_>
             {
                 return Ok(Value::Null);
             }
-            let name = full_name(ctx, &target.def).join(".");
+            let name = build_address_name(ctx, &target.def).join(".");
             described["dashboard"] = json!({"name": name, "parameters": list_parameter_names(&target)});
         }
         _ if fixed.find_conflict(click).is_some() => return Ok(Value::Null),

@@ -20,7 +20,7 @@ use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
 use super::panel::has_parameter;
-use super::{DRILL, PANEL, Request, full_name};
+use super::{DRILL, PANEL, Request, build_address_name};
 use crate::delegation::Delegate;
 
 /// The argument of an address that holds its pass.
@@ -181,7 +181,7 @@ pub fn sign_address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, terms: &
         let message = format!("{} \"{}\" has no parameter \"{name}\"", kind.noun(), object.def.name);
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
-    let request = Request { name: full_name(ctx, &object.def), ..request };
+    let request = Request { name: build_address_name(ctx, &object.def), ..request };
     if let Some((name, _)) = request.arguments.iter().find(|(name, _)| name != "width" && request.is_free(name)) {
         return Err(Error::new(
             SqlState::INVALID_PARAMETER_VALUE,
