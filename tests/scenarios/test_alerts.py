@@ -169,6 +169,21 @@ class AlertTest(ServerTest):
                 ddl,
             )
 
+    def test_a_column_or_function_is_not_taken_for_an_object(self):
+        self.db.run("""CREATE CHANNEL cpu TYPE log; CREATE CHART count AS SELECT 1 AS n;
+                       CREATE SCHEDULE load MANUAL DO SELECT 1;
+                       CREATE SCHEDULE plain MANUAL DO SELECT count(cpu) FROM load""")
+        drops = ["DROP CHANNEL cpu", "DROP CHART count", "DROP SCHEDULE load"]
+
+        def list_warned(ddl):
+            self.db.run(f"BEGIN; {ddl}; ROLLBACK")
+            return [notice.split('"')[1] for notice in self.db.notices]
+
+        self.assertEqual([list_warned(ddl) for ddl in drops], [[], [], []])
+        self.db.run("""CREATE SCHEDULE by_keyword MANUAL DO EXECUTE CHANNEL cpu;
+                       CREATE SCHEDULE by_string MANUAL DO SELECT run_schedule('load')""")
+        self.assertEqual([list_warned(ddl) for ddl in drops], [["by_keyword"], [], ["by_string"]])
+
     def test_pg_cron_functions(self):
         job = self.db.run("SELECT cron.schedule('0 3 */2 * 3', 'SELECT 1')")
         self.assertEqual(self.db.rows("SELECT schedule, jobname FROM cron.job"), [("0 3 */2 * 3", None)])

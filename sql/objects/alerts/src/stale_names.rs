@@ -17,13 +17,58 @@ use sightline_types::object_kind::ObjectKind;
 use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
+const RELATION: &str = "relation";
+
 /// A catalog change that may affect statements.
 struct Change<'a> {
     schema: &'a str,
     name: &'a str,
+    is_relation: bool,
     /// A statement is affected only if it also has one of these words; always if there are none.
     words: Vec<&'a str>,
     description: String,
+}
+
+/// The folded identifiers of some statements.
+#[derive(Default)]
+struct Words {
+    all: HashSet<String>,
+    /// Those in strings, as in `run_alert('errors')`.
+    in_strings: HashSet<String>,
+}
+
+impl Words {
+    /// Adds those of a text, and of its strings and DO blocks down to `depth`.
+    fn collect(&mut self, text: &str, depth: usize, is_string: bool) {
+        for token in Tokenizer::new(&PostgreSqlDialect {}, text).tokenize().unwrap_or_default() {
+            match token {
+                Token::Word(word) if word.quote_style.is_some() => self.add(word.value, is_string),
+                Token::Word(word) => self.add(word.value.to_ascii_lowercase(), is_string),
+                Token::Mul => self.add("*".to_string(), is_string),
+                Token::SingleQuotedString(inner) if depth > 0 && !inner.contains(' ') => {
+                    self.collect(&inner, depth - 1, true)
+                }
+                Token::DollarQuotedString(inner) if depth > 0 => {
+                    self.collect(&inner.value, depth - 1, !inner.value.contains(' '))
+                }
+                _ => {}
+            }
+        }
+    }
+
+    fn add(&mut self, word: String, is_string: bool) {
+        if is_string {
+            self.in_strings.insert(word.clone());
+        }
+        self.all.insert(word);
+    }
+
+    /// Outside strings, an object that is no relation is named only in ERASE and in statements with a kind's keyword.
+    fn may_name(&self, change: &Change<'_>) -> bool {
+        let mut keywords = ObjectKind::ALL.into_iter().map(ObjectKind::noun).chain(["erase"]);
+        let allows_bare_name = change.is_relation || keywords.any(|keyword| self.all.contains(keyword));
+        if allows_bare_name { self.all.contains(change.name) } else { self.in_strings.contains(change.name) }
+    }
 }
 
 /// Warns of each object whose statements name something that is in `before` but no longer in the session's catalog.
@@ -38,12 +83,12 @@ pub(crate) fn warn_of_stale_names(session: &mut Session, before: &TenantCatalog)
     for def in after.objects.values().filter(|def| !changes.is_empty() && has_statements(def.kind)) {
         let Ok(Object { clauses, .. }) = Object::load(def) else { continue };
         let Some(command) = clauses.command else { continue };
-        let mut words = HashSet::new();
-        [Some(command.text), clauses.condition].iter().flatten().for_each(|text| collect_words(text, 2, &mut words));
+        let mut words = Words::default();
+        [Some(command.text), clauses.condition].iter().flatten().for_each(|text| words.collect(text, 2, false));
         let affects = |change: &&Change<'_>| {
-            words.contains(change.name)
-                && (words.contains(change.schema) || def.search_path.iter().any(|schema| schema == change.schema))
-                && (change.words.is_empty() || change.words.iter().any(|word| words.contains(*word)))
+            words.may_name(change)
+                && (words.all.contains(change.schema) || def.search_path.iter().any(|schema| schema == change.schema))
+                && (change.words.is_empty() || change.words.iter().any(|word| words.all.contains(*word)))
         };
         let Some(change) = changes.iter().find(affects) else { continue };
         let who = match authorize(&ctx.identity, Action::SeeObject(def)) {
@@ -59,27 +104,11 @@ pub(crate) fn warn_of_stale_names(session: &mut Session, before: &TenantCatalog)
     }
 }
 
-/// The folded identifiers of a text, and those in its strings: `segment('vip')`, or the body of a DO block.
-fn collect_words(text: &str, depth: usize, words: &mut HashSet<String>) {
-    for token in Tokenizer::new(&PostgreSqlDialect {}, text).tokenize().unwrap_or_default() {
-        match token {
-            Token::Word(word) if word.quote_style.is_some() => _ = words.insert(word.value),
-            Token::Word(word) => _ = words.insert(word.value.to_ascii_lowercase()),
-            Token::Mul => _ = words.insert("*".to_string()),
-            Token::SingleQuotedString(inner) if depth > 0 && !inner.contains(' ') => {
-                collect_words(&inner, depth - 1, words)
-            }
-            Token::DollarQuotedString(inner) if depth > 0 => collect_words(&inner.value, depth - 1, words),
-            _ => {}
-        }
-    }
-}
-
 /// The schema, name and kind of everything that a statement can name.
 fn list_names(catalog: &TenantCatalog) -> impl Iterator<Item = (&str, &str, &'static str)> {
-    let tables = catalog.tables.values().map(|def| (def.schema, &def.name, "relation"));
-    let views = catalog.views.values().map(|def| (def.schema, &def.name, "relation"));
-    let sequences = catalog.sequences.values().map(|def| (def.schema, &def.name, "relation"));
+    let tables = catalog.tables.values().map(|def| (def.schema, &def.name, RELATION));
+    let views = catalog.views.values().map(|def| (def.schema, &def.name, RELATION));
+    let sequences = catalog.sequences.values().map(|def| (def.schema, &def.name, RELATION));
     let objects = catalog
         .objects
         .values()
@@ -98,6 +127,7 @@ fn find_changes<'a>(before: &'a TenantCatalog, after: &'a TenantCatalog) -> Vec<
     let gone = list_names(before).filter(|name| !remaining.contains(name)).map(|(schema, name, noun)| Change {
         schema,
         name,
+        is_relation: noun == RELATION,
         words: Vec::new(),
         description: format!("it uses {noun} {}, which no longer exists under that name", ident(name)),
     });
@@ -109,6 +139,7 @@ fn find_changes<'a>(before: &'a TenantCatalog, after: &'a TenantCatalog) -> Vec<
             changes.extend(compare_columns(old, new).into_iter().map(|(words, column, what)| Change {
                 schema,
                 name: &old.name,
+                is_relation: true,
                 words,
                 description: format!("it uses table {}, whose column {} {what}", ident(&old.name), ident(column)),
             }));
