@@ -122,7 +122,7 @@ pub fn check_parameters(ctx: &QueryContext, object: &Object, reserved: ReservedN
             (object.def.reads.iter().any(has), &format!("a column that the {} could read", object.def.kind.noun())),
         ];
         if let Some((_, other)) = others.into_iter().find(|(clashes, _)| *clashes) {
-            let text = format!("parameter \"{name}\" is called as {other}");
+            let text = format!("parameter \"{name}\" has the same name as {other}");
             return Err(Error::new(SqlState::new("42P08"), text).hint(format!("Call it p_{name}.")));
         }
     }

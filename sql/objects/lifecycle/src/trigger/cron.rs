@@ -27,7 +27,7 @@ impl Cron {
         let pattern = parser.parse(&normalize(expression)).map_err(|e| {
             let text = format!("invalid cron expression \"{expression}\"");
             Error::new(SqlState::INVALID_PARAMETER_VALUE, text)
-                .detail(format!("{e}."))
+                .detail(format!("{}.", e.to_string().trim_start_matches("Component error: ").trim_end_matches('.')))
                 .hint("Write minute, hour, day of the month, month and day of the week, as in '30 2 * * *'.")
         })?;
         Ok(Cron { pattern, zone })
