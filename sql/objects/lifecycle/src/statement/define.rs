@@ -32,7 +32,6 @@ use sightline_storage::catalog::{JobOptions, ObjectDef};
 use sightline_storage::command::Op;
 use sightline_storage::jobs::Job;
 use sightline_syntax::parser::object::{Clauses, CreateObject, Name, TriggerClause, object_name};
-use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
@@ -197,7 +196,7 @@ pub(crate) fn check_readers(ctx: &QueryContext, oids: &[u32]) -> Result<()> {
             let altered =
                 if ctx.limits.0.running.lock().audit.command == "ALTER SCHEMA" { "schema" } else { "relation" };
             let noun = def.kind.noun();
-            let text = format!("cannot alter the {altered} because {noun} {} depends on it", ident(&def.name));
+            let text = format!("cannot alter the {altered} because {noun} {} depends on it", def.name);
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, text)
                 .detail(format!("It would fail: {}.", e.message()))
                 .hint(format!("Change or drop the {noun} first.")));
