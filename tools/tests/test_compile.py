@@ -34,6 +34,8 @@ class CompileTest(unittest.TestCase):
         self.target = self.root / "target"
         inherited = {name: value for name, value in os.environ.items() if not re.search("WRAPPER|INCREMENTAL", name)}
         self.environment = inherited | {
+            # Otherwise cargo may wait for another test's lock on the package cache, and say so.
+            "CARGO_HOME": str(self.root / "home"),
             "CARGO_TARGET_DIR": str(self.target),
             "CARGO_TERM_COLOR": "never",
             "CALLS": str(self.root / "calls"),
