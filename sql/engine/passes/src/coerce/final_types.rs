@@ -94,7 +94,8 @@ pub(crate) fn mark_value(expr: Expr, schema: &DFSchema) -> Expr {
                 && let (Ok(value), Ok(default)) = (value.get_type(schema), default.get_type(schema)) =>
         {
             let becomes_numeric = value.is_integer() && numeric::is_exact(&default);
-            becomes_numeric.then_some(NUMERIC).or_else(|| datetime_casts::common(&[value, default]))
+            let float = (numeric::is_exact(&value) && default.is_floating()).then(|| default.clone());
+            becomes_numeric.then_some(NUMERIC).or(float).or_else(|| datetime_casts::common(&[value, default]))
         }
         _ => None,
     };

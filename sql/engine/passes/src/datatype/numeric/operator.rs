@@ -18,9 +18,11 @@ use super::{
     is_open, is_text_literal, key, literal, parameter, settled, shape, unify,
 };
 
-/// How many digits more than it holds a product of decimals may have by its type, and is a decimal all the same: columns
-/// are declared wider than their values are, and `price * (1 - discount) * (1 + tax)` shall be fast.
+/// How many digits more than a short decimal holds a result may have by its type, and is a decimal all the same.
 const OPTIMISM: i32 = 12;
+
+/// The greatest scale at which a product with a rate stays a short decimal. That leaves 30 whole digits.
+const RATE_SCALE_MAX: i32 = 8;
 
 /// Whoever declares a column of more digits than this means it.
 const COMMON_DIGITS: i32 = 20;
@@ -71,8 +73,29 @@ pub(crate) fn expression(expr: Expr, schema: &DFSchema) -> Result<Expr> {
             functions::aggregated(&call.func, &mut call.params.args, schema)?;
             Ok(Expr::AggregateFunction(call))
         }
+        Expr::WindowFunction(mut call) if matches!(call.fun.name(), "lag" | "lead") => {
+            if let [value, _, default] = call.params.args.as_mut_slice() {
+                unify_default(value, default, schema)?;
+            }
+            Ok(Expr::WindowFunction(call))
+        }
         other => Ok(other),
     }
+}
+
+/// Beside a numeric, an untyped default of `lag` or `lead` is a number of its own scale, and a float makes both floats.
+fn unify_default(value: &mut Expr, default: &mut Expr, schema: &DFSchema) -> Result<()> {
+    let Ok(types) = unify::types(&[&*value, &*default], schema) else { return Ok(()) };
+    match unify::common(&types) {
+        Some(to) if to.is_floating() => {
+            for (slot, from) in [value, default].into_iter().zip(&types) {
+                *slot = unify::converted(std::mem::take(slot), from, &to)?;
+            }
+        }
+        Some(_) => *default = super::read_literal(std::mem::take(default))?,
+        None => {}
+    }
+    Ok(())
 }
 
 fn negated(expr: Expr) -> Expr {
@@ -198,17 +221,25 @@ fn arithmetic(left: Expr, l: &DataType, op: Operator, kernel: numeric::Operator,
             _ => ((p1 - s1).max(p2 - s2) + s1.max(s2) + 1, s1.max(s2)),
         };
         let constant = is_constant(&left) && is_constant(&right);
-        let limit = if p1 > SHORT_DIGITS || p2 > SHORT_DIGITS { LONG_DIGITS } else { SHORT_DIGITS };
+        let limit = if is_long(l) || is_long(r) { LONG_DIGITS } else { SHORT_DIGITS };
         let declared = |e: &Expr, p: i32| p > COMMON_DIGITS && matches!(e, Expr::Column(_) | Expr::Cast(_));
         let long = declared(&left, p1) || declared(&right, p2);
         let exact = constant || long || op == Operator::Modulo || limit == LONG_DIGITS;
         let optimism = if exact { 0 } else { OPTIMISM };
         if scale <= limit && precision <= limit + optimism {
-            let side = |expr: Expr, t: &DataType, p: i32| match decimal(p, 0) {
-                Some(ty) if integer_digits(t).is_some() => integer_as(expr, ty),
+            // `price * (1 - discount) * (1 + tax)` shall be fast, and rates are far smaller than their types allow.
+            let stays_short = match op {
+                Operator::Multiply => scale <= RATE_SCALE_MAX && (is_rate(&left) || is_rate(&right)),
+                _ => precision == SHORT_DIGITS + 1,
+            };
+            // DataFusion gives a short and a long factor one scale, which would change that of the product.
+            let widens = (precision > limit && !stays_short) || (limit == LONG_DIGITS && op == Operator::Multiply);
+            let side = |expr: Expr, t: &DataType, p: i32, s: i32| match decimal(p, 0) {
+                _ if widens && !is_long(t) => cast_at_once(expr, DataType::Decimal256(p as u8, s as i8)),
+                Some(ty) if integer_digits(t).is_some() => cast_at_once(expr, ty),
                 _ => expr,
             };
-            return binary(side(left, l, p1), op, side(right, r, p2));
+            return binary(side(left, l, p1, s1), op, side(right, r, p2, s2));
         }
     }
     let body = move |arrays: &[arrow::array::ArrayRef]| numeric::operate(kernel, arrays);
@@ -216,8 +247,18 @@ fn arithmetic(left: Expr, l: &DataType, op: Operator, kernel: numeric::Operator,
     call(kernel.name(), NUMERIC, vec![side(left, l), side(right, r)], Arc::new(body))
 }
 
-/// An integer as a decimal; a literal at once.
-fn integer_as(expr: Expr, ty: DataType) -> Expr {
+fn is_long(t: &DataType) -> bool {
+    matches!(t, DataType::Decimal256(..))
+}
+
+/// Whether it has the form of `1 - discount`.
+fn is_rate(expr: &Expr) -> bool {
+    matches!(expr, Expr::BinaryExpr(BinaryExpr { left, op: Operator::Plus | Operator::Minus, right })
+        if is_constant(left) || is_constant(right))
+}
+
+/// An exact number as a decimal; a literal at once.
+fn cast_at_once(expr: Expr, ty: DataType) -> Expr {
     if let Expr::Literal(value, _) = unaliased(&expr)
         && let Ok(value) = value.cast_to(&ty)
     {
@@ -233,7 +274,7 @@ fn comparison(left: Expr, l: &DataType, op: Operator, right: Expr, r: &DataType)
         };
         let digits = (p1 - s1).max(p2 - s2) + s1.max(s2);
         let side = |expr: Expr, t: &DataType, p: i32| match decimal(p, 0) {
-            Some(ty) if integer_digits(t).is_some() => integer_as(expr, ty),
+            Some(ty) if integer_digits(t).is_some() => cast_at_once(expr, ty),
             _ => expr,
         };
         if digits <= SHORT_DIGITS {
