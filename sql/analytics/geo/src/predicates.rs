@@ -4,16 +4,13 @@ use arrow::array::BooleanArray;
 use geo::relate::IntersectionMatrix;
 use geo::{Contains, Geometry, Intersects, Point, Relate};
 use sightline_passes::overload::{Call, Overload};
-use sightline_types::error::{Error, Result};
+use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType::{self, Boolean};
 
 use crate::accessors::find_bounds;
 use crate::arguments::{GEOGRAPHY, GEOMETRY, map_pair};
-use crate::shape::{Shape, list_parts};
-use crate::sphere::measure_distance;
-
-/// Geographies that are closer than this, in metres, touch.
-const TOLERANCE: f64 = 1e-5;
+use crate::shape::Shape;
+use crate::sphere::{TOLERANCE, covers_on_sphere, measure_distance};
 
 type Test = fn(&Shape, &Shape) -> Result<bool>;
 
@@ -85,19 +82,4 @@ fn contains(outer: &Shape, inner: &Shape) -> bool {
 
 fn intersects_on_sphere(a: &Shape, b: &Shape) -> Result<bool> {
     Ok(measure_distance(a, b, false)?.is_some_and(|distance| distance < TOLERANCE))
-}
-
-fn covers_on_sphere(outer: &Shape, inner: &Shape) -> Result<bool> {
-    let parts = list_parts(&inner.geometry);
-    if !parts.iter().all(|part| matches!(part, Geometry::Point(_))) {
-        return Err(
-            Error::unsupported("a geography can be tested for covering points only").hint("Cast both to geometry.")
-        );
-    }
-    for part in parts {
-        if !intersects_on_sphere(outer, &Shape::new(part, inner.srid))? {
-            return Ok(false);
-        }
-    }
-    Ok(!inner.is_empty())
 }

@@ -1,4 +1,4 @@
-//! Distances between shapes whose edges are arcs of great circles.
+//! Distances and coverage between shapes whose edges are arcs of great circles.
 //!
 //! As in PostGIS, the closest points are found on a sphere, and their distance is then measured on the ellipsoid. A polygon must
 //! be smaller than a hemisphere.
@@ -14,6 +14,10 @@ use crate::shape::{Shape, list_parts, list_rings};
 const RADIUS: f64 = 6_371_008.771_415_06;
 /// Every edge is tested against every other, and a call cannot be cancelled within one row.
 const VERTEX_PAIRS_MAX: usize = 4_000_000;
+/// Geographies that are closer than this, in metres, touch.
+pub(crate) const TOLERANCE: f64 = 1e-5;
+/// How far beside an edge the area next to it is probed, in radians: 6 mm.
+const PROBE_OFFSET: f64 = 1e-9;
 
 #[derive(Clone, Copy, PartialEq)]
 struct Vector([f64; 3]);
@@ -84,10 +88,32 @@ impl Arc {
         foot.filter(|foot| self.spans(*foot)).unwrap_or(nearer_end)
     }
 
-    fn crosses(self, other: Arc) -> bool {
-        let meeting = self.normal.zip(other.normal).and_then(|(a, b)| a.cross(b).normalize());
-        let both_span = |point: Vector| self.spans(point) && other.spans(point);
-        meeting.is_some_and(|point| both_span(point) || both_span(Vector(point.0.map(|value| -value))))
+    fn touches(self, point: Vector) -> bool {
+        point.measure_gap(self.find_closest(point)) < (TOLERANCE / RADIUS).powi(2)
+    }
+
+    fn find_crossing(self, other: Arc) -> Option<Vector> {
+        let meeting = self.normal?.cross(other.normal?).normalize()?;
+        [meeting, Vector(meeting.0.map(|value| -value))]
+            .into_iter()
+            .find(|point| self.spans(*point) && other.spans(*point))
+    }
+
+    /// The middle of each piece into which other arcs cut it. A piece lies wholly inside or outside their shape.
+    fn list_midpoints(self, others: &[Arc]) -> Vec<Vector> {
+        let mut cuts = vec![self.start, self.end];
+        for other in others {
+            cuts.extend(self.find_crossing(*other));
+            cuts.extend([other.start, other.end].into_iter().filter(|end| self.touches(*end)));
+        }
+        cuts.sort_by(|a, b| self.start.measure_gap(*a).total_cmp(&self.start.measure_gap(*b)));
+        cuts.windows(2).filter_map(|ends| ends[0].add_scaled(ends[1], 1.0).normalize()).collect()
+    }
+
+    /// A point just to the left and just to the right of one of its own.
+    fn list_probes(self, point: Vector) -> impl Iterator<Item = Vector> {
+        let sides = [PROBE_OFFSET, -PROBE_OFFSET].into_iter();
+        sides.filter_map(move |offset| point.add_scaled(self.normal?, offset).normalize())
     }
 }
 
@@ -126,9 +152,42 @@ fn is_in_polygon(polygon: &Polygon, point: Vector) -> bool {
 fn holds_vertex(outer: &[Geometry], inner: &[Geometry]) -> bool {
     let mut vertices =
         inner.iter().filter_map(|part| part.coords_iter().next()).map(|coord| Vector::from_point(Point(coord)));
-    vertices.any(|vertex| {
-        outer.iter().any(|part| matches!(part, Geometry::Polygon(polygon) if is_in_polygon(polygon, vertex)))
-    })
+    vertices.any(|vertex| is_in_area(outer, vertex))
+}
+
+fn is_in_area(parts: &[Geometry], point: Vector) -> bool {
+    parts.iter().any(|part| matches!(part, Geometry::Polygon(polygon) if is_in_polygon(polygon, point)))
+}
+
+fn check_size(left: &Shape, right: &Shape) -> Result<()> {
+    if left.geometry.coords_count().saturating_mul(right.geometry.coords_count()) > VERTEX_PAIRS_MAX {
+        let message = format!("two geographies may have at most {VERTEX_PAIRS_MAX} pairs of vertices");
+        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
+    }
+    Ok(())
+}
+
+/// Whether no point of `inner` lies outside `outer`; false if a shape is empty.
+pub(crate) fn covers_on_sphere(outer: &Shape, inner: &Shape) -> Result<bool> {
+    if outer.is_empty() || inner.is_empty() {
+        return Ok(false);
+    }
+    check_size(outer, inner)?;
+    let (outer, inner) = (list_parts(&outer.geometry), list_parts(&inner.geometry));
+    let (outer_arcs, inner_arcs) = (list_arcs(&outer), list_arcs(&inner));
+    let is_covered = |point: Vector| is_in_area(&outer, point) || outer_arcs.iter().any(|arc| arc.touches(point));
+    if !inner_arcs.iter().flat_map(|arc| arc.list_midpoints(&outer_arcs)).all(is_covered) {
+        return Ok(false);
+    }
+    if !inner.iter().any(|part| matches!(part, Geometry::Polygon(_))) {
+        return Ok(true);
+    }
+    // Now an area of the inner shape can stick out only across an edge of the outer one, such as that of a hole.
+    let probe = |arc: &Arc| {
+        let mut probes = arc.list_midpoints(&inner_arcs).into_iter().flat_map(|middle| arc.list_probes(middle));
+        probes.any(|point| is_in_area(&inner, point) && !is_covered(point))
+    };
+    Ok(!outer_arcs.iter().any(probe))
 }
 
 pub(crate) fn measure_points(from: Point, to: Point, uses_ellipsoid: bool) -> f64 {
@@ -148,10 +207,7 @@ pub(crate) fn measure_distance(left: &Shape, right: &Shape, uses_ellipsoid: bool
     if let (Geometry::Point(from), Geometry::Point(to)) = (&left.geometry, &right.geometry) {
         return Ok(Some(measure_points(*from, *to, uses_ellipsoid)));
     }
-    if left.geometry.coords_count().saturating_mul(right.geometry.coords_count()) > VERTEX_PAIRS_MAX {
-        let message = format!("two geographies may have at most {VERTEX_PAIRS_MAX} pairs of vertices");
-        return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
-    }
+    check_size(left, right)?;
     let (left, right) = (list_parts(&left.geometry), list_parts(&right.geometry));
     if holds_vertex(&left, &right) || holds_vertex(&right, &left) {
         return Ok(Some(0.0));
@@ -159,7 +215,7 @@ pub(crate) fn measure_distance(left: &Shape, right: &Shape, uses_ellipsoid: bool
     let (mut closest, mut least, right_arcs) = (None, f64::INFINITY, list_arcs(&right));
     for a in list_arcs(&left) {
         for b in &right_arcs {
-            if a.crosses(*b) {
+            if a.find_crossing(*b).is_some() {
                 return Ok(Some(0.0));
             }
             for (arc, point) in [(a, b.start), (a, b.end), (*b, a.start), (*b, a.end)] {
