@@ -83,9 +83,24 @@ fn unite(a: &[u8], b: &[u8]) -> Result<Vec<u8>> {
 }
 
 fn find_quantile(bytes: &[u8], fraction: f64) -> Result<Option<f64>> {
-    read(bytes)?
-        .quantile(fraction)
-        .map_err(|_| build_value_error(format!("fraction {fraction} is not between 0 and 1")))
+    interpolate_quantile(&mut read(bytes)?, fraction)
+}
+
+/// Interpolates between the two nearest ranks, as `percentile_cont` does. The library picks one of them, which is far off for
+/// few values.
+fn interpolate_quantile(digest: &mut TDigestMut, fraction: f64) -> Result<Option<f64>> {
+    if !(0.0..=1.0).contains(&fraction) {
+        return Err(build_value_error(format!("fraction {fraction} is not between 0 and 1")));
+    }
+    if digest.is_empty() {
+        return Ok(None);
+    }
+    let count = digest.total_weight() as f64;
+    let position = fraction * (count - 1.0);
+    let mut find_value = |rank: f64| digest.quantile(((rank + 0.5) / count).min(1.0)).map_err(build_value_error);
+    let neighbours = find_value(position.floor())?.zip(find_value(position.ceil())?);
+    let share = position.fract();
+    Ok(neighbours.map(|(low, high)| if low < high { low * (1.0 - share) + high * share } else { low }))
 }
 
 fn find_rank(bytes: &[u8], number: f64) -> Result<Option<f64>> {
@@ -142,7 +157,7 @@ impl Sketch for Median {
     }
 
     fn evaluate(&mut self) -> datafusion::common::Result<ScalarValue> {
-        let median = self.0.0.quantile(0.5).map_err(|error| to_datafusion(build_value_error(error)))?;
+        let median = interpolate_quantile(&mut self.0.0, 0.5).map_err(to_datafusion)?;
         Ok(ScalarValue::Float64(median))
     }
 
