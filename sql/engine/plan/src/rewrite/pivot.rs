@@ -1,5 +1,6 @@
 //! PIVOT as a grouped subquery with one filtered aggregate for each value.
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use arrow::array::{AsArray, RecordBatch};
@@ -13,6 +14,7 @@ use datafusion::sql::sqlparser::ast::{
 use futures::TryStreamExt;
 use sightline_context::query::QueryContext;
 use sightline_passes::planner_bypass::has_names;
+use sightline_syntax::column_names::column_name;
 use sightline_syntax::inspect::call;
 use sightline_syntax::parser::clause::pivot::GROUP_BY;
 use sightline_syntax::words::fold;
@@ -85,11 +87,15 @@ pub(super) fn expand_pivot(expander: &mut RelationExpander, factor: &mut TableFa
         _ => return Err(needs_values("with ORDER BY or a subquery in IN")),
     };
     check_width(headings.len() * aggregate_functions.len())?;
-    let mut items = match &keys {
+    let mut items: Vec<SelectItem> = match &keys {
         Some(keys) => keys.iter().cloned().map(SelectItem::UnnamedExpr).collect(),
         None => {
             vec![select_other_columns(aggregate_functions.iter().map(|item| &item.expr).chain(value_column.iter()))]
         }
+    };
+    let kept = match &keys {
+        Some(keys) => keys.iter().map(column_name).collect(),
+        None => list_column_names(expander, table, &items),
     };
     for heading in &headings {
         for ExprWithAlias { expr, alias } in aggregate_functions.iter() {
@@ -106,6 +112,7 @@ pub(super) fn expand_pivot(expander: &mut RelationExpander, factor: &mut TableFa
             items.push(SelectItem::ExprWithAlias { expr, alias: Ident::with_quote('"', parser::cut_name(&name)) });
         }
     }
+    number_repeated_names(&mut items, kept);
     let subquery = Box::new(build_query("SELECT", |select| {
         select.projection = items;
         select.from = read_relation(TableFactor::clone(table));
@@ -115,6 +122,39 @@ pub(super) fn expand_pivot(expander: &mut RelationExpander, factor: &mut TableFa
     let alias = alias.take().unwrap_or_else(|| table_alias(&format!("pivot_{}", expander.pivots)));
     *factor = TableFactor::Derived { lateral: false, subquery, alias: Some(alias), sample: None };
     Ok(())
+}
+
+/// The names of these columns of the source; none if it cannot be planned alone.
+fn list_column_names(expander: &RelationExpander, source: &TableFactor, items: &[SelectItem]) -> HashSet<String> {
+    let query = build_query("SELECT", |select| {
+        select.projection = items.to_vec();
+        select.from = read_relation(source.clone());
+    });
+    let planned = query.and_then(|query| expander.plan_part(query));
+    planned.iter().flat_map(|planned| planned.columns.iter()).map(|column| column.name.clone()).collect()
+}
+
+/// Appends `_1`, `_2` and so on to each alias that an earlier column has, as DuckDB does.
+fn number_repeated_names(items: &mut [SelectItem], mut taken: HashSet<String>) {
+    let mut repeated = Vec::new();
+    for item in items {
+        if let SelectItem::ExprWithAlias { alias, .. } = item
+            && !taken.insert(alias.value.clone())
+        {
+            repeated.push(&mut alias.value);
+        }
+    }
+    for name in repeated {
+        for n in 1.. {
+            let suffix = format!("_{n}");
+            let stem = &name[..name.floor_char_boundary(parser::NAME_BYTES_MAX - suffix.len())];
+            let numbered = format!("{stem}{suffix}");
+            if taken.insert(numbered.clone()) {
+                *name = numbered;
+                break;
+            }
+        }
+    }
 }
 
 /// Removes the parser's stand-in for GROUP BY, and returns its keys.
