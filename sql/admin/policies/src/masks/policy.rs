@@ -119,7 +119,8 @@ impl NamedPolicy {
     }
 }
 
-/// Whether a parameter of one type takes a column of the other. Lengths, precisions and the widths of integers may differ.
+/// Whether a parameter of one type takes a column of the other. Lengths, precisions and the widths of integers may differ, and
+/// either may leave out a modifier.
 pub(super) fn is_compatible(a: &SqlType, b: &SqlType) -> bool {
     let find_family = |ty: &SqlType| match ty.base().plain() {
         text if is_text(&text) => SqlType::Text,
@@ -129,6 +130,8 @@ pub(super) fn is_compatible(a: &SqlType, b: &SqlType) -> bool {
     };
     match (a.base(), b.base()) {
         (SqlType::Array(a), SqlType::Array(b)) => is_compatible(a, b),
+        (SqlType::Extension(a, None), SqlType::Extension(b, _))
+        | (SqlType::Extension(a, _), SqlType::Extension(b, None)) => a == b,
         _ => find_family(a) == find_family(b),
     }
 }
