@@ -160,10 +160,12 @@ impl<'a> Analysis<'a> {
         };
         let level = self.scopes.len() - 1;
         let keys = groups.iter().filter_map(|key| self.meant.get(&address(bare(key)))).collect::<Vec<_>>();
+        let mut covered = Vec::new();
         for (table, entry) in self.scopes[level].tables.iter().enumerate() {
             if !only.as_ref().map_or(entry.shows, |name| entry.qualifies && *name == entry.name) {
                 continue;
             }
+            covered.push(table);
             for (column, c) in entry.columns.iter().enumerate() {
                 let place = Place { level, table, column };
                 let is_excluded = list_excluded(star).iter().any(|name| names_column(name, &entry.name, &c.name));
@@ -180,6 +182,7 @@ impl<'a> Analysis<'a> {
                 }
             }
         }
+        self.lend_star((select, star), &covered);
         Ok(())
     }
 

@@ -186,6 +186,8 @@ pub struct ResolvedNames {
     pub aggregates: HashSet<Location>,
     /// Of the queries that these belong to, by the place of SELECT: all aggregates and keys that are named once there are groups.
     pub of_groups: HashMap<Location, Vec<Expr>>,
+    /// The columns of each `*` in their select lists, by its place.
+    pub grouped_stars: HashMap<Location, Vec<Expr>>,
     /// The items of their select lists that GROUP BY names by a number or an alias.
     pub group_keys: HashMap<Location, Expr>,
     /// The columns of WITH queries that have a SEARCH or CYCLE clause, without those that it adds.

@@ -42,6 +42,12 @@ struct Starred<'t> {
     is_bare: bool,
 }
 
+impl Starred<'_> {
+    fn build_reference(&self) -> Expr {
+        name_column((!self.is_bare).then_some(self.source), &self.column.name)
+    }
+}
+
 /// The columns of one entry of FROM. Those of a join with USING are traced to its sides.
 fn list_starred(tables: &[Table], number: usize) -> impl Iterator<Item = Starred<'_>> {
     let table = &tables[number];
@@ -88,12 +94,24 @@ impl Analysis<'_> {
         columns.retain(|starred| !is_hidden(&starred.column.name) && !excluded.iter().any(|name| means(name, starred)));
         columns.retain(|starred| !tables.iter().any(|t| t.name == starred.source && hides(t, &starred.column.name)));
         if level == self.scopes.len() - 1 {
-            let name_column =
-                |starred: &Starred| name_column((!starred.is_bare).then_some(starred.source), &starred.column.name);
             let address = std::ptr::from_ref(item).addr();
-            self.meanings.borrow_mut().column_lists.insert(address, columns.iter().map(name_column).collect());
+            self.meanings
+                .borrow_mut()
+                .column_lists
+                .insert(address, columns.iter().map(Starred::build_reference).collect());
         }
         Ok(Some(columns.into_iter().map(|starred| starred.column.clone()).collect()))
+    }
+
+    /// Notes the columns of a `*` over these tables as values of the groups, if a subquery needs one of their aggregates.
+    pub(crate) fn lend_star(&self, (select, item): (&Select, &SelectItem), covered: &[usize]) {
+        let Some(scope) = self.scopes.last().filter(|scope| scope.lends && !covered.is_empty()) else { return };
+        let columns = covered.iter().flat_map(|n| list_starred(&scope.tables, *n));
+        let shown = columns.filter(|starred| !is_hidden(&starred.column.name));
+        let columns = Vec::from_iter(shown.map(|starred| starred.build_reference()));
+        let mut meanings = self.meanings.borrow_mut();
+        meanings.of_groups.entry(select.select_token.0.span.start).or_default().extend(columns.iter().cloned());
+        meanings.grouped_stars.insert(item.span().start, columns);
     }
 }
 

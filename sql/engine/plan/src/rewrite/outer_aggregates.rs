@@ -1,6 +1,6 @@
 //! An aggregate in a subquery that reads only columns of a query further out belongs to that query
 //! (<https://www.postgresql.org/docs/15/sql-expressions.html#SYNTAX-AGGREGATES>). That one is cut in two: a relation in FROM makes
-//! the groups, with a column for each of their values, and the select list, HAVING and ORDER BY read these columns.
+//! the groups, with a column for each of their values, and the select list, HAVING, WINDOW and ORDER BY read these columns.
 
 use std::ops::ControlFlow;
 
@@ -97,14 +97,19 @@ impl Cut<'_> {
         let at = select.select_token.0.span.start;
         let relation = format!("\u{1}groups {} {}", at.line, at.column);
         let mut values = Values { known: self.0.of_groups.get(&at)?, relation, columns: Vec::new() };
-        let starred = |item: &SelectItem| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..));
-        if !select.named_window.is_empty() || select.projection.iter().any(starred) {
-            return None;
-        }
         let mut inner = Box::new(select.clone());
         let SetExpr::Select(mut outer) = around_body(SetExpr::Select(inner.clone()))? else { return None };
         let mut from = std::mem::take(&mut outer.from);
-        outer.projection = std::mem::take(&mut inner.projection);
+        outer.projection.clear();
+        for item in std::mem::take(&mut inner.projection) {
+            if matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)) {
+                let columns = self.0.grouped_stars.get(&item.span().start)?;
+                outer.projection.extend(columns.iter().cloned().map(SelectItem::UnnamedExpr));
+            } else {
+                outer.projection.push(item);
+            }
+        }
+        outer.named_window = std::mem::take(&mut inner.named_window);
         (outer.selection, outer.distinct) = (inner.having.take(), inner.distinct.take());
         let _: ControlFlow<()> = walk::tree_mut(&mut outer, &mut values);
         let _: ControlFlow<()> = walk::tree_mut(order, &mut values);
