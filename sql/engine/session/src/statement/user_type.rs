@@ -142,6 +142,7 @@ pub(super) fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> 
         let after = session.context()?;
         let ops = run_blocking(true, || stored_sql::follow_label(&ctx, &after.snapshot.catalog, &def, (from, to)))?;
         session.apply(allowed, ops)?;
+        table::partition::check_renamed_label(session, &ctx, &ctx.snapshot.catalog.sql_type(&old))?;
     }
     Ok(done("ALTER TYPE"))
 }

@@ -78,8 +78,14 @@ impl Rewriter for LabelRename<'_> {
     }
 
     fn rewrite_value(&self, ty: &SqlType, value: &mut String) {
-        if *ty.base() == self.ty && value == self.old {
-            *value = self.new.to_string();
+        match ty.base() {
+            own if *own == self.ty && value == self.old => *value = self.new.to_string(),
+            SqlType::Array(item) if *item.base() == self.ty => {
+                for (range, label) in self.list_occurrences(value).into_iter().rev() {
+                    value.replace_range(range, &label);
+                }
+            }
+            _ => {}
         }
     }
 }

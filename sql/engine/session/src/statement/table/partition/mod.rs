@@ -4,6 +4,7 @@ mod attach;
 mod bound;
 mod create;
 mod inherit;
+mod labels;
 mod rows;
 
 use std::sync::Arc;
@@ -22,6 +23,7 @@ pub(super) use self::attach::{attach, detach};
 pub(in crate::statement) use self::create::create;
 pub(in crate::statement) use self::inherit::{attach_index, propagate};
 pub(super) use self::inherit::{check_rename, follow_rename};
+pub(in crate::statement) use self::labels::check_renamed_label;
 pub(in crate::statement) use self::rows::delete_dropped;
 pub(super) use self::rows::{add_descendants, truncate};
 use crate::session::Session;
