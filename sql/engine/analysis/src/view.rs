@@ -16,6 +16,7 @@ use sightline_context::sequence::SEQUENCE_COLUMNS;
 use sightline_storage::catalog::ViewDef;
 use sightline_syntax::parser::clause::asof_join;
 use sightline_syntax::parser::clause::grouping::{CUBE, ROLLUP, SETS};
+use sightline_syntax::parser::clause::inherited::is_only;
 use sightline_syntax::words::fold;
 use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
@@ -337,6 +338,9 @@ impl Writer<'_> {
             Some(_) => return None,
             None => self.relation(name)?,
         };
+        if is_only(factor) {
+            text.insert_str(0, "ONLY ");
+        }
         let name = match alias {
             Some(alias) if !alias.columns.is_empty() => return None,
             Some(alias) => {

@@ -80,6 +80,7 @@ use self::function::FunctionStatement;
 use self::grant::AccessStatement;
 use self::index::IndexStatement;
 use self::insert::Insert;
+pub use self::lexical::mark_escape_strings;
 use self::load::Load;
 use self::lock::Lock;
 use self::maintain::Maintain;
@@ -416,6 +417,7 @@ fn with_parser_noting<T>(
     }
     let tokens = overriding::plain(calls::plain_calls(spelling::respelled(clause::asof_join::mark_joins(tokens))));
     let tokens = lock::plain(conflict::plain(sequence::plain(subscripts::plain(tokens))));
+    let tokens = clause::inherited::add_hints(tokens);
     let empty =
         |t: &&TokenWithSpan| matches!(&t.token, Token::Word(w) if w.quote_style.is_some() && w.value.is_empty());
     if let Some(token) = tokens.iter().find(empty) {

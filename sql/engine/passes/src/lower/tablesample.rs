@@ -49,7 +49,8 @@ impl RelationPlanner for Sample {
         });
         let percent = cast(context.sql_to_expr(percent.value, &DFSchema::empty())?, DataType::Float64);
         let percent = Kernel::call("percentage", SqlType::Double.field_ref(""), vec![percent], checked);
-        let drawn = (random().call(vec![]) * lit(100.0)).lt(percent);
+        // The first condition is folded, so that an empty sample reads nothing.
+        let drawn = percent.clone().gt(lit(0.0)).and((random().call(vec![]) * lit(100.0)).lt(percent));
         let plan = LogicalPlanBuilder::from(context.plan(relation)?).filter(drawn)?.build()?;
         Ok(RelationPlanning::Planned(Box::new(PlannedRelation::new(plan, None))))
     }

@@ -17,8 +17,9 @@ use super::from_functions::table_alias;
 use super::whole_rows::{leave_out_columns, name_of};
 use crate::relation::ctid::COLUMN;
 
-/// Asks for the tables with that column, and names it. Also expands `tableoid`, while the tables still have their own names.
+/// Asks for the tables with that column, and names it. Also applies ONLY and expands `tableoid`, while the tables still have their own names.
 pub(crate) fn named(ctx: &QueryContext, path: &[String], query: &mut Query) {
+    super::only::exclude_partitions(ctx, path, query);
     super::tableoid::expand(ctx, path, query);
     if has_ctid(query) {
         let _: ControlFlow<()> = walk::tree_mut(query, &mut Pass { ctx, path, with: Vec::new(), frames: Vec::new() });

@@ -23,6 +23,7 @@ mod json_records;
 mod literals;
 mod long_chains;
 mod named_arguments;
+mod only;
 mod operators;
 mod outer_aggregates;
 mod outer_columns;

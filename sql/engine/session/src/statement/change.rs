@@ -21,7 +21,7 @@ use futures::TryStreamExt;
 use sightline_analysis::check_change;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::error::from_datafusion;
-use sightline_context::partition::{find_root, is_partitioned};
+use sightline_context::partition::find_root;
 use sightline_context::protect::policy::Command;
 use sightline_context::query::QueryContext;
 use sightline_macros::boxed;
@@ -57,7 +57,6 @@ pub(super) async fn run(
     session.writable()?;
     let ctx = session.write_context()?;
     let table = Target::find(&ctx, change)?.table;
-    refuse_only(&ctx, &table, &prepared.statement.text)?;
     let root = find_root(&ctx.snapshot, &table).clone();
     drop(ctx);
     session.take_turn(root.id).await?;
@@ -90,15 +89,6 @@ pub(super) async fn run(
         }
         return Ok(answer);
     }
-}
-
-/// The parser drops ONLY. In PostgreSQL it spares all rows of a partitioned table, so it must not be ignored here.
-fn refuse_only(ctx: &QueryContext, table: &TableDef, text: &str) -> Result<()> {
-    let is_only = |word: &str| word.eq_ignore_ascii_case("only");
-    if is_partitioned(&ctx.snapshot.catalog, table.id) && text.split_whitespace().take(3).any(is_only) {
-        return Err(Error::unsupported("ONLY is not supported for a partitioned table"));
-    }
-    Ok(())
 }
 
 /// Finds the rows and makes the new ones.

@@ -58,6 +58,11 @@ pub(super) async fn truncate(session: &mut Session, truncate: &Truncate) -> Resu
     for name in &truncate.names {
         let table = names::table(&ctx, name)?;
         let allowed = authorize(&ctx.identity, Action::Truncate(&table))?;
+        if truncate.only.contains(name) && sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id)
+        {
+            return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot truncate only a partitioned table")
+                .hint("Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions directly."));
+        }
         check_unbound(&ctx, table.id)?;
         let mut ops = Vec::new();
         match ctx.snapshot.catalog.find_parent(table.id) {

@@ -3,7 +3,7 @@
 use sqlparser::ast::{self, FromTable, Statement, TableFactor, TableWithJoins, UpdateTableFromKind};
 use sqlparser::parser::{Parser, ParserError};
 
-use super::clause::as_of;
+use super::clause::{as_of, inherited};
 use super::{Body, depth, tokens};
 
 /// One of both.
@@ -12,6 +12,8 @@ pub struct Change {
     /// Queries of a WITH in front.
     pub with: Option<ast::With>,
     pub target: ast::ObjectName,
+    /// ONLY: the rows of its partitions are spared.
+    pub only: bool,
     /// What the target goes by, if not by its name.
     pub alias: Option<ast::TableAlias>,
     /// What UPDATE sets; none for DELETE.
@@ -73,6 +75,7 @@ fn of_update(update: ast::Update, with: Option<ast::With>) -> Option<Change> {
     if update.or.is_some() || !update.order_by.is_empty() || update.limit.is_some() || update.output.is_some() {
         return None;
     }
+    let only = inherited::is_only(&update.table.relation);
     let (target, alias) = target(update.table)?;
     let from = match update.from {
         None => Vec::new(),
@@ -80,7 +83,16 @@ fn of_update(update: ast::Update, with: Option<ast::With>) -> Option<Change> {
         Some(UpdateTableFromKind::BeforeSet(_)) => return None,
     };
     let assignments = Some(update.assignments);
-    Some(Change { with, target, alias, assignments, from, selection: update.selection, returning: update.returning })
+    Some(Change {
+        with,
+        target,
+        only,
+        alias,
+        assignments,
+        from,
+        selection: update.selection,
+        returning: update.returning,
+    })
 }
 
 fn of_delete(delete: ast::Delete, with: Option<ast::With>) -> Option<Change> {
@@ -88,11 +100,13 @@ fn of_delete(delete: ast::Delete, with: Option<ast::With>) -> Option<Change> {
     if !delete.tables.is_empty() || !delete.order_by.is_empty() || delete.limit.is_some() || from.len() != 1 {
         return None;
     }
+    let only = inherited::is_only(&from[0].relation);
     let (target, alias) = target(from.pop()?)?;
     let from = delete.using.unwrap_or_default();
     Some(Change {
         with,
         target,
+        only,
         alias,
         assignments: None,
         from,

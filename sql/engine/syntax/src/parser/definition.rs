@@ -260,6 +260,8 @@ pub struct Drop {
 #[derive(Clone, Debug)]
 pub struct Truncate {
     pub names: Vec<ast::ObjectName>,
+    /// Those of the names that have ONLY.
+    pub only: Vec<ast::ObjectName>,
     /// RESTART IDENTITY.
     pub restart: bool,
     pub cascade: bool,
@@ -672,9 +674,11 @@ pub(super) fn drop(p: &mut Parser) -> Result<Body, ParserError> {
 pub(super) fn truncate(p: &mut Parser) -> Result<Body, ParserError> {
     expect(p, "TRUNCATE")?;
     words(p, &["TABLE"]);
+    let mut only = Vec::new();
     let names = p.parse_comma_separated(|p| {
-        words(p, &["ONLY"]);
+        let is_only = words(p, &["ONLY"]);
         let name = object(p)?;
+        only.extend(is_only.then(|| name.clone()));
         super::tokens::optional(p, &Token::Mul);
         Ok(name)
     })?;
@@ -683,7 +687,7 @@ pub(super) fn truncate(p: &mut Parser) -> Result<Body, ParserError> {
         words(p, &["CONTINUE", "IDENTITY"]);
     }
     let cascade = cascade(p);
-    Ok(Body::Truncate(Truncate { names, restart, cascade }))
+    Ok(Body::Truncate(Truncate { names, only, restart, cascade }))
 }
 
 pub(super) fn comment(p: &mut Parser) -> Result<Body, ParserError> {

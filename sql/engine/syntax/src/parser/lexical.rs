@@ -39,12 +39,7 @@ pub(super) fn plain(text: &str, offset: usize) -> Result<Cow<'_, str>> {
             continue;
         }
         match bytes[at] {
-            b'$' if !(at > 0 && is_word(bytes[at - 1])) => {
-                at += dollar_tag(bytes, at).map_or(1, |tag| {
-                    let (opening, rest) = text[at..].split_at(tag);
-                    tag + rest.find(opening).map_or(rest.len(), |close| close + tag)
-                });
-            }
+            b'$' if !(at > 0 && is_word(bytes[at - 1])) => at += measure_dollar_quote(text, at),
             quote @ (b'\'' | b'"') => {
                 let escapes = quote == b'\'' && is_escape_string(bytes, at);
                 let mut end = quoted_end(bytes, at, escapes).unwrap_or(bytes.len());
@@ -66,6 +61,41 @@ pub(super) fn plain(text: &str, offset: usize) -> Result<Cow<'_, str>> {
         }
     }
     Ok(if kept == 0 { text.into() } else { (out + &text[kept..]).into() })
+}
+
+/// What a text means under `standard_conforming_strings = off`: each `'…'` with a backslash becomes an `E'…'`.
+pub fn mark_escape_strings(text: &str) -> String {
+    let bytes = text.as_bytes();
+    let (mut out, mut kept, mut at) = (String::with_capacity(text.len()), 0, 0);
+    while at < bytes.len() {
+        let follows_word = at > 0 && is_word(bytes[at - 1]);
+        at = match bytes[at] {
+            b'$' if !follows_word => at + measure_dollar_quote(text, at),
+            b'\'' if !is_unicode(bytes, at) => {
+                let end = quoted_end(bytes, at, true).unwrap_or(bytes.len());
+                if !is_escape_string(bytes, at) && bytes[at..end].contains(&b'\\') {
+                    // `N'…'` is an ordinary literal.
+                    let is_national =
+                        follows_word && matches!(bytes[at - 1], b'n' | b'N') && !(at > 1 && is_word(bytes[at - 2]));
+                    out.push_str(&text[kept..at - usize::from(is_national)]);
+                    out.push_str(if follows_word { " E" } else { "E" });
+                    kept = at;
+                }
+                end
+            }
+            b'\'' | b'"' => quoted_end(bytes, at, false).unwrap_or(bytes.len()),
+            _ => comment(bytes, at).unwrap_or(at + 1),
+        };
+    }
+    out + &text[kept..]
+}
+
+/// The length of the dollar-quoted string that starts here; 1 if none does.
+fn measure_dollar_quote(text: &str, at: usize) -> usize {
+    dollar_tag(text.as_bytes(), at).map_or(1, |tag| {
+        let (opening, rest) = text[at..].split_at(tag);
+        tag + rest.find(opening).map_or(rest.len(), |close| close + tag)
+    })
 }
 
 /// Where the comment ends that starts here, if one does.

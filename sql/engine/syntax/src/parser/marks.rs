@@ -7,7 +7,7 @@ use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, Tokenizer};
 
 use super::Clauses;
-use super::clause::{asof_join, calls, fields, frames, grouping, joins, pivot};
+use super::clause::{asof_join, calls, fields, frames, grouping, inherited, joins, pivot};
 use super::describe;
 
 /// The text without the marks.
@@ -22,7 +22,7 @@ pub fn shown(text: &str) -> String {
     while let Some(token) = rest.next() {
         match token {
             Token::LParen => {
-                let opened = Open { start: out.len(), ..std::mem::take(&mut next) };
+                let opened = Open { start: out.len(), last_relation: out.len(), ..std::mem::take(&mut next) };
                 if !opened.made {
                     out.push('(');
                 }
@@ -57,6 +57,14 @@ pub fn shown(text: &str) -> String {
                     pivot::GROUP_BY => {
                         unlist(&mut out);
                         (next.made, next.is_pivot_keys) = (true, true);
+                    }
+                    inherited::MARK => {
+                        let [.., around, hint] = open.as_mut_slice() else { continue };
+                        hint.made = true;
+                        out.truncate(out.strip_suffix(" WITH (").unwrap_or(&out).len());
+                        let relation =
+                            out.get(around.last_relation..).unwrap_or_default().trim_start_matches([' ', '(']);
+                        out.insert_str(out.len() - relation.len(), "ONLY ");
                     }
                     describe::ALIAS => {
                         let start = open.last().map_or(0, |around| around.last_closed + 1);
@@ -117,6 +125,13 @@ pub fn shown(text: &str) -> String {
                     around.last_join = before.unwrap_or(&out).len();
                 }
                 out.push_str(&other.to_string());
+                let precedes_relation = match other {
+                    Token::Word(word) => matches!(word.keyword, Keyword::FROM | Keyword::JOIN),
+                    other => *other == Token::Comma,
+                };
+                if let Some(around) = open.last_mut().filter(|_| precedes_relation) {
+                    around.last_relation = out.len();
+                }
             }
         }
     }
@@ -133,6 +148,8 @@ struct Open {
     start: usize,
     last_closed: usize,
     last_join: usize,
+    /// The offset behind the last token inside it that a relation may follow.
+    last_relation: usize,
 }
 
 /// Takes the comma off that stands before a mark at the end of a list.

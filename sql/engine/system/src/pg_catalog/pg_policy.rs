@@ -7,6 +7,7 @@ use sightline_context::catalog::{objects, qualified};
 use sightline_context::protect::policy::{Command, PUBLIC, Policy, Predicate, TablePolicy};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::TableDef;
+use sightline_syntax::parser::marks;
 use sightline_types::error::Result;
 
 use crate::indexdef;
@@ -25,7 +26,7 @@ fn abbreviate(command: Command) -> &'static str {
 fn print_predicate(ctx: &QueryContext, table: &TableDef, predicate: Option<&Predicate>) -> Value {
     let print =
         |own: &Predicate| qualified::types(ctx, &own.search_path, &indexdef::expression(table, &own.sql, false));
-    predicate.map(print).into()
+    predicate.map(|own| marks::shown(&print(own))).into()
 }
 
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {

@@ -9,7 +9,7 @@ use sightline_context::catalog;
 use sightline_context::error::from_datafusion;
 use sightline_context::external::find_external;
 use sightline_context::object::{Object, primary_key};
-use sightline_context::partition::is_partition;
+use sightline_context::partition::{is_partition, is_partitioned};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
 use sightline_lifecycle::statement::query::reads_clock;
@@ -17,7 +17,7 @@ use sightline_passes::walk::Walk;
 use sightline_plan::{Planned, has_time, list_group_positions, plan_query};
 use sightline_session::statement::names::last;
 use sightline_storage::catalog::TableDef;
-use sightline_syntax::parser::clause::asof_join;
+use sightline_syntax::parser::clause::{asof_join, inherited};
 use sightline_syntax::parser::object::{Mode, Source};
 use sightline_syntax::words::fold;
 use sightline_syntax::{parser, walk};
@@ -217,6 +217,9 @@ impl<'a> Simple<'a> {
                 };
                 if ctx.snapshot.catalog.find_parent(table.id).is_some() {
                     return Err(format!("{name} is a partition"));
+                }
+                if inherited::is_only(factor) && is_partitioned(&ctx.snapshot.catalog, table.id) {
+                    return Err(format!("the query reads ONLY {name}"));
                 }
                 if self.tables.iter().any(|(_, other, _)| other.id == table.id) {
                     return Err(format!("the query reads {name} twice"));

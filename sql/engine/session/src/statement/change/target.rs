@@ -114,8 +114,11 @@ impl<'a> Target<'a> {
         let mut query = parser::query("SELECT 1 FROM x AS y")?;
         let SetExpr::Select(select) = query.body.as_mut() else { return Err(Error::internal("no SELECT")) };
         select.projection = items;
-        if let Some(TableFactor::Table { name, alias, .. }) = select.from.first_mut().map(|f| &mut f.relation) {
+        if let Some(TableFactor::Table { name, alias, with_hints, .. }) =
+            select.from.first_mut().map(|f| &mut f.relation)
+        {
             *name = self.hidden_name();
+            with_hints.extend(self.change.only.then(parser::clause::inherited::build_hint));
             *alias = Some(TableAlias { explicit: true, name: self.ident(), columns: Vec::new(), at: None });
         }
         select.from.extend(self.change.from.iter().cloned());

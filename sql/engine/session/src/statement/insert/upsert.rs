@@ -428,6 +428,7 @@ impl Held<'_> {
             // SET may name the queries of a WITH in front of the INSERT.
             with: insert.source.as_ref().and_then(|source| source.with.clone()),
             target: target.clone(),
+            only: false,
             alias: alias.map(|name| TableAlias { explicit: true, name, columns: Vec::new(), at: None }),
             assignments: Some(conflict.assignments.unwrap_or_default().to_vec()),
             from: std::mem::take(&mut select.from),

@@ -73,6 +73,7 @@ fn as_change(merge: &Merge) -> Change {
     Change {
         with: None,
         target: merge.target.clone(),
+        only: false,
         alias: merge.alias.clone(),
         assignments: Some(Vec::new()),
         from: vec![merge.source.clone()],

@@ -10,6 +10,7 @@ use sqlparser::ast::{
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan, Word};
 
+use super::inherited;
 use crate::parser::dialect::{Bounded, attempt};
 use crate::walk;
 
@@ -66,6 +67,7 @@ fn move_clause(
 
 /// Where the relation's name ends that these tokens end in. An alias may follow it: a tree is printed so.
 fn relation_end(tokens: &[TokenWithSpan]) -> Option<usize> {
+    let tokens = strip_hint(tokens);
     if behind_relation(tokens) {
         return Some(tokens.len());
     }
@@ -77,6 +79,14 @@ fn relation_end(tokens: &[TokenWithSpan]) -> Option<usize> {
     let _as = back.next_if(|n| is(&tokens[*n], "AS"));
     let end = back.next()? + 1;
     behind_relation(&tokens[..end]).then_some(end)
+}
+
+/// The tokens without a final `WITH (mark)`, as ONLY is printed.
+fn strip_hint(tokens: &[TokenWithSpan]) -> &[TokenWithSpan] {
+    let mut back = (0..tokens.len()).rev().filter(|n| significant(&tokens[*n]));
+    let has_hint =
+        back.nth(1).is_some_and(|n| matches!(&tokens[n].token, Token::Word(w) if w.value == inherited::MARK));
+    back.nth(1).filter(|_| has_hint).map_or(tokens, |with| &tokens[..with])
 }
 
 /// Whether these tokens end in the name of a relation.

@@ -7,7 +7,7 @@ pub(super) mod calls;
 pub(super) mod fields;
 pub mod frames;
 pub mod grouping;
-pub(super) mod inherited;
+pub mod inherited;
 pub(super) mod insert_source;
 pub mod joins;
 pub mod pivot;
