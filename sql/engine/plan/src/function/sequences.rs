@@ -4,6 +4,8 @@
 //! They are volatile, so nothing computes them while it plans, and each row gets a number of its own: a batch of rows
 //! draws its numbers at once ([`sequence`]).
 
+pub(crate) mod current;
+
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
@@ -45,7 +47,13 @@ pub(crate) fn function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<Scalar
         _ => Signature::user_defined(Volatility::Volatile),
     };
     let given = Vec::new();
-    Some(Arc::new(ScalarUDF::new_from_impl(SequenceFunction { name, ctx: ctx.clone(), signature, given })))
+    Some(Arc::new(ScalarUDF::new_from_impl(SequenceFunction {
+        name,
+        ctx: ctx.clone(),
+        signature,
+        given,
+        rows_max: usize::MAX,
+    })))
 }
 
 /// The sequence that a call names, by text or OID.
@@ -90,12 +98,15 @@ fn definition(ctx: &QueryContext, id: SequenceId) -> Result<&Arc<SequenceDef>> {
     ctx.snapshot.catalog.sequence(id).ok_or_else(gone)
 }
 
+#[derive(Clone)]
 struct SequenceFunction {
     name: &'static str,
     ctx: Arc<QueryContext>,
     signature: Signature,
     /// Arguments that are constant, and no arguments of the call any more.
     given: Vec<ScalarValue>,
+    /// For more rows at once, `currval` or `lastval` cannot tell their values apart, and warns.
+    rows_max: usize,
 }
 
 impl SequenceFunction {
@@ -171,6 +182,9 @@ impl SequenceFunction {
             };
             return self.nextval(&given, rows).map_err(to_datafusion);
         }
+        if rows > self.rows_max {
+            self.ctx.limits.push_notice_once(current::build_warning(self.name));
+        }
         let arrays = args.iter().map(|a| a.to_array(rows)).collect::<PlanResult<Vec<_>>>()?;
         let number = |row| match self.name {
             "currval" => self.currval(&arrays[0], row),
@@ -239,8 +253,7 @@ impl ScalarUDFImpl for SequenceFunction {
         };
         let given = args.iter().map(literal).collect::<Option<Vec<_>>>().filter(|given| !given.is_empty());
         let Some(given) = given else { return Ok(ExprSimplifyResult::Original(args)) };
-        let (name, ctx) = (self.name, self.ctx.clone());
-        let bound = SequenceFunction { name, ctx, signature: Signature::nullary(Volatility::Volatile), given };
+        let bound = SequenceFunction { signature: Signature::nullary(Volatility::Volatile), given, ..self.clone() };
         Ok(ExprSimplifyResult::Simplified(ScalarUDF::new_from_impl(bound).call(Vec::new())))
     }
 
@@ -277,9 +290,11 @@ pub(crate) fn draw_sequences_after_sorts(plan: LogicalPlan) -> PlanResult<Logica
     Ok(transformed.data)
 }
 
-/// Whether an expression draws from a sequence and hangs on no column.
+/// Whether an expression draws from a sequence, or reads what was drawn, and hangs on no column.
 fn draws(expr: &Expr) -> PlanResult<bool> {
-    let draws = expr.exists(|e| Ok(matches!(e, Expr::ScalarFunction(call) if call.func.name() == "nextval")))?;
+    let draws = expr.exists(|e| {
+        Ok(matches!(e, Expr::ScalarFunction(call) if matches!(call.func.name(), "nextval" | "currval" | "lastval")))
+    })?;
     Ok(draws && expr.column_refs().is_empty())
 }
 

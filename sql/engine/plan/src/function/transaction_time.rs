@@ -1,5 +1,6 @@
-//! Functions whose answer hangs on the statement: the time of its transaction.
+//! Functions whose answer hangs on the statement: its own time, or that of its transaction.
 
+use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use arrow::datatypes::DataType;
@@ -13,11 +14,27 @@ use sightline_context::query::QueryContext;
 use sightline_passes::traverse::over_plan;
 
 /// A function of no arguments with one value for the whole statement.
-#[derive(Debug, PartialEq, Eq, Hash)]
+#[derive(Debug)]
 struct Constant {
     name: String,
     value: ScalarValue,
     signature: Signature,
+    /// Keeps the plan on this node if only the session knows the value.
+    _session: Option<Arc<QueryContext>>,
+}
+
+impl PartialEq for Constant {
+    fn eq(&self, other: &Constant) -> bool {
+        self.name == other.name && self.value == other.value
+    }
+}
+
+impl Eq for Constant {}
+
+impl Hash for Constant {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.name, &self.value).hash(state);
+    }
 }
 
 impl ScalarUDFImpl for Constant {
@@ -59,7 +76,8 @@ const DAY_US: i64 = 86_400_000_000;
 /// `now()` and its kin: fixed for the transaction, in the session's time zone where the type has none.
 pub(crate) fn session_function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {
     let (value, signature) = (current_value(ctx, name)?, Signature::nullary(Volatility::Stable));
-    Some(Arc::new(ScalarUDF::new_from_impl(Constant { name: name.to_string(), value, signature })))
+    let session = (name == "statement_timestamp").then(|| ctx.clone());
+    Some(Arc::new(ScalarUDF::new_from_impl(Constant { name: name.to_string(), value, signature, _session: session })))
 }
 
 /// The value that such a function has in this statement.
@@ -67,7 +85,9 @@ pub(crate) fn current_value(ctx: &QueryContext, name: &str) -> Option<ScalarValu
     let local = || ctx.settings.local_us(ctx.now_us);
     let utc = |us: i64| ScalarValue::TimestampMicrosecond(Some(us), Some("UTC".into()));
     let value = match name {
-        "now" | "current_timestamp" | "transaction_timestamp" | "statement_timestamp" => utc(ctx.now_us),
+        "now" | "current_timestamp" | "transaction_timestamp" => utc(ctx.now_us),
+        // The first statement begins just before its transaction does, and has the same time.
+        "statement_timestamp" => utc(ctx.limits.0.running.lock().started_us.max(ctx.now_us)),
         "clock_timestamp" => utc(ctx.database.engine.clock().now_us()),
         "localtimestamp" => ScalarValue::TimestampMicrosecond(Some(local()), None),
         "current_date" | "today" => {
