@@ -12,11 +12,28 @@ pub enum Element {
     Nested(Vec<Element>),
 }
 
+/// A spelling of NULL that `array_nulls = off` leaves a NULL, for the arrays that the parser makes of long lists.
+pub const PACKED_NULL: &str = "nuLl";
+
+/// Whether array text begins with a lower bound other than 1, as in `[0:1]={1,2}`.
+pub fn has_shifted_bounds(text: &str) -> bool {
+    let Some((bounds, rest)) = text.trim_start().strip_prefix('[').and_then(|text| text.split_once('=')) else {
+        return false;
+    };
+    let mut lower = bounds.split('[').filter_map(|range| range.split_once(':')?.0.trim().parse::<i32>().ok());
+    rest.trim_start().starts_with('{') && lower.any(|bound| bound != 1)
+}
+
 /// Reads array text; bounds in front (`[1:3]=`) are accepted and forgotten.
 ///
 /// # Errors
 /// 22P02 `malformed array literal` with PostgreSQL's detail.
 pub fn parse(text: &str) -> Result<Vec<Element>> {
+    parse_elements(text, true)
+}
+
+/// As [`parse`]. Without `reads_nulls`, NULL is a word like any other.
+pub(super) fn parse_elements(text: &str, reads_nulls: bool) -> Result<Vec<Element>> {
     let malformed = |detail: &str| {
         Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("malformed array literal: \"{text}\"")).detail(detail)
     };
@@ -30,7 +47,7 @@ pub fn parse(text: &str) -> Result<Vec<Element>> {
     if !t.starts_with('{') {
         return Err(malformed("Array value must start with \"{\" or dimension information."));
     }
-    let mut parser = Parser { rest: &t[1..], depth: 1 };
+    let mut parser = Parser { rest: &t[1..], depth: 1, reads_nulls };
     let elements = parser.elements().map_err(malformed)?;
     if !parser.rest.trim().is_empty() {
         return Err(malformed("Junk after closing right brace."));
@@ -62,6 +79,7 @@ fn is_rectangle(elements: &[Element]) -> bool {
 struct Parser<'a> {
     rest: &'a str,
     depth: usize,
+    reads_nulls: bool,
 }
 
 impl Parser<'_> {
@@ -155,7 +173,7 @@ impl Parser<'_> {
         }
         let end = value.trim_end_matches(|c: char| c.is_ascii_whitespace()).len().max(kept);
         value.truncate(end);
-        if !escaped && value.eq_ignore_ascii_case("null") {
+        if !escaped && value.eq_ignore_ascii_case("null") && (self.reads_nulls || value == PACKED_NULL) {
             return Ok(Element::Null);
         }
         Ok(Element::Value(value))

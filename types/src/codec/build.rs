@@ -441,7 +441,10 @@ impl ListBuilder {
     }
 
     fn append_text(&mut self, text: &str, style: &Style) -> Result<()> {
-        self.append_elements(&array::parse(text)?, style)
+        if let Some(flag) = style.dropped_bounds.as_ref().filter(|_| array::has_shifted_bounds(text)) {
+            flag.store(true, std::sync::atomic::Ordering::Relaxed);
+        }
+        self.append_elements(&array::parse_elements(text, style.array_nulls)?, style)
     }
 
     fn append_elements(&mut self, elements: &[Element], style: &Style) -> Result<()> {

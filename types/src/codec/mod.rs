@@ -28,6 +28,8 @@ pub mod tsquery;
 pub mod tsvector;
 
 use std::borrow::Cow;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 pub use self::cells::Cells;
 use crate::encoding::{Encoding, Named};
@@ -51,6 +53,7 @@ pub struct Format {
     pub extra_float_digits: i32,
     pub bytea_output: String,
     pub client_encoding: String,
+    pub array_nulls: bool,
     pub text_search_config: Cow<'static, str>,
 }
 
@@ -63,6 +66,7 @@ impl Default for Format {
             extra_float_digits: 1,
             bytea_output: "hex".into(),
             client_encoding: "UTF8".into(),
+            array_nulls: true,
             text_search_config: DEFAULT_TEXT_SEARCH_CONFIG.into(),
         }
     }
@@ -103,6 +107,10 @@ pub struct Style {
     pub interval: IntervalStyle,
     pub extra_float_digits: i32,
     pub bytea_hex: bool,
+    /// Whether NULL in the text of an array is a null.
+    pub array_nulls: bool,
+    /// Set when an array loses its lower bounds, so that the session can warn.
+    pub dropped_bounds: Option<Arc<AtomicBool>>,
     /// What `now` and `today` in a date literal mean, microseconds since 1970; without it they are refused.
     pub now_us: Option<i64>,
     /// The client's; all but the edge of the wire has UTF-8.
@@ -136,6 +144,8 @@ impl Style {
             },
             extra_float_digits: format.extra_float_digits,
             bytea_hex: !format.bytea_output.eq_ignore_ascii_case("escape"),
+            array_nulls: format.array_nulls,
+            dropped_bounds: None,
             now_us: None,
             text_search_config: format.text_search_config.clone(),
             encoding: match Encoding::named(&format.client_encoding) {

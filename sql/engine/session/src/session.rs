@@ -41,6 +41,7 @@ mod tally;
 pub mod temporary;
 pub mod transaction;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
@@ -63,7 +64,7 @@ use sightline_plan::{Planned, PlannerRuntime};
 use sightline_storage::catalog::{MetaCatalog, TenantCatalog};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
-use sightline_syntax::parser::{Body, Statement, cut_name, utility};
+use sightline_syntax::parser::{Body, Statement, cut_name, mark_escape_strings, utility};
 use sightline_syntax::statement_cache::SharedText;
 use sightline_system::Lookup;
 use sightline_types::column::Column;
@@ -351,8 +352,20 @@ impl Session {
     /// A query string that need not be parsed, since others that differ only in literals were. It can be executed as it is;
     /// [`prepare_shared`](Session::prepare_shared) finds its columns.
     pub fn share(&self, sql: &str) -> Option<Prepared> {
+        if self.has_escapes(sql) {
+            return None;
+        }
         let text = PlannerRuntime::of(&self.database).texts.share(sql)?;
         Some(Prepared::of_shared(Arc::new(text)))
+    }
+
+    /// A client's text as standard SQL. What the server has written or stored is that already.
+    pub(crate) fn standardize<'a>(&self, sql: &'a str) -> Cow<'a, str> {
+        if self.has_escapes(sql) { mark_escape_strings(sql).into() } else { sql.into() }
+    }
+
+    fn has_escapes(&self, sql: &str) -> bool {
+        sql.contains('\\') && !self.settings.is_on("standard_conforming_strings")
     }
 
     /// The wire layer calls it when it takes a statement, before it is planned: a cancel from then on finds it.
@@ -368,6 +381,7 @@ impl Session {
 
     fn begin_text(&self, statement: &Statement, text: &str) {
         let now_us = self.database.engine.clock().now_us();
+        self.note_array_bounds(text);
         let measured = Measured::new(statement);
         let mut running = self.registered.running.lock();
         *running = Running {

@@ -507,6 +507,7 @@ impl Settings {
             extra_float_digits: text("extra_float_digits").parse().unwrap_or(1),
             bytea_output: text("bytea_output"),
             client_encoding: text("client_encoding"),
+            array_nulls: self.is_on("array_nulls"),
             text_search_config: match self.get("default_text_search_config") {
                 // A style is cloned for each statement, which allocates nothing for the default.
                 None | Some(DEFAULT_TEXT_SEARCH_CONFIG) => DEFAULT_TEXT_SEARCH_CONFIG.into(),
@@ -534,13 +535,14 @@ impl Settings {
     fn resolve(&mut self) {
         self.search_path = value::names(self.get("search_path").unwrap_or_default());
         let format = self.format();
-        self.style = Style::new(&format);
+        let dropped_bounds = Some(self.style.dropped_bounds.take().unwrap_or_default());
+        self.style = Style { dropped_bounds, ..Style::new(&format) };
         let key = format!("{format:?}");
         if *self.format_key != *key {
             self.format_key = key.into();
         }
         let planning = format!("{} {:?} {}", self.format_key, self.search_path, self.is_on("row_security"));
-        let planning = format!("{planning} {}", self.scope.name());
+        let planning = format!("{planning} {} {}", self.scope.name(), self.is_on("transform_null_equals"));
         if *self.planning != *planning {
             self.planning = planning.into();
         }

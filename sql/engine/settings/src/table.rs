@@ -108,6 +108,14 @@ pub(super) static SETTINGS: &[Setting] = &[
         LOCALE,
         "Sets the time zone for displaying and interpreting time stamps.",
     )),
+    user("array_nulls", Kind::Bool, "on", COMPATIBLE, "Enable input of NULL elements in arrays."),
+    user(
+        "transform_null_equals",
+        Kind::Bool,
+        "off",
+        "Version and Platform Compatibility / Other Platforms and Clients",
+        "Treats \"expr=NULL\" as \"expr IS NULL\".",
+    ),
     user(
         "arrow_numeric",
         Kind::Enum(&["text", "decimal", "float8"]),

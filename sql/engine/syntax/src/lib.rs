@@ -8,6 +8,7 @@ pub mod file_call;
 pub mod fingerprint;
 pub mod inspect;
 pub mod literal_array;
+pub mod null_equals;
 pub mod parser;
 pub mod recursion;
 pub mod statement_cache;

@@ -1,5 +1,6 @@
 //! Packs many literals into one array literal, so that later steps handle one node instead of thousands.
 
+use sightline_types::codec::array::PACKED_NULL;
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, CastKind, Expr, UnaryOperator, Value};
 
@@ -142,7 +143,7 @@ impl LiteralArray {
         }
         self.text.push(',');
         match literal.constant {
-            Constant::Null => self.text.push_str("NULL"),
+            Constant::Null => self.text.push_str(PACKED_NULL),
             Constant::Boolean(truth) => {
                 self.has_boolean = true;
                 self.text.push(if truth { 't' } else { 'f' });

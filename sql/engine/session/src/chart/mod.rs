@@ -141,7 +141,7 @@ impl Session {
             let body = Body::Query(Box::new(chart_call::drawn(query, columns, lines, Vec::new())?));
             Ok(Arc::new(Statement { body, ..Statement::clone(&statement) }))
         };
-        self.parse(sql)?.into_iter().map(shown).collect()
+        self.parse(&self.standardize(sql))?.into_iter().map(shown).collect()
     }
 
     /// Draws, unless the ETag would be one that `known` holds: then no row is read if the versions of the tables tell so. The

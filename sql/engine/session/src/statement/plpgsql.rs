@@ -43,7 +43,8 @@ pub(super) async fn run(session: &mut Session, language: Option<&str>, code: &st
     if let Some(other) = language.filter(|language| *language != "plpgsql") {
         return Err(Error::unsupported(format!("language \"{other}\" does not support inline code execution")));
     }
-    let block = plpgsql::parse(code)?;
+    let code = session.standardize(code);
+    let block = plpgsql::parse(&code)?;
     Run::new(session).block(&block).await.map_err(|e| inside(e, "PL/pgSQL function inline_code_block"))?;
     Ok(super::done("DO"))
 }

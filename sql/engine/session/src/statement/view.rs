@@ -70,12 +70,16 @@ pub(super) fn create(session: &mut Session, create: &CreateView) -> Result<Answe
         table_columns::no_row(&name, &ty)?;
         columns.push((name, ty));
     }
+    let mut query = create.query.clone();
+    if ctx.settings.is_on("transform_null_equals") {
+        sightline_syntax::null_equals::transform_null_equals(&mut query);
+    }
     let mut view = ViewDef {
         id: ViewId(0),
         schema,
         name: name.clone(),
         owner: ctx.identity.role,
-        query: create.query.to_string(),
+        query: query.to_string(),
         search_path: if temporary { ctx.relation_path() } else { ctx.search_path() },
         columns,
         depends_on: reads,

@@ -139,7 +139,8 @@ impl Run<'_> {
         for value in using {
             values.push(self.value(value).await?);
         }
-        self.run(&parse(&text)?, &values).await
+        let statements = parse(&self.session.standardize(&text))?;
+        self.run(&statements, &values).await
     }
 
     async fn written(&mut self, text: &str) -> Result<Rows> {
