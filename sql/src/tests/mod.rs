@@ -3,6 +3,7 @@
 mod analysis;
 mod boxed_futures;
 mod catalog;
+mod effects;
 mod key_names;
 mod kinds;
 mod merged_operations;

@@ -15,12 +15,12 @@ use sightline_session::session::Session;
 use sightline_storage::clock::SystemClock;
 use sightline_storage::engine::{Engine, Options};
 
-struct Node {
+pub(super) struct Node {
     database: Arc<Database>,
     _dir: tempfile::TempDir,
 }
 
-async fn node() -> Node {
+pub(super) async fn node() -> Node {
     let dir = tempfile::tempdir().expect("a directory");
     let engine = Engine::open(Options::new(dir.path()), Arc::new(SystemClock)).await.expect("opens");
     let options = DatabaseOptions {
@@ -37,14 +37,14 @@ async fn node() -> Node {
 }
 
 impl Node {
-    async fn session(&self, user: &str, database: &str) -> Session {
+    pub(super) async fn session(&self, user: &str, database: &str) -> Session {
         let startup = Startup { user: user.into(), database: database.into(), ..Startup::default() };
         self.database.connect(startup).await.expect("connects")
     }
 }
 
 /// Runs a query string; answers tags and rows as text, errors as `SQLSTATE message`.
-async fn run(session: &mut Session, sql: &str) -> String {
+pub(super) async fn run(session: &mut Session, sql: &str) -> String {
     let answers = match session.run_simple(sql).await {
         Ok(answers) => answers,
         Err(e) => return format!("{} {}", e.code(), e.message()),

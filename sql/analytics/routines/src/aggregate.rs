@@ -132,7 +132,14 @@ impl StateMachine {
     pub(crate) fn into_fold(self) -> Callable {
         let (result, volatility) = (self.result.clone(), Volatility::Stable);
         // Any list is taken as it comes.
-        Callable { body: Box::new(self), inputs: vec![DataType::Null], result, is_strict: false, volatility }
+        Callable {
+            body: Box::new(self),
+            inputs: vec![DataType::Null],
+            result,
+            is_strict: false,
+            volatility,
+            acts: false,
+        }
     }
 
     /// So many initial states, and for each whether it counts as started.

@@ -42,6 +42,8 @@ pub(crate) struct Callable {
     pub(crate) result: FieldRef,
     pub(crate) is_strict: bool,
     pub(crate) volatility: Volatility,
+    /// Its body calls a function that has effects.
+    pub(crate) acts: bool,
 }
 
 /// The array in exactly this Arrow type; `Null` stands for any.
@@ -121,6 +123,10 @@ pub(crate) fn plan_function(scope: &CallScope, routine: &Routine, call: &BoundCa
 
 pub(crate) fn is_routine(function: &ScalarUDF) -> bool {
     function.inner().is::<RoutineFunction>()
+}
+
+pub(crate) fn is_effect_free(function: &ScalarUDF) -> bool {
+    function.inner().downcast_ref::<RoutineFunction>().is_some_and(|routine| !routine.callable.acts)
 }
 
 struct RoutineFunction {

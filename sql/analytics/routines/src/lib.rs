@@ -13,7 +13,7 @@ mod statement;
 mod system;
 mod wasm;
 
-use sightline_context::registry::{NodeState, Registry};
+use sightline_context::registry::{EffectFree, NodeState, Registry};
 use sightline_context::routine::CallResolver;
 use sightline_plan::routine::RoutinePlanner;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
@@ -37,5 +37,6 @@ pub fn register(registry: &mut Registry) {
     });
     registry.add(RelationChangeCheck(statement::check_readers));
     registry.add(NodeState::new(|_| Ok(wasm::ModuleCache::default())));
+    registry.add(EffectFree(function::is_effect_free));
     registry.add(system::FUNCTIONS);
 }

@@ -131,6 +131,11 @@ impl FunctionFamily {
 
 impl ExtensionPoint for FunctionFamily {}
 
+/// Recognises volatile functions that change nothing. The optimizer may skip, move and repeat their calls.
+pub struct EffectFree(pub fn(&ScalarUDF) -> bool);
+
+impl ExtensionPoint for EffectFree {}
+
 pub type LogicalRule = Arc<dyn OptimizerRule + Send + Sync>;
 pub type PhysicalRule = Arc<dyn PhysicalOptimizerRule + Send + Sync>;
 

@@ -15,8 +15,7 @@ use parking_lot::Mutex;
 use sightline_context::query::QueryContext;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
-use sightline_passes::workaround::finished;
-use sightline_plan::refine::{list_node_planners, refine};
+use sightline_plan::refine::{list_node_planners, prepare_for_execution, refine};
 
 use crate::fragment::Kind;
 
@@ -43,7 +42,8 @@ pub(crate) async fn plan_share(
     let capture = Arc::new(Capture::default());
     let planners = std::iter::once(capture.clone() as _).chain(list_node_planners());
     let planner = DefaultPhysicalPlanner::with_extension_planners(planners.collect());
-    let marked = LogicalPlan::Extension(Extension { node: Arc::new(Marker(finished(plan)?)) });
+    let plan = prepare_for_execution(plan, state.execution_props())?;
+    let marked = LogicalPlan::Extension(Extension { node: Arc::new(Marker(plan)) });
     planner.create_physical_plan(&marked, state).await?;
     let merge = capture.0.lock().take();
     let partial = merge.as_ref().and_then(|merge| find_partial(merge)).map(|partial| Arc::new(partial.clone()));

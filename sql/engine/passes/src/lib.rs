@@ -3,6 +3,7 @@
 pub mod coerce;
 pub mod compare;
 pub mod datatype;
+pub mod fallible;
 pub mod inline_udf;
 pub mod inspect;
 pub mod interrupt;

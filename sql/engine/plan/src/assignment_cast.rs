@@ -20,6 +20,7 @@ use sightline_functions::input::only_scalar;
 use sightline_functions::numeric::cast_array;
 use sightline_passes::coerce::{cast_semantics, unknown_literals};
 use sightline_passes::inline_udf::{Body, Kernel};
+use sightline_passes::lower::short_circuit::guard;
 use sightline_passes::walk::Walk;
 use sightline_passes::workaround::signed_zero::add_zeros_in;
 use sightline_types::error::{Error, Result, SqlState};
@@ -94,8 +95,8 @@ fn constant(ctx: &QueryContext, expr: Expr, schema: &DFSchema) -> Result<ScalarV
     if let Expr::Literal(value, _) = meant {
         return Ok(value);
     }
-    let physical =
-        create_physical_expr(&meant, schema, props, &PhysicalPlanningContext::default()).map_err(from_datafusion)?;
+    let physical = create_physical_expr(&meant, schema, props, &PhysicalPlanningContext::default());
+    let physical = physical.and_then(guard).map_err(from_datafusion)?;
     let one_row = RecordBatch::try_new_with_options(
         Arc::new(Schema::empty()),
         vec![],
@@ -155,7 +156,7 @@ fn compile_expr(
     };
     let compiled =
         create_physical_expr(&meant, schema, ready.state.execution_props(), &PhysicalPlanningContext::default());
-    Ok((meant, compiled.map_err(from_datafusion)?))
+    Ok((meant, compiled.and_then(guard).map_err(from_datafusion)?))
 }
 
 /// Whether an assignment casts values of a type to another one.

@@ -129,6 +129,7 @@ pub(crate) fn bind_optimized(
 
 pub(crate) fn choose_parallelism(ctx: &QueryContext, plan: &LogicalPlan) -> Parallelism {
     match ctx.settings.get("force_parallel_mode") {
+        _ if crate::effects::needs_one_thread(plan) => Parallelism::Serial,
         Some("regress") => Parallelism::Regress,
         Some("on") => Parallelism::Parallel,
         // No session can set this value. The server forces it where rows must stay in order.

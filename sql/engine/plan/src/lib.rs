@@ -17,6 +17,7 @@ pub mod chart;
 mod datatype;
 mod direct;
 pub mod distribute;
+pub mod effects;
 pub mod endpoint;
 pub mod error_position;
 pub mod execute;
@@ -176,6 +177,9 @@ fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<Sql
         ctx.limits.0.inputs.mark_unstable();
     }
     let mut query = query.clone();
+    if ctx.settings.is_on("transform_null_equals") {
+        sightline_syntax::null_equals::transform_null_equals(&mut query);
+    }
     let path = ctx.relation_path();
     routine::bind_calls(ctx, &mut query, declared)?;
     registry::expand_macros(ctx, &path, &mut query)?;
@@ -516,6 +520,7 @@ pub fn plan_expr(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema) -
 pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(PlannerRuntime::new));
     protect::barrier::register(registry);
+    effects::register(registry);
     function::aggregates::register(registry);
     relation_function::register(registry);
     registry.add(FunctionFamily {

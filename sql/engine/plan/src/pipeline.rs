@@ -91,6 +91,7 @@ const PASSES: &[Pass] = &[
         .with_expr(|_, expr, schema| unknown_literals::coerce_unknown_literals_in(expr, schema)),
     Pass::new("resolve_common_types", |_, plan| common_type::resolve_common_types(plan))
         .with_expr(|_, expr, schema| common_type::resolve_common_types_in(expr, schema)),
+    Pass::new("postpone_past_ties", |_, plan| crate::effects::postpone_past_ties(plan)),
     Pass::new("count_set_duplicates", |_, plan| set_operations::count_set_duplicates(plan)),
     Pass::new("resolve_intervals", |ctx, plan| intervals::resolve_intervals(plan, &style_now(ctx)))
         .with_expr(|ctx, expr, schema| intervals::resolve_intervals_in(expr, schema, &style_now(ctx))),
@@ -106,7 +107,8 @@ const PASSES: &[Pass] = &[
     Pass::new("lower_window_frames", |ctx, plan| window::lower_window_frames(plan, ctx)),
     // Runs once comparisons have their types and keys.
     Pass::new("lower_asof_joins", |_, plan| crate::relation::asof_join::lower_asof_joins(plan)),
-    Pass::new("draw_sequences_after_sorts", |_, plan| sequences::draw_sequences_after_sorts(plan)),
+    Pass::new("warn_of_batched_draws", |_, plan| sequences::current::warn_of_batched_draws(plan))
+        .only_if(|ctx| !ctx.snapshot.catalog.sequences.is_empty()),
     Pass::new("clear_group_dependencies", |_, plan| group_dependencies::clear_group_dependencies(plan)),
     // Runs before subqueries become functions, which hides their plans, and again because LATERAL adds unnests.
     Pass::new("clear_unnest_dependencies", |_, plan| unnest_dependencies::clear_unnest_dependencies(plan)),

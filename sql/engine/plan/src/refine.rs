@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use datafusion::common::DFSchema;
+use datafusion::execution::context::ExecutionProps;
 use datafusion::execution::session_state::SessionState;
 use datafusion::logical_expr::LogicalPlan;
 use datafusion::physical_expr::expressions::Column;
@@ -12,6 +13,8 @@ use datafusion::physical_planner::ExtensionPlanner;
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint};
+use sightline_passes::lower::short_circuit::guard_plan;
+use sightline_passes::workaround::finished;
 use sightline_types::error::Result;
 
 /// Rewrites a plan from the SQL planner before its types are resolved. It sees the plan of a view a second time, inside its reader.
@@ -49,6 +52,14 @@ pub fn refine(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Re
 pub(crate) fn prepare(ctx: &QueryContext, state: &SessionState, plan: LogicalPlan) -> Result<LogicalPlan> {
     let mut refinements = registry::entries::<PlanRefinement>().iter();
     refinements.try_fold(plan, |plan, steps| (steps.prepare)(ctx, state, plan)).map_err(from_datafusion)
+}
+
+/// Applies the last rewrites of a logical plan, after which only the physical planner may see it.
+///
+/// # Errors
+/// 57014 if the statement is cancelled; those of compiling a condition.
+pub fn prepare_for_execution(plan: LogicalPlan, props: &ExecutionProps) -> datafusion::common::Result<LogicalPlan> {
+    guard_plan(finished(crate::effects::complete_plan(plan)?)?, props)
 }
 
 /// The planners that a refined plan needs.

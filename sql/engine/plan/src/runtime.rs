@@ -24,7 +24,7 @@ use sightline_passes::datatype::arrays::Arrays;
 use sightline_passes::datatype::datetime_operators::Operators;
 use sightline_passes::datatype::json::JsonOperators;
 use sightline_passes::interrupt;
-use sightline_passes::lower::short_circuit::Guards;
+use sightline_passes::lower::short_circuit::{GuardFilters, Guards};
 use sightline_passes::optimize::late_projection::physical_rules;
 use sightline_passes::optimize::tie_order::Ties;
 use sightline_scan::{FuseScans, LateColumns};
@@ -223,7 +223,7 @@ impl PlannerRuntime {
         }
         let sort_pushdown = physical.iter().position(|rule| rule.name() == "PushdownSort");
         physical.insert(sort_pushdown.expect("DataFusion has this rule"), Arc::new(LateColumns));
-        physical.push(Arc::new(FuseScans));
+        physical.extend([Arc::new(FuseScans) as PhysicalRule, Arc::new(GuardFilters)]);
         let mut builder = SessionStateBuilder::new()
             .with_config(config)
             .with_runtime_env(self.runtime.clone())

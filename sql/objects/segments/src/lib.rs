@@ -14,7 +14,7 @@ mod system;
 pub mod version;
 mod view;
 
-use sightline_context::registry::{FunctionFamily, Registry, SqlMacros};
+use sightline_context::registry::{EffectFree, FunctionFamily, Registry, SqlMacros};
 use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::StaticSegmentCommit;
 
@@ -28,6 +28,7 @@ pub fn register(registry: &mut Registry) {
     sightline_system::functions::register_in_sys(registry, version::FUNCTIONS);
     registry.add(version::DESCRIPTIONS);
     registry.add(FunctionFamily::new([], segment_bitmap::function));
+    registry.add(EffectFree(|function| function.name() == segment_bitmap::LOAD));
     registry.add(SqlMacros { names: &macros::NAMES, expand: macros::expand });
     registry.add(macros::DESCRIPTIONS);
 }

@@ -16,7 +16,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::split_name;
 use sightline_context::object::find;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{FunctionDescriptions, FunctionFamily, Registry};
+use sightline_context::registry::{EffectFree, FunctionDescriptions, FunctionFamily, Registry};
 use sightline_functions::error::to_datafusion;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
@@ -45,6 +45,7 @@ pub(crate) fn register(registry: &mut Registry) {
         argument_type: |name, _| NAMES.contains(&name).then_some(SqlType::Text),
         ..FunctionFamily::new(NAMES, bind_function)
     });
+    registry.add(EffectFree(|function| NAMES.contains(&function.name())));
     registry.add(DESCRIPTIONS);
 }
 

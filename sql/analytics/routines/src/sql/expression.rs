@@ -12,6 +12,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_passes::walk::Walk;
 use sightline_plan::assignment_cast::{compile, compile_folded};
+use sightline_plan::effects::has_effects;
 use sightline_plan::routine::{has_function, is_statement_time};
 use sightline_types::error::Result;
 
@@ -63,6 +64,12 @@ impl ExpressionBody {
         planned: &PlannedBody,
     ) -> Result<Option<ExpressionBody>> {
         let Some(exprs) = flatten(&planned.plan) else { return Ok(None) };
+        // Compiling `coalesce` repeats its arguments.
+        if has_function(&planned.plan, |function| function.name() == "coalesce")?
+            && has_function(&planned.plan, has_effects)?
+        {
+            return Ok(None);
+        }
         let fields = body.inputs.iter().zip(1..).map(|(ty, number): (_, usize)| ty.field(&format!("${number}"), true));
         let schema = DFSchema::try_from(Schema::new(fields.collect::<Vec<_>>())).map_err(from_datafusion)?;
         // Folding would run other routines while the statement is only planned.

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use arrow::datatypes::{DataType, Field};
 use datafusion::logical_expr::Volatility;
 use sightline_context::routine::{BoundCall, Routine};
+use sightline_plan::effects::has_effects;
 use sightline_plan::routine::{CallScope, has_function};
 use sightline_types::error::Result;
 use sightline_types::routine::Volatility as Declared;
@@ -27,6 +28,7 @@ pub(crate) fn plan_callable(scope: &CallScope, routine: &Routine, call: &BoundCa
     let planned = body.plan_prepared(scope)?;
     // The body decides, as where PostgreSQL inlines it: most functions are volatile only by default.
     let is_volatile = has_function(&planned.plan, |function| function.signature().volatility == Volatility::Volatile)?;
+    let (is_strict, acts) = (routine.attributes.is_strict, is_volatile && has_function(&planned.plan, has_effects)?);
     let (inputs, value) = (body.inputs.iter().map(SqlType::arrow).collect(), body.result.field(&routine.name, true));
     let result = match routine.returns_set {
         true => Field::new(&routine.name, DataType::List(Arc::new(value.with_name("item"))), true),
@@ -42,5 +44,5 @@ pub(crate) fn plan_callable(scope: &CallScope, routine: &Routine, call: &BoundCa
         Some(compiled) => Box::new(compiled),
         None => Box::new(QueryBody::new(scope, body, planned, routine.returns_set, is_volatile)),
     };
-    Ok(Callable { body, inputs, result: Arc::new(result), is_strict: routine.attributes.is_strict, volatility })
+    Ok(Callable { body, inputs, result: Arc::new(result), is_strict, volatility, acts })
 }

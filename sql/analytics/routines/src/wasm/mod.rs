@@ -127,7 +127,14 @@ pub(crate) fn plan_callable(ctx: &Arc<QueryContext>, routine: &Routine, export: 
         // It has nothing to read but its arguments.
         Declared::Stable | Declared::Volatile => Volatility::Stable,
     };
-    Ok(Callable { body: Box::new(WasmBody::new(ctx, routine, export)?), inputs, result, is_strict: true, volatility })
+    Ok(Callable {
+        body: Box::new(WasmBody::new(ctx, routine, export)?),
+        inputs,
+        result,
+        is_strict: true,
+        volatility,
+        acts: false,
+    })
 }
 
 /// One function within one statement.

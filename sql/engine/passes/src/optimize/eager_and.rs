@@ -29,6 +29,11 @@ pub(crate) fn filter(filter: &FilterExec) -> Result<Option<FilterExec>> {
     predicate.map(|predicate| FilterExecBuilder::from(filter).with_predicate(predicate).build()).transpose()
 }
 
+/// The operands of such a conjunction.
+pub(crate) fn find_operands(condition: &Condition) -> Option<[&Condition; 2]> {
+    condition.downcast_ref::<Both>().map(|both| both.0.each_ref())
+}
+
 fn eager(condition: &Condition, schema: &Schema) -> Option<Condition> {
     let and = condition.downcast_ref::<BinaryExpr>().filter(|and| *and.op() == Operator::And)?;
     let (left, right) = (eager(and.left(), schema), and.right().clone());

@@ -30,15 +30,6 @@ pub(super) fn calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
     node.map_expressions(make_blocking)
 }
 
-/// Makes only those subqueries blocking that are arguments of another async function.
-pub(super) fn nested_calls(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let within = |expr: Expr| match &expr {
-        Expr::ScalarFunction(call) if call.func.as_async().is_some() => expr.map_children(make_blocking),
-        _ => Ok(Transformed::no(expr)),
-    };
-    node.map_expressions(|expr| expr.transform_down(within))
-}
-
 fn make_blocking(expr: Expr) -> Result<Transformed<Expr>> {
     expr.transform_up(|expr| match expr {
         // A blocked thread cannot be cancelled from outside, and only subqueries check for cancellation themselves.

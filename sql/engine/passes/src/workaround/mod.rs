@@ -12,6 +12,7 @@ mod blocking_subquery;
 mod filter_pushdown;
 pub mod group_dependencies;
 pub(crate) mod in_list;
+mod repeated_windows;
 pub mod signed_zero;
 mod sort_barrier;
 pub mod unnest_dependencies;
@@ -22,7 +23,7 @@ use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use arrow::datatypes::{DataType, Field};
+use arrow::datatypes::Field;
 use datafusion::common::config::ConfigOptions;
 use datafusion::common::tree_node::{Transformed, TransformedResult, TreeNodeRecursion};
 use datafusion::common::{DFSchema, NullEquality, Result, ScalarValue};
@@ -40,9 +41,10 @@ use datafusion::physical_plan::limit::LocalLimitExec;
 use datafusion::physical_plan::sorts::sort::SortExec;
 use datafusion::physical_plan::sorts::sort_preserving_merge::SortPreservingMergeExec;
 use sightline_functions::aggregate::extreme_of_floats;
-use sightline_functions::numeric::NUMERIC;
 
 use crate::datatype::datetime_operators::compares;
+use crate::fallible::may_fail;
+use crate::inline_udf::Kernel;
 use crate::optimize::eager_case::rewrite_case;
 use crate::walk::{Walk, WalkNested};
 
@@ -128,10 +130,7 @@ pub fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
         }
         LogicalPlan::Union(union) => Ok(crate::lower::long_unions::nest_union(union)),
         LogicalPlan::Sort(_) => blocking_subquery::calls(node),
-        LogicalPlan::Projection(_) => blocking_subquery::nested_calls(node),
-        LogicalPlan::Filter(_) => {
-            node.map_expressions(hide_self_equalities)?.transform_data(blocking_subquery::nested_calls)
-        }
+        LogicalPlan::Filter(_) => node.map_expressions(hide_self_equalities),
         LogicalPlan::Limit(ref limit) if limit.fetch.is_none() => {
             Ok(move_offset_to_sort(limit, &limit.input)?.map_or(Transformed::no(node), Transformed::yes))
         }
@@ -232,7 +231,7 @@ fn guard_filtered_aggregates(
         LogicalPlan::Window(calls) if calls.window_expr.iter().any(has_filter) => guard(node),
         _ => Ok(Transformed::no(node)),
     });
-    guarded?.transform_data(|plan| rule.rewrite(plan, config))
+    guarded?.transform_data(repeated_windows::merge_repeats)?.transform_data(|plan| rule.rewrite(plan, config))
 }
 
 fn has_filter(call: &Expr) -> bool {
@@ -246,15 +245,11 @@ fn has_filter(call: &Expr) -> bool {
 
 /// Wraps each computed argument of a call in `CASE WHEN <its FILTER> THEN … END`.
 fn guard_arguments(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
-    // CASE drops field metadata, which holds the SQL type of some texts:
-    // <https://github.com/apache/datafusion/issues/24860>.
-    let is_plain = |field: &Field| {
-        let ty = field.data_type();
-        ty.is_numeric() || [NUMERIC, DataType::Boolean].contains(ty) || (ty.is_string() && field.metadata().is_empty())
-    };
     let (filter, args, order) = match &mut expr {
-        // With DISTINCT, the sort key must remain the same expression as the argument.
-        Expr::AggregateFunction(call) if call.params.order_by.is_empty() || !call.params.distinct => {
+        // With DISTINCT, a sort key must remain the same expression as its argument.
+        Expr::AggregateFunction(call)
+            if !call.params.distinct || call.params.order_by.iter().all(|key| call.params.args.contains(&key.expr)) =>
+        {
             (&call.params.filter, &mut call.params.args, &mut call.params.order_by[..])
         }
         Expr::WindowFunction(call) => (&call.params.filter, &mut call.params.args, &mut [][..]),
@@ -263,18 +258,29 @@ fn guard_arguments(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr
     let Some(filter) = filter.as_ref().filter(|filter| !filter.is_volatile()) else { return Ok(Transformed::no(expr)) };
     let mut changed = false;
     for arg in args.iter_mut().chain(order.iter_mut().map(|key| &mut key.expr)) {
-        let is_guarded =
-            matches!(arg, Expr::Case(case) if matches!(&case.when_then_expr[..], [(when, _)] if when == filter));
-        if !is_guarded
-            && arg.any_column_refs()
-            && arg.exists(|e| Ok(matches!(e, Expr::BinaryExpr(_) | Expr::ScalarFunction(_))))?
-            && arg.to_field(schema).is_ok_and(|(_, field)| is_plain(&field))
-        {
-            *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
-            changed = true;
+        if is_guarded(arg, filter) || !arg.any_column_refs() || !may_fail(arg, schema) {
+            continue;
         }
+        let Ok((_, field)) = arg.to_field(schema) else { continue };
+        *arg = Expr::Case(Case::new(None, vec![(filter.clone(), Box::new(std::mem::take(arg)))], None));
+        // CASE drops field metadata, which holds the SQL type of some values:
+        // <https://github.com/apache/datafusion/issues/24860>.
+        if !field.metadata().is_empty() {
+            *arg = Kernel::same(Arc::new(Field::clone(&field).with_nullable(true)), std::mem::take(arg));
+        }
+        changed = true;
     }
     Ok(Transformed::new_transformed(expr, changed))
+}
+
+/// Whether [`guard_arguments`] has been there.
+fn is_guarded(arg: &Expr, filter: &Expr) -> bool {
+    match arg {
+        Expr::Alias(alias) => is_guarded(&alias.expr, filter),
+        Expr::ScalarFunction(call) if call.name() == "same" => is_guarded(&call.args[0], filter),
+        Expr::Case(case) => matches!(&case.when_then_expr[..], [(when, _)] if **when == *filter),
+        _ => false,
+    }
 }
 
 /// Moves the FILTER of a window aggregate that skips NULLs into its argument.

@@ -227,7 +227,10 @@ impl QueryPlanner for Planner {
     async fn create_physical_plan(&self, plan: &LogicalPlan, session: &dyn Session) -> Result<Arc<dyn ExecutionPlan>> {
         let planners = crate::refine::list_node_planners().chain([Arc::new(Planner) as _]);
         DefaultPhysicalPlanner::with_extension_planners(planners.collect())
-            .create_physical_plan(&sightline_passes::workaround::finished(plan.clone())?, session)
+            .create_physical_plan(
+                &crate::refine::prepare_for_execution(plan.clone(), session.execution_props())?,
+                session,
+            )
             .await
     }
 }

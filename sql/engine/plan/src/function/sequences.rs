@@ -14,13 +14,11 @@ use arrow::array::{
 };
 use arrow::datatypes::{DataType, Int64Type, Schema, SchemaRef, UInt32Type};
 use datafusion::catalog::{Session, TableProvider};
-use datafusion::common::tree_node::Transformed;
-use datafusion::common::{Column, Result as PlanResult};
+use datafusion::common::Result as PlanResult;
 use datafusion::datasource::memory::MemorySourceConfig;
 use datafusion::logical_expr::simplify::{ExprSimplifyResult, SimplifyContext};
 use datafusion::logical_expr::{
-    ColumnarValue, Expr, LogicalPlan, LogicalPlanBuilder, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature,
-    TableType, Volatility,
+    ColumnarValue, Expr, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, TableType, Volatility,
 };
 use datafusion::physical_plan::ExecutionPlan;
 use datafusion::scalar::ScalarValue;
@@ -30,7 +28,6 @@ use sightline_context::resolve;
 use sightline_context::sequence::{self, SEQUENCE_COLUMNS, may_draw};
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
-use sightline_passes::walk::{Walk, WalkNested};
 use sightline_storage::catalog::SequenceDef;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::SequenceId;
@@ -260,42 +257,6 @@ impl ScalarUDFImpl for SequenceFunction {
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> PlanResult<ColumnarValue> {
         self.answer(&args).map(ColumnarValue::Array)
     }
-}
-
-/// Draws numbers in the order of the result: PostgreSQL computes what is volatile behind the sort
-/// (`SELECT nextval('s'), a FROM t ORDER BY a`).
-pub(crate) fn draw_sequences_after_sorts(plan: LogicalPlan) -> PlanResult<LogicalPlan> {
-    let transformed = plan.transform_up_nested(|node| {
-        let LogicalPlan::Sort(sort) = &node else { return Ok(Transformed::no(node)) };
-        let LogicalPlan::Projection(projection) = sort.input.as_ref() else { return Ok(Transformed::no(node)) };
-        let mut late = Vec::with_capacity(projection.expr.len());
-        for expr in &projection.expr {
-            late.push(draws(expr)?);
-        }
-        if !late.contains(&true) {
-            return Ok(Transformed::no(node));
-        }
-        let columns = projection.schema.columns();
-        let drawn = |c: &Column| columns.iter().zip(&late).any(|(own, late)| *late && own == c);
-        if sort.expr.iter().any(|e| e.expr.column_refs().into_iter().any(drawn)) {
-            return Ok(Transformed::no(node));
-        }
-        let early = projection.expr.iter().zip(&late).filter(|(_, late)| !**late).map(|(e, _)| e.clone());
-        let below = LogicalPlanBuilder::from(projection.input.as_ref().clone()).project(early)?;
-        let sorted = below.sort_with_limit(sort.expr.clone(), sort.fetch)?;
-        let all = projection.expr.iter().zip(&late).zip(columns.iter().cloned());
-        let all = all.map(|((expr, late), column)| if *late { expr.clone() } else { Expr::Column(column) });
-        Ok(Transformed::yes(sorted.project(all.collect::<Vec<_>>())?.build()?))
-    })?;
-    Ok(transformed.data)
-}
-
-/// Whether an expression draws from a sequence, or reads what was drawn, and hangs on no column.
-fn draws(expr: &Expr) -> PlanResult<bool> {
-    let draws = expr.exists(|e| {
-        Ok(matches!(e, Expr::ScalarFunction(call) if matches!(call.func.name(), "nextval" | "currval" | "lastval")))
-    })?;
-    Ok(draws && expr.column_refs().is_empty())
 }
 
 /// A sequence in FROM: one row, which tells where it stands when it is read.

@@ -4,12 +4,15 @@
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{Expr, Ident, ObjectNamePart, Query, SetExpr, TableFactor, VisitorMut};
+use sightline_context::registry::{self, FunctionFamily};
+use sightline_context::routine::BoundCall;
 use sightline_syntax::column_names::hide;
 use sightline_syntax::parser::clause::with::{order, references};
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
 
 use super::from_functions::{series_query, table_alias};
+use crate::effects::FENCE;
 use crate::subquery::materialized_cte::MARK;
 
 /// The names of the WITH queries around the one that is visited, and how many got another name.
@@ -83,7 +86,7 @@ pub(super) fn name_columns(query: &mut Query) {
 }
 
 /// Marks the queries that are named more than once, for `materialized_cte`: `(…) AS mark` is their only relation.
-/// One that names itself is left alone, and so is one that makes rows for others.
+/// One that is named once and may act gets the alias [`FENCE`] instead. One that names itself is left alone, and so is one that makes rows for others.
 pub(super) fn share(query: &mut Query) {
     let Some(mut with) = query.with.take() else { return };
     for n in 0..with.cte_tables.len() {
@@ -93,14 +96,23 @@ pub(super) fn share(query: &mut Query) {
         let within = rest.iter().map(|c| references(c.query.as_ref(), &name)).sum::<usize>();
         let around = references(query.body.as_ref(), &name) + references(&query.order_by, &name);
         // One that answers otherwise each time is computed once, even where it is named in a subquery for each row.
-        let enough = if is_volatile(&cte.query) { 1 } else { 2 };
+        let may_act = has_call(&cte.query, is_bound);
+        let is_reread = || is_in_subquery(query, &name) || rest.iter().any(|c| is_in_subquery(&c.query, &name));
+        let enough =
+            if has_call(&cte.query, |name| VOLATILE.contains(&name)) || (may_act && is_reread()) { 1 } else { 2 };
         let is_shared = within + around >= enough;
         // Only a query in FROM tells the planner the final types of a set operation.
         let is_select = matches!(*cte.query.body, SetExpr::Select(_) | SetExpr::Values(_));
-        if (is_select && !is_shared) || (with.recursive && references(cte.query.as_ref(), &name) > 0) {
+        if (is_select && !is_shared && !may_act) || (with.recursive && references(cte.query.as_ref(), &name) > 0) {
             continue;
         }
-        let alias = Some(table_alias(if is_shared { MARK } else { &name }));
+        let alias = Some(table_alias(if is_shared {
+            MARK
+        } else if may_act {
+            FENCE
+        } else {
+            &name
+        }));
         let factor = TableFactor::Derived { lateral: false, subquery: cte.query.clone(), alias, sample: None };
         if let Some(marked) = series_query(factor) {
             *cte.query = marked;
@@ -110,13 +122,29 @@ pub(super) fn share(query: &mut Query) {
 }
 
 /// Functions that answer otherwise each time.
-const VOLATILE: [&str; 6] =
-    ["random", "uuid_generate_v4", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_sleep"];
+const VOLATILE: [&str; 5] = ["random", "uuid_generate_v4", "gen_random_uuid", "clock_timestamp", "timeofday"];
 
-fn is_volatile(query: &Query) -> bool {
+/// Whether the function is a user's, or is bound to the statement. Only those can act.
+fn is_bound(name: &str) -> bool {
+    registry::entries::<FunctionFamily>().iter().any(|family| family.names.contains(&name))
+        || BoundCall::decode(name).is_some()
+}
+
+fn has_call(query: &Query, test: fn(&str) -> bool) -> bool {
     let found = walk::expressions(query, |e| match e {
-        Expr::Function(f)
-            if f.name.0.last().and_then(|p| p.as_ident()).is_some_and(|i| VOLATILE.contains(&&*fold(i))) =>
+        Expr::Function(f) if f.name.0.last().and_then(|p| p.as_ident()).is_some_and(|i| test(&fold(i))) => {
+            ControlFlow::Break(())
+        }
+        _ => ControlFlow::Continue(()),
+    });
+    found.is_break()
+}
+
+/// Whether a subquery in an expression reads the relation.
+fn is_in_subquery(query: &Query, name: &str) -> bool {
+    let found = walk::expressions(query, |e| match e {
+        Expr::Subquery(subquery) | Expr::Exists { subquery, .. } | Expr::InSubquery { subquery, .. }
+            if references(subquery.as_ref(), name) > 0 =>
         {
             ControlFlow::Break(())
         }

@@ -14,7 +14,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use arrow::array::{Array, ArrayRef, AsArray, ListArray, StructArray, new_empty_array};
+use arrow::array::{Array, ArrayRef, ListArray, StructArray, new_empty_array};
 use arrow::buffer::OffsetBuffer;
 use arrow::compute::{cast, concat};
 use arrow::datatypes::{DataType, Field, FieldRef};
@@ -27,8 +27,8 @@ use datafusion::logical_expr::expr::{Exists, InSubquery};
 use datafusion::logical_expr::expr_rewriter::NamePreserver;
 use datafusion::logical_expr::utils::{conjunction, merge_schema, split_conjunction, split_conjunction_owned};
 use datafusion::logical_expr::{
-    BinaryExpr, ColumnarValue, Expr, Filter, Join, LogicalPlan, Operator, ReturnFieldArgs, ScalarFunctionArgs,
-    ScalarUDFImpl, Signature, Subquery, SubqueryAlias, Volatility, lit,
+    BinaryExpr, ColumnarValue, Expr, Filter, Join, LogicalPlan, LogicalPlanBuilder, Operator, ReturnFieldArgs,
+    ScalarFunctionArgs, ScalarUDFImpl, Signature, Subquery, SubqueryAlias, Volatility, lit,
 };
 use datafusion::scalar::ScalarValue;
 use futures::StreamExt;
@@ -43,8 +43,11 @@ use sightline_passes::inspect::{aggregates, has_subquery, named_by, with_calls};
 use sightline_passes::lower::outer_references::{Outer, bound, free};
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_types::error::{Error, SqlState};
+use tokio::sync::OnceCell;
 
+use super::conditional::{is_conditional, list_branches, may_fail};
 use super::in_subquery::Membership;
+use crate::effects::{expr_acts, plan_acts};
 
 /// Puts functions in the place of such subqueries.
 pub(crate) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_types::error::Result<LogicalPlan> {
@@ -67,13 +70,12 @@ pub(crate) fn rewrite(ctx: &Arc<QueryContext>, plan: LogicalPlan) -> sightline_t
         let mut calls = Vec::new();
         let node = node.map_expressions(|expr| {
             let saved = names.save(&expr);
-            let expr = if aggregates { expr } else { guarded(ctx, expr, &schema)?.data };
-            let done = expr.transform_up(|e| match e {
-                // Neither a join nor an asynchronous function can stand in these: it moves below.
-                e if aggregates => below(ctx, e, &schema, &mut calls),
-                Expr::ScalarSubquery(subquery)
-                    if joins && (!subquery.outer_ref_columns.is_empty() || !free(&subquery.subquery)?.is_empty()) =>
-                {
+            let stays_whole = joins || acts_with_subqueries(&expr)?;
+            let is_guarded = aggregates && has_subquery(&expr)? && expr.exists(|e| Ok(is_conditional(e)))?;
+            let done = defer_failing(ctx, expr, &schema)?.transform_up(|e| match e {
+                // No join can stand in these. A subquery moves below, where it would run for all rows, unless it has a guard.
+                e if aggregates => below(ctx, e, &schema, (!is_guarded).then_some(&mut calls)),
+                Expr::ScalarSubquery(subquery) if stays_whole && is_correlated(&subquery)? => {
                     Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
                 }
                 Expr::ScalarFunction(call) => Ok(rewrite_call(ctx, call)),
@@ -96,9 +98,14 @@ fn filtered(ctx: &Arc<QueryContext>, filter: Filter) -> Result<Transformed<Logic
     let mut conditions = Vec::new();
     for condition in split_conjunction_owned(filter.predicate) {
         let kept = becomes_join(&condition, &schema, false)?;
-        let condition = guarded(ctx, condition, &schema)?.data;
-        let done = condition
-            .transform_up(|e| if kept { scalar(ctx, e, &schema, true) } else { any(ctx, e, &schema, true) })?;
+        let stays_whole = !kept && acts_with_subqueries(&condition)?;
+        let done = defer_failing(ctx, condition, &schema)?.transform_up(|e| match e {
+            e if kept => scalar(ctx, e, &schema, true),
+            Expr::ScalarSubquery(subquery) if stays_whole && is_correlated(&subquery)? => {
+                Dependent::value_of(ctx, subquery, &schema).map(Transformed::yes)
+            }
+            e => any(ctx, e, &schema, !stays_whole),
+        })?;
         changed |= done.transformed;
         conditions.push(done.data);
     }
@@ -137,14 +144,20 @@ fn with_filters(ctx: &Arc<QueryContext>, mut join: Join) -> Result<Join> {
     Ok(join)
 }
 
-/// Takes a subquery out of an aggregate's expressions, and leaves the name of the column that it becomes.
-fn below(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, calls: &mut Vec<Expr>) -> Result<Transformed<Expr>> {
+/// Makes a call of a subquery in an aggregate's expressions. With `calls`, it leaves the name of the column that this becomes.
+fn below(
+    ctx: &Arc<QueryContext>,
+    expr: Expr,
+    schema: &DFSchema,
+    calls: Option<&mut Vec<Expr>>,
+) -> Result<Transformed<Expr>> {
     let call = match expr {
         Expr::ScalarSubquery(subquery) => Dependent::value_of(ctx, subquery, schema)?,
         Expr::Exists(exists) => Dependent::exists(ctx, exists, schema)?,
         Expr::InSubquery(_) => any(ctx, expr, schema, false)?.data,
         other => return Ok(Transformed::no(other)),
     };
+    let Some(calls) = calls else { return Ok(Transformed::yes(call)) };
     let name = format!("__subquery_{}", calls.len());
     calls.push(call.alias(&name));
     Ok(Transformed::yes(Expr::Column(Column::from_name(name))))
@@ -160,8 +173,10 @@ fn becomes_join(condition: &Expr, schema: &DFSchema, denied: bool) -> Result<boo
             (denied == found.negated || matches!(*found.expr, Expr::Column(_)))
                 && !found.expr.column_refs().is_empty()
                 && !has_subquery(&found.expr)?
+                && !expr_acts(&found.expr)
                 && !runs_aside_within(plan)
-                && (free(plan)?.is_empty() || (denied == found.negated && filters_only(plan, schema)?))
+                && (free(plan)?.is_empty()
+                    || (denied == found.negated && filters_only(plan, schema)? && !plan_acts(plan)?))
         }
         Expr::Not(inner) => becomes_join(inner, schema, !denied)?,
         _ => false,
@@ -181,13 +196,17 @@ fn runs_aside_within(plan: &LogicalPlan) -> bool {
 /// `filters`: the expression is a condition, of which DataFusion makes joins.
 fn scalar(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, filters: bool) -> Result<Transformed<Expr>> {
     match expr {
-        Expr::ScalarSubquery(subquery) if !joinable(&subquery, schema)? => {
+        Expr::ScalarSubquery(subquery) if !joinable(&subquery, schema)? || plan_acts(&subquery.subquery)? => {
             Ok(Transformed::yes(Dependent::value_of(ctx, subquery, schema)?))
         }
         Expr::ScalarSubquery(subquery) if is_volatile(&subquery.subquery)? => {
             Ok(Transformed::yes(Expr::ScalarSubquery(apart(subquery)?)))
         }
-        Expr::Exists(exists) if !filters || !filters_only(&exists.subquery.subquery, schema)? => {
+        Expr::Exists(exists)
+            if !filters
+                || !filters_only(&exists.subquery.subquery, schema)?
+                || plan_acts(&exists.subquery.subquery)? =>
+        {
             Ok(Transformed::yes(Dependent::exists(ctx, exists, schema)?))
         }
         other => Ok(Transformed::no(other)),
@@ -204,34 +223,39 @@ fn any(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, filters: bool) ->
     }
 }
 
-/// A subquery behind a condition of CASE runs only for rows where that holds: drivers ask so of all types what few have.
-fn guarded(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
-    expr.transform_down(|e| {
-        let Expr::Case(mut case) = e else { return Ok(Transformed::no(e)) };
-        let mut changed = false;
-        if case.expr.is_none() {
-            for (when, then) in &mut case.when_then_expr {
-                if has_subquery(when)? {
-                    continue;
-                }
-                let done = std::mem::take(then.as_mut()).transform_down(|e| where_it_holds(ctx, e, schema, when))?;
-                changed |= done.transformed;
-                **then = done.data;
-            }
-        }
-        Ok(Transformed::new_transformed(Expr::Case(case), changed))
-    })
-}
-
-/// The same of a subquery by itself; a CASE within has conditions of its own.
-fn where_it_holds(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, guard: &Expr) -> Result<Transformed<Expr>> {
-    match expr {
-        Expr::Case(_) => Ok(Transformed::new(expr, false, TreeNodeRecursion::Jump)),
-        Expr::ScalarSubquery(subquery) if !joinable(&subquery, schema)? => {
-            Ok(Transformed::yes(Dependent::value_where(ctx, subquery, schema, guard.clone())?))
+/// Replaces the subqueries in the branches of CASE and `coalesce` that may fail. DataFusion would run them before any row.
+fn defer_failing(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Result<Expr> {
+    if !has_subquery(&expr)? {
+        return Ok(expr);
+    }
+    let defer = |part: Expr| match part {
+        Expr::ScalarSubquery(subquery) if !is_correlated(&subquery)? && may_fail(&subquery.subquery)? => {
+            Dependent::value_of(ctx, subquery, schema).map(Transformed::yes)
         }
         other => Ok(Transformed::no(other)),
-    }
+    };
+    let deferred = expr.transform_down(|mut part| {
+        for branch in list_branches(&mut part) {
+            *branch = std::mem::take(branch).transform_up(defer)?.data;
+        }
+        Ok(Transformed::yes(part))
+    });
+    Ok(deferred?.data)
+}
+
+fn is_correlated(subquery: &Subquery) -> Result<bool> {
+    Ok(!subquery.outer_ref_columns.is_empty() || !free(&subquery.subquery)?.is_empty())
+}
+
+/// Whether an expression has subqueries, and acts by itself or through one. No part of it may become a join then.
+fn acts_with_subqueries(expr: &Expr) -> Result<bool> {
+    let is_acting = |part: &Expr| match part {
+        Expr::ScalarSubquery(subquery)
+        | Expr::InSubquery(InSubquery { subquery, .. })
+        | Expr::Exists(Exists { subquery, .. }) => plan_acts(&subquery.subquery),
+        _ => Ok(false),
+    };
+    Ok(has_subquery(expr)? && (expr_acts(expr) || expr.exists(is_acting)?))
 }
 
 /// Whether the plan may answer anew each time that it runs.
@@ -412,10 +436,13 @@ pub(super) struct Dependent {
     plan: Arc<LogicalPlan>,
     outer: Vec<Outer>,
     answer: Answer,
-    /// The last argument says for which rows it is asked.
-    guards: bool,
+    acts: bool,
+    /// It runs again for each row, even one with the same values.
+    is_repeated: bool,
     /// The answers for earlier batches, and their bytes: a join asks with each row of one side for all of the other.
     known: parking_lot::Mutex<(HashMap<Vec<ScalarValue>, ScalarValue>, usize)>,
+    /// The answer, if it takes nothing from outside. All partitions share it.
+    constant: OnceCell<ScalarValue>,
     field: FieldRef,
     signature: Signature,
 }
@@ -423,18 +450,16 @@ pub(super) struct Dependent {
 impl Dependent {
     fn value_of(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema) -> Result<Expr> {
         let field = sightline_passes::coerce::result_types::column(&subquery.subquery, 0);
-        Self::call(ctx, subquery.subquery, around, Answer::Value, field, None)
-    }
-
-    /// The value where the condition holds, else NULL.
-    fn value_where(ctx: &Arc<QueryContext>, subquery: Subquery, around: &DFSchema, guard: Expr) -> Result<Expr> {
-        let field = sightline_passes::coerce::result_types::column(&subquery.subquery, 0);
-        Self::call(ctx, subquery.subquery, around, Answer::Value, field, Some(guard))
+        Self::call(ctx, subquery.subquery, around, Answer::Value, field)
     }
 
     fn exists(ctx: &Arc<QueryContext>, exists: Exists, around: &DFSchema) -> Result<Expr> {
         let field = Field::new("exists", DataType::Boolean, true);
-        let call = Self::call(ctx, exists.subquery.subquery, around, Answer::Exists, field, None)?;
+        let mut plan = exists.subquery.subquery;
+        if plan_acts(&plan)? {
+            plan = Arc::new(LogicalPlanBuilder::from(plan).limit(0, Some(1))?.build()?);
+        }
+        let call = Self::call(ctx, plan, around, Answer::Exists, field)?;
         Ok(if exists.negated { Expr::Not(Box::new(call)) } else { call })
     }
 
@@ -445,7 +470,7 @@ impl Dependent {
         let fields = fields.map(|(n, f)| f.as_ref().clone().with_name(format!("c{n}")).with_nullable(true));
         let row = DataType::Struct(fields.collect());
         let field = Field::new("rows", DataType::new_list(row, true), true);
-        Self::call(ctx, Arc::new(plan), around, Answer::Rows, field, None)
+        Self::call(ctx, Arc::new(plan), around, Answer::Rows, field)
     }
 
     fn call(
@@ -454,22 +479,23 @@ impl Dependent {
         around: &DFSchema,
         answer: Answer,
         field: Field,
-        guard: Option<Expr>,
     ) -> Result<Expr> {
         super::materialized_cte::pin_queries(&plan)?;
         let outer = Outer::of(&plan)?;
-        let guards = guard.is_some();
-        let args = outer.iter().map(|o| o.expr(around)).chain(guard).collect::<Vec<_>>();
+        let args = outer.iter().map(|o| o.expr(around)).collect::<Vec<_>>();
         // What takes nothing of a row is asked once.
         let of_rows = outer.iter().any(|o| matches!(o, Outer::Column(..)));
-        let volatility = if of_rows && is_volatile(&plan)? { Volatility::Volatile } else { Volatility::Stable };
+        let (acts, is_repeated) = (plan_acts(&plan)?, of_rows && is_volatile(&plan)?);
+        let volatility = if acts || is_repeated { Volatility::Volatile } else { Volatility::Stable };
         let function = Dependent {
             ctx: ctx.clone(),
             plan,
             outer,
             answer,
-            guards,
+            acts,
+            is_repeated,
             known: Default::default(),
+            constant: OnceCell::new(),
             field: Arc::new(field.with_nullable(true)),
             signature: match args.len() {
                 0 => Signature::nullary(volatility),
@@ -550,7 +576,7 @@ impl fmt::Debug for Dependent {
 
 impl PartialEq for Dependent {
     fn eq(&self, other: &Self) -> bool {
-        Arc::ptr_eq(&self.plan, &other.plan) && self.answer == other.answer && self.guards == other.guards
+        Arc::ptr_eq(&self.plan, &other.plan) && self.answer == other.answer
     }
 }
 
@@ -564,7 +590,7 @@ impl Hash for Dependent {
 
 impl ScalarUDFImpl for Dependent {
     fn name(&self) -> &str {
-        "subquery"
+        if self.acts { "acting subquery" } else { "subquery" }
     }
 
     fn signature(&self) -> &Signature {
@@ -588,26 +614,21 @@ impl ScalarUDFImpl for Dependent {
 impl AsyncScalarUDFImpl for Dependent {
     async fn invoke_async_with_args(&self, args: ScalarFunctionArgs) -> Result<ColumnarValue> {
         let (mut known, mut bytes) = std::mem::take(&mut *self.known.lock());
-        let mut arrays: Vec<ArrayRef> =
+        let arrays: Vec<ArrayRef> =
             args.args.into_iter().map(|a| a.into_array(args.number_rows)).collect::<Result<_>>()?;
-        let guard = if self.guards { arrays.pop() } else { None };
-        let guard = guard.as_ref().and_then(|g| g.as_boolean_opt());
-        let nothing = ScalarValue::try_new_null(self.field.data_type())?;
-        let anew = self.signature.volatility == Volatility::Volatile;
         let mut values = Vec::with_capacity(args.number_rows);
         // Each row gets its own copy of a value, which may be a large array.
         let reservation = MemoryConsumer::new("values of a subquery").register(&self.ctx.memory.pool());
         let mut unreserved = 0;
         for row in 0..args.number_rows {
-            if guard.is_some_and(|g| g.is_null(row) || !g.value(row)) {
-                values.push(nothing.clone());
-                continue;
-            }
             let key = arrays.iter().map(|a| ScalarValue::try_from_array(a, row)).collect::<Result<Vec<_>>>()?;
-            let value = match known.get(&key).filter(|_| !anew) {
+            let value = match known.get(&key).filter(|_| !self.is_repeated) {
                 Some(value) => value.clone(),
                 None => {
-                    let value = self.ctx.limits.race(Box::pin(self.value(&key))).await.map_err(to_datafusion)??;
+                    let run =
+                        || async { self.ctx.limits.race(Box::pin(self.value(&key))).await.map_err(to_datafusion)? };
+                    let value =
+                        if key.is_empty() { self.constant.get_or_try_init(run).await?.clone() } else { run().await? };
                     bytes += value.size() + key.iter().map(ScalarValue::size).sum::<usize>();
                     known.insert(key, value.clone());
                     value

@@ -57,11 +57,13 @@ impl Membership {
         let outer = Outer::of(&subquery.subquery)?;
         let mut args = vec![expr];
         args.extend(outer.iter().map(|o| o.expr(around)));
+        let acts = crate::effects::plan_acts(&subquery.subquery)?;
+        let volatility = if acts { Volatility::Volatile } else { Volatility::Stable };
         let function = Membership {
             ctx: ctx.clone(),
             plan: subquery.subquery,
             outer,
-            signature: Signature::any(args.len(), Volatility::Stable),
+            signature: Signature::any(args.len(), volatility),
             sets: Mutex::default(),
         };
         Ok(AsyncScalarUDF::new(Arc::new(function)).into_scalar_udf().call(args))

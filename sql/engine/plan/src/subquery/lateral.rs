@@ -125,7 +125,7 @@ fn decorrelates(join: &Join) -> Result<bool> {
         other => other,
     };
     let LogicalPlan::Subquery(Subquery { subquery, .. }) = inner else { return Ok(false) };
-    let mut simple = join.join_type == JoinType::Inner && equalities(subquery);
+    let mut simple = join.join_type == JoinType::Inner && equalities(subquery) && !crate::effects::plan_acts(subquery)?;
     let left = join.left.schema();
     simple &= free(subquery)?.iter().all(|(_, column)| left.has_column(column));
     subquery.apply(|node| {

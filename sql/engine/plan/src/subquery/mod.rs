@@ -1,6 +1,7 @@
 //! Subqueries and WITH queries that DataFusion cannot plan, or would run more than once.
 
 mod common_keys;
+mod conditional;
 pub(crate) mod correlated;
 mod in_subquery;
 pub(crate) mod lateral;

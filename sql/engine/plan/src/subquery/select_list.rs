@@ -41,9 +41,7 @@ pub(super) fn plain(node: LogicalPlan) -> Result<LogicalPlan> {
 /// EXISTS computes no columns, and needs neither an order nor a limit: without them it is more often a join.
 fn any_row(plan: &Arc<LogicalPlan>) -> Result<Arc<LogicalPlan>> {
     match plan.as_ref() {
-        LogicalPlan::Projection(projection) if !projection.expr.iter().any(Expr::is_volatile) => {
-            any_row(&projection.input)
-        }
+        LogicalPlan::Projection(projection) => any_row(&projection.input),
         LogicalPlan::Sort(sort) if sort.fetch.is_none() => any_row(&sort.input),
         LogicalPlan::Limit(limit)
             if matches!(

@@ -84,6 +84,10 @@ impl Condition {
         self.traits.may_fail
     }
 
+    pub(super) fn is_volatile(&self) -> bool {
+        self.traits.is_volatile
+    }
+
     pub(super) fn cost(&self) -> f32 {
         // Testing a dictionary for a pattern still costs more than most other conditions do.
         if self.was_looked_up && self.traits.cost < CALL_COST { LOOKUP_COST } else { self.traits.cost }

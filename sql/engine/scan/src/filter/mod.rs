@@ -91,12 +91,33 @@ impl RowFilter {
                 step.apply(block, &mut selection)?;
             }
         }
-        for condition in &mut self.ordered {
-            if selection.count() > 0 {
-                selection = selection.intersect(&condition.evaluate(block, &selection)?);
+        self.apply_ordered(block, selection)
+    }
+
+    /// The optimizer may have put a guard behind what it protects, so a condition that fails is tried again on fewer rows.
+    fn apply_ordered(&mut self, block: &Block, mut selection: Selection) -> Result<Selection> {
+        let mut pending = self.ordered.iter_mut().collect::<Vec<_>>();
+        loop {
+            let (mut failed, mut first_failure) = (Vec::new(), None);
+            for condition in pending {
+                if selection.count() == 0 {
+                    return Ok(selection);
+                }
+                match condition.evaluate(block, &selection) {
+                    Ok(passed) => selection = selection.intersect(&passed),
+                    Err(error) if condition.is_volatile() => return Err(error),
+                    Err(error) => {
+                        first_failure.get_or_insert((error, selection.count()));
+                        failed.push(condition);
+                    }
+                }
+            }
+            match first_failure {
+                Some((error, rows)) if rows == selection.count() => return Err(error),
+                Some(_) => pending = failed,
+                None => return Ok(selection),
             }
         }
-        Ok(selection)
     }
 
     fn refresh_hints(&mut self) -> Result<()> {
@@ -163,11 +184,17 @@ fn compile_tests(predicates: &[Expr], schema: &SchemaRef, is_hint: bool) -> Vec<
     ranges.iter().copied().map(Test::Range).chain(conditions).collect()
 }
 
-/// Whether a conjunct has alternatives of which one may fail, as in `x = 0 OR 10 / x > 1`. The planner makes those conditional in a
-/// `FilterExec`, but not in the predicate of a scan.
+/// Whether a conjunct may fail unless it is guarded, which the Parquet reader does not do: it has an AND or OR with an operand
+/// that may fail, as in `x = 0 OR 10 / x > 1`, or a division, which the optimizer moves in front of costlier conditions.
 pub(crate) fn needs_guard(conjunct: &Expr, schema: &Schema) -> bool {
-    conjunct.downcast_ref::<BinaryExpr>().is_some_and(|or| *or.op() == Operator::Or)
-        && condition::may_fail(conjunct, schema)
+    let Some(binary) = conjunct.downcast_ref::<BinaryExpr>() else {
+        return conjunct.children().into_iter().any(|operand| needs_guard(operand, schema));
+    };
+    match binary.op() {
+        Operator::And | Operator::Or => condition::may_fail(conjunct, schema),
+        Operator::Divide | Operator::Modulo if !binary.right().is::<Literal>() => true,
+        _ => needs_guard(binary.left(), schema) || needs_guard(binary.right(), schema),
+    }
 }
 
 /// The conjuncts of a WHERE condition in written order, without those that are `true`.
@@ -180,7 +207,7 @@ pub(crate) fn split_conjuncts(predicates: &[Expr]) -> Vec<Expr> {
             && let (None, [(when, then)]) = (case.expr(), case.when_then_expr())
             && case.else_expr().is_some_and(|otherwise| is_constant(otherwise, false))
         {
-            // The form that makes a conjunct conditional on the earlier ones.
+            // A guard that is written as CASE.
             pending.extend([then.clone(), when.clone()]);
         } else if !expr.is::<DynamicFilterPhysicalExpr>()
             && let Ok(Some(plain)) = expr.snapshot()

@@ -16,7 +16,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("pg_conf_load_time", &[], returns::timestamptz, get_load_time),
     Function::new("pg_reload_conf", &[], returns::bool, reload_configuration).volatile(),
     Function::new("pg_settings_get_flags", &[Arg::Text], returns::texts, flags),
-    Function::new("set_config", &[Arg::Text, Arg::Text, Arg::Bool], returns::text, set_config).called_on_null(),
+    Function::new("set_config", &[Arg::Text, Arg::Text, Arg::Bool], returns::text, set_config)
+        .called_on_null()
+        .volatile(),
 ];
 
 fn current_setting(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
