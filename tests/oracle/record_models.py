@@ -1,6 +1,6 @@
 """Records what scikit-learn and onnxruntime compute, for tests/scenarios/test_models.py.
 
-pip install scikit-learn skl2onnx onnxruntime
+pip install scikit-learn skl2onnx onnxruntime lightgbm onnxmltools pandas
 python tests/oracle/record_models.py
 """
 
@@ -10,12 +10,17 @@ import warnings
 import zlib
 from pathlib import Path
 
+import lightgbm
 import numpy as np
 import onnx
+import onnxmltools
 import onnxruntime
+import pandas as pd
 from onnx import TensorProto, helper, numpy_helper
+from onnxmltools.convert.common.data_types import FloatTensorType
 from skl2onnx import to_onnx
 from sklearn import cluster, ensemble, impute, linear_model, metrics, neural_network, preprocessing, svm, tree
+from sklearn.compose import make_column_transformer
 from sklearn.pipeline import make_pipeline
 
 OUTPUT = Path(__file__).resolve().parents[1] / "scenarios" / "models_oracle.json"
@@ -93,6 +98,63 @@ def export_estimators(x, amount, bought, tier):
     return {name: to_onnx(model.fit(x, y), x[:1]) for name, (model, y) in estimators.items()}
 
 
+def record_pipelines(x, city, amount):
+    """Models of categories and missing values, with what their own library predicts. None where it refuses the row."""
+    rows = np.arange(len(x))
+    frame = pd.DataFrame({"a": x[:, 0], "b": x[:, 1], "city": np.array(CITIES)[city], "shop": rows % 9})
+    frame = frame.astype({"city": object}).assign(side=pd.Series(np.where(rows % 2, "left", "right"), dtype=object))
+    amount = amount + 4 * np.isin(frame.shop, [1, 4, 6]) + rows % 2
+    frame.loc[rows % 5 == 0, "a"] = np.nan
+    probes = frame[:PROBE_ROWS].astype({"shop": float})
+    for row, column, value in [(1, "b", np.nan), (2, "city", "Lima"), (3, "shop", 77), (4, "shop", np.nan)]:
+        probes.loc[row, column] = value
+    probes.loc[6, "city"] = np.nan
+
+    one_hot, ordinal = preprocessing.OneHotEncoder, preprocessing.OrdinalEncoder
+    fill_text = impute.SimpleImputer(strategy="constant", fill_value="Oslo", missing_values="")
+    pipelines = {
+        "one_hot": [
+            (make_pipeline(impute.SimpleImputer(), preprocessing.StandardScaler()), ["a", "b"]),
+            (one_hot(handle_unknown="ignore"), ["city", "side"]),
+            (one_hot(drop="first"), ["shop"]),
+        ],
+        "strict": [(impute.SimpleImputer(), ["a"]), ("passthrough", ["b"]), (one_hot(), ["city"])],
+        "ordinal": [
+            (make_pipeline(fill_text, ordinal(handle_unknown="use_encoded_value", unknown_value=-1)), ["city", "side"]),
+            (ordinal(), ["shop"]),
+        ],
+    }
+
+    def predict(model, row):
+        try:
+            return float(model.predict(row)[0])
+        except (TypeError, ValueError):
+            return None
+
+    record = {}
+    for name, steps in pipelines.items():
+        model = make_pipeline(make_column_transformer(*steps), linear_model.Ridge()).fit(frame, amount)
+        # The exporter takes only a text as the mark of a missing text.
+        given = probes.fillna({"city": ""}) if name == "ordinal" else probes
+        used = [column for column in frame if any(column in columns for _, columns in steps)]
+        file = to_onnx(model, frame[used][:1].astype({column: np.float32 for column in "ab" if column in used}))
+        record[name] = {
+            "file": pack(file),
+            "predictions": [predict(model, given[n : n + 1]) for n in range(len(given))],
+        }
+
+    numbers, given = (table[["a", "b", "shop"]].to_numpy(np.float32) for table in (frame, probes))
+    light = lightgbm.LGBMRegressor(n_estimators=4, min_data_per_group=5, min_child_samples=5, cat_smooth=1, verbose=-1)
+    light.fit(numbers, amount, categorical_feature=[2])
+    histogram = ensemble.HistGradientBoostingRegressor(max_iter=4).fit(numbers, amount)
+    for name, model, file in [
+        ("lightgbm", light, onnxmltools.convert_lightgbm(light, initial_types=[("x", FloatTensorType([None, 3]))])),
+        ("histogram", histogram, to_onnx(histogram, numbers[:1])),
+    ]:
+        record[name] = {"file": pack(file), "features": "a, b, shop", "predictions": model.predict(given).tolist()}
+    return {"rows": json.loads(probes.to_json(orient="values")), "models": record}
+
+
 def build_graph(nodes, constants=(), rows=None):
     source = helper.make_tensor_value_info("x", TensorProto.FLOAT, [rows, 3])
     result = helper.make_tensor_value_info("y", TensorProto.FLOAT, None)
@@ -139,6 +201,7 @@ def main():
         "training_rows": TRAINING_ROWS,
         "training": record_training(x, city, amount, bought, tier),
         "refused": {name: pack(model) for name, model in build_refused(single, amount).items()},
+        "pipelines": record_pipelines(x, city, amount),
         "imputed_row": run_model(models["imputed"], np.array([[1, np.nan, 3]], np.float32))[0][0],
     }
     for name, model in models.items():

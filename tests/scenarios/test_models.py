@@ -145,6 +145,23 @@ class ModelTest(ServerTest):
         query = "SELECT predict('forest', 1, NULL, 3), predict_proba('forest', 1, 'NaN', 3)"
         self.assertEqual(self.db.rows(query), [(None, None)])
 
+    def test_onnx_takes_categories_and_nulls_as_the_exporting_library_does(self):
+        self.db.run("CREATE TABLE probes (id int, a float8, b float8, city text, shop int, side text)")
+        for n, row in enumerate(ORACLE["pipelines"]["rows"]):
+            self.db.raw.execute("INSERT INTO probes VALUES (%s, %s, %s, %s, %s, %s)", [n, *row])
+        for name, recorded in ORACLE["pipelines"]["models"].items():
+            with self.subTest(name):
+                options = f"WITH (features = '{recorded['features']}')" if "features" in recorded else ""
+                file = unpack(recorded["file"]).hex()
+                self.db.run(f"CREATE MODEL {name}_model TYPE onnx {options} AS SELECT '\\x{file}'::bytea")
+                rows = self.db.rows(
+                    f"SELECT prediction FROM ml.predict(MODEL {name}_model, (TABLE probes)) ORDER BY id"
+                )
+                expected = recorded["predictions"]
+                self.assertEqual([value is None for (value,) in rows], [value is None for value in expected])
+                found = [float(value) for (value,) in rows if value is not None]
+                self.assert_close(found, [value for value in expected if value is not None], 1e-4)
+
     def test_broken_onnx_files_are_refused(self):
         for name, error in {
             "unknown_operator": "0A000 ONNX operator ai.onnx.ml.SVMRegressor is not supported",

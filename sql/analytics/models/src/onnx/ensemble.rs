@@ -19,6 +19,8 @@ pub(super) struct Ensemble {
     bases: Vec<f32>,
     complement: Complement,
     transform: Transform,
+    /// Its trees say where missing values go. An exporter that drops this sends them all one way, which may be wrong.
+    pub(super) takes_missing: bool,
     /// None for a regressor.
     pub(super) labels: Option<Values>,
 }
@@ -57,7 +59,14 @@ impl Ensemble {
             return Err(invalid_model("a linear model has the wrong number of coefficients"));
         }
         let (bases, transform) = (read_bases(intercepts, outputs)?, read_transform(attributes)?);
-        Ok(Ensemble { scorer: Scorer::Linear(coefficients), bases, complement: Complement::None, transform, labels })
+        Ok(Ensemble {
+            scorer: Scorer::Linear(coefficients),
+            bases,
+            complement: Complement::None,
+            transform,
+            takes_missing: false,
+            labels,
+        })
     }
 
     pub(super) fn from_trees(attributes: Attributes<'_>, is_classifier: bool) -> Result<Ensemble> {
@@ -76,7 +85,7 @@ impl Ensemble {
         let used = forest.nodes.iter().map(|node| if let Node::Split { column, .. } = node { column + 1 } else { 0 });
         let columns = used.max().unwrap_or(0);
         if !forest.is_valid(columns, outputs) {
-            return Err(invalid_model("the nodes of a tree are inconsistent, or a child comes before its parent"));
+            return Err(invalid_model("the nodes of a tree are inconsistent"));
         }
         let divisor = match attributes.text("aggregate_function").unwrap_or("SUM") {
             "SUM" => 1.0,
@@ -84,7 +93,15 @@ impl Ensemble {
             other => return Err(Error::unsupported(format!("the ONNX aggregate function {other} is not supported"))),
         };
         let bases = read_bases(attributes.floats("base_values")?, outputs)?;
-        Ok(Ensemble { scorer: Scorer::Trees { forest, columns, divisor }, bases, complement, transform, labels })
+        let takes_missing = attributes.integers("nodes_missing_value_tracks_true").contains(&1);
+        Ok(Ensemble {
+            scorer: Scorer::Trees { forest, columns, divisor },
+            bases,
+            complement,
+            transform,
+            takes_missing,
+            labels,
+        })
     }
 
     /// The number of scores for each row.
@@ -180,6 +197,8 @@ fn build_forest(attributes: Attributes<'_>, prefix: &str, targets: &[i64], weigh
     let positions: HashMap<(i64, i64), usize> = (0..modes.len()).map(|n| ((trees[n], ids[n]), n)).collect();
     let find_node = |tree: i64, id: i64| positions.get(&(tree, id)).copied().ok_or_else(inconsistent);
     let (missing_is_true, mut seen_trees) = (attributes.integers("nodes_missing_value_tracks_true"), BTreeSet::new());
+    // The second halves of tests for equality, which follow the listed nodes.
+    let mut added = Vec::new();
     for (n, mode) in modes.iter().enumerate() {
         if seen_trees.insert(trees[n]) {
             forest.roots.push(n);
@@ -190,15 +209,20 @@ fn build_forest(attributes: Attributes<'_>, prefix: &str, targets: &[i64], weigh
         }
         let (yes, no, limit) =
             (find_node(trees[n], if_true[n])?, find_node(trees[n], if_false[n])?, f64::from(thresholds[n]));
+        let missing = if missing_is_true.get(n) == Some(&1) || mode == "BRANCH_NEQ" { yes } else { no };
+        let column = u32::try_from(features[n]).map_err(|_| inconsistent())? as usize;
         let (threshold, below, above) = match mode.as_str() {
             "BRANCH_LT" => (limit, yes, no),
             "BRANCH_LEQ" => (limit.next_up(), yes, no),
             "BRANCH_GTE" => (limit, no, yes),
             "BRANCH_GT" => (limit.next_up(), no, yes),
+            "BRANCH_EQ" | "BRANCH_NEQ" => {
+                let (equal, unequal) = if mode == "BRANCH_EQ" { (yes, no) } else { (no, yes) };
+                added.push(Node::Split { column, threshold: limit.next_up(), children: [equal, unequal, missing] });
+                (limit, unequal, modes.len() + added.len() - 1)
+            }
             other => return Err(Error::unsupported(format!("the ONNX tree node {other} is not supported"))),
         };
-        let missing = if missing_is_true.get(n) == Some(&1) { yes } else { no };
-        let column = u32::try_from(features[n]).map_err(|_| inconsistent())? as usize;
         forest.nodes.push(Node::Split { column, threshold, children: [below, above, missing] });
     }
     let [leaf_trees, leaf_ids] = ["treeids", "nodeids"].map(|name| attributes.integers(&format!("{prefix}_{name}")));
@@ -211,5 +235,33 @@ fn build_forest(attributes: Attributes<'_>, prefix: &str, targets: &[i64], weigh
         };
         leaf.push((usize::try_from(targets[n]).map_err(|_| inconsistent())?, *weight));
     }
-    Ok(forest)
+    forest.nodes.append(&mut added);
+    sort_nodes(forest).ok_or_else(inconsistent)
+}
+
+/// Puts each node after its parents, of which the children of a categorical split have several. None if there is a cycle.
+fn sort_nodes(Forest { roots, nodes }: Forest) -> Option<Forest> {
+    let list_children = |node: &Node| if let Node::Split { children, .. } = node { Some(*children) } else { None };
+    let mut parents = vec![0_usize; nodes.len()];
+    nodes.iter().filter_map(list_children).flatten().for_each(|child| parents[child] += 1);
+    let mut ready = Vec::from_iter((0..nodes.len()).rev().filter(|n| parents[*n] == 0));
+    let (mut positions, mut placed) = (vec![0; nodes.len()], 0);
+    while let Some(next) = ready.pop() {
+        (positions[next], placed) = (placed, placed + 1);
+        for child in list_children(&nodes[next]).into_iter().flatten() {
+            parents[child] -= 1;
+            ready.extend((parents[child] == 0).then_some(child));
+        }
+    }
+    if placed < nodes.len() {
+        return None;
+    }
+    let mut sorted = Vec::from_iter(nodes.iter().map(|_| Node::Leaf(Vec::new())));
+    for (mut node, position) in nodes.into_iter().zip(&positions) {
+        if let Node::Split { children, .. } = &mut node {
+            *children = children.map(|child| positions[child]);
+        }
+        sorted[*position] = node;
+    }
+    Some(Forest { roots: roots.into_iter().map(|root| positions[root]).collect(), nodes: sorted })
 }

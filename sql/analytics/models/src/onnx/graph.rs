@@ -25,12 +25,19 @@ enum Slot {
     Computed(usize),
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum InputKind {
+    Float,
+    Integer,
+    Text,
+}
+
 /// An input with one row for each row of the query.
 pub(super) struct GraphInput {
     pub(super) name: String,
     /// None for a vector.
     pub(super) columns: Option<usize>,
-    pub(super) is_integer: bool,
+    pub(super) kind: InputKind,
     /// Its first dimension is fixed at 1.
     pub(super) is_single_row: bool,
 }
@@ -114,23 +121,40 @@ impl Graph {
         })
     }
 
-    /// Whether it fills in missing values before it does anything else with its inputs.
-    pub(super) fn imputes(&self) -> bool {
-        let is_input = |slot: &Slot| matches!(slot, Slot::Computed(position) if *position < self.inputs.len());
-        let mut readers = self.steps.iter().filter(|(_, operands)| operands.iter().any(is_input));
-        readers.all(|(operator, _)| matches!(operator, Operator::Imputer { missing, .. } if missing.is_nan()))
-    }
-
-    pub(super) fn run(&self, inputs: Vec<Tensor>, control: &Control) -> Result<Vec<Tensor>> {
+    /// Clears `is_valid` for the rows with an unknown category that an encoder refuses, and for those of `has_null` whose NULL
+    /// reaches an output, or an operator without a rule for it.
+    pub(super) fn run(
+        &self,
+        inputs: Vec<Tensor>,
+        has_null: &[bool],
+        is_valid: &mut [bool],
+        control: &Control,
+    ) -> Result<Vec<Tensor>> {
         let (mut computed, mut memory) = (inputs, Vec::new());
-        for (operator, operands) in &self.steps {
+        let has_nulls = has_null.contains(&true);
+        for (operator, slots) in &self.steps {
             control.check()?;
-            let operands = Vec::from_iter(operands.iter().map(|slot| self.read_slot(*slot, &computed)));
+            let mut operands = Vec::from_iter(slots.iter().map(|slot| self.read_slot(*slot, &computed)));
             memory.push(control.hold(operator.bound_memory(&operands)?)?);
-            let results = catch_panic(|| operator.run(&operands, control))?;
+            let mut cleaned = Vec::new();
+            for (position, (slot, operand)) in slots.iter().zip(&operands).enumerate() {
+                if has_nulls && matches!(slot, Slot::Computed(_)) && !operator.takes_missing(position, &operand.values)
+                {
+                    refuse_rows(is_valid, &operand.values.find_missing(), |row| has_null[row]);
+                    memory.push(control.hold(operand.values.count() * operand.values.measure_element())?);
+                    cleaned.push((position, replace_missing(operand, is_valid)));
+                }
+            }
+            cleaned.iter().for_each(|(position, operand)| operands[*position] = operand);
+            let results =
+                catch_panic(|| operator.run(&operands, |flags| refuse_rows(is_valid, flags, |_| true), control))?;
             computed.extend(results);
         }
-        Ok(self.outputs.iter().map(|slot| self.read_slot(*slot, &computed).clone()).collect())
+        let outputs = Vec::from_iter(self.outputs.iter().map(|slot| self.read_slot(*slot, &computed).clone()));
+        for output in outputs.iter().filter(|_| has_nulls) {
+            refuse_rows(is_valid, &output.values.find_missing(), |row| has_null[row]);
+        }
+        Ok(outputs)
     }
 
     fn read_slot<'a>(&'a self, slot: Slot, computed: &'a [Tensor]) -> &'a Tensor {
@@ -141,6 +165,30 @@ impl Graph {
     }
 }
 
+/// Invalidates the suspect rows that have a flagged value. Values that do not divide into the rows belong to all of them.
+fn refuse_rows(is_valid: &mut [bool], flags: &[bool], is_suspect: impl Fn(usize) -> bool) {
+    if !flags.contains(&true) {
+        return;
+    }
+    let width = flags.len().is_multiple_of(is_valid.len()).then(|| flags.len() / is_valid.len());
+    for (row, is_valid) in is_valid.iter_mut().enumerate().filter(|(row, _)| is_suspect(*row)) {
+        *is_valid &= width.is_some_and(|width| !flags[row * width..][..width].contains(&true));
+    }
+}
+
+/// Puts ones in place of the missing numbers of invalid rows, so that they cannot make an operator fail for all rows.
+fn replace_missing(tensor: &Tensor, is_valid: &[bool]) -> Tensor {
+    let (mut tensor, missing) = (tensor.clone(), tensor.values.find_missing());
+    for cell in (0..missing.len()).filter(|cell| missing[*cell] && !is_valid[cell * is_valid.len() / missing.len()]) {
+        match &mut tensor.values {
+            Values::Floats(values) => values[cell] = 1.0,
+            Values::Integers(values) => values[cell] = 1,
+            Values::Strings(_) => {}
+        }
+    }
+    tensor
+}
+
 fn find_slot(slots: &HashMap<&str, Slot>, name: &str) -> Result<Slot> {
     slots.get(name).copied().ok_or_else(|| invalid_model(format!("no earlier node computes \"{name}\"")))
 }
@@ -149,9 +197,10 @@ fn describe_input(input: &ValueInfoProto) -> Result<GraphInput> {
     let name = input.name.clone().unwrap_or_default();
     let unsupported = || Error::unsupported(format!("ONNX input \"{name}\" must have the shape [N] or [N, features]"));
     let tensor = input.r#type.as_ref().and_then(|ty| ty.tensor_type.as_ref()).ok_or_else(unsupported)?;
-    let is_integer = match tensor.elem_type.unwrap_or(DataType(0)) {
-        DataType::FLOAT | DataType::DOUBLE => false,
-        DataType::INT32 | DataType::INT64 => true,
+    let kind = match tensor.elem_type.unwrap_or(DataType(0)) {
+        DataType::FLOAT | DataType::DOUBLE => InputKind::Float,
+        DataType::INT32 | DataType::INT64 => InputKind::Integer,
+        DataType::STRING => InputKind::Text,
         other => return Err(unsupported_type(other)),
     };
     let sizes = tensor.shape.iter().flat_map(|shape| &shape.dim).map(|dim| dim.dim_value.filter(|size| *size > 0));
@@ -160,7 +209,7 @@ fn describe_input(input: &ValueInfoProto) -> Result<GraphInput> {
         [rows @ (None | Some(1)), Some(columns)] => (rows, Some(columns as usize)),
         _ => return Err(unsupported()),
     };
-    Ok(GraphInput { name, columns, is_integer, is_single_row: rows.is_some() })
+    Ok(GraphInput { name, columns, kind, is_single_row: rows.is_some() })
 }
 
 fn read_constant(node: &NodeProto) -> Result<Tensor> {

@@ -16,6 +16,8 @@ const NOT_GROWING: &str = "Abs ArgMax ArgMin BatchNormalization Ceil Clip Concat
     HardSigmoid HardSwish IsNaN LayerNormalization LeakyRelu Log LogSoftmax Neg Not Reciprocal ReduceL1 ReduceL2 ReduceMax \
     ReduceMean ReduceMin ReduceProd ReduceSum ReduceSumSquare Relu Reshape Round Shape Sigmoid Sign Sin Slice Softmax \
     Softplus Sqrt Squeeze Tanh Transpose Unsqueeze";
+/// These only move the values of their inputs, so they take strings and missing values.
+const MOVING: &str = "Concat Flatten Gather Reshape Slice Squeeze Unsqueeze Where";
 
 /// How large a result can be.
 #[derive(Clone, Copy)]
@@ -78,7 +80,45 @@ impl Kernel {
         }
     }
 
+    fn is_moving(&self) -> bool {
+        MOVING.split(' ').any(|listed| listed == self.name)
+    }
+
+    pub(super) fn takes_missing(&self, position: usize, input: &Values) -> bool {
+        // Arithmetic on NaN gives NaN, which a later step may still replace.
+        let keeps_nan = matches!(self.name.as_str(), "Add" | "Sub" | "Mul" | "Div" | "IsNaN");
+        // The other inputs are indexes, shapes or conditions.
+        let is_data = match self.name.as_str() {
+            "Concat" => true,
+            "Where" => position > 0,
+            _ => position == 0,
+        };
+        (self.is_moving() && is_data) || self.name == "Shape" || (keeps_nan && matches!(input, Values::Floats(_)))
+    }
+
     pub(super) fn run(&self, inputs: &[&Tensor]) -> Result<Tensor> {
+        if !inputs.iter().any(|input| matches!(input.values, Values::Strings(_))) || !self.is_moving() {
+            return self.run_numbers(inputs);
+        }
+        // rten has no strings, so it moves their positions in a list.
+        let mut strings: Vec<&String> = Vec::new();
+        let mut numbered = Vec::new();
+        for input in inputs {
+            let Values::Strings(values) = &input.values else {
+                numbered.push(Tensor::clone(input));
+                continue;
+            };
+            let positions = (strings.len() as i64..).take(values.len()).collect();
+            numbered.push(Tensor { shape: input.shape.clone(), values: Values::Integers(positions) });
+            strings.extend(values);
+        }
+        let Tensor { shape, values } = self.run_numbers(&Vec::from_iter(&numbered))?;
+        let Values::Integers(positions) = values else { return Err(unsupported_strings()) };
+        let find = |position: i64| strings.get(position as usize).copied().cloned().ok_or_else(unsupported_strings);
+        Tensor::new(shape, Values::Strings(positions.into_iter().map(find).collect::<Result<_>>()?))
+    }
+
+    fn run_numbers(&self, inputs: &[&Tensor]) -> Result<Tensor> {
         let values = inputs.iter().map(|input| self.convert_input(input)).collect::<Result<Vec<_>>>()?;
         let values: Vec<(NodeId, ValueOrView<'_>)> = self.graph.input_ids().iter().copied().zip(values).collect();
         let outputs = self.graph.run(values, self.graph.output_ids(), None);

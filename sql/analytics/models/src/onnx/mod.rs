@@ -1,5 +1,6 @@
 //! Imported ONNX models: rows in, a graph's outputs as columns out.
 
+mod encoder;
 mod ensemble;
 mod graph;
 mod kernel;
@@ -16,12 +17,12 @@ use arrow::compute::concat;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
-use self::graph::{Graph, GraphInput};
-use self::tensor::{Tensor, Values, unsupported_strings};
+use self::graph::{Graph, GraphInput, InputKind};
+use self::tensor::{MISSING_INTEGER, MISSING_TEXT, Tensor, Values, unsupported_strings};
 use crate::control::Control;
 use crate::model::Predictions;
 use crate::stored::{ModelColumn, Signature, ValueKind};
-use crate::values::to_numbers;
+use crate::values::{to_numbers, to_strings};
 
 /// The number of rows that the graph gets at once.
 const CHUNK_ROWS: usize = 256;
@@ -33,6 +34,33 @@ pub(crate) struct OnnxModel {
     outputs: Vec<(ValueKind, usize)>,
     /// Empty unless it is a classifier, whose second output has the probabilities.
     classes: Vec<String>,
+}
+
+/// The values of one feature.
+enum Feature {
+    Numbers(Float64Array),
+    Texts(StringViewArray),
+}
+
+impl Feature {
+    fn is_null(&self, row: usize) -> bool {
+        match self {
+            Feature::Numbers(values) => values.is_null(row),
+            Feature::Texts(values) => values.is_null(row),
+        }
+    }
+
+    /// None for NULL and for text.
+    fn read_number(&self, row: usize) -> Option<f64> {
+        if let Feature::Numbers(values) = self { values.is_valid(row).then(|| values.value(row)) } else { None }
+    }
+
+    fn read_text(&self, row: usize) -> &str {
+        match self {
+            Feature::Texts(values) if values.is_valid(row) => values.value(row),
+            _ => MISSING_TEXT,
+        }
+    }
 }
 
 fn invalid_model(reason: impl Into<String>) -> Error {
@@ -51,8 +79,8 @@ impl OnnxModel {
             return Err(invalid_model(format!("it must have from 1 to {MAX_OUTPUTS} outputs")));
         }
         let rows = count_chunk_rows(&graph).min(3);
-        let inputs = graph.inputs.iter().map(|input| build_tensor(input, rows, |_, _| 1.0)).collect::<Result<_>>()?;
-        let outputs = graph.run(inputs, control)?;
+        let inputs = graph.inputs.iter().map(|input| build_tensor(input, rows, |_, _| Some(1.0), |_, _| ""));
+        let outputs = graph.run(inputs.collect::<Result<_>>()?, &vec![false; rows], &mut vec![true; rows], control)?;
         let outputs = outputs.iter().map(|output| describe_output(output, rows)).collect::<Result<Vec<_>>>()?;
         let classes = match (graph.find_classes(), outputs.as_slice()) {
             (Some(classes), [(ValueKind::Integer | ValueKind::Text, _), (ValueKind::Numbers, width), ..])
@@ -83,7 +111,8 @@ impl OnnxModel {
         for input in &self.graph.inputs {
             let (name, columns) = (input.name.to_lowercase(), input.columns.unwrap_or(1));
             let names = (1..=columns).map(|n| if columns == 1 { name.clone() } else { format!("{name}_{n}") });
-            features.extend(names.map(|name| ModelColumn { name, kind: ValueKind::Number }));
+            let kind = if input.kind == InputKind::Text { ValueKind::Text } else { ValueKind::Number };
+            features.extend(names.map(|name| ModelColumn { name, kind }));
         }
         let outputs = self.outputs.iter().zip(&self.graph.output_names).enumerate();
         let outputs = outputs.filter(|(n, _)| !self.is_probabilities(*n)).map(|(n, ((kind, _), name))| ModelColumn {
@@ -104,22 +133,28 @@ impl OnnxModel {
             == (signature.features.len(), &signature.outputs, signature.has_classes)
     }
 
-    /// A row gets no prediction if a feature is not finite, or is NULL and the graph does not impute it.
+    /// A row gets no prediction if a feature is not finite, or is a NULL or a category that the graph has no rule for.
     pub(crate) fn predict(&self, features: &[ArrayRef], control: &Control) -> Result<Predictions> {
-        let features = features.iter().map(to_numbers).collect::<Result<Vec<_>>>()?;
-        let (rows, imputes) = (features.first().map_or(0, Array::len), self.graph.imputes());
-        let is_usable = |feature: &Float64Array, row: usize| match feature.is_valid(row) {
-            true => (feature.value(row) as f32).is_finite(),
-            false => imputes,
+        let rows = features.first().map_or(0, |feature| feature.len());
+        let kinds =
+            self.graph.inputs.iter().flat_map(|input| std::iter::repeat_n(input.kind, input.columns.unwrap_or(1)));
+        let convert = |(array, kind): (&ArrayRef, InputKind)| match kind {
+            InputKind::Text => to_strings(array).map(Feature::Texts),
+            InputKind::Float | InputKind::Integer => to_numbers(array).map(Feature::Numbers),
         };
+        let features = features.iter().zip(kinds).map(convert).collect::<Result<Vec<_>>>()?;
+        let is_usable =
+            |feature: &Feature, row: usize| feature.read_number(row).is_none_or(|value| (value as f32).is_finite());
         let mut is_valid = Vec::from_iter((0..rows).map(|row| features.iter().all(|feature| is_usable(feature, row))));
+        let has_null = Vec::from_iter((0..rows).map(|row| features.iter().any(|feature| feature.is_null(row))));
         control.reserve(rows * self.outputs.iter().map(|(_, width)| width).sum::<usize>() * 2 * size_of::<f64>())?;
         let mut pieces =
             Vec::from_iter(self.outputs.iter().map(|(kind, _)| vec![new_empty_array(&kind.sql_type().arrow())]));
         let (mut probabilities, step) = (Vec::new(), count_chunk_rows(&self.graph));
         for start in (0..rows).step_by(step) {
             let chunk = start..rows.min(start + step);
-            let results = self.graph.run(self.build_inputs(&features, &is_valid, chunk.clone())?, control)?;
+            let inputs = self.build_inputs(&features, &is_valid, chunk.clone())?;
+            let results = self.graph.run(inputs, &has_null[chunk.clone()], &mut is_valid[chunk.clone()], control)?;
             for (output, result) in results.into_iter().enumerate() {
                 let (kind, width) = self.outputs[output];
                 if describe_output(&result, chunk.len())? != (kind, width) {
@@ -144,16 +179,16 @@ impl OnnxModel {
         Ok(Predictions { columns, probabilities, is_valid })
     }
 
-    fn build_inputs(&self, features: &[Float64Array], is_valid: &[bool], rows: Range<usize>) -> Result<Vec<Tensor>> {
+    fn build_inputs(&self, features: &[Feature], is_valid: &[bool], rows: Range<usize>) -> Result<Vec<Tensor>> {
         let (mut tensors, mut first) = (Vec::new(), 0);
         for input in &self.graph.inputs {
-            let read = |row: usize, column: usize| match (&features[first + column], rows.start + row) {
+            let read_number = |row: usize, column: usize| match is_valid[rows.start + row] {
+                true => features[first + column].read_number(rows.start + row),
                 // The graph has run on ones before, and the result of this row is discarded.
-                (_, row) if !is_valid[row] => 1.0,
-                (feature, row) if feature.is_null(row) => f64::NAN,
-                (feature, row) => feature.value(row),
+                false => Some(1.0),
             };
-            tensors.push(build_tensor(input, rows.len(), read)?);
+            let read_text = |row: usize, column: usize| features[first + column].read_text(rows.start + row);
+            tensors.push(build_tensor(input, rows.len(), read_number, read_text)?);
             first += input.columns.unwrap_or(1);
         }
         Ok(tensors)
@@ -164,13 +199,21 @@ fn count_chunk_rows(graph: &Graph) -> usize {
     if graph.inputs.iter().any(|input| input.is_single_row) { 1 } else { CHUNK_ROWS }
 }
 
-fn build_tensor(input: &GraphInput, rows: usize, read: impl Fn(usize, usize) -> f64) -> Result<Tensor> {
+fn build_tensor<'a>(
+    input: &GraphInput,
+    rows: usize,
+    read_number: impl Fn(usize, usize) -> Option<f64>,
+    read_text: impl Fn(usize, usize) -> &'a str,
+) -> Result<Tensor> {
     let columns = input.columns.unwrap_or(1);
-    let cells = (0..rows * columns).map(|cell| read(cell / columns, cell % columns));
-    let values = if input.is_integer {
-        Values::Integers(cells.map(|value| value.round() as i64).collect())
-    } else {
-        Values::Floats(cells.map(|value| value as f32).collect())
+    let cells = || (0..rows * columns).map(|cell| (cell / columns, cell % columns));
+    let numbers = cells().map(|(row, column)| read_number(row, column));
+    let values = match input.kind {
+        InputKind::Float => Values::Floats(numbers.map(|value| value.map_or(f32::NAN, |value| value as f32)).collect()),
+        InputKind::Integer => {
+            Values::Integers(numbers.map(|value| value.map_or(MISSING_INTEGER, |value| value.round() as i64)).collect())
+        }
+        InputKind::Text => Values::Strings(cells().map(|(row, column)| read_text(row, column).to_string()).collect()),
     };
     Tensor::new([rows].into_iter().chain(input.columns).collect(), values)
 }

@@ -3,9 +3,12 @@
 use rten_onnx::onnx::{DataType, NodeProto, OperatorSetIdProto};
 use sightline_types::error::Result;
 
+use super::encoder::Encoder;
 use super::ensemble::Ensemble;
 use super::kernel::Kernel;
-use super::tensor::{Attributes, Tensor, Values, count_elements, unsupported_strings, unsupported_type};
+use super::tensor::{
+    Attributes, MISSING_INTEGER, Tensor, Values, count_elements, unsupported_strings, unsupported_type,
+};
 use super::{invalid_model, unsupported_operator};
 use crate::control::Control;
 
@@ -20,11 +23,16 @@ pub(super) enum Operator {
         missing: f32,
         replacements: Vec<f32>,
     },
+    IntegerImputer {
+        missing: i64,
+        replacements: Vec<i64>,
+    },
     /// Divides each row by this function of it.
     Normalizer(fn(&[f32]) -> f32),
     ArrayFeatureExtractor,
     /// The probabilities stay a matrix, and these are the labels of its columns.
     ZipMap(Values),
+    Encoder(Box<Encoder>),
     Ensemble(Box<Ensemble>),
     Kernel(Box<Kernel>),
 }
@@ -40,6 +48,14 @@ impl Operator {
             ("" | "ai.onnx", _) => Operator::Kernel(Box::new(Kernel::new(node, opsets)?)),
             ("ai.onnx.ml", "Scaler") => {
                 Operator::Scaler { offsets: attributes.floats("offset")?, scales: attributes.floats("scale")? }
+            }
+            ("ai.onnx.ml", "OneHotEncoder") => Operator::Encoder(Box::new(Encoder::from_one_hot(attributes)?)),
+            ("ai.onnx.ml", "LabelEncoder") => Operator::Encoder(Box::new(Encoder::from_labels(attributes)?)),
+            ("ai.onnx.ml", "Imputer") if !attributes.integers("imputed_value_int64s").is_empty() => {
+                Operator::IntegerImputer {
+                    missing: attributes.integer("replaced_value_int64").unwrap_or(0),
+                    replacements: attributes.integers("imputed_value_int64s").to_vec(),
+                }
             }
             ("ai.onnx.ml", "Imputer") => Operator::Imputer {
                 missing: attributes.find("replaced_value_float").and_then(|value| value.f).unwrap_or(0.0),
@@ -70,7 +86,12 @@ impl Operator {
         let Some(first) = inputs.first() else { return Err(invalid_model("an operator has no input")) };
         let (elements, element_bytes) = (count_elements(&first.shape)?, first.values.measure_element());
         Ok(match (self, inputs) {
-            (Operator::Kernel(kernel), _) => kernel.bound_result(inputs)? * 2 * size_of::<i64>(),
+            (Operator::Kernel(kernel), _) => {
+                let largest =
+                    inputs.iter().map(|input| input.values.measure_element()).fold(size_of::<i64>(), usize::max);
+                kernel.bound_result(inputs)? * (largest + size_of::<i64>())
+            }
+            (Operator::Encoder(encoder), _) => encoder.bound_memory(elements)?,
             (Operator::Ensemble(ensemble), _) => {
                 let rows = first.measure_matrix()?.0;
                 let labels = rows * (size_of::<usize>() + ensemble.labels.as_ref().map_or(0, Values::measure_element));
@@ -83,8 +104,34 @@ impl Operator {
         })
     }
 
-    pub(super) fn run(&self, inputs: &[&Tensor], control: &Control) -> Result<Vec<Tensor>> {
+    /// Whether it passes a missing value of that input on or has a rule for it, instead of computing something arbitrary.
+    pub(super) fn takes_missing(&self, position: usize, input: &Values) -> bool {
+        match self {
+            Operator::Cast(DataType::BOOL) | Operator::Normalizer(_) => false,
+            Operator::Cast(DataType::INT32 | DataType::INT64) => matches!(input, Values::Integers(_)),
+            Operator::Ensemble(ensemble) => ensemble.takes_missing,
+            Operator::Kernel(kernel) => kernel.takes_missing(position, input),
+            Operator::ArrayFeatureExtractor => position == 0,
+            _ => true,
+        }
+    }
+
+    /// `refuse` gets a flag for each value of the input, if some rows cannot be predicted.
+    pub(super) fn run(
+        &self,
+        inputs: &[&Tensor],
+        refuse: impl FnOnce(&[bool]),
+        control: &Control,
+    ) -> Result<Vec<Tensor>> {
         let result = match (self, inputs) {
+            (Operator::Encoder(encoder), [input]) => {
+                let (result, refused) = encoder.run(input)?;
+                refuse(&refused);
+                result
+            }
+            (Operator::IntegerImputer { missing, replacements }, [input]) => {
+                impute_integers(input, *missing, replacements)?
+            }
             (Operator::Kernel(kernel), _) => kernel.run(inputs)?,
             (Operator::Ensemble(ensemble), [input]) => return ensemble.run(input, control),
             (Operator::Identity | Operator::ZipMap(_), [input]) => Tensor::clone(input),
@@ -134,6 +181,20 @@ fn map_rows(input: &Tensor, parameters: &[&Vec<f32>], change: impl Fn(&mut [f32]
     }
     values.chunks_exact_mut(columns).for_each(change);
     Tensor::new(input.shape.clone(), Values::Floats(values))
+}
+
+fn impute_integers(input: &Tensor, missing: i64, replacements: &[i64]) -> Result<Tensor> {
+    let columns = input.measure_matrix()?.1;
+    let (Values::Integers(values), true) = (&input.values, [1, columns].contains(&replacements.len())) else {
+        return Err(invalid_model("an imputer gets the wrong type or number of features"));
+    };
+    let impute = |(value, replacement): (&i64, &i64)| {
+        if [missing, MISSING_INTEGER].contains(value) { *replacement } else { *value }
+    };
+    Tensor::new(
+        input.shape.clone(),
+        Values::Integers(values.iter().zip(replacements.iter().cycle()).map(impute).collect()),
+    )
 }
 
 fn extract_columns(data: &Tensor, indices: &Values) -> Result<Tensor> {

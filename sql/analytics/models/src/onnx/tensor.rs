@@ -8,6 +8,11 @@ use super::invalid_model;
 /// The limit for the elements of one tensor.
 const MAX_ELEMENTS: usize = 1 << 26;
 
+/// NULL among integers, as NaN is among floats. It fits rten's 32 bits.
+pub(super) const MISSING_INTEGER: i64 = i32::MIN as i64 + 1;
+/// NULL among strings. No SQL text has this character.
+pub(super) const MISSING_TEXT: &str = "\0";
+
 #[derive(Clone)]
 pub(super) struct Tensor {
     pub(super) shape: Vec<usize>,
@@ -61,6 +66,15 @@ impl Values {
         }
     }
 
+    /// For each value, whether it stands for NULL.
+    pub(super) fn find_missing(&self) -> Vec<bool> {
+        match self {
+            Values::Floats(values) => values.iter().map(|value| value.is_nan()).collect(),
+            Values::Integers(values) => values.iter().map(|value| *value == MISSING_INTEGER).collect(),
+            Values::Strings(values) => values.iter().map(|value| value == MISSING_TEXT).collect(),
+        }
+    }
+
     /// As the labels of classes, which are never floats.
     pub(super) fn to_labels(&self) -> Option<Vec<String>> {
         match self {
@@ -73,7 +87,10 @@ impl Values {
     pub(super) fn to_floats(&self) -> Result<Vec<f32>> {
         match self {
             Values::Floats(values) => Ok(values.clone()),
-            Values::Integers(values) => Ok(values.iter().map(|value| *value as f32).collect()),
+            Values::Integers(values) => Ok(values
+                .iter()
+                .map(|value| if *value == MISSING_INTEGER { f32::NAN } else { *value as f32 })
+                .collect()),
             Values::Strings(_) => Err(unsupported_strings()),
         }
     }
@@ -129,7 +146,7 @@ pub(super) fn unsupported_type(ty: DataType) -> Error {
 }
 
 pub(super) fn unsupported_strings() -> Error {
-    Error::unsupported("ONNX strings are supported only as the labels of a classifier")
+    Error::unsupported("ONNX strings are supported only as categories and as the labels of a classifier")
 }
 
 /// Reads the attributes of a node. A missing list is empty.
