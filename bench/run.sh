@@ -28,7 +28,7 @@ chart) packages+=(matplotlib vl-convert-python plotly==5.24.1 kaleido==0.2.1) ;;
     echo 'events  events of a shop: 12 queries beside DataFusion and DuckDB; all answers are compared'
     echo 'groups  groups by a few small keys over 20 million rows, beside DuckDB; all answers are compared'
     echo 'analyst windows, sorts and costly aggregates over 10 million rows, beside DuckDB; all answers are compared'
-    echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; all answers are compared'
+    echo 'series  time series of 1,000 hosts: 14 queries beside DuckDB; the accuracy of forecasts and anomalies; or name the parts'
     echo 'funnel  funnels over 100 million events of a million users, beside chDB; all answers are compared'
     echo 'optimize OPTIMIZE TABLE of rows loaded in key order and in time order, beside the time of loading them; or name the parts'
     echo 'checksums the share of the CPU time of first runs that goes into checking parts'

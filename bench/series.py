@@ -1,9 +1,13 @@
-"""Time series: a day of CPU metrics from 1,000 hosts, beside DuckDB's own table. All answers are compared."""
+"""Time series: a day of CPU metrics from 1,000 hosts, beside DuckDB's own table. All answers are compared.
+
+Also the accuracy of forecasts and of anomaly detection.
+"""
 
 import answers
 import engines
+import series_accuracy
 import series_data
-from common import CACHE, HERE, SCALE
+from common import CACHE, HERE, SCALE, choose_parts
 from dataset import Dataset
 from made import generated
 
@@ -22,9 +26,19 @@ def generate_dataset() -> Dataset:
     return Dataset("series", series_data.CREATE, {"cpu": file}, answers.read(HERE / "series/queries.sql", values))
 
 
-def main() -> None:
+def time_queries() -> None:
     ratios = engines.run(generate_dataset(), ["duckdb"])
     engines.verdict("total to DuckDB", ratios["total"]["duckdb"], 0.8)
+
+
+def main() -> None:
+    parts = {
+        "queries": time_queries,
+        "forecasts": series_accuracy.score_forecasts,
+        "anomalies": series_accuracy.score_anomalies,
+    }
+    for part in choose_parts(parts):
+        part()
 
 
 if __name__ == "__main__":

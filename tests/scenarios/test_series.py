@@ -24,7 +24,7 @@ class SeriesTest(ServerTest):
 
 
 def find_changes_with_ruptures(values, cost):
-    """The first index of each piece but the first, with the defaults of `change_points`."""
+    """The first index of each piece but the first, with a penalty of 3 ln n."""
     values = np.asarray(values, dtype=float)
     signal = ((values - values.mean()) / values.std())[:, None]
     if cost == "linear":
@@ -100,6 +100,23 @@ class Forecasts(SeriesTest):
             )
             self.assertEqual(counts, f"{2 * len(frames)}|{2 * len(frames)}")
 
+    def test_odd_series_with_a_calendar_give_ordered_bounds(self):
+        frames = []
+        for k in range(150):
+            length, step = self.random.integers(6, 80), self.random.choice(["20min", "h", "6h", "D", "2D", "MS"])
+            times = pd.date_range("2025-10-23", periods=length, freq=step, tz="UTC")
+            values = self.random.choice([0, 1, 1, 1, 5, -3, 1e6][: 2 + k % 6], length) * 10.0 ** (k % 5 * 70 - 140)
+            frames.append(pd.DataFrame({"k": k, "at": times, "y": values})[(times.day_of_week < 5) | (k % 2 == 0)])
+        self.load(pd.concat(frames))
+        self.db.run("SET TimeZone = 'Europe/Berlin'")
+        wrong = self.db.run(
+            "SELECT count_if(forecast NOT BETWEEN lower_bound AND upper_bound), count(forecast) > 250 "
+            "FROM forecast((TABLE t), at, y, k, horizon => 2)"
+        )
+        self.assertEqual(wrong, "0|t")
+        wrong = self.db.run("SELECT count_if(score = 'NaN' OR score < 0) FROM detect_anomalies((TABLE t), at, y, k)")
+        self.assertEqual(wrong, "0")
+
     def test_gaps_are_reported(self):
         self.db.run("SELECT * FROM forecast((SELECT n FROM generate_series(1, 9) n WHERE n <> 4), n, n)")
         self.assertEqual(self.db.notices, ["00000 missing values of a series were interpolated"])
@@ -141,7 +158,7 @@ class Anomalies(SeriesTest):
 
         (window,) = self.fetch_columns("SELECT anomaly_score_range(y) OVER (ORDER BY n) FROM t ORDER BY n")
         score, flags = self.fetch_columns(
-            "SELECT score, is_anomaly::int FROM detect_anomalies((TABLE t), n, y) ORDER BY ts"
+            "SELECT score, is_anomaly::int FROM detect_anomalies((TABLE t), n, y, method => 'range') ORDER BY ts"
         )
         np.testing.assert_allclose(window, expected, atol=1e-9)
         np.testing.assert_array_equal(score, window)
@@ -151,7 +168,8 @@ class Anomalies(SeriesTest):
         values = np.arange(300.0) % 12
         values[[200, 210, 220]] = [11.5, 1000, 1500]
         self.load_values(values)
-        self.assertEqual(self.db.run("SELECT y FROM detect_anomalies((TABLE t), n, y) WHERE is_anomaly"), "11.5\n1000")
+        found = self.db.run("SELECT y FROM detect_anomalies((TABLE t), n, y, method => 'range') WHERE is_anomaly")
+        self.assertEqual(found, "11.5\n1000")
 
     def test_forecast_method_sees_a_value_out_of_season_and_never_the_future(self):
         values = 10 * np.sin(np.arange(600) * np.pi / 12) + self.random.normal(0, 0.3, 600)
@@ -186,7 +204,10 @@ class ChangePoints(SeriesTest):
             values = np.concatenate(pieces) + self.random.normal(size=100)
             self.load_values(values, f"t{n}")
             for cost in ("linear", "mean"):
-                rows = self.db.rows(f"SELECT ts FROM change_points((TABLE t{n}), n, y, cost => '{cost}') ORDER BY ts")
+                rows = self.db.rows(
+                    f"SELECT ts FROM change_points((TABLE t{n}), n, y, cost => '{cost}', penalty => 3 * ln(100)) "
+                    "ORDER BY ts"
+                )
                 self.assertEqual([int(ts) for (ts,) in rows], find_changes_with_ruptures(values, cost), (n, cost))
 
 

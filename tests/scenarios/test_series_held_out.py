@@ -1,6 +1,7 @@
 """Scores `detect_anomalies` and `change_points` on the demo's flights, with planted incidents and changes.
 
-No method was chosen or tuned on these series. Keep it so: tune on other data, and only check the result here.
+No method was tuned on these series, though the default of `detect_anomalies` was on other airports and months.
+Keep it so: tune on other data, and only check the result here.
 Real storms and changes of schedule have no label, so finding one counts as a false alarm.
 The bounds lie just below the scores in docs/benchmarks.md.
 """
@@ -35,10 +36,13 @@ class Flights(test_series.SeriesTest):
             frames.append(pd.DataFrame({"series": airport, "n": rows, "value": values, "incident": incidents}))
         metrics = pd.concat(frames)
         self.load(metrics[["series", "n", "value"]])
-        found = self.db.rows("SELECT series, ts FROM detect_anomalies((TABLE t), n, value, series) WHERE is_anomaly")
-        score = score_nab(metrics, found)
-        print(f"flights, {len(frames)} series: standard score {score:.1f}, {len(found)} anomalies")
-        self.assertGreaterEqual(score, 78)
+        for method, least in [("'range'", 78), ("NULL", 88)]:
+            found = self.db.rows(
+                f"SELECT series, ts FROM detect_anomalies((TABLE t), n, value, series, {method}) WHERE is_anomaly"
+            )
+            score = score_nab(metrics, found)
+            print(f"flights, method {method}: standard score {score:.1f}, {len(found)} anomalies")
+            self.assertGreaterEqual(score, least)
 
     def test_shifts_of_daily_departures(self):
         frames, marks = [], {}

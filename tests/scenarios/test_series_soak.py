@@ -50,10 +50,13 @@ class Benchmarks(test_series.SeriesTest):
         metrics = pd.read_parquet(Path(DATA) / "nab.parquet").sort_values(["series", "n"])
         self.load(metrics[["series", "n", "value"]])
         # Some times repeat, so the row number is the time.
-        found = self.db.rows("SELECT series, ts FROM detect_anomalies((TABLE t), n, value, series) WHERE is_anomaly")
-        score = score_nab(metrics, found)
-        print(f"NAB, {metrics.series.nunique()} series: standard score {score:.1f}, {len(found)} anomalies")
-        self.assertGreaterEqual(score, 60)
+        for method, least in [("'range'", 60), ("NULL", 45)]:
+            found = self.db.rows(
+                f"SELECT series, ts FROM detect_anomalies((TABLE t), n, value, series, {method}) WHERE is_anomaly"
+            )
+            score = score_nab(metrics, found)
+            print(f"NAB, method {method}: standard score {score:.1f}, {len(found)} anomalies")
+            self.assertGreaterEqual(score, least)
 
     @needs_data
     def test_tcpd_change_points(self):
@@ -61,9 +64,13 @@ class Benchmarks(test_series.SeriesTest):
         scores = []
         for n, case in enumerate(cases):
             self.load_values(np.array(case["values"], dtype=float), f"t{n}")
-            found = [int(ts) for (ts,) in self.db.rows(f"SELECT ts FROM change_points((TABLE t{n}), n, y) ORDER BY ts")]
+            sql = f"SELECT ts FROM change_points((TABLE t{n}), n, y, penalty => {{}}) ORDER BY ts"
+            found, coarse = (
+                [int(ts) for (ts,) in self.db.rows(sql.format(penalty))]
+                for penalty in ("NULL", 3 * np.log(len(case["values"])))
+            )
             with self.subTest(case["series"]):
-                self.assertEqual(found, test_series.find_changes_with_ruptures(case["values"], "linear"))
+                self.assertEqual(coarse, test_series.find_changes_with_ruptures(case["values"], "linear"))
             scores.append(score_f1(case["marks"], found))
         print(f"TCPD, {len(cases)} series: F1 {np.mean(scores):.3f}")
         self.assertGreaterEqual(np.mean(scores), 0.73)

@@ -1,13 +1,8 @@
-//! Anomaly scores that depend only on earlier values.
+//! Anomalies as values outside the range of the earlier ones.
 
 use std::collections::VecDeque;
 
-use sightline_types::error::Result;
-
-use super::forecast::{HISTORY_MAX, SMOOTHED_MAX};
-use super::season::{Periods, Seasons};
-use super::theta::Theta;
-use super::{Check, ROUNDING, choose_scale, compute_normal_width};
+use super::ROUNDING;
 
 /// The values that must precede one that gets a score.
 pub(crate) const WARM_UP: usize = 50;
@@ -20,14 +15,6 @@ const QUIET_ROWS: usize = 48;
 const ESCALATION: f64 = 10.0;
 /// Any change after a history that is constant but for rounding scores higher, however slight it is. It counts as 1 in its burst.
 const CONSTANT_HISTORY_SCORE: f64 = 1e9;
-
-/// The weight, in values, of a fit's own estimate of its errors.
-const PRIOR_ERRORS: f64 = 10.0;
-/// About how many recent errors make up the variance.
-const ERRORS_MAX: f64 = 200.0;
-/// A larger score counts as this one in the variance.
-const OUTLIER_WEIGHT_MAX: f64 = 1.5;
-const INFLATION_MAX: f64 = 10.0;
 
 /// A score, and whether it is an anomaly.
 pub(crate) type Verdict = (f64, bool);
@@ -101,54 +88,4 @@ impl RangeScorer {
         self.peak = self.peak.max(if score < CONSTANT_HISTORY_SCORE { score } else { 1.0 });
         Some((score, is_anomaly))
     }
-}
-
-/// Compares each point with its forecast from the points before it. A score above 1 is outside the interval.
-///
-/// `points` are positions in `grid` with their values. Seasons and Theta are fitted again whenever the history has grown by a
-/// tenth; in between, each point updates the level and the variance of the errors.
-pub(crate) fn judge_by_forecast(
-    grid: &[f64],
-    points: &[(usize, f64)],
-    periods: &Periods,
-    level: f64,
-    check: Check<'_>,
-) -> Result<Vec<Option<Verdict>>> {
-    let mut verdicts = vec![None; points.len().min(WARM_UP)];
-    let width = compute_normal_width(level);
-    // A fit underestimates its errors on new points. This is the observed ratio of the variances.
-    let (mut inflation, mut errors) = (1.0_f64, PRIOR_ERRORS);
-    while verdicts.len() < points.len() {
-        let (done, mut previous) = (verdicts.len(), points[verdicts.len() - 1].0);
-        let offset = (previous + 1).saturating_sub(HISTORY_MAX);
-        let scale = choose_scale(&grid[offset..=previous]);
-        let history = Vec::from_iter(grid[offset..=previous].iter().map(|value| value / scale));
-        let block = &points[done..points.len().min(done + done.min(HISTORY_MAX) / 10)];
-        if history.len() < 3 {
-            verdicts.resize(done + block.len(), None);
-            continue;
-        }
-        let seasons = Seasons::fit(&history, periods, check)?;
-        let adjusted = seasons.adjust_tail(&history, SMOOTHED_MAX);
-        let mut theta = Theta::fit(&adjusted);
-        let mut was_anomaly = false;
-        for &(position, value) in block {
-            check()?;
-            let (value, steps) = (seasons.remove(value / scale, position - offset), (position - previous).max(1));
-            let expected = theta.predict(steps);
-            let margin = width * theta.error_growth(steps) * (inflation * theta.variance).sqrt();
-            let distance = (value - expected).abs();
-            // STL leaves errors somewhat above those of one rounding.
-            let score = if distance <= 1e3 * ROUNDING { 0.0 } else { distance / margin };
-            errors = ERRORS_MAX.min(errors + 1.0);
-            inflation *= 1.0 + ((score.min(OUTLIER_WEIGHT_MAX) * width).powi(2) - 1.0) / errors;
-            inflation = inflation.clamp(1.0 / INFLATION_MAX, INFLATION_MAX);
-            // A single outlier must not drag the level along, but a lasting shift must.
-            let is_outlier = score > 1.0 && !was_anomaly;
-            theta.observe(if is_outlier { expected } else { value }, steps);
-            (was_anomaly, previous) = (score > 1.0, position);
-            verdicts.push(Some((score, was_anomaly)));
-        }
-    }
-    Ok(verdicts)
 }

@@ -1,18 +1,20 @@
-//! Forecasts: removes the seasons, averages exponential smoothing (ETS) and Theta, and restores the seasons.
+//! Forecasts: repairs outliers, removes the seasons, averages exponential smoothing (ETS) and Theta, and restores the seasons.
 
 use augurs_core::Predict;
 use augurs_ets::model::{ErrorComponent, Model, ModelType, SeasonalComponent, TrendComponent, Unfit};
 use sightline_types::error::Result;
 
+use super::calendar::Calendar;
 use super::line::LineFit;
-use super::season::{Periods, Seasons};
+use super::repair::repair_outliers;
+use super::season::Seasons;
 use super::theta::Theta;
 use super::{Check, ROUNDING, choose_scale, compute_normal_width, measure_magnitude};
 
 /// The most recent points that seasons are fitted to.
-pub(crate) const HISTORY_MAX: usize = 100_000;
+const HISTORY_MAX: usize = 100_000;
 /// The most recent points that smoothing is fitted to. One fit cannot be interrupted, and older points carry little weight.
-pub(super) const SMOOTHED_MAX: usize = 2_000;
+const SMOOTHED_MAX: usize = 2_000;
 /// ETS is used alone if its squared errors are below this share of Theta's. Theta halves a trend, however clear it is.
 const DOMINANCE: f64 = 0.01;
 
@@ -23,31 +25,83 @@ pub(crate) struct Prediction {
     pub upper: f64,
 }
 
+/// Predictions, and what the caller should know about them.
+#[derive(Debug, Default)]
+pub(crate) struct Forecast {
+    pub predictions: Vec<Prediction>,
+    /// The slots whose values were replaced, ascending.
+    pub replaced: Vec<usize>,
+    /// So many last values are unusual, but were kept as a new level.
+    pub shifted: usize,
+    /// The periods of the seasons. None for values on a line.
+    pub periods: Option<Vec<usize>>,
+    /// How many slots were used.
+    pub length: usize,
+    /// The history has no noise to derive the bounds from.
+    pub are_bounds_guessed: bool,
+    /// A prediction was raised to zero.
+    pub is_floored: bool,
+}
+
 /// Predicts the `horizon` values after at least six, with intervals that cover the share `level`.
 pub(crate) fn forecast(
     values: &[f64],
-    periods: &Periods,
+    calendar: &Calendar,
     horizon: usize,
     level: f64,
     check: Check<'_>,
-) -> Result<Vec<Prediction>> {
-    let values = &values[values.len().saturating_sub(HISTORY_MAX)..];
-    let scale = choose_scale(values);
-    let values = Vec::from_iter(values.iter().map(|value| value / scale));
-    if let Some(line) = extend_exact_line(&values, horizon) {
-        return Ok(line
-            .map(|value| value * scale)
-            .map(|value| Prediction { value, lower: value, upper: value })
-            .collect());
+) -> Result<Forecast> {
+    let start = values.len().saturating_sub(HISTORY_MAX);
+    let recent = &values[start..];
+    let scale = choose_scale(recent);
+    let shrink = |values: &[f64]| Vec::from_iter(values.iter().map(|value| value / scale));
+    let is_never_negative = values.iter().all(|value| *value >= 0.0);
+    let are_counts = is_never_negative && recent.iter().all(|value| value.fract() == 0.0);
+
+    let mut forecast = Forecast { length: recent.len(), ..Forecast::default() };
+    if let Some(line) = extend_exact_line(&shrink(recent), horizon) {
+        forecast.predictions.extend(line.map(|value| Prediction { value, lower: value, upper: value }));
+    } else {
+        let mut history = shrink(&calendar.align(values)[start..]);
+        // Older values hardly affect the last cycle of a season.
+        let longest = calendar.periods.list().last().copied().unwrap_or(0);
+        let kept = history.len().saturating_sub((2 * SMOOTHED_MAX).max(6 * longest));
+        let repair = repair_outliers(&mut history[kept..], calendar, check)?;
+        let seasons = Seasons::fit(&history, &calendar.periods, repair.is_additive, check)?;
+        let adjusted = seasons.adjust_tail(&history, SMOOTHED_MAX);
+        let overfit = seasons.estimate_overfit();
+        for (step, (value, margin)) in predict_adjusted(&adjusted, horizon, level, check)?.into_iter().enumerate() {
+            let slot = calendar.find_slot(values.len() + step).saturating_sub(start);
+            let [value, lower, upper] =
+                [0.0, -overfit, overfit].map(|side| seasons.restore(value + side * margin, slot));
+            forecast.predictions.push(Prediction { value, lower, upper });
+        }
+        forecast.replaced.extend(repair.replaced.iter().map(|index| start + kept + index));
+        forecast.shifted = repair.shifted;
+        (forecast.periods, forecast.length) = (Some(seasons.list_periods()), history.len());
     }
-    let seasons = Seasons::fit(&values, periods, check)?;
-    let adjusted = predict_adjusted(&seasons.adjust_tail(&values, SMOOTHED_MAX), horizon, level, check)?;
-    let restore = |(step, (value, margin)): (usize, (f64, f64))| {
-        let [value, lower, upper] =
-            [value, value - margin, value + margin].map(|value| scale * seasons.restore(value, values.len() + step));
-        Prediction { value, lower, upper }
-    };
-    Ok(adjusted.into_iter().enumerate().map(restore).collect())
+
+    let is_constant = recent.iter().all(|value| *value == recent[0]);
+    let magnitude = measure_magnitude(recent);
+    // The size of a change that a history without noise has not shown yet.
+    let change = if are_counts { (magnitude / 10.0).max(1.0) } else { magnitude / 10.0 };
+    let unseen = compute_normal_width(level) * change / (recent.len() as f64).sqrt();
+    for (step, Prediction { value, lower, upper }) in forecast.predictions.iter_mut().enumerate() {
+        let is_certain = *upper - *lower <= 1e3 * ROUNDING;
+        [*value, *lower, *upper] = [*value, *lower, *upper].map(|value| value * scale);
+        // An exact line or season is trusted for as long as it has lasted. Equal values are often chance.
+        let doubted = if is_constant { step + 1 } else { (step + 1).saturating_sub(recent.len()) };
+        if is_certain && doubted > 0 {
+            let margin = unseen * (doubted as f64).sqrt();
+            (*lower, *upper, forecast.are_bounds_guessed) = (*value - margin, *value + margin, true);
+        }
+        if is_never_negative && *lower < 0.0 {
+            forecast.is_floored |= *value < -magnitude / 100.0;
+            // The interval keeps its width above the forecast.
+            (*value, *lower, *upper) = (value.max(0.0), 0.0, *upper - value.min(0.0));
+        }
+    }
+    Ok(forecast)
 }
 
 /// The continuation of values that lie on a line, constants included. A likelihood cannot be fitted to errors of zero.
@@ -70,10 +124,16 @@ fn predict_adjusted(values: &[f64], horizon: usize, level: f64, check: Check<'_>
         && ets.point.iter().chain(&intervals.upper).all(|value| value.is_finite())
     {
         let theta_share = if measure_error(&model, values) < DOMINANCE * theta.variance { 0.0 } else { 0.5 };
+        let (start, is_positive) = (ets.point[0], values.iter().all(|value| *value > 0.0));
+        // What cannot be negative falls by a share of what is left, not by a fixed amount.
+        let slow_decline = |value: f64| {
+            if is_positive && start > 0.0 && value < start { start * (value / start - 1.0).exp() } else { value }
+        };
         let combine = |(step, (value, upper)): (usize, (&f64, &f64))| {
             let shift = theta_share * (theta.predict(step + 1) - value);
+            let mean = slow_decline(value + shift);
             // The interval contains that of ETS, so it widens where the two methods disagree.
-            (value + shift, upper - value + shift.abs())
+            (mean, upper - value + (mean - value).abs())
         };
         return Ok(ets.point.iter().zip(&intervals.upper).enumerate().map(combine).collect());
     }

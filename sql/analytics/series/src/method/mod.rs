@@ -1,11 +1,15 @@
 //! The numerical methods. They work on slices of finite numbers and know nothing of SQL.
 
 pub(crate) mod anomaly;
+pub(crate) mod calendar;
 pub(crate) mod change_points;
 pub(crate) mod forecast;
 pub(crate) mod line;
+mod repair;
 pub(crate) mod season;
+pub(crate) mod surprise;
 mod theta;
+mod tracker;
 
 use sightline_types::error::Result;
 use statrs::distribution::{ContinuousCDF, Normal};
@@ -18,6 +22,49 @@ const ROUNDING: f64 = 1e-12;
 
 fn compute_mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
+}
+
+/// The value below which this share of at least one value lies, interpolated. It reorders the values.
+fn compute_quantile(values: &mut [f64], share: f64) -> f64 {
+    let rank = share * (values.len() - 1) as f64;
+    let (_, &mut low, above) = values.select_nth_unstable_by(rank as usize, f64::total_cmp);
+    if rank.fract() == 0.0 {
+        return low;
+    }
+    low + rank.fract() * (above.iter().copied().reduce(f64::min).unwrap_or(low) - low)
+}
+
+fn compute_median(values: &mut [f64]) -> f64 {
+    compute_quantile(values, 0.5)
+}
+
+/// Where effects add up: on the values themselves, or on their logarithms if they are proportional to the level.
+#[derive(Clone, Copy, Debug)]
+enum Scale {
+    Linear,
+    /// Linear below this size, so that it takes zeros and negative values.
+    Logarithmic(f64),
+}
+
+impl Scale {
+    fn choose_logarithmic(values: &[f64]) -> Scale {
+        let mut sizes = Vec::from_iter(values.iter().map(|value| value.abs()).filter(|size| *size > 0.0));
+        Scale::Logarithmic(if sizes.is_empty() { 1.0 } else { compute_quantile(&mut sizes, 0.25) / 10.0 })
+    }
+
+    fn apply(self, value: f64) -> f64 {
+        match self {
+            Scale::Linear => value,
+            Scale::Logarithmic(unit) => (1.0 + value.abs() / unit).ln().copysign(value),
+        }
+    }
+
+    fn invert(self, value: f64) -> f64 {
+        match self {
+            Scale::Linear => value,
+            Scale::Logarithmic(unit) => (unit * (value.abs().exp() - 1.0)).copysign(value),
+        }
+    }
 }
 
 /// The largest absolute value.

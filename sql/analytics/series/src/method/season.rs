@@ -3,48 +3,63 @@
 use sightline_types::error::{Error, Result};
 use stlrs::{MstlParams, StlParams};
 
+use super::calendar::{Calendar, Periods};
 use super::line::LineFit;
-use super::{Check, ROUNDING, choose_scale, compute_mean};
+use super::{Check, ROUNDING, choose_scale, compute_mean, measure_magnitude};
 
 /// The one-sided 95 % point of the normal distribution, which bounds a 90 % interval.
 const SIGNIFICANCE: f64 = 1.645;
 /// The share of the detrended variance that proves a season by itself.
 const STRENGTH_MIN: f64 = 0.65;
+/// With fewer than three cycles, the share of the detrended variance that a season may leave unexplained.
+const SHORT_NOISE_MAX: f64 = 0.6;
 /// For a longer period, the autocorrelations below it are sampled.
 const LAGS_MAX: usize = 200;
 
-/// The periods of a series, in steps, ascending.
-#[derive(Clone, Debug)]
-pub(crate) enum Periods {
-    /// Used if the data has three cycles and shows the season.
-    Candidates(Vec<usize>),
-    /// Used if the data has two cycles.
-    Given(Vec<usize>),
+/// The periods that the values show. A candidate needs `halves_min` half cycles.
+fn choose_periods(values: &[f64], periods: &Periods, halves_min: usize, check: Check<'_>) -> Result<Vec<usize>> {
+    let candidates = match periods {
+        Periods::Given(periods) => return Ok(periods.iter().copied().filter(|m| 2 * m <= values.len()).collect()),
+        Periods::Candidates(periods) => periods,
+    };
+    let (mut chosen, mut rest) = (Vec::new(), values.to_vec());
+    let mut removed = 0;
+    for period in candidates.iter().copied().filter(|period| halves_min * period <= 2 * values.len()) {
+        // A longer period must show in what the shorter ones leave.
+        if let Some(&shorter) = chosen.get(removed) {
+            let season = fit_stl(&rest, &[shorter])?.0.swap_remove(0);
+            rest.iter_mut().zip(season).for_each(|(value, season)| *value -= season);
+            removed += 1;
+        }
+        let is_shown = if rest.len() < 3 * period {
+            is_repeated(&rest, period)
+        } else {
+            // A trend or a step makes a series autocorrelated at every lag, so the phases must differ too.
+            let strength = measure_strength(&rest, period);
+            strength >= STRENGTH_MIN
+                || (is_significant(strength, rest.len(), period) && is_autocorrelated(&rest, period, check)?)
+        };
+        if is_shown {
+            chosen.push(period);
+        }
+    }
+    Ok(chosen)
 }
 
-impl Periods {
-    fn choose(&self, values: &[f64], check: Check<'_>) -> Result<Vec<usize>> {
-        let candidates = match self {
-            Periods::Given(periods) => return Ok(periods.iter().copied().filter(|m| 2 * m <= values.len()).collect()),
-            Periods::Candidates(periods) => periods,
-        };
-        let (mut chosen, mut rest) = (Vec::new(), values.to_vec());
-        for period in candidates.iter().copied().filter(|period| 3 * period <= values.len()) {
-            // A longer period must show in what the shorter ones leave.
-            if let Some(&shorter) = chosen.last() {
-                let season = fit_stl(&rest, &[shorter])?.0.swap_remove(0);
-                rest.iter_mut().zip(season).for_each(|(value, season)| *value -= season);
-            }
-            let strength = measure_strength(&rest, period);
-            // A trend or a step makes a series autocorrelated at every lag, so the phases must differ too.
-            if strength >= STRENGTH_MIN
-                || (is_significant(strength, rest.len(), period) && is_autocorrelated(&rest, period, check)?)
-            {
-                chosen.push(period);
-            }
-        }
-        Ok(chosen)
-    }
+/// The mean change per step from one cycle to the next.
+fn measure_drift(values: &[f64], period: usize) -> f64 {
+    (compute_mean(&values[period..]) - compute_mean(&values[..values.len() - period])) / period as f64
+}
+
+/// The test for fewer than three cycles: whether the values differ much less from those a cycle earlier than from a line.
+fn is_repeated(values: &[f64], period: usize) -> bool {
+    let pairs = values.len() - period;
+    let changes = Vec::from_iter(values.iter().zip(&values[period..]).map(|(a, b)| b - a));
+    let noise = LineFit::fit_values(&changes).total_squares() / (2 * (pairs - 1)) as f64;
+    let total = LineFit::fit_values(values).residual_squares() / (values.len() - 2) as f64;
+    // A few pairs agree by chance more easily.
+    let share_max = SHORT_NOISE_MAX * (pairs as f64 / 12.0).min(1.0).powi(2);
+    pairs >= 4 && total.sqrt() > 1e6 * ROUNDING * measure_magnitude(values) && noise < share_max * total
 }
 
 /// Whether the autocorrelation at a lag is significant, with Bartlett's standard error.
@@ -108,16 +123,33 @@ pub(super) struct Seasons {
 }
 
 impl Seasons {
-    pub(super) fn fit(values: &[f64], periods: &Periods, check: Check<'_>) -> Result<Seasons> {
-        let periods = periods.choose(values, check)?;
-        let is_multiplicative = values.iter().all(|value| *value > 0.0);
+    /// The seasons are factors if all values are positive, unless `is_additive`.
+    pub(super) fn fit(values: &[f64], periods: &Periods, is_additive: bool, check: Check<'_>) -> Result<Seasons> {
+        let is_multiplicative = !is_additive && values.iter().all(|value| *value > 0.0);
+        let input = Vec::from_iter(values.iter().map(|value| if is_multiplicative { value.ln() } else { *value }));
+        let periods = choose_periods(values, periods, 3, check)?;
         let mut components = Vec::new();
-        if !periods.is_empty() {
-            let input = Vec::from_iter(values.iter().map(|value| if is_multiplicative { value.ln() } else { *value }));
-            let (seasons, _) = fit_stl(&input, &periods)?;
-            components.extend(periods.into_iter().zip(seasons));
+        if let Some(&longest) = periods.last() {
+            // STL needs two cycles. What the first lacks is taken from the second.
+            let missing = (2 * longest).saturating_sub(input.len());
+            let rise = measure_drift(&input, longest) * longest as f64;
+            let earlier = input[longest - missing..longest].iter().map(|value| value - rise);
+            let (seasons, _) = fit_stl(&Vec::from_iter(earlier.chain(input.iter().copied())), &periods)?;
+            components.extend(periods.into_iter().zip(seasons.into_iter().map(|mut season| season.split_off(missing))));
         }
         Ok(Seasons { is_multiplicative, length: values.len(), components })
+    }
+
+    pub(super) fn list_periods(&self) -> Vec<usize> {
+        self.components.iter().map(|(period, _)| *period).collect()
+    }
+
+    /// How many times the errors on new values exceed those on the values that the seasons were fitted to.
+    pub(super) fn estimate_overfit(&self) -> f64 {
+        let Some((period, _)) = self.components.last() else { return 1.0 };
+        // STL averages about nine cycles.
+        let cycles = (self.length as f64 / *period as f64).min(9.0);
+        ((cycles + 1.0) / (cycles - 1.0)).sqrt()
     }
 
     /// Beyond the data, the last cycle repeats.
@@ -129,7 +161,7 @@ impl Seasons {
         self.components.iter().map(get_value).sum()
     }
 
-    pub(super) fn remove(&self, value: f64, position: usize) -> f64 {
+    fn remove(&self, value: f64, position: usize) -> f64 {
         if self.is_multiplicative { value / self.sum_at(position).exp() } else { value - self.sum_at(position) }
     }
 
@@ -150,16 +182,18 @@ pub(crate) struct Decomposition {
     pub seasonal: Option<Vec<f64>>,
 }
 
-pub(crate) fn decompose(values: &[f64], periods: &Periods, check: Check<'_>) -> Result<Decomposition> {
+pub(crate) fn decompose(values: &[f64], calendar: &Calendar, check: Check<'_>) -> Result<Decomposition> {
     let scale = choose_scale(values);
     let values = Vec::from_iter(values.iter().map(|value| value / scale));
-    let periods = periods.choose(&values, check)?;
+    let aligned = calendar.align(&values);
+    let periods = choose_periods(&aligned, &calendar.periods, 4, check)?;
     let (seasonal, trend) = if periods.is_empty() {
         (None, smooth_locally(&values, check)?)
     } else {
-        let (seasons, trend) = fit_stl(&values, &periods)?;
-        let sum_at = |n: usize| scale * seasons.iter().map(|season| season[n]).sum::<f64>();
-        (Some((0..values.len()).map(sum_at).collect()), trend)
+        let (seasons, trend) = fit_stl(&aligned, &periods)?;
+        let slots = || (0..values.len()).map(|position| calendar.find_slot(position));
+        let sum_at = |slot: usize| scale * seasons.iter().map(|season| season[slot]).sum::<f64>();
+        (Some(slots().map(sum_at).collect()), slots().map(|slot| trend[slot]).collect())
     };
     Ok(Decomposition { trend: trend.into_iter().map(|value| value * scale).collect(), seasonal })
 }

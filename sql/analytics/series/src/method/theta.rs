@@ -53,10 +53,4 @@ impl Theta {
     pub(super) fn error_growth(&self, steps: usize) -> f64 {
         (1.0 + self.alpha * self.alpha * (steps - 1) as f64).sqrt()
     }
-
-    /// Takes in a value so many steps ahead.
-    pub(super) fn observe(&mut self, value: f64, steps: usize) {
-        self.level += self.drift * (steps - 1) as f64;
-        self.level += self.alpha * (value - self.level);
-    }
 }

@@ -48,8 +48,7 @@ impl Analysis for Segmenter {
         if count < POINTS_MIN {
             return Ok(Output::explain_failure(COLUMNS.len(), explain_shortage(count, POINTS_MIN)));
         }
-        let penalty = self.penalty.unwrap_or(3.0 * (count as f64).ln());
-        let pieces = find_pieces(&series.points, self.cost, penalty, &|| run.check())?;
+        let pieces = find_pieces(&series.points, self.cost, self.penalty, &|| run.check())?;
         let (before, after) = (&pieces[..pieces.len() - 1], &pieces[1..]);
         let collect = |pieces: &[Piece], get: fn(&Piece) -> f64| collect_floats(pieces.iter().map(get).map(Some));
         Ok(Output {

@@ -36,13 +36,13 @@ impl Analysis for Decomposer {
     fn analyze(&self, series: &Series, run: &Run) -> Result<Output> {
         let (rows, note) = match series.fill_grid(&series.points, run)? {
             Ok(grid) => {
-                let periods = series.choose_periods(self.periods.as_deref());
-                let Decomposition { trend, seasonal } = decompose(&grid, &periods, &|| run.check())?;
+                let calendar = series.build_calendar(self.periods.as_deref(), series.points.len(), &[]);
+                let Decomposition { trend, seasonal } = decompose(&grid, &calendar, &|| run.check())?;
                 let split = |(position, value): &(usize, f64)| {
                     let season = seasonal.as_ref().map_or(0.0, |seasonal| seasonal[*position]);
                     Some([trend[*position], season, value - trend[*position] - season])
                 };
-                let note = explain_ignored_periods(self.periods.as_deref(), grid.len())
+                let note = explain_ignored_periods(&calendar.periods, grid.len())
                     .or_else(|| (seasonal.is_none() && self.periods.is_none()).then(|| "no season found".to_string()));
                 (series.spread_over_rows(series.points.iter().map(split)), note)
             }

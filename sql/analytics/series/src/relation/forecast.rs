@@ -7,10 +7,11 @@ use sightline_plan::relation_function::{RelationCall, RelationFunction, Run};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
-use super::series::{Series, explain_ignored_periods};
+use super::series::{Point, Series, explain_ignored_periods};
 use super::settings::{declare_periods, read_count, read_periods, read_prediction_interval, reject_setting};
 use super::{Analysis, Output, SeriesProcessor, collect_floats};
-use crate::method::forecast::{HISTORY_MAX, Prediction, forecast};
+use crate::method::calendar::{Calendar, Periods};
+use crate::method::forecast::{Forecast, Prediction, forecast};
 
 const HORIZON_DEFAULT: usize = 10;
 /// The time to compute the intervals grows with the square of the horizon.
@@ -69,10 +70,7 @@ impl Analysis for Forecaster {
             let times = series.known_rows[known..].iter().map(|row| Some(series.times[*row]));
             times.zip(held_out.iter().map(|(position, _)| (position - (grid.len() - 1)).max(1))).collect()
         } else {
-            let [first, last] = [0, known - 1].map(|n| series.times[series.known_rows[n]]);
-            (1..=self.count)
-                .map(|steps| (series.step.and_then(|step| step.advance(first, last, steps)), steps))
-                .collect()
+            (1..=self.count).map(|steps| (series.advance(steps), steps)).collect()
         };
         let horizon = match targets.last() {
             Some((Some(_), horizon)) if *horizon <= HORIZON_MAX => *horizon,
@@ -80,8 +78,11 @@ impl Analysis for Forecaster {
             _ => return fail("the horizon is out of the range of the time type".to_string()),
         };
 
-        let periods = series.choose_periods(self.periods.as_deref());
-        let predictions = forecast(&grid, &periods, horizon, self.level, &|| run.check())?;
+        let future =
+            Vec::from_iter(targets.iter().filter_map(|(time, steps)| Some((grid.len() - 1 + steps, (*time)?))));
+        let calendar = series.build_calendar(self.periods.as_deref(), known, &future);
+        let forecast = forecast(&grid, &calendar, horizon, self.level, &|| run.check())?;
+        let predictions = &forecast.predictions;
         if !predictions.iter().all(|prediction| prediction.lower.is_finite() && prediction.upper.is_finite()) {
             return fail("the forecast is out of the range of double precision".to_string());
         }
@@ -92,7 +93,43 @@ impl Analysis for Forecaster {
         if self.is_backtest {
             columns.push(collect_floats(held_out.iter().map(|(_, value)| Some(*value))));
         }
-        let note = explain_ignored_periods(self.periods.as_deref(), grid.len().min(HISTORY_MAX));
+        let note = explain_forecast(&forecast, &calendar, history);
         Ok(Output { times: targets.iter().map(|(time, _)| *time).collect(), columns, note })
     }
+}
+
+/// Says where the method did not take its input as it was.
+fn explain_forecast(forecast: &Forecast, calendar: &Calendar, history: &[Point]) -> Option<String> {
+    let mut notes = Vec::from_iter(explain_ignored_periods(&calendar.periods, forecast.length));
+    if let (Periods::Candidates(candidates), Some(used)) = (&calendar.periods, &forecast.periods) {
+        // Most series of days are shorter than a year, which is not worth a note.
+        let is_expected = |period: usize| period == candidates[0] || period <= forecast.length;
+        let is_dropped =
+            |period: &&usize| 3 * **period > forecast.length && is_expected(**period) && !used.contains(period);
+        let explain =
+            |period: &usize| format!("period {period} was not used: {} points do not show it", forecast.length);
+        notes.extend(candidates.iter().find(is_dropped).map(explain));
+    }
+    let is_replaced = |point: &&Point| forecast.replaced.binary_search(&calendar.find_slot(point.0)).is_ok();
+    let last = history.iter().rev().take_while(is_replaced).count();
+    match history.iter().filter(is_replaced).count() - last {
+        0 => {}
+        1 => notes.push("1 outlier was replaced".to_string()),
+        count => notes.push(format!("{count} outliers were replaced")),
+    }
+    match last {
+        0 => {}
+        1 => notes.push("the last value was replaced: it is unfinished or an outlier".to_string()),
+        count => notes.push(format!("the last {count} values were replaced: they are unfinished or outliers")),
+    }
+    if forecast.shifted > 0 {
+        notes.push(format!("the last {} values are unusual, and were taken as a new level", forecast.shifted));
+    }
+    if forecast.are_bounds_guessed {
+        notes.push("the bounds are a guess: the history has no noise".to_string());
+    }
+    if forecast.is_floored {
+        notes.push("the forecast stops at 0: no value was negative".to_string());
+    }
+    (!notes.is_empty()).then(|| notes.join("; "))
 }

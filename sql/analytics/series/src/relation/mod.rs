@@ -5,6 +5,7 @@ mod anomalies;
 mod change_points;
 mod decompose;
 mod forecast;
+mod schedule;
 mod series;
 mod settings;
 mod step;

@@ -10,12 +10,14 @@ use sightline_types::civil::DAY_US;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::zone::{Zone, is_infinite};
 
+use super::schedule::Schedule;
 use super::step::{Clock, Step};
-use crate::method::season::Periods;
+use crate::method::calendar::{Calendar, Periods};
 
 /// The working memory for a row or a step of the grid, in any of the methods.
 pub(super) const ROW_BYTES: usize = 200;
 pub(super) const POINTS_MIN: usize = 6;
+const SECOND_US: i64 = 1_000_000;
 const GRID_MAX: usize = 1_000_000;
 /// A grid may have this many steps for each known value.
 const SPARSITY_MAX: usize = 10;
@@ -31,7 +33,10 @@ pub(super) struct Series {
     pub known_rows: Vec<usize>,
     /// One for each known row. Rows less than half a step apart share a position.
     pub points: Vec<Point>,
-    pub step: Option<Step>,
+    pub clock: Clock,
+    step: Option<Step>,
+    /// If there is one, the grid has only its open steps.
+    schedule: Option<Schedule>,
 }
 
 impl Series {
@@ -61,28 +66,79 @@ impl Series {
             values.push(value);
         }
 
-        let step = Step::infer(&times, clock);
-        let (mut known_rows, mut points) = (Vec::new(), Vec::new());
+        let mut step = Step::infer(&times, clock);
+        let known = values.iter().enumerate().filter_map(|(row, value)| Some((row, value.filter(|v| v.is_finite())?)));
+        let (known_rows, known_values): (Vec<usize>, Vec<f64>) = known.unzip();
+        let known_times = Vec::from_iter(known_rows.iter().map(|row| times[*row]));
+        let schedule =
+            step.and_then(|step| Schedule::infer(&known_times, step.find_part_of_day()?, step.choose_zone(clock)));
+        if schedule.is_some() {
+            step = step.map(Step::limit_to_day);
+        }
+        let mut points = Vec::with_capacity(known_rows.len());
         let (mut position, mut anchor) = (0_usize, None);
-        for (row, value) in values.iter().enumerate() {
-            let Some(value) = value.filter(|value| value.is_finite()) else { continue };
-            let from = *anchor.get_or_insert(times[row]);
-            let steps = step.map_or(0, |step| step.count_between(from, times[row]));
+        for (time, value) in known_times.into_iter().zip(known_values) {
+            let from = *anchor.get_or_insert(time);
+            let steps = match &schedule {
+                Some(schedule) => schedule.find_position(time).saturating_sub(position),
+                None => step.map_or(0, |step| step.count_between(from, time)),
+            };
             if steps > 0 {
-                (position, anchor) = (position.saturating_add(steps), Some(times[row]));
+                (position, anchor) = (position.saturating_add(steps), Some(time));
             }
-            known_rows.push(row);
             points.push((position, value));
         }
-        Ok(Series { times, values, known_rows, points, step })
+        Ok(Series { times, values, known_rows, points, clock, step, schedule })
     }
 
-    /// The given periods, or else the candidates of the step.
-    pub(super) fn choose_periods(&self, given: Option<&[usize]>) -> Periods {
-        match given {
-            Some(periods) => Periods::Given(periods.to_vec()),
-            None => Periods::Candidates(self.step.iter().flat_map(Step::list_candidate_periods).collect()),
+    /// The time so many steps after the last point, which must exist. None if it is out of range.
+    pub(super) fn advance(&self, steps: usize) -> Option<i64> {
+        let last = self.points.len() - 1;
+        let [first_time, last_time] = [0, last].map(|n| self.times[self.known_rows[n]]);
+        match &self.schedule {
+            // Advancing by nothing checks the range.
+            Some(schedule) => self.step?.advance(first_time, schedule.find_time(self.points[last].0 + steps)?, 0),
+            None => self.step?.advance(first_time, last_time, steps),
         }
+    }
+
+    /// The calendar of the first `known` points and of `future`, which has positions with their times.
+    ///
+    /// It has the given periods, or else the candidates of the step.
+    pub(super) fn build_calendar(&self, given: Option<&[usize]>, known: usize, future: &[(usize, i64)]) -> Calendar {
+        let convert = |period: usize| self.schedule.as_ref().map_or(period, |schedule| schedule.convert_period(period));
+        let candidates = || self.step.iter().flat_map(Step::list_candidate_periods).collect();
+        let mut periods = Vec::from_iter(given.map_or_else(candidates, <[usize]>::to_vec).into_iter().map(convert));
+        periods.retain(|period| *period >= 2);
+        periods.sort_unstable();
+        periods.dedup();
+        let length = self.step.and_then(|step| step.find_part_of_day()).unwrap_or(DAY_US);
+        let day = convert((DAY_US / length) as usize).max(1);
+        let points = &self.points[..known];
+        let has_daily_season = day > 1 && 2 * known >= 3 * day && periods.iter().any(|m| m.is_multiple_of(day));
+        let periods = if given.is_some() { Periods::Given(periods) } else { Periods::Candidates(periods) };
+        let mut calendar = Calendar { periods, day, clock_changes: Vec::new() };
+
+        // A schedule counts its positions by the local clock already.
+        if let (Clock::Zoned(zone), None) = (self.clock, &self.schedule)
+            && has_daily_season
+            && length >= SECOND_US
+            && zone.constant_offset().is_none()
+        {
+            let past = points.iter().zip(&self.known_rows).map(|(point, row)| (point.0, self.times[*row]));
+            let first = zone.offset_at(self.times[self.known_rows[0]]);
+            let mut current = 0;
+            for (position, time) in past.chain(future.iter().copied()) {
+                let lead = (i64::from(zone.offset_at(time) - first) * SECOND_US / length) as isize;
+                if std::mem::replace(&mut current, lead) != lead {
+                    calendar.clock_changes.push((position, lead));
+                }
+            }
+            if calendar.ignores_clock(points) {
+                calendar.clock_changes.clear();
+            }
+        }
+        calendar
     }
 
     /// One value for each row, from one for each point.
@@ -132,8 +188,9 @@ pub(super) fn explain_shortage(count: usize, least: usize) -> String {
 }
 
 /// A note about the given periods that are too long for a grid.
-pub(super) fn explain_ignored_periods(given: Option<&[usize]>, length: usize) -> Option<String> {
-    let period = given?.iter().find(|period| 2 * **period > length)?;
+pub(super) fn explain_ignored_periods(periods: &Periods, length: usize) -> Option<String> {
+    let Periods::Given(given) = periods else { return None };
+    let period = given.iter().find(|period| 2 * **period > length)?;
     Some(format!("period {period} was ignored: it needs {} points", 2 * period))
 }
 

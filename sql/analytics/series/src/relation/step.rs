@@ -74,6 +74,28 @@ impl Step {
         Some(Step { length, unit: if length % DAY == 0 { Unit::Days } else { Unit::Microseconds }, zone })
     }
 
+    /// The length of a step that divides a day. A few days count as one, since they may be some days of each week.
+    pub(super) fn find_part_of_day(&self) -> Option<i64> {
+        match self.unit {
+            Unit::Days if self.length < 7 * DAY => Some(DAY_US),
+            Unit::Microseconds if DAY % self.length == 0 => i64::try_from(self.length).ok(),
+            _ => None,
+        }
+    }
+
+    /// The same step, but of one day if it has several.
+    pub(super) fn limit_to_day(self) -> Step {
+        Step { length: self.length.min(DAY), ..self }
+    }
+
+    /// Where the times of day are read, given the session's zone.
+    pub(super) fn choose_zone(&self, clock: Clock) -> Option<Zone> {
+        match (self.unit, clock) {
+            (Unit::Microseconds, Clock::Zoned(zone)) => Some(zone),
+            _ => self.zone,
+        }
+    }
+
     /// The nearest number of steps from one time to a later one.
     pub(super) fn count_between(&self, from: i64, to: i64) -> usize {
         usize::try_from(divide_rounded(i128::from(to) - i128::from(from), self.length)).unwrap_or(usize::MAX)
