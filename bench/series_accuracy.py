@@ -2,14 +2,14 @@
 
 from dataclasses import replace
 from statistics import fmean
-from typing import Any
+from typing import Any, TypeAlias
 
 import psycopg
 from business_series import HELD_OUT, METRICS, TRAITS, Case, Generator
 from common import SCALE, Server
 
 SERIES = max(5, int(200 * SCALE))
-Connection = psycopg.Connection[tuple[Any, ...]]
+Connection: TypeAlias = psycopg.Connection[tuple[Any, ...]]
 
 
 def load_cases(connection: Connection, cases: list[Case], zone: str = "UTC") -> None:
