@@ -4,7 +4,7 @@ from dataclasses import replace
 from statistics import fmean
 from typing import Any, TypeAlias
 
-import psycopg
+import psycopg  # type: ignore[import-not-found]
 from business_series import HELD_OUT, METRICS, TRAITS, Case, Generator
 from common import SCALE, Server
 
