@@ -140,8 +140,9 @@ impl Session {
     ) -> Result<Prepared> {
         self.refuse_in_failed_block(&statement.body)?;
         if !self.is_active() {
-            // A Parse message starts no statement, and must not inherit the previous one's cancel or deadline.
+            // A Parse message starts no statement, and must not inherit the previous one's cancel, deadline or time.
             self.resume_statement();
+            self.registered.running.lock().started_us = self.database.engine.clock().now_us();
         }
         self.collect_arrived().await?;
         if self.needs_barrier(&statement.body) {
