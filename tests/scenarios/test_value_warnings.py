@@ -25,7 +25,6 @@ class ValueWarnings(ServerTest):
         self.db.run("CREATE SEQUENCE s; CREATE SEQUENCE other; SELECT nextval('other')")
         drawn = "SELECT nextval('s') AS n FROM generate_series(1, 3)"
         self.assert_warns(f"SELECT n, currval('s') FROM ({drawn} LIMIT 3) q", "another row")
-        self.assert_warns("VALUES (nextval('s'), currval('s')), (nextval('s'), currval('s'))", "another row")
         self.db.run("SELECT currval('other'), nextval('s') FROM generate_series(1, 3)")
         self.assertEqual(self.db.notices, [])
 

@@ -36,9 +36,7 @@ pub(crate) fn warn_of_batched_draws(plan: LogicalPlan) -> Result<LogicalPlan> {
         return Ok(plan);
     }
     let rewritten = plan.transform_up_nested(|node| {
-        // VALUES is computed one cell at a time, but column by column.
-        let rows_max = usize::from(!matches!(&node, LogicalPlan::Values(rows) if rows.values.len() > 1));
-        over_expressions(node, |expr, _| expr.transform_up(|e| Ok(add_warning(e, &drawn, rows_max))))
+        over_expressions(node, |expr, _| expr.transform_up(|e| Ok(add_warning(e, &drawn))))
     });
     Ok(rewritten?.data)
 }
@@ -49,14 +47,14 @@ pub(super) fn build_warning(function: &str) -> Notice {
         .hint("Call nextval in a subquery, and read its column instead.")
 }
 
-fn add_warning(mut expr: Expr, drawn: &[Option<SequenceId>], rows_max: usize) -> Transformed<Expr> {
+fn add_warning(mut expr: Expr, drawn: &[Option<SequenceId>]) -> Transformed<Expr> {
     let reader = find_function(&expr).filter(|function| matches!(function.name, "currval" | "lastval")).cloned();
     let Some(reader) = reader else { return Transformed::no(expr) };
     let read = find_sequence(&expr);
     if let Expr::ScalarFunction(call) = &mut expr
         && drawn.iter().any(|id| id.is_none() || read.is_none() || *id == read)
     {
-        call.func = Arc::new(ScalarUDF::new_from_impl(SequenceFunction { rows_max, ..reader }));
+        call.func = Arc::new(ScalarUDF::new_from_impl(SequenceFunction { rows_max: 1, ..reader }));
     }
     Transformed::yes(expr)
 }
