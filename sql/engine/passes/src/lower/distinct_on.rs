@@ -25,7 +25,8 @@ pub fn project_distinct_on(plan: LogicalPlan) -> Result<LogicalPlan> {
     .map(|t| t.data)
 }
 
-fn from_order(on: &mut DistinctOn) -> bool {
+/// Takes the keys out of ORDER BY, unless that has been done. Returns whether it did.
+pub(super) fn from_order(on: &mut DistinctOn) -> bool {
     let mark = on.on_expr.first().and_then(Expr::as_literal).and_then(|value| value.try_as_str().flatten());
     let count = mark.and_then(|mark| mark.strip_prefix(KEYS)?.parse::<usize>().ok());
     let Some((count, order)) =

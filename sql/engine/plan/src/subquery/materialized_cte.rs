@@ -38,6 +38,7 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
 use sightline_passes::interrupt::Check;
+use sightline_passes::lower::subquery_order::{carried, sort_by_carried};
 use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_passes::walk::WalkNested;
 use tokio::sync::OnceCell;
@@ -55,9 +56,12 @@ pub(crate) fn opaque(plan: LogicalPlan) -> Result<LogicalPlan> {
     if !is_worth(&plan)? {
         return Ok(plan);
     }
+    // The rows are kept with the keys of their order, and each reader gets a sort, which stays only if the reader depends on it.
+    let (plan, keys) = carried(&plan)?.unwrap_or((plan, Vec::new()));
     let plan = LogicalPlanBuilder::from(plan).alias(MARK)?.build()?;
     let schema = nullable(&plan, &plan);
-    LogicalPlanBuilder::scan(MARK, Arc::new(Opaque { plan, schema }), None)?.build()
+    let scan = LogicalPlanBuilder::scan(MARK, Arc::new(Opaque { plan, schema }), None)?.build()?;
+    if keys.is_empty() { Ok(scan) } else { sort_by_carried(scan, &keys) }
 }
 
 /// Whether the query is computed once: one that only picks rows and columns of one relation is quicker where it is read,

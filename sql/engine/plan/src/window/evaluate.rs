@@ -212,6 +212,8 @@ impl Frames {
 struct Running {
     accumulator: Box<dyn Accumulator>,
     held: Pieces,
+    /// How many of those rows have a first argument that is not NULL.
+    values: usize,
 }
 
 impl Evaluator {
@@ -263,7 +265,7 @@ impl Evaluator {
                 Some(made) => made,
                 None => self.accumulator(slides)?,
             };
-            Ok(Running { accumulator, held: Pieces::default() })
+            Ok(Running { accumulator, held: Pieces::default(), values: 0 })
         };
         let mut running = fresh(sliding)?;
         let mut values: Vec<ScalarValue> = Vec::with_capacity(count);
@@ -283,7 +285,7 @@ impl Evaluator {
             if !running.moved(&wanted, &args, slides)? {
                 running = fresh(None)?;
                 for piece in wanted.0.iter().filter(|p| !p.is_empty()) {
-                    running.accumulator.update_batch(&slices(&args, piece))?;
+                    running.add_rows(&args, piece)?;
                 }
                 running.held = wanted;
             }
@@ -318,7 +320,17 @@ fn filtered(args: &[ArrayRef], filter: &ArrayRef) -> Result<(Vec<ArrayRef>, Vec<
     Ok((kept, places))
 }
 
+fn count_values(args: &[ArrayRef]) -> usize {
+    args.first().map_or(0, |first| first.len() - first.logical_null_count())
+}
+
 impl Running {
+    fn add_rows(&mut self, args: &[ArrayRef], rows: &Range<usize>) -> Result<()> {
+        let added = slices(args, rows);
+        self.values += count_values(&added);
+        self.accumulator.update_batch(&added)
+    }
+
     /// Goes on from the frame before to this one, if it need not start anew.
     fn moved(&mut self, wanted: &Pieces, args: &[ArrayRef], slides: bool) -> Result<bool> {
         let ([held, second, third], [next, other, last]) = (&self.held.0, &wanted.0);
@@ -330,11 +342,19 @@ impl Running {
         if !(grows || slid) {
             return Ok(false);
         }
-        if next.end > held.end {
-            self.accumulator.update_batch(&slices(args, &(held.end..next.end)))?;
+        let (added, removed) = (held.end..next.end, held.start..next.start);
+        if !added.is_empty() {
+            self.add_rows(args, &added)?;
         }
-        if next.start > held.start {
-            self.accumulator.retract_batch(&slices(args, &(held.start..next.start)))?;
+        if !removed.is_empty() {
+            let removed = slices(args, &removed);
+            let lost = count_values(&removed);
+            self.values -= lost;
+            // Not every accumulator returns to NULL when its last value is taken back: `bit_xor` stays at 0.
+            if lost > 0 && self.values == 0 {
+                return Ok(false);
+            }
+            self.accumulator.retract_batch(&removed)?;
         }
         self.held = wanted.clone();
         Ok(true)

@@ -26,7 +26,7 @@ use datafusion::logical_expr::utils::merge_schema;
 use datafusion::logical_expr::{
     AggregateUDF, Expr, ExprSchemable, LogicalPlan, Operator, PartitionEvaluator, Projection, ScalarUDF, Signature,
     SortExpr, Volatility, Window, WindowFrame, WindowFrameBound, WindowFrameUnits, WindowFunctionDefinition, WindowUDF,
-    WindowUDFImpl, binary_expr, cast,
+    WindowUDFImpl, binary_expr, cast, when,
 };
 use datafusion::scalar::ScalarValue;
 use sightline_context::query::QueryContext;
@@ -35,6 +35,7 @@ use sightline_functions::error::to_datafusion;
 use sightline_passes::coerce::numeric_promotion;
 use sightline_passes::datatype::datetime_arithmetic::comparable;
 use sightline_passes::datatype::numeric;
+use sightline_passes::fallible::may_fail;
 use sightline_passes::inline_udf::{Body, Kernel};
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_types::error::{Error, SqlState};
@@ -44,7 +45,7 @@ use self::evaluate::Evaluator;
 pub use self::frames::{FrameSpec, FramedCall};
 
 /// The function that stands for a frame.
-pub(crate) const MARK: &str = "__frame";
+pub(crate) const MARK: &str = sightline_passes::lower::subquery_order::FRAME_MARK;
 
 /// Rewrites the windows of a plan fresh from the planner, once the types of its numbers are chosen.
 pub(crate) fn lower_window_frames(plan: LogicalPlan, ctx: &QueryContext) -> Result<LogicalPlan> {
@@ -89,12 +90,19 @@ fn function(
 ) -> Result<Transformed<Expr>> {
     let mark = call.params.order_by.pop_if(|o| is_mark(&o.expr)).map(|o| o.expr);
     let Some(what) = What::of(&call, mark.is_some(), schema)? else {
+        // The planner took the mark for an order, and gave the call a RANGE.
+        if mark.is_some() && call.params.order_by.is_empty() {
+            call.params.window_frame = WindowFrame::new(None);
+        }
         return Ok(Transformed::new_transformed(Expr::from(call), mark.is_some()));
     };
     let WindowFunctionParams { mut args, partition_by, order_by, window_frame, filter, null_treatment: _, distinct: _ } =
         call.params;
     if matches!(what, What::Lag | What::Lead) {
         same_type(&mut args, schema)?;
+    }
+    if let Some(filter) = filter.as_deref().filter(|filter| !filter.is_volatile()) {
+        guard_arguments(&mut args, filter, schema)?;
     }
     let (frame, offsets) = match mark {
         Some(Expr::ScalarFunction(mark)) => marked(mark.args, order_by.first(), schema)?,
@@ -132,6 +140,20 @@ fn function(
     };
     let fun = WindowFunctionDefinition::WindowUDF(Arc::new(WindowUDF::new_from_impl(function)));
     Ok(Transformed::yes(Expr::from(WindowFunction { fun, params })))
+}
+
+/// Keeps the rows that a FILTER rejects from the arguments that could fail for them.
+fn guard_arguments(args: &mut [Expr], filter: &Expr, schema: &DFSchema) -> Result<()> {
+    for arg in args.iter_mut().filter(|arg| arg.any_column_refs() && may_fail(arg, schema)) {
+        let field = Field::clone(&arg.to_field(schema)?.1).with_nullable(true);
+        *arg = when(filter.clone(), std::mem::take(arg)).end()?;
+        // CASE drops the metadata, which holds the SQL type of some values.
+        if !field.metadata().is_empty() {
+            let body: Body = Arc::new(|arrays| Ok(arrays[0].clone()));
+            *arg = Kernel::call("same", Arc::new(field), vec![std::mem::take(arg)], body);
+        }
+    }
+    Ok(())
 }
 
 fn is_mark(expr: &Expr) -> bool {
@@ -192,8 +214,8 @@ impl What {
             WindowFunctionDefinition::AggregateUDF(f) => {
                 // These results grow with the square of the partition, and DataFusion reserves no memory for them. One string
                 // for a whole partition is shared by its rows.
-                let grows =
-                    f.name().starts_with("array_agg") || f.name() == "string_agg" && !call.params.order_by.is_empty();
+                let is_running = !call.params.window_frame.end_bound.is_unbounded();
+                let grows = f.name().starts_with("array_agg") || f.name() == "string_agg" && is_running;
                 return Ok((marked || grows).then(|| What::Aggregate(f.clone())));
             }
             WindowFunctionDefinition::WindowUDF(f) => f,
