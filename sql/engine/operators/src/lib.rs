@@ -11,7 +11,7 @@
 //! | `window` | Array loops over many sorted partitions at once | Falls back to DataFusion's window |
 //!
 //! `keys` numbers distinct keys for GROUP BY, joins and window totals. `adjacent` cuts sorted input into whole groups.
-//! `node` and `fallback` connect an algorithm to DataFusion's plans and memory pool.
+//! `recursion` compares the rows of a recursive UNION by their values. `node` and `fallback` connect an algorithm to DataFusion's plans and memory pool.
 //!
 //! Comments say *thread* for the task that handles one partition of a plan. Most sizes are counted in batches, so that
 //! a test with a tiny batch size reaches every phase with few rows.
@@ -23,6 +23,7 @@ mod groups;
 mod join;
 mod keys;
 mod node;
+mod recursion;
 mod rule;
 mod sort;
 mod window;

@@ -40,6 +40,7 @@ use crate::groups::stages::plan_stages;
 use crate::groups::top::Top;
 use crate::join::JoinExec;
 use crate::node::{Operator, OperatorExec};
+use crate::recursion::{deduplicate_by_keys, needs_keys};
 use crate::sort::clusters::ClusterSort;
 use crate::sort::ranges::RangeSort;
 use crate::window::totals::Totals;
@@ -61,7 +62,7 @@ impl PhysicalOptimizerRule for ReplaceOperators {
         let is_parallel = config.execution.target_partitions > 1;
         let is_candidate = |node: &Plan| {
             let is_ordered = node.is::<SortExec>() || node.is::<WindowAggExec>();
-            node.is::<AggregateExec>() || node.is::<HashJoinExec>() || (is_parallel && is_ordered)
+            node.is::<AggregateExec>() || node.is::<HashJoinExec>() || (is_parallel && is_ordered) || needs_keys(node)
         };
         if !plan.exists(|node| Ok(is_candidate(node)))? {
             return Ok(plan);
@@ -105,7 +106,8 @@ impl Rewriter<'_> {
         {
             return Ok(replacement);
         }
-        JoinExec::wrap(replace_children_if_necessary(node.clone(), children)?)
+        let node = replace_children_if_necessary(node.clone(), children)?;
+        JoinExec::wrap(deduplicate_by_keys(node, &self.rule.bound_memory)?)
     }
 
     fn create_node(&self, input: Plan, operator: impl Operator, properties: &PlanProperties) -> Plan {

@@ -43,8 +43,13 @@ fn write_aggregates(column: &str, variable: &Variable) -> [String; AGGREGATES] {
     let is_ordered = variable.is_number()
         || matches!(ty, SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_) | SqlType::Name | SqlType::Enum(_))
         || matches!(ty, SqlType::Date | SqlType::Time | SqlType::Timestamp | SqlType::TimestampTz | SqlType::Interval);
+    let has_equality = |ty: &SqlType| {
+        ty.extension().is_some()
+            || matches!(ty, SqlType::Jsonb | SqlType::Numeric(_) | SqlType::Real | SqlType::Double | SqlType::Interval)
+    };
+    let has_keys = has_equality(&ty) || matches!(&ty, SqlType::Array(item) if has_equality(item));
     // Other types are compared as text, since some have no equality.
-    let compared = if is_ordered || ty.extension().is_some() { column.to_string() } else { format!("{column}::text") };
+    let compared = if is_ordered || has_keys { column.to_string() } else { format!("{column}::text") };
     let write_extreme = |name: &str| match is_ordered || ty == SqlType::Boolean {
         true => format!("{name}({compared})::text"),
         false => "NULL::text".to_string(),

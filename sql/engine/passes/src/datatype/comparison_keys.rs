@@ -20,6 +20,7 @@ use sightline_functions::comparable::{comparable, is_plain, ordered_bytes, own_v
 use sightline_types::sql_type::SqlType;
 
 use super::datetime_operators::compares;
+use super::distinct_values::heed_distinct;
 use crate::inline_udf::{Body, Kernel};
 use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
@@ -82,7 +83,16 @@ pub(crate) fn bytes(expr: Expr, field: &FieldRef) -> Expr {
     call("key of ", DataType::Binary, expr, field, body)
 }
 
-/// The same in hexadecimal: windows know no order of bytes.
+/// What an operator that goes by bytes must be given for values of the field, to match and order them as `=` and `<` do.
+pub fn build_key(expr: Expr, field: &FieldRef) -> Expr {
+    match field.data_type().is_floating() {
+        true => one_zero(expr, field),
+        false if is_plain(field) && !is_nested(field) => expr,
+        false => bytes(expr, field),
+    }
+}
+
+/// As [`bytes`], in hexadecimal: windows know no order of bytes.
 fn digits(expr: Expr, field: &FieldRef) -> Expr {
     let of = field.clone();
     let body: Body = Arc::new(move |arrays| {
@@ -215,7 +225,7 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
         }
         Expr::InSubquery(query) => in_subquery(query, schema)?,
         Expr::AggregateFunction(mut call) => {
-            let mut changed = counts(&mut call, schema);
+            let mut changed = counts(&mut call, schema) || heed_distinct(&mut call, schema);
             // What is made distinct is sorted by itself.
             for key in call.params.order_by.iter_mut().filter(|_| !call.params.distinct) {
                 changed |= by_value(&mut key.expr, schema);
@@ -276,12 +286,13 @@ fn may_be_zero(expr: &Expr) -> bool {
     }
 }
 
-/// `count(DISTINCT x)`, also of floats, where there is one zero.
+/// `count(DISTINCT x)`, also of floats, where there is one zero, and of any array or row: DataFusion charges each of those the memory
+/// of its whole batch.
 fn counts(call: &mut AggregateFunction, schema: &DFSchema) -> bool {
     let (true, "count", [arg]) = (call.params.distinct, call.func.name(), call.params.args.as_mut_slice()) else {
         return false;
     };
-    by_key(arg, schema, |f| f.data_type().is_floating(), one_zero) || by_key(arg, schema, needed, bytes)
+    by_key(arg, schema, |f| f.data_type().is_floating(), one_zero) || by_key(arg, schema, is_sorted_by_key, bytes)
 }
 
 /// A row and an array of rows are compared by keys: nothing below us compares structs.

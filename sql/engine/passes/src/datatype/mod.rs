@@ -6,6 +6,7 @@ pub mod comparison_keys;
 pub mod datetime_arithmetic;
 pub mod datetime_casts;
 pub mod datetime_operators;
+mod distinct_values;
 pub mod enum_functions;
 pub mod enums;
 pub mod generate_series;

@@ -216,7 +216,11 @@ fn resolve_aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], s
     } else if let Some(extreme) = find_extreme(function.name(), &types) {
         *function = extreme;
     } else if function.name().ends_with("string_agg") {
-        convert_citexts(arguments, schema);
+        // The ordered form begins with its order's spec, and ends with the keys. These go on ignoring case, unless they repeat
+        // an argument: PostgreSQL then sorts by the text that it has made of it.
+        let count = 2 + usize::from(function.name() != "string_agg");
+        let texts = Vec::from_iter(arguments.iter().take(count).cloned());
+        convert_citexts(arguments.iter_mut().filter(|argument| texts.contains(argument)), schema);
     }
 }
 

@@ -19,7 +19,9 @@ use datafusion::logical_expr::{
     BinaryExpr, Expr, ExprSchemable, Filter, Join, LogicalPlan, Operator, PartitionEvaluator, Projection, ScalarUDF,
     Signature, Union, Volatility, Window, WindowFrame, WindowFunctionDefinition, WindowUDF, WindowUDFImpl, lit, when,
 };
+use sightline_functions::comparable::is_plain;
 use sightline_functions::error::to_datafusion;
+use sightline_passes::datatype::comparison_keys::build_key;
 use sightline_passes::inline_udf::Kernel;
 use sightline_passes::walk::{Walk, WalkNested};
 use sightline_syntax::parser::clause::asof_join::MARK;
@@ -147,18 +149,44 @@ impl Condition {
 fn orient(condition: Expr, left_schema: &DFSchema, right_schema: &DFSchema) -> Result<Comparison> {
     use datafusion::logical_expr::Operator::{Eq, Gt, GtEq, IsNotDistinctFrom, Lt, LtEq};
     let refuse = || unsupported("conditions other than comparisons of one side with the other");
-    let Expr::BinaryExpr(BinaryExpr { left, op: op @ (Eq | IsNotDistinctFrom | Lt | LtEq | Gt | GtEq), right }) =
-        condition.unalias()
-    else {
+    let Some((left, op @ (Eq | IsNotDistinctFrom | Lt | LtEq | Gt | GtEq), right)) = read_comparison(condition) else {
         return Err(refuse());
     };
     let (left, op, right) =
-        if reads_only(&left, left_schema) { (*left, op, *right) } else { (*right, op.swap().unwrap_or(op), *left) };
+        if reads_only(&left, left_schema) { (left, op, right) } else { (right, op.swap().unwrap_or(op), left) };
     if !reads_only(&left, left_schema) || !reads_only(&right, right_schema) {
         return Err(refuse());
     }
     let ty = comparison_coercion(&left.get_type(left_schema)?, &right.get_type(right_schema)?).ok_or_else(refuse)?;
-    Ok((left.cast_to(&ty, left_schema)?, op, right.cast_to(&ty, right_schema)?))
+    let (left, right) = (left.cast_to(&ty, left_schema)?, right.cast_to(&ty, right_schema)?);
+    // The window goes by bytes. An expression may have lost the SQL type, so either side can tell it.
+    let (left_field, right_field) = (left.to_field(left_schema)?.1, right.to_field(right_schema)?.1);
+    let field = if is_plain(&left_field) { right_field } else { left_field };
+    Ok((build_key(left, &field), op, build_key(right, &field)))
+}
+
+/// The operands of a comparison, also of those that have become calls: of `jsonb`, arrays and rows.
+fn read_comparison(condition: Expr) -> Option<Comparison> {
+    let (operands, op) = match condition.unalias() {
+        Expr::BinaryExpr(BinaryExpr { left, op, right }) => match *left {
+            Expr::ScalarFunction(call) if call.name() == "btarraycmp" && !right.any_column_refs() => (call.args, op),
+            left => (vec![left, *right], op),
+        },
+        Expr::ScalarFunction(call) => {
+            let op = match call.name() {
+                "jsonb_eq" | "record = record" => Operator::Eq,
+                "jsonb_lt" | "record < record" => Operator::Lt,
+                "jsonb_le" | "record <= record" => Operator::LtEq,
+                "jsonb_gt" | "record > record" => Operator::Gt,
+                "jsonb_ge" | "record >= record" => Operator::GtEq,
+                _ => return None,
+            };
+            (call.args, op)
+        }
+        _ => return None,
+    };
+    let [left, right] = <[Expr; 2]>::try_from(operands).ok()?;
+    Some((left, op, right))
 }
 
 fn name_column(role: &str, number: usize) -> String {

@@ -34,6 +34,7 @@ use super::{
     LONG_DIGITS, SHORT_DIGITS, as_float, as_numeric, call, decimal, extract_keys, integer_digits, is_exact, is_numeric,
     key, operator, shape, unify,
 };
+use crate::datatype::distinct_values::wrap_distinct;
 
 /// How many digits a sum has more than its values.
 const SUM_DIGITS: i32 = 10;
@@ -404,7 +405,15 @@ fn resolved(expr: Expr, schema: &DFSchema, parts: &mut Parts) -> Result<Expr> {
             let square = operator::planned(value.clone(), Operator::Multiply, value.clone(), schema)?;
             let square = square.unwrap_or_else(|(value, _)| value);
             let square_type = square.get_type(schema)?;
-            let squares = parts.add(sum(&call, square, &square_type));
+            let mut squares = sum(&call, square, &square_type);
+            // Two distinct values can have one square.
+            if let Expr::AggregateFunction(sum) = &mut squares
+                && sum.params.distinct
+            {
+                sum.func = wrap_distinct(sum.func.clone(), 1);
+                sum.params.args.push(value.clone());
+            }
+            let squares = parts.add(squares);
             let total = parts.add(sum(&call, value, &ty));
             let count = parts.add(count(&call, call.args()[0].clone(), t, schema)?);
             let name = format!("spread {sample} {root}");
