@@ -66,6 +66,11 @@ class Verdict:
     said: str = dataclasses.field(default="", compare=False)
 
 
+def translate(sql: str) -> str:
+    """The text for PostgreSQL: `/*(*/a/*|b)*/` becomes b."""
+    return re.sub(r"/\*\(\*/.*?/\*\|(.*?)\)\*/", r"\1", sql).replace(OPAQUE, "coalesce")
+
+
 def seconds(interval):
     total = sum(int(count) * SECONDS[unit] for count, unit in re.findall(r"([-+]?\d+) (year|mon|day)", interval))
     for sign, hours, minutes, rest in re.findall(r"(-?)(\d+):(\d+):([\d.]+)", interval):
@@ -158,7 +163,9 @@ class Judge:
     def query(self, query):
         sql = str(query)
         ours = self.ours.ask(sql)
-        verdict = self.compare(sql, self.theirs.ask(sql.replace(OPAQUE, "coalesce")), ours, ordered=bool(query.find("order")))
+        verdict = self.compare(sql, self.theirs.ask(translate(sql)), ours, ordered=bool(query.find("order")))
+        if verdict.name == DATA and ours.code and query.find("guarded"):
+            return dataclasses.replace(verdict, name=WRONG, sign=f"past a guard: {verdict.sign}")
         if verdict.name in (AGREE, UNJUDGED) and not ours.code and query.find("partition"):
             return self.partitions(query, ours) or verdict
         return verdict

@@ -20,7 +20,7 @@ from pathlib import Path
 # In front, so that `run` is that of the clients.
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "clients"))
 
-import queries
+import shapes
 import shrink
 import smith
 import tables
@@ -66,10 +66,10 @@ class Tally:
 def put_generated(judge, tally, arguments):
     for number in range(arguments.first, arguments.first + arguments.queries):
         if number == arguments.first or number % EDITION == 0:
-            data = tables.generate(arguments.seed, number // EDITION)
+            data = [*tables.generate(arguments.seed, number // EDITION), tables.generate_spelt(arguments.seed, number // EDITION)]
         judge.load(data)
         judge.ours.set("force_parallel_mode", PLANS[number % len(PLANS)])
-        query = queries.generate(arguments.seed, number)
+        query = shapes.generate(arguments.seed, number)
         try:
             verdict = judge.query(query)
         except ConnectionError:

@@ -39,6 +39,21 @@ TABLES = {
     "t3": "id i t b r c z tm iv u y ta".split(),
     "keyed": "id i l n m t b d ts".split(),
 }
+# The columns of one more table, which only `shapes` reads: each with its type, and values of which some are equal.
+SPELT = "spelt"
+SPELLINGS = {
+    "k_citext": ("citext", ["ann", "ANN", "Ann", "Bob", "bob", "cy"]),
+    "k_char": ("char(3)", ["a", "a ", "B", "b", ""]),
+    "k_bpchar": ("bpchar", ["a", "a ", "a  ", "b ", "b", "", " "]),
+    "k_float8": ("float8", ["0", "-0", "NaN", "-NaN", "-1", "Infinity"]),
+    "k_float4": ("float4", ["0", "-0", "NaN", "-NaN", "1"]),
+    "k_numeric": ("numeric", ["1", "1.0", "1.00", "2.5", "2.50", "10", "NaN"]),
+    "k_interval": ("interval", ["1 day", "24 hours", "2 days -24 hours", "1 mon", "30 days", "400 days", "1 year"]),
+    "k_jsonb": ("jsonb", ["1", "1.0", "10", "[2.50]", "[2.5]", '{"a": 0}', '{"a": 0.0}']),
+    "k_numerics": ("numeric[]", ["{1}", "{1.0}", "{1,2.0}", "{1.00,2}", "{10}"]),
+    "k_range": ("numrange", ["[1,2)", "[1.0,2.00)", "[10,11)", "empty", "[1,1)"]),
+}
+COLUMNS |= {column: declared for column, (declared, _) in SPELLINGS.items()}
 CONSTRAINTS = {("keyed", "id"): " PRIMARY KEY", ("keyed", "i"): " NOT NULL"}
 
 
@@ -61,6 +76,8 @@ class Table:
     deleted: tuple = ()
 
     def statements(self):
+        if self.name == SPELT:
+            yield "CREATE EXTENSION IF NOT EXISTS citext"
         yield f"DROP TABLE IF EXISTS {self.name}"
         columns = (f"{c} {COLUMNS[c]}{CONSTRAINTS.get((self.name, c), '')}" for c in self.columns)
         yield f"CREATE TABLE {self.name} ({', '.join(columns)})"
@@ -89,3 +106,12 @@ def generate(seed, edition):
         deleted = tuple(row["id"] for row in rows if dice.random() < 0.15)
         tables.append(Table(name, columns, rows, dice.choice([0, count, count // 2, dice.randint(0, count)]), deleted))
     return tables
+
+
+def generate_spelt(seed: int, edition: int) -> Table:
+    dice = random.Random(f"spelt {seed} {edition}")
+    count, rows = dice.randint(8, 16), []
+    for key in dice.sample(range(count), count):
+        row = {c: "NULL" if dice.random() < 0.1 else f"'{dice.choice(texts)}'" for c, (_, texts) in SPELLINGS.items()}
+        rows.append(row | {"id": str(key), "i": str(dice.randint(0, 1))})
+    return Table(SPELT, ["id", "i", *SPELLINGS], rows, dice.choice([0, count, count // 2]))
