@@ -20,7 +20,7 @@ ROWS_FRAME = (
     "«¦ ROWS BETWEEN «UNBOUNDED PRECEDING¦1 PRECEDING¦CURRENT ROW» AND «CURRENT ROW¦2 FOLLOWING¦UNBOUNDED FOLLOWING»"
     "«¦¦¦ EXCLUDE CURRENT ROW»¦ RANGE «UNBOUNDED PRECEDING¦CURRENT ROW»»"
 )
-# Over a subquery with the columns id, g and x. PostgreSQL keeps its order within the values of g only if it begins with g.
+# Over a subquery with the columns id, g and x. PARTITION BY g keeps its order only if that begins with g.
 WINDOW_CALLS = forms.forms("""row_number(); ntile(3); rank(); «lag¦lead»(«id¦x»«¦, 2»); «first¦last»_value(«id¦x»);
     nth_value(x, 2); «sum¦avg¦min¦bit_xor»(id); count(«*¦x»); array_agg(id); string_agg(id::text, ',')""")
 GATHERINGS = forms.forms("""array_agg(id); string_agg(id::text, ','); jsonb_agg(id); json_object_agg(id, id);
@@ -29,7 +29,8 @@ GATHERINGS = forms.forms("""array_agg(id); string_agg(id::text, ','); jsonb_agg(
 BETWEEN = forms.forms("""SELECT * FROM (@) p WHERE id % «2¦3» <> 1; SELECT x, g, id FROM (@) p;
     SELECT * FROM (@) p «LIMIT 5¦OFFSET 2¦LIMIT 4 OFFSET 1»; WITH o AS «¦MATERIALIZED »(@) SELECT * FROM o;
     WITH o AS (@) SELECT * FROM o WHERE (SELECT count(*) FROM o) > 1""")
-ABOVE = forms.forms("""@; SELECT * FROM (@) s ORDER BY c1 DESC; SELECT s.*, k.i FROM (@) s «¦LEFT »JOIN keyed k ON k.id = s.c1;
+ABOVE = forms.forms("""@; SELECT * FROM (@) s ORDER BY c1 DESC;
+    SELECT s.*, k.i FROM (@) s «¦LEFT »JOIN keyed k ON k.id = s.c1;
     SELECT c1, count(*), c2 FROM (@) s GROUP BY c1, c2; (@) UNION ALL (@)""")
 
 # T is the table, K a key and V one of its values. `/*(*/a/*|b)*/` is a for us and b for PostgreSQL.
@@ -40,7 +41,8 @@ KEYED = forms.forms("""SELECT min(id), count(*) FROM T GROUP BY «K¦K, i¦ROLLU
     SELECT «string_agg(id::text, ','¦array_agg(id¦jsonb_agg(id» ORDER BY K DIR, id DIR) FROM T«¦ GROUP BY i»;
     SELECT array_agg(id) FROM (SELECT id FROM T ORDER BY K DIR, id DIR«¦ LIMIT 4») s;
     SELECT id FROM T ORDER BY K DIR FETCH FIRST 2 ROWS WITH TIES;
-    SELECT id, «rank()¦dense_rank()¦count(*)¦sum(id)» OVER («PARTITION BY K¦ORDER BY K DIR¦PARTITION BY i ORDER BY K DIR») FROM T;
+    SELECT id, «rank()¦dense_rank()¦count(*)¦sum(id)»
+        OVER («PARTITION BY K¦ORDER BY K DIR¦PARTITION BY i ORDER BY K DIR») FROM T;
     SELECT id, sum(id) OVER (ORDER BY K DIR GROUPS 1 PRECEDING«¦ EXCLUDE TIES¦ EXCLUDE GROUP») FROM T;
     SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY K ORDER BY id DIR) AS n FROM T) s WHERE n <= «1¦2»;
     SELECT a.id, b.id FROM T a «¦LEFT »JOIN T b ON a.K «=¦=¦<¦>=¦IS NOT DISTINCT FROM» b.K«¦ AND a.id <> b.id»;
@@ -56,7 +58,8 @@ KEYED = forms.forms("""SELECT min(id), count(*) FROM T GROUP BY «K¦K, i¦ROLLU
     SELECT a.id, (SELECT count(*) FROM T c WHERE c.K = s.k) FROM T a JOIN (SELECT a.id, b.K AS k FROM T a
         /*(*/ASOF JOIN T b ON a.K > b.K/*|JOIN LATERAL (SELECT K FROM T c WHERE c.K < a.K ORDER BY 1 DESC LIMIT 1) b
         ON true)*/) s USING (id);
-    /*(*/SELECT * FROM (SELECT i, K, id FROM T) PIVOT (sum(id) FOR K IN (V AS v))/*|SELECT i, sum(id) FILTER (WHERE K = V)
+    /*(*/SELECT * FROM (SELECT i, K, id FROM T) PIVOT (sum(id) FOR K IN (V AS v))/*|SELECT i, sum(id)
+        FILTER (WHERE K = V)
         FROM T GROUP BY i)*/""")
 
 # A guard, its opposite, and an integer that needs it; `#` is the table's alias.
