@@ -72,6 +72,7 @@ const PASSES: &[Pass] = &[
     Pass::new("merge_using_columns", |_, plan| join_using::merge_using_columns(plan)),
     Pass::new("apply_feature_passes", |_, plan| apply_feature_passes(plan)),
     Pass::new("project_grouping_sets", |_, plan| grouping_sets::project_grouping_sets(plan)),
+    Pass::new("postpone_effects", |_, plan| crate::effects::postpone_effects(plan)),
     Pass::new("project_distinct_on", |_, plan| distinct_on::project_distinct_on(plan)),
     Pass::new("inherit_subquery_order", |_, plan| subquery_order::inherit_subquery_order(plan)),
     Pass::new("annotate_element_types", |_, plan| element_types::annotate_element_types(plan)),
@@ -91,7 +92,6 @@ const PASSES: &[Pass] = &[
         .with_expr(|_, expr, schema| unknown_literals::coerce_unknown_literals_in(expr, schema)),
     Pass::new("resolve_common_types", |_, plan| common_type::resolve_common_types(plan))
         .with_expr(|_, expr, schema| common_type::resolve_common_types_in(expr, schema)),
-    Pass::new("postpone_past_ties", |_, plan| crate::effects::postpone_past_ties(plan)),
     Pass::new("count_set_duplicates", |_, plan| set_operations::count_set_duplicates(plan)),
     Pass::new("resolve_intervals", |ctx, plan| intervals::resolve_intervals(plan, &style_now(ctx)))
         .with_expr(|ctx, expr, schema| intervals::resolve_intervals_in(expr, schema, &style_now(ctx))),

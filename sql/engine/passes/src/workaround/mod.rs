@@ -9,6 +9,7 @@
 //!   cases.
 
 mod blocking_subquery;
+mod case_order;
 mod filter_pushdown;
 pub mod group_dependencies;
 pub(crate) mod in_list;
@@ -65,7 +66,7 @@ pub fn logical() -> Vec<Logical> {
                 volatile_filter::push_stable_conditions(plan, |plan| keep_above_global_aggregates(rule, plan, config))
             },
             "simplify_expressions" => |rule, plan, config| {
-                let simplified = rule.rewrite(plan, config)?;
+                let simplified = case_order::nest_branches(plan)?.transform_data(|plan| rule.rewrite(plan, config))?;
                 if simplified.transformed { simplified.transform_data(signed_zero::add_zeros) } else { Ok(simplified) }
             },
             "common_sub_expression_eliminate" => guard_filtered_aggregates,

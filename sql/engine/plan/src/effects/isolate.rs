@@ -1,23 +1,21 @@
 //! The optimizer's first rule: it moves each expression that acts into an [`Evaluate`] node, at the place in the plan where
 //! PostgreSQL evaluates it.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use datafusion::common::tree_node::{Transformed, TransformedResult};
 use datafusion::common::{JoinType, Result};
 use datafusion::logical_expr::utils::{conjunction, split_conjunction_owned};
-use datafusion::logical_expr::{Expr, Filter, Join, LogicalPlan, LogicalPlanBuilder, Projection, Sort, ident};
+use datafusion::logical_expr::{Expr, Filter, Join, LogicalPlan, LogicalPlanBuilder};
 use datafusion::optimizer::{ApplyOrder, OptimizerConfig, OptimizerRule};
 use sightline_context::registry::LogicalRule;
 use sightline_functions::error::to_datafusion;
-use sightline_passes::lower::set_operations::WITH_TIES;
-use sightline_passes::walk::{Walk, WalkNested};
-use sightline_syntax::column_names::hide;
+use sightline_passes::walk::WalkNested;
 use sightline_types::error::Error;
 
 use super::node::{Evaluate, NewColumns, Task, keep_columns, split_projection};
 use super::operands::compute_below;
+use super::postpone::postpone_past_sort;
 use super::{FENCE, expr_acts, has_call, has_effects, has_expression, has_node, plan_acts};
 
 pub(super) fn add_rules(rules: &mut Vec<LogicalRule>) {
@@ -65,49 +63,6 @@ impl OptimizerRule for SimplifyOutside {
 
 fn has_exposed_effects(node: &LogicalPlan) -> Result<bool> {
     Ok(Evaluate::of(node).is_none() && has_expression(node, expr_acts)?)
-}
-
-/// Postpones the effects of a query with FETCH … WITH TIES, before its LIMIT becomes a window below the sort.
-pub(crate) fn postpone_past_ties(plan: LogicalPlan) -> Result<LogicalPlan> {
-    fn postpone(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-        if matches!(node, LogicalPlan::Projection(_)) { node.map_children(postpone) } else { postpone_past_sort(node) }
-    }
-    let postponed = plan.transform_up_nested(|node| match &node {
-        LogicalPlan::Limit(limit) if matches!(limit.fetch.as_deref(), Some(Expr::ScalarFunction(call)) if call.name() == WITH_TIES) => {
-            node.map_children(postpone)
-        }
-        _ => Ok(Transformed::no(node)),
-    });
-    postponed.data()
-}
-
-/// Evaluates the items of a select list that act after its ORDER BY, unless they are sort keys.
-fn postpone_past_sort(node: LogicalPlan) -> Result<Transformed<LogicalPlan>> {
-    let LogicalPlan::Sort(sort) = &node else { return Ok(Transformed::no(node)) };
-    let LogicalPlan::Projection(list) = sort.input.as_ref() else { return Ok(Transformed::no(node)) };
-    let keys = sort.expr.iter().flat_map(|key| key.expr.column_refs()).collect::<HashSet<_>>();
-    let (mut below, mut above, mut has_moved) = (Vec::new(), Vec::new(), false);
-    for (item, column) in list.expr.iter().zip(list.schema.columns()) {
-        if keys.contains(&column) || !expr_acts(item) {
-            below.push(item.clone());
-            above.push(Expr::Column(column));
-            continue;
-        }
-        let moved = item.clone().transform_up(|part| {
-            let Expr::Column(_) = part else { return Ok(Transformed::no(part)) };
-            let name = hide("argument", below.len());
-            below.push(part.alias(&name));
-            Ok(Transformed::yes(ident(name)))
-        });
-        above.push(moved?.data.alias_qualified(column.relation, column.name));
-        has_moved = true;
-    }
-    if !has_moved {
-        return Ok(Transformed::no(node));
-    }
-    let input = Arc::new(LogicalPlan::Projection(Projection::try_new(below, list.input.clone())?));
-    let sorted = Arc::new(LogicalPlan::Sort(Sort { input, ..sort.clone() }));
-    Ok(Transformed::yes(LogicalPlan::Projection(Projection::try_new(above, sorted)?)))
 }
 
 fn isolate_node(node: LogicalPlan) -> Result<LogicalPlan> {

@@ -14,6 +14,7 @@ mod exec;
 mod isolate;
 mod node;
 mod operands;
+mod postpone;
 mod program;
 
 use std::sync::Arc;
@@ -25,7 +26,7 @@ use sightline_context::registry::{self, EffectFree, OptimizerRules, Registry};
 use sightline_passes::walk::{Walk, WalkNested};
 
 pub(crate) use self::complete::complete_plan;
-pub(crate) use self::isolate::postpone_past_ties;
+pub(crate) use self::postpone::postpone_effects;
 use crate::refine::NodePlanner;
 
 /// The alias of a WITH query that no condition may be pushed into, if it acts. No user can write it.

@@ -8,6 +8,7 @@
 //! The rows are then [locked](crate::session::row_locks). If another transaction has one of them, the statement waits for it
 //! and runs again on a new snapshot.
 
+mod row_subquery;
 mod target;
 
 use std::sync::Arc;

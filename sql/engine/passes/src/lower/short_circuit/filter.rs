@@ -17,6 +17,7 @@ use datafusion::physical_plan::{
 };
 
 use super::guarded::{Expression, guard_conjuncts, guard_within_conjuncts};
+use crate::optimize::cooperative::Replacement;
 use crate::optimize::eager_and;
 use crate::walk::Walk;
 
@@ -70,13 +71,15 @@ fn replace_predicate(filter: &FilterExec, predicate: Expression) -> Result<Filte
 }
 
 fn guard_filter(node: Plan) -> Result<Transformed<Plan>> {
-    // Not through `downcast_delegate`, by which a filter inside a scan also answers.
-    let Some(filter) = (node.as_ref() as &dyn Any).downcast_ref::<FilterExec>() else {
-        return Ok(Transformed::no(node));
-    };
+    let Some(filter) = node.downcast_ref::<FilterExec>() else { return Ok(Transformed::no(node)) };
     let Some(predicate) = guard_conjuncts(filter.predicate())? else { return Ok(Transformed::no(node)) };
     let guarded = replace_predicate(filter, predicate)?;
-    Ok(Transformed::yes(Arc::new(GuardedFilter { plain: node, guarded })))
+    let guarded: Plan = Arc::new(GuardedFilter { plain: Arc::new(filter.clone()), guarded });
+    if (node.as_ref() as &dyn Any).is::<FilterExec>() {
+        return Ok(Transformed::yes(guarded));
+    }
+    // The downcast has seen through a wrapper. One that runs the filter inside a scan takes no replacement, and needs none.
+    Ok(node.with_new_state(Arc::new(Replacement(guarded))).map_or(Transformed::no(node), Transformed::yes))
 }
 
 /// Runs as `guarded`, but has the properties of `plain`: operators above may rely on the equalities in its condition.

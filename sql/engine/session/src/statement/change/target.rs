@@ -26,6 +26,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
+use super::row_subquery::{may_act, split_subquery};
 use crate::statement::insert::{is_null, is_text_literal};
 use crate::statement::reads::Reads;
 
@@ -177,7 +178,7 @@ impl<'a> Target<'a> {
     pub(super) fn assigned(&self) -> Result<Vec<ColumnId>> {
         let mut assigned = Vec::new();
         for assignment in self.change.assignments.iter().flatten() {
-            for (name, _) in pairs(assignment)? {
+            for (name, _) in pairs(assignment, &|_| false)? {
                 assigned.push(self.table.columns[self.position(&name)?].id);
             }
         }
@@ -190,7 +191,7 @@ impl<'a> Target<'a> {
         let mut whole = vec![false; values.len()];
         let (stored, masked) = self.list_stored(ctx)?;
         for assignment in assignments {
-            for (name, value) in pairs(assignment)? {
+            for (name, value) in pairs(assignment, &|value| may_act(ctx, value))? {
                 let position = self.position(&name)?;
                 let column = &self.table.columns[position];
                 // `SET phone = phone` would store the mask.
@@ -295,7 +296,7 @@ fn known_as(factor: &TableFactor) -> Vec<Ident> {
 }
 
 /// The columns of an assignment with their values.
-fn pairs(assignment: &ast::Assignment) -> Result<Vec<(ObjectName, Expr)>> {
+fn pairs(assignment: &ast::Assignment, may_act: &dyn Fn(&Expr) -> bool) -> Result<Vec<(ObjectName, Expr)>> {
     let names = match &assignment.target {
         AssignmentTarget::ColumnName(name) => return Ok(vec![(name.clone(), assignment.value.clone())]),
         AssignmentTarget::Tuple(names) => names,
@@ -304,7 +305,7 @@ fn pairs(assignment: &ast::Assignment) -> Result<Vec<(ObjectName, Expr)>> {
         Expr::Tuple(values) => values.clone(),
         Expr::Nested(value) => vec![value.as_ref().clone()],
         Expr::Function(function) if is_row(&assignment.value) => row_items(function),
-        Expr::Subquery(query) => of_subquery(query, names.len())?,
+        Expr::Subquery(query) => split_subquery(query, names.len(), may_act)?,
         value if names.len() == 1 && !is_row(value) => vec![value.clone()],
         _ => {
             let text = "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression";
@@ -325,28 +326,6 @@ fn row_items(function: &ast::Function) -> Vec<Expr> {
         _ => None,
     };
     list.args.iter().filter_map(value).collect()
-}
-
-/// `(a, b) = (SELECT x, y …)`: for each column a query of its own.
-fn of_subquery(query: &ast::Query, columns: usize) -> Result<Vec<Expr>> {
-    if let SetExpr::Select(select) = query.body.as_ref() {
-        let starred = |item: &SelectItem| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..));
-        if select.projection.len() != columns && !select.projection.iter().any(starred) {
-            let text = "number of columns does not match number of values";
-            return Err(Error::new(SqlState::SYNTAX_ERROR, text));
-        }
-    }
-    let one = |n: usize| {
-        let names = (0..columns).map(|n| format!("c{n}")).collect::<Vec<_>>().join(", ");
-        let mut outer = parser::query(&format!("SELECT c{n} FROM (SELECT 1) AS s({names})"))?;
-        if let SetExpr::Select(select) = outer.body.as_mut()
-            && let Some(TableFactor::Derived { subquery, .. }) = select.from.first_mut().map(|f| &mut f.relation)
-        {
-            **subquery = query.clone();
-        }
-        Ok(Expr::Subquery(Box::new(outer)))
-    };
-    (0..columns).map(one).collect()
 }
 
 /// Refuses another value than DEFAULT for a column that takes none.
