@@ -49,7 +49,7 @@ fn skip_other_items(query: &mut ast::Query, wanted: usize, may_act: &dyn Fn(&Exp
     }
     for (_, item) in select.projection.iter_mut().enumerate().filter(|(position, _)| *position != wanted) {
         let (value, name) = match item {
-            SelectItem::ExprWithAlias { expr, alias } => (expr, fold(alias).to_string()),
+            SelectItem::ExprWithAlias { expr, alias } => (expr, fold(alias)),
             SelectItem::UnnamedExpr(expr) => {
                 let name = column_name(expr);
                 (expr, name)
