@@ -30,11 +30,11 @@ const SETUP: [&str; 6] = [
     "SELECT cron.schedule('job', '0 0 1 1 *', 'SELECT 1')",
 ];
 
-/// Arguments with which a function succeeds.
+/// Arguments with which a function succeeds. `{job}` is the id of the schedule.
 fn choose_arguments(name: &str) -> &'static str {
     match name {
         "lastval" | "pg_advisory_unlock_all" | "pg_reload_conf" => "",
-        "cron_alter_job" => "(SELECT max(jobid) FROM cron.job), '0 0 2 1 *'",
+        "cron_alter_job" => "{job}, '0 0 2 1 *'",
         "pg_notify" => "'channel', 'text'",
         "set_config" => "'application_name', 'test', false",
         "set_consent" => "'person', 1, 'marketing', true",
@@ -59,6 +59,8 @@ async fn functions_act_only_on_the_rows_that_reach_them() {
         let answer = run(&mut session, statement).await;
         assert!(["CREATE", "INSERT", "SELECT 1"].iter().any(|tag| answer.contains(tag)), "{statement}: {answer}");
     }
+    let jobs = run(&mut session, "SELECT jobid FROM cron.job").await;
+    let (job, _) = jobs.split_once('|').expect("there is a job");
     let ctx = session.context().expect("the session is idle");
     let names = registry::entries::<FunctionFamily>().iter().flat_map(|family| family.names.iter().copied());
     let acts = |name: &&str| registry::bind_function(&ctx, name).is_some_and(|function| has_effects(&function));
@@ -67,7 +69,7 @@ async fn functions_act_only_on_the_rows_that_reach_them() {
         assert!(acting.contains(&known), "{known} is not known to act");
     }
     for name in acting {
-        let condition = format!("num_nulls({name}({})) >= 0", choose_arguments(name));
+        let condition = format!("num_nulls({name}({})) >= 0", choose_arguments(name).replace("{job}", job));
         for (place, expected) in PLACES {
             let query = place.replace("{}", &condition);
             assert_eq!(count_calls(&mut session, &query).await, expected, "{query}");
