@@ -230,6 +230,12 @@ fn rewrite(expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             for key in call.params.order_by.iter_mut().filter(|_| !call.params.distinct) {
                 changed |= by_value(&mut key.expr, schema);
             }
+            // Its keys follow the order's spec, the value and the delimiter. It would sort NULL elements first.
+            if call.func.name() == "ordered_string_agg" {
+                for key in call.params.args.iter_mut().skip(3) {
+                    changed |= by_key(key, schema, is_nested, bytes);
+                }
+            }
             Transformed::new_transformed(Expr::AggregateFunction(call), changed)
         }
         Expr::WindowFunction(mut call) => {
