@@ -46,6 +46,7 @@ use crate::log::Log;
 use crate::metrics::Metrics;
 use crate::mirror::Mirror;
 use crate::objects::cache::CacheCounts;
+use crate::objects::owner::Ownership;
 use crate::objects::traffic::TrafficCounts;
 use crate::objects::{S3Options, S3Url, place};
 use crate::parts::{Deleter, delete_all, deleter};
@@ -179,7 +180,7 @@ impl Engine {
         let parts = match &identity {
             Some(identity) => {
                 let has_parts = listed_parts(&store).next().is_some();
-                open_store(&options, &directory.path, &identity.cluster, &ledger, has_parts).await?
+                open_store(&options, &directory.path, identity, &ledger, has_parts).await?
             }
             None => part_store(&options, &directory, &store).await?,
         };
@@ -603,6 +604,9 @@ impl Engine {
             drop(task.await);
         }
         let cut = self.flusher.cut_log().await;
+        if let Some(owner) = self.find_ownership() {
+            owner.release().await;
+        }
         self.log.stop();
         let joined = tokio::task::spawn_blocking(move || writer.join()).await;
         match joined {
@@ -654,11 +658,16 @@ impl Engine {
         }
     }
 
+    fn find_ownership(&self) -> Option<Arc<Ownership>> {
+        self.parts.bucket.as_ref()?.owner.clone()
+    }
+
     fn start_tasks(&self, deleted: UnboundedReceiver<PartMeta>, wished: Receiver<column_cache::Wish>) {
         let mut background = self.background.lock();
         background.tasks.push(tokio::spawn(self.flusher.clone().run()));
         background.tasks.push(tokio::spawn(delete_all(self.parts.clone(), deleted)));
         background.tasks.extend(self.cluster_parts.clone().map(|parts| tokio::spawn(parts.run())));
+        background.tasks.extend(self.find_ownership().map(|owner| tokio::spawn(owner.defend())));
         background.tasks.push(tokio::spawn(self.columns.clone().run(wished)));
     }
 
@@ -725,6 +734,13 @@ async fn part_store(options: &Options, directory: &Directory, store: &Store) -> 
     if directory.fresh {
         directory.set_format(FORMAT_ALONE)?;
     }
+    let bucket = match bucket {
+        Some(bucket) => {
+            let ownership = Ownership::new(&directory.path, &bucket, NodeId::FIRST.0)?;
+            Some(ownership.acquire(bucket, !listed.is_empty()).await?)
+        }
+        None => None,
+    };
     let swept = match &bucket {
         Some(bucket) => place::sweep(bucket, &listed).await?,
         None => sweep(&directory.path, &listed)?,

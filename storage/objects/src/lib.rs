@@ -5,6 +5,7 @@
 //! 3. A request that fails for a reason that may pass is repeated with back-off for [`S3Options::timeout`]; then [`fault`]
 //!    says what is wrong.
 //! 4. [`place`] makes sure that the parts of a data directory lie where they lay, and that nobody else's lie there.
+//!    [`owner`] keeps copies of the directory away from them.
 //! 5. [`upload`] writes large objects in pieces; [`stale`] gives up what a crash left of them.
 //! 6. [`cache`] keeps what was read on the local disk.
 
@@ -13,6 +14,7 @@ pub mod cache;
 mod credentials;
 pub mod disk;
 mod exchange;
+pub mod owner;
 pub mod place;
 mod request;
 mod stale;
@@ -31,6 +33,7 @@ pub use self::stale::abort_uploads;
 use self::traffic::{Counting, Traffic};
 pub use sightline_types::foreign::s3_failure as fault;
 
+use sightline_macros::boxed;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::secret::Secret;
 
@@ -42,8 +45,6 @@ const CONNECT: Duration = Duration::from_secs(5);
 const BACKOFF: Duration = Duration::from_millis(100);
 /// The longest wait before a request is repeated.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
-/// Repeats of one request, whatever time is left.
-const REPEATS_MAX: usize = 30;
 
 /// How long to wait after a failure before what nobody waits for is tried again: twice as long each time, up to a minute.
 pub fn pause(attempt: u32) -> Duration {
@@ -102,6 +103,8 @@ pub struct Bucket {
     /// Paths in it begin below the prefix.
     pub objects: Arc<dyn ObjectStore>,
     pub traffic: Arc<Traffic>,
+    /// Set if the bucket holds the parts of a running server.
+    pub owner: Option<Arc<owner::Ownership>>,
     s3: Arc<AmazonS3>,
     options: S3Options,
     location: Location,
@@ -133,6 +136,20 @@ impl Location {
     /// The whole key of a path below the prefix.
     fn key(&self, path: &str) -> String {
         if self.prefix.as_ref().is_empty() { path.to_string() } else { format!("{}/{path}", self.prefix) }
+    }
+}
+
+impl Bucket {
+    /// Checks that this server may still delete parts here, or list new ones.
+    ///
+    /// # Errors
+    /// 55000 if another data directory has taken them over; those of the bucket.
+    #[boxed]
+    pub async fn permit_change(&self) -> Result<()> {
+        match &self.owner {
+            Some(owner) => owner.permit_change().await,
+            None => Ok(()),
+        }
     }
 }
 
@@ -169,7 +186,8 @@ fn connect_at(url: &S3Url, options: &S3Options, location: Location) -> Result<Bu
     let traffic = Arc::new(Traffic::default());
     let retry = RetryConfig {
         backoff: BackoffConfig { init_backoff: BACKOFF, max_backoff: BACKOFF_MAX, base: 2.0 },
-        max_retries: REPEATS_MAX,
+        // Only the time counts: the random waits often stay short.
+        max_retries: usize::MAX,
         retry_timeout: options.timeout,
     };
     // With this style the builder uses the endpoint as it is.
@@ -194,7 +212,7 @@ fn connect_at(url: &S3Url, options: &S3Options, location: Location) -> Result<Bu
     } else {
         Arc::new(PrefixStore::new(s3.clone() as Arc<dyn ObjectStore>, location.prefix.clone()))
     };
-    Ok(Bucket { url: url.clone(), objects, traffic, s3, options: options.clone(), location, signed })
+    Ok(Bucket { url: url.clone(), objects, traffic, owner: None, s3, options: options.clone(), location, signed })
 }
 
 /// Requests have no overall time limit: [`Counting`] ends those that stall.

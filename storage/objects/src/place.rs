@@ -202,7 +202,7 @@ fn foreign(bucket: &Bucket) -> Error {
 }
 
 /// Why a start cannot use the bucket.
-fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
+pub(super) fn unusable(bucket: &Bucket, e: &object_store::Error) -> Error {
     let at = bucket.options.endpoint.clone().unwrap_or_else(|| format!("Amazon S3, region {}", bucket.options.region));
     let Some(fault) = Fault::of(e) else {
         return Error::new(SqlState::IO_ERROR, format!("cannot use {} at {at}: {e}", bucket.url));
@@ -256,6 +256,9 @@ pub async fn sweep(bucket: &Bucket, listed: &HashSet<String>) -> Result<usize> {
 /// 58030 from the store; some objects may be left.
 #[boxed]
 pub async fn delete_objects(objects: &dyn ObjectStore, bucket: Option<&Bucket>, paths: &[String]) -> Result<()> {
+    if let Some(bucket) = bucket.filter(|_| !paths.is_empty()) {
+        bucket.permit_change().await?;
+    }
     let locations = paths.iter().map(|path| Ok(ObjectPath::parse(path)?)).collect::<Vec<_>>();
     let mut deleted = objects.delete_stream(futures::stream::iter(locations).boxed());
     while let Some(result) = deleted.next().await {

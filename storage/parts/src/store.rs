@@ -152,12 +152,16 @@ impl PartStore {
         self.memory.as_ref()
     }
 
-    /// Returns when the named objects are durable: a local file and all directories above it are synced.
+    /// Returns when the named objects are durable: a local file and all directories above it are synced, and a
+    /// bucket is still ours.
     ///
     /// # Errors
-    /// 58030 or 53100 from the disk.
+    /// 58030 or 53100 from the disk; 55000 if another data directory has taken over the bucket.
     #[boxed]
     pub async fn sync(&self, paths: Vec<String>) -> Result<()> {
+        if let Some(bucket) = self.bucket.as_ref().filter(|_| !paths.is_empty()) {
+            return bucket.permit_change().await;
+        }
         let Some(root) = self.local_root.clone() else { return Ok(()) };
         let work = move || sync_files(&root, &paths);
         tokio::task::spawn_blocking(work).await.map_err(|e| Error::internal("sync of parts failed").source(e))?

@@ -16,7 +16,7 @@ pub use agreement::{
 };
 pub use homes::{Holders, Home, Homes, Phase, Tenure};
 pub use identity::Identity;
-pub use offline::{Joining, initialize};
+pub use offline::{Joining, initialize, take_over_parts};
 pub use recovery::{Recovery, RecoveryOptions, recover_alone};
 pub use replica::Replica;
 pub use status::{ClusterStatus, GroupStatus, NodeStatus, ReplicaStatus};

@@ -15,7 +15,8 @@ use crate::failpoint;
 use crate::format::entry::{MEMBERS, decode_data};
 use crate::ids::{GroupId, Index, META_GROUP};
 use crate::kv::raft::TERM;
-use crate::objects::place::directory_id;
+use crate::objects::owner::Ownership;
+use crate::objects::place::{self, directory_id};
 use crate::store::Store;
 
 /// Enough for stores that are only created or read.
@@ -42,6 +43,31 @@ pub async fn initialize(options: Options, clock: Arc<dyn Clock>) -> Result<Ident
         refusal(format!("data directory \"{}\" is in a cluster already", options.data_dir.display()))
             .hint("Start it with: sightline serve --peer-listen ADDRESS")
     })
+}
+
+/// Lets a stopped directory use its bucket, although another copy of it has done so since. Returns false without a bucket.
+///
+/// # Errors
+/// 55006 if that copy is running, or another process has this one; 55000 if the bucket is not the directory's.
+#[boxed]
+pub async fn take_over_parts(options: Options) -> Result<bool> {
+    if directory_id(&options.data_dir)?.is_none() {
+        return Err(refusal(format!("\"{}\" is not a data directory", options.data_dir.display())));
+    }
+    let directory = Directory::open(&options.data_dir)?;
+    let node = read_identity(&directory)?.map_or(NodeId::FIRST, |identity| identity.node);
+    match open_ownership(&Options { data_dir: directory.path.clone(), ..options }, node).await? {
+        Some(ownership) => ownership.take_over().await.map(|()| true),
+        None => Ok(false),
+    }
+}
+
+/// None without a bucket.
+pub(super) async fn open_ownership(options: &Options, node: NodeId) -> Result<Option<Ownership>> {
+    let Some((url, s3)) = &options.parts else { return Ok(None) };
+    let bucket = place::locate(&options.data_dir, url, s3).await?;
+    place::settle(&options.data_dir, Some(&bucket), true).await?;
+    Ownership::new(&options.data_dir, &bucket, node.0).map(Some)
 }
 
 /// An empty directory that is about to join a cluster. It holds the directory's lock, and its methods block.

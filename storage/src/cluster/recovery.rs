@@ -8,7 +8,7 @@ use std::sync::Arc;
 use sightline_macros::boxed;
 use sightline_parts::integrity::resume_crc;
 
-use super::offline::{SMALL_MEMORY, commit_alone, convert, members_entry, read_identity, refusal};
+use super::offline::{SMALL_MEMORY, commit_alone, convert, members_entry, open_ownership, read_identity, refusal};
 use super::{
     ClusterChange, GroupWrite, HardState, Identity, LogEntry, NodeDef, NodeId, NodeState, StoredGroup, all_groups,
 };
@@ -77,11 +77,24 @@ impl Survivor {
 /// the directories are lost, and entries that they hold become committed even if they never were.
 ///
 /// # Errors
-/// 55000, before any change, if a directory is not of this cluster or a tenant is in none of them; those of opening a store.
+/// 55000, before any change, if a directory is not of this cluster or a tenant is in none of them; 55006 if another node is
+/// using the bucket; those of opening a store.
 #[boxed]
 pub async fn recover_alone(options: Options, recovery: RecoveryOptions, clock: Arc<dyn Clock>) -> Result<Recovery> {
+    let ownership = match Identity::read(&options.data_dir)? {
+        Some(identity) => open_ownership(&options, identity.node).await?,
+        None => None,
+    };
+    if let Some(ownership) = &ownership {
+        ownership.check_others_stopped().await?;
+    }
     let work = move || recover(&options, &recovery, clock.now_us());
-    tokio::task::spawn_blocking(work).await.map_err(|e| Error::internal("the recovery failed").source(e))?
+    let recovered = tokio::task::spawn_blocking(work).await;
+    let recovered = recovered.map_err(|e| Error::internal("the recovery failed").source(e))??;
+    if let Some(ownership) = &ownership {
+        ownership.remove_others().await?;
+    }
+    Ok(recovered)
 }
 
 fn recover(options: &Options, recovery: &RecoveryOptions, now_us: i64) -> Result<Recovery> {

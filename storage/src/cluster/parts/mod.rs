@@ -25,9 +25,11 @@ pub use sightline_parts::cluster::name::PartId;
 
 pub(crate) use self::prepare::PartSharing;
 use super::{NodeId, run_blocking};
+use crate::cluster::Identity;
 use crate::engine::Options;
 use crate::error::Result;
 use crate::local::LocalLog;
+use crate::objects::owner::Ownership;
 use crate::objects::place;
 use crate::published::Published;
 use crate::table::PartStore;
@@ -85,12 +87,15 @@ impl ClusterParts {
 pub(crate) async fn open_store(
     options: &Options,
     directory: &Path,
-    cluster: &str,
+    identity: &Identity,
     ledger: &Arc<Ledger>,
     has_parts: bool,
 ) -> Result<PartStore> {
-    let mut store = match place::settle_member(directory, options.parts.as_ref(), cluster, has_parts).await? {
-        Some(bucket) => PartStore::cached(bucket, directory, options.part_cache_bytes)?,
+    let mut store = match place::settle_member(directory, options.parts.as_ref(), &identity.cluster, has_parts).await? {
+        Some(bucket) => {
+            let ownership = Ownership::new(directory, &bucket, identity.node.0)?;
+            PartStore::cached(ownership.acquire(bucket, has_parts).await?, directory, options.part_cache_bytes)?
+        }
         None => {
             let root = directory.to_path_buf();
             run_blocking(move || files::remove_leftovers(&root)).await?;
