@@ -4,7 +4,7 @@
 use crate::audit::AuditBatch;
 use crate::cluster::{
     ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL,
-    PRIVACY_LEVEL, Premise, SOURCES_LEVEL, Tenure,
+    PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -241,6 +241,7 @@ impl Op {
     pub fn level(&self) -> u32 {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
+            Op::CreateTable(table) | Op::PutTable(table) if hashes_extension_type(table) => SAFEGUARDS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
@@ -266,6 +267,15 @@ impl Op {
             _ => 1,
         }
     }
+}
+
+fn hashes_extension_type(table: &TableDef) -> bool {
+    table.partition_by.iter().any(|expr| match expr {
+        crate::catalog::PartitionExpr::Hash(id, _) => {
+            table.column_by_id(*id).is_some_and(|c| c.ty.contains_extension())
+        }
+        _ => false,
+    })
 }
 
 /// The feature level of the first nodes that could decode an object of a kind.

@@ -10,6 +10,7 @@
 //! | `tmp/` | what statements spill; emptied by each start |
 //! | `cold/` | parts, Parquet, unless they lie in a bucket |
 //! | `PARTS` | where parts lie, and the directory's own name (`objects/place.rs`) |
+//! | `OWNER` | with a bucket: the tokens that tell the directory from its copies (`objects/owner.rs`) |
 //! | `cache/` | what was read of parts in a bucket |
 //! | `checksums/` | the checksums of parts that have none of their own (`integrity/cache.rs`) |
 //! | `damaged/` | copies of parts that were replaced (`integrity/quarantine.rs`) |
@@ -49,14 +50,18 @@ pub(crate) const FORMAT_PRIVACY: u32 = 9;
 pub(crate) const FORMAT_ERASURE: u32 = 10;
 /// The format with WeChat and push channels.
 pub(crate) const FORMAT_GATEWAYS: u32 = 11;
-const FORMAT_VERSION: u32 = FORMAT_GATEWAYS;
+/// The format with suppressed addresses and revocable links.
+pub(crate) const FORMAT_SAFEGUARDS: u32 = 12;
+const FORMAT_VERSION: u32 = FORMAT_SAFEGUARDS;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
-const OURS: [&str; 18] = [
+const OURS: [&str; 20] = [
     "LOCK",
     "FORMAT.new",
     "PARTS",
     "PARTS.new",
+    "OWNER",
+    "OWNER.new",
     "CLUSTER",
     "CLUSTER.new",
     "secret.key",

@@ -9,6 +9,8 @@ VALUES = {
     "smallint": "n",
     "integer": "n - 20",
     "bigint": "n * 5000000000",
+    "citext": "CASE WHEN n % 2 = 0 THEN 'Name' ELSE 'nAME' END || n / 2",
+    "inet": "'10.0.0.' || n",
     "real": "n / 4.0 - 2",
     "float8": "n / 4.0 - 2",
     "numeric": "n / 4.0",

@@ -5,6 +5,7 @@
 //! bytes modulo the number of buckets: it is on disk, so neither may ever change.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::compute::cast;
@@ -17,6 +18,7 @@ use arrow::util::display::{ArrayFormatter, FormatOptions};
 use sightline_catalog::{PartitionExpr, TableDef};
 use sightline_numeric::bytes;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
@@ -245,6 +247,10 @@ impl Expr {
                 Ok(integer_labels(buckets, |bucket| unit.print(bucket)))
             }
             Kind::Hash(buckets) => {
+                let column = &match ExtensionType::from_arrow(column.data_type()) {
+                    Some(ty) => Arc::new(ty.comparison_keys(column.as_ref())?) as ArrayRef,
+                    None => column.clone(),
+                };
                 let bucket = |row: usize| -> Result<Option<i64>> {
                     let hash = canonical_bytes(column, row)?.map(|b| hash_bytes(&b));
                     Ok(hash.map(|h| (h % u64::from(*buckets)) as i64))
@@ -391,7 +397,7 @@ pub fn hash_bytes(bytes: &[u8]) -> u64 {
 /// What is hashed of a value, so that equal values of related types fall together: integers, dates and times as 8 bytes
 /// little endian; floats as a double, with one zero and one NaN; numeric as 32 bytes little endian without trailing
 /// zeros, then the scale; intervals as 16 bytes of nanoseconds, a month of 30 days; strings, bytea and uuid as they are.
-/// None for NULL.
+/// An extension type comes as its comparison keys. None for NULL.
 fn canonical_bytes(column: &ArrayRef, row: usize) -> Result<Option<Vec<u8>>> {
     if column.is_null(row) {
         return Ok(None);

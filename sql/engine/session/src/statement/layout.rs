@@ -7,6 +7,7 @@ use sightline_syntax::parser::definition::parse_exprs;
 use sightline_syntax::words::fold;
 use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType::{Cidr, Citext, Inet};
 use sightline_types::ids::ColumnId;
 use sightline_types::sql_type::SqlType;
 
@@ -143,7 +144,8 @@ fn partition_function(table: &TableDef, function: &ast::Function) -> Result<Part
         }
         ("hash", [ast::Expr::Identifier(c), count]) => {
             let (id, ty) = column(table, c)?;
-            if matches!(ty, SqlType::Array(_)) || ty.contains_extension() {
+            let has_key = matches!(ty.base(), SqlType::Extension(Citext | Inet | Cidr, _));
+            if matches!(ty, SqlType::Array(_)) || ty.contains_extension() && !has_key {
                 return Err(Error::unsupported(format!("cannot partition by the hash of type {ty}"))
                     .hint("Hash a generated column of another type."));
             }
