@@ -104,7 +104,7 @@ impl Function {
     }
 
     /// It is called for what it does.
-    const fn volatile(mut self) -> Function {
+    pub const fn volatile(mut self) -> Function {
         self.volatile = true;
         self
     }
