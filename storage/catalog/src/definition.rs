@@ -11,7 +11,8 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 use crate::level::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL, SOURCES_LEVEL,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL, SAFEGUARDS_LEVEL,
+    SOURCES_LEVEL,
 };
 
 /// The kind of an API key. Its subject is the role.
@@ -59,6 +60,9 @@ const LEVEL_7_KINDS: [&str; 6] =
 /// The kinds that level 8 adds.
 const LEVEL_8_KINDS: [&str; 2] = ["key rotation", "master key"];
 
+/// The kinds that level 12 adds.
+const LEVEL_12_KINDS: &[&str] = &["dead letter origins"];
+
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Definition {
@@ -89,6 +93,7 @@ impl Definition {
             kind if LEVEL_6_KINDS.contains(&kind) => CONSOLE_LEVEL,
             kind if LEVEL_7_KINDS.contains(&kind) => SOURCES_LEVEL,
             kind if LEVEL_8_KINDS.contains(&kind) => ENCRYPTION_LEVEL,
+            kind if LEVEL_12_KINDS.contains(&kind) => SAFEGUARDS_LEVEL,
             _ => PRIVACY_LEVEL,
         }
     }

@@ -10,7 +10,7 @@ use sightline_context::derived::list_bypassed_tables;
 use sightline_context::masking::ColumnRules;
 use sightline_context::protect::policy::{Policy, RowSecurity, has_bypass};
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::resolve::is_temporary;
 use sightline_context::settings::find_audit_retention_us;
 use sightline_context::stored::decode_value;
@@ -25,7 +25,8 @@ use sightline_types::keywords::{quote_ident, quote_qualified};
 
 use crate::log::may_read;
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15271\tsys\tcompliance_findings\tv
     severity:text     `high`, `medium` or `low`.
     finding:text      The name of the [check](audit.md#compliance-report), such as `no_backup`.

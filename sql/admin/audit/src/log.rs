@@ -9,7 +9,7 @@ use sightline_context::catalog::internal::scan_internal;
 use sightline_context::identity::Identity;
 use sightline_context::login::Scope;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_functions::error::to_datafusion;
 use sightline_storage::audit::AUDIT_TABLE;
 
@@ -42,7 +42,8 @@ const SHAPE: &str = "15270\tsys\taudit_log\tv
                            takes over half a second to send.
     hash:text              The hexadecimal SHA-256 that [links](audit.md#verification) the event to the previous one.";
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     SHAPE,
     |_, relation| relation.of([]),
     "The hash-chained audit log. For superusers, the tenant's owner and members of `sl_read_audit`.",

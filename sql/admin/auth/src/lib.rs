@@ -15,7 +15,7 @@ pub mod sessions;
 pub mod tokens;
 mod totp;
 
-use sightline_context::registry::Registry;
+use sightline_context::registry::{Exposure, Registry};
 use sightline_context::stored::StoredKind;
 
 pub use self::realm::{Proof, Realm, report_login};
@@ -24,7 +24,7 @@ pub use self::realm::{Proof, Realm, report_login};
 pub fn register(registry: &mut Registry) {
     crypto::install();
     credentials::register(registry);
-    sightline_system::functions::register_in_sys(registry, delegated::FUNCTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, delegated::FUNCTIONS);
     registry.add(delegated::DESCRIPTIONS);
     registry.add(StoredKind::of::<keys::restored::Route>());
     registry.add(StoredKind::of::<tokens::StoredKey>());

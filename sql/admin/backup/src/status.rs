@@ -13,7 +13,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::database::Database;
 use sightline_context::progress::StatementProgress;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_types::error::{Result, SqlState};
 use sightline_types::ids::TenantId;
 
@@ -21,7 +21,8 @@ use crate::destination::{Backups, Destination};
 use crate::progress::list_operations;
 use crate::remote::fetch_status;
 
-pub(crate) const BACKUPS: SystemRelation = SystemRelation::new(
+pub(crate) const BACKUPS: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15200\tsys\tbackups\tv
     tenant:name                 The tenant that is backed up.
     location:text               The folder or S3 URL of the backup.

@@ -4,12 +4,13 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_types::error::Result;
 
 use crate::stored::{Change, StoredSettings, Version, redact_value};
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15330\tsys\tconfig_history\tv
     version:int8            The number that ALTER SYSTEM RESTORE VERSION takes.
     changed_at:timestamptz  When the version was stored.

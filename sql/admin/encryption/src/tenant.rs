@@ -7,7 +7,7 @@ use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::stored::Stored;
 use sightline_session::statement::{change_meta, require_level};
 use sightline_storage::catalog::TenantDef;
@@ -16,7 +16,8 @@ use sightline_storage::encryption::{ROTATION_KIND, find_generation};
 use sightline_storage::table::PartMeta;
 use sightline_types::error::{Error, Result, SqlState};
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15900\tsys\tencryption\tv
     tenant:name             The tenant's name.
     enabled:bool            Whether the node that answers has `encryption` set.

@@ -7,13 +7,14 @@ use sightline_backup::list_retentions;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::database::Database;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_types::error::Result;
 
 use crate::ledger::{Entry, Progress, Stage, list_pending};
 use crate::worker::{Activity, Job};
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15910\tsys\terasures\tv
     erasure_id:int8                The number that ERASE returned.
     entity:text                    The qualified name of the entity or table, as it was then.

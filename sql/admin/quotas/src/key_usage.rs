@@ -12,7 +12,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::digest::identity;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_context::stored::encode_value;
 use sightline_functions::error::to_datafusion;
 use sightline_storage::command::Op;
@@ -40,7 +40,8 @@ const TABLE: InternalTable = InternalTable {
 };
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
         "15236\tsys\tkey_usage\tv
         hour:timestamptz       The start of the hour.
         role:name              The login role.

@@ -12,7 +12,7 @@ use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_functions::error::to_datafusion;
 use sightline_storage::catalog::RoleDef;
 use sightline_types::error::Result;
@@ -40,7 +40,8 @@ pub(crate) const TENANT_STATEMENTS_TABLE: InternalTable =
     InternalTable { oid: 15241, name: TENANT_STATEMENTS, columns: || list_columns(TENANT_STATEMENTS), retention: None };
 
 const RELATIONS: [SystemRelation; 6] = [
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15230\tsys\tquotas\tv
         name:name      The quota's name.
         keyed_by:text  Who shares a budget: `tenant`, `role`, `user`, `key` or `claim 'name'`.
@@ -52,7 +53,8 @@ const RELATIONS: [SystemRelation; 6] = [
         build_quotas,
         "One row for each limit of each [quota](quotas.md). Time is in seconds.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15231\tsys\tquota_usage\tv
         quota:name                  The quota's name.
         key:name                    The holder of the budget.
@@ -65,7 +67,8 @@ const RELATIONS: [SystemRelation; 6] = [
         build_quota_usage,
         "How much of each budget of this database is used now. `key` is the database, role, API key or value of a claim that has the budget.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15232\tsys\tusage\tv
         hour:timestamptz           The start of the hour.
         role:name                  The login role; NULL in the row for storage.
@@ -80,7 +83,8 @@ const RELATIONS: [SystemRelation; 6] = [
         build_usage,
         "What each login role has [used](quotas.md#usage) in each hour. Storage is in rows without a role.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15233\tsys\tusage_statements\tv
         month:text          The month in UTC, as `YYYY-MM`.
         metric:text         A [metric](quotas.md#metrics), or `storage`.
@@ -92,7 +96,8 @@ const RELATIONS: [SystemRelation; 6] = [
         build_statements,
         "The [monthly statements](quotas.md#prices-and-statements) of this database.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15234\tsys\ttenant_statements\tv
         tenant_id:oid       The tenant's OID.
         tenant:name         The tenant's name. The row outlives the tenant.
@@ -105,7 +110,8 @@ const RELATIONS: [SystemRelation; 6] = [
         |_, relation| relation.of([]),
         "The closed monthly statements of all databases, for a superuser in the database `sightline`.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15235\tsys\tprices\tv
         tenant:name         The tenant that is charged.
         metric:text         A [metric](quotas.md#metrics), or `storage`.

@@ -4,7 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects::role_name;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_lifecycle::statement::trigger_shown;
 use sightline_lifecycle::system::number;
 use sightline_lifecycle::system::objects::{last_run, listed, next_run, show_message};
@@ -13,8 +13,12 @@ use sightline_types::object_kind::ObjectKind;
 
 use crate::stored::{ModelColumn, ModelState, has_parameters};
 
-pub(crate) const RELATIONS: &[SystemRelation] =
-    &[SystemRelation::new(SHAPE, build, "Models, with their features and their current version.")];
+pub(crate) const RELATIONS: &[SystemRelation] = &[SystemRelation::declare(
+    Exposure::Objects(&[ObjectKind::Model], &["last_error"]),
+    SHAPE,
+    build,
+    "Models, with their features and their current version.",
+)];
 
 const SHAPE: &str = "15460\tsys\tmodels\tv
     model_id:oid             The model's OID.

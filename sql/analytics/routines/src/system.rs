@@ -4,7 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::objects;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::routine::Routine;
 use sightline_system::routines::{format_arguments, format_definition, format_result};
 use sightline_types::error::Result;
@@ -22,8 +22,12 @@ const SHAPE: &str = "15450\tsys\tfunctions\tv
     comment:text      Its comment, or NULL.
     definition:text   The CREATE statement.";
 
-pub(crate) const FUNCTIONS: SystemRelation =
-    SystemRelation::new(SHAPE, build, "User-defined functions and aggregates, with the statements that create them.");
+pub(crate) const FUNCTIONS: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
+    SHAPE,
+    build,
+    "User-defined functions and aggregates, with the statements that create them.",
+);
 
 fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let catalog = &ctx.snapshot.catalog;

@@ -1,11 +1,14 @@
-//! Who may read what a segment, materialized view, model or alert has computed from protected tables.
+//! Who may read what an object has computed from protected tables, or has copied from them into errors and dead letters.
 //!
 //! Such an object runs as its owner, so its rows may hold what a row policy or mask hides from another role. The check is made
 //! at each read, since a policy may be newer than the rows. Row policies refuse a whole object, and masks single columns.
 
 mod columns;
+mod dead_letters;
+mod exposure;
 mod former;
 mod job_errors;
+mod mentions;
 
 use std::collections::HashSet;
 
@@ -18,6 +21,9 @@ use sightline_types::privileges::privilege;
 use self::columns::Inspector;
 pub(crate) use self::columns::plan_refusals;
 pub use self::columns::{Derivation, DerivationTracer, Origins};
+use self::dead_letters::check_letters;
+pub use self::dead_letters::record_dropped_senders;
+pub use self::exposure::{Exposure, FunctionExposure};
 pub use self::former::record_former_lineage;
 use crate::identity::Identity;
 use crate::masking::{has_masks, list_own_masked};
@@ -29,10 +35,9 @@ use crate::query::QueryContext;
 
 /// Whether an object waives the policies and masks of its inputs.
 pub fn is_published(catalog: &TenantCatalog, def: &ObjectDef) -> bool {
-    let is_static = catalog.table(def.table()).is_some_and(|table| table.kind == TableKind::StaticSegment);
     // Most objects have no such option, and loading one parses its clauses.
     let stored = catalog.object(def.id).filter(|stored| stored.clauses.contains("policies"));
-    is_static || stored.is_some_and(|stored| Object::load(stored).is_ok_and(|object| object.says("policies", "owner")))
+    stored.is_some_and(|stored| Object::load(stored).is_ok_and(|object| object.says("policies", "owner")))
 }
 
 /// Whether the row policies of an object's inputs do not bind its readers.
@@ -46,12 +51,26 @@ pub fn list_inputs<'a>(
     oids: &[u32],
     stops: impl Fn(&ObjectDef) -> bool,
 ) -> Vec<&'a TableDef> {
-    collect_inputs(catalog, oids, |object| if stops(object) { Vec::new() } else { object.reads.clone() })
+    collect_inputs(
+        catalog,
+        oids,
+        Sources::Named,
+        |object| if stops(object) { Vec::new() } else { object.reads.clone() },
+    )
+}
+
+/// Which sources of views and routines count.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sources {
+    Named,
+    /// Also the tables behind system relations and functions.
+    Exposed,
 }
 
 fn collect_inputs<'a>(
     catalog: &'a TenantCatalog,
     oids: &[u32],
+    sources: Sources,
     list_reads: impl Fn(&ObjectDef) -> Vec<u32>,
 ) -> Vec<&'a TableDef> {
     let (mut pending, mut seen, mut tables) = (oids.to_vec(), HashSet::new(), Vec::new());
@@ -61,10 +80,22 @@ fn collect_inputs<'a>(
         }
         tables.extend(catalog.table(TableId(oid)).map(|table| &**table));
         pending.extend(catalog.find_parent(TableId(oid)).map(|parent| parent.0));
+        pending
+            .extend(catalog.table(TableId(oid)).iter().flat_map(|t| dead_letters::list_origins(catalog, t, |_| true)));
         match (catalog.object(ObjectId(oid)), catalog.view(ViewId(oid))) {
             (Some(object), _) => pending.extend(list_reads(object)),
-            (None, Some(view)) => pending.extend(&view.depends_on),
-            (None, None) => pending.extend(crate::routine::list_possible_reads(catalog, oid)),
+            (None, Some(view)) => {
+                pending.extend(&view.depends_on);
+                if sources == Sources::Exposed {
+                    pending.extend(exposure::list_exposed(catalog, &view.query, &view.search_path));
+                }
+            }
+            (None, None) => {
+                pending.extend(crate::routine::list_possible_reads(catalog, oid));
+                if sources == Sources::Exposed {
+                    pending.extend(exposure::list_exposed_by_routine(catalog, oid));
+                }
+            }
         }
     }
     tables
@@ -95,12 +126,41 @@ fn list_all_inputs<'a>(
     stops: fn(&TenantCatalog, &ObjectDef) -> bool,
 ) -> Vec<&'a TableDef> {
     let catalog = &ctx.snapshot.catalog;
-    let list_reads = |object: &ObjectDef| [object.reads.clone(), former::list_former_tables(ctx, object)].concat();
-    collect_inputs(
-        catalog,
-        &list_reads(def),
-        |object| if stops(catalog, object) { Vec::new() } else { list_reads(object) },
-    )
+    let indirect = exposure::list_indirect_reads(catalog, def);
+    let mut tables =
+        list_tables_behind(ctx, &[def.reads.clone(), indirect, former::list_former_tables(ctx, def)].concat(), stops);
+    // A relation that shows any table also shows this one.
+    tables.retain(|table| table.id != def.table());
+    tables
+}
+
+/// All tables whose values these OIDs may hold, in rows or in errors. It does not look below an object that `stops`.
+fn list_tables_behind<'a>(
+    ctx: &'a QueryContext,
+    oids: &[u32],
+    stops: fn(&TenantCatalog, &ObjectDef) -> bool,
+) -> Vec<&'a TableDef> {
+    let catalog = &ctx.snapshot.catalog;
+    collect_inputs(catalog, oids, Sources::Exposed, |object| match stops(catalog, object) {
+        true => job_errors::list_quoted(catalog, object),
+        false => [exposure::list_sources(catalog, object), former::list_former_tables(ctx, object)].concat(),
+    })
+}
+
+/// Finds a table behind these OIDs of which a policy, mask or class hides something from the reader. Row policies count only if
+/// the reader `is_filtered`.
+fn find_hidden_source<'a>(
+    ctx: &'a QueryContext,
+    oids: &[u32],
+    reader: &Identity,
+    is_filtered: bool,
+) -> Option<&'a TableDef> {
+    let is_private = |table: &TableDef| !matches!(TablePrivacy::find(ctx, table.id, &[reader]), Ok(None));
+    let mut unpublished = list_tables_behind(ctx, oids, is_published).into_iter();
+    unpublished.find(|table| is_private(table) || !list_own_masked(ctx, table, reader).is_empty()).or_else(|| {
+        let mut tables = is_filtered.then(|| list_tables_behind(ctx, oids, replaces_row_policies))?.into_iter();
+        tables.find(|table| policy::is_active(ctx, table, reader))
+    })
 }
 
 /// Refuses an object that is computed from a table whose privacy policy binds one of the readers.
@@ -121,15 +181,22 @@ pub(crate) fn check_private_inputs(ctx: &QueryContext, def: &ObjectDef, readers:
     Ok(())
 }
 
-/// Refuses the rows of a segment, materialized view, model or alert if they may reveal what is hidden from one of the readers, whichever
-/// columns are read. Any other OID passes.
+/// Refuses the rows of a segment, materialized view, model, alert, campaign or table of dead letters if they may reveal what is hidden
+/// from one of the readers, whichever columns are read. Any other OID passes.
 ///
 /// # Errors
 /// 42501.
 pub fn check_readable(ctx: &QueryContext, oid: u32, readers: &Readers) -> Result<()> {
     let is_derived = |kind: ObjectKind| kind.is_refreshed() || matches!(kind, ObjectKind::Alert | ObjectKind::Campaign);
-    let found = may_protect(ctx).then(|| ctx.snapshot.catalog.object(ObjectId(oid))).flatten();
-    let Some(def) = found.filter(|def| is_derived(def.kind)) else { return Ok(()) };
+    if !may_protect(ctx) {
+        return Ok(());
+    }
+    if let Some(table) = ctx.snapshot.catalog.table(TableId(oid)) {
+        check_letters(ctx, table, &readers.list_filtered(), &readers.list_masked())?;
+    }
+    let Some(def) = ctx.snapshot.catalog.object(ObjectId(oid)).filter(|def| is_derived(def.kind)) else {
+        return Ok(());
+    };
     check_private_inputs(ctx, def, &readers.list_masked())?;
     let mut filtered = readers.list_filtered().into_iter().filter(|reader| !policy::is_owner(reader, def.owner));
     if !replaces_row_policies(&ctx.snapshot.catalog, def)
@@ -164,7 +231,10 @@ pub fn check_session(ctx: &QueryContext, oid: u32) -> Result<()> {
 /// 42501.
 pub fn check_history(ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
     check_session(ctx, def.id.0)?;
-    if let Some(table) = job_errors::find_quotable_table(ctx, def)? {
+    // The history of a channel has only its tests. What its senders do shows in its last error.
+    if def.kind != ObjectKind::Channel
+        && let Some(table) = find_quotable_table(ctx, def)
+    {
         let text = format!("permission denied for the history of {} {}", def.kind.noun(), def.name);
         return Err(privilege(&text).detail(format!("Its errors may quote hidden rows of \"{}\".", table.name)));
     }
@@ -181,9 +251,21 @@ pub fn check_history(ctx: &QueryContext, def: &ObjectDef) -> Result<()> {
     }
 }
 
+/// Finds a table that is protected from the session's role, and that the statements of another role's object may read or write.
+fn find_quotable_table<'a>(ctx: &'a QueryContext, def: &ObjectDef) -> Option<&'a TableDef> {
+    if !may_protect(ctx) || policy::is_owner(&ctx.identity, def.owner) {
+        return None;
+    }
+    let quoted = job_errors::list_quoted(&ctx.snapshot.catalog, def);
+    list_tables_behind(ctx, &quoted, |_, _| false).into_iter().find(|table| is_protected(ctx, table))
+}
+
 /// Returns an object's error, or the reason for its pause, unless it may quote a row that is hidden from the session's role.
 pub fn filter_message(ctx: &QueryContext, def: &ObjectDef, message: Option<String>) -> Option<String> {
-    message.filter(|_| check_history(ctx, def).is_ok())
+    message.filter(|_| match def.kind {
+        ObjectKind::Channel => find_quotable_table(ctx, def).is_none(),
+        _ => check_history(ctx, def).is_ok(),
+    })
 }
 
 /// Returns the reason for an object's pause, which may quote its last error, through [`filter_message`].
@@ -194,7 +276,12 @@ pub fn show_pause_reason(ctx: &QueryContext, def: &ObjectDef) -> Option<String> 
 fn has_masked_input(ctx: &QueryContext, def: &ObjectDef) -> bool {
     let catalog = &ctx.snapshot.catalog;
     let stops = |object: &ObjectDef| has_masks(catalog, object.id.0) || is_published(catalog, object);
-    !policy::is_owner(&ctx.identity, def.owner)
+    if policy::is_owner(&ctx.identity, def.owner) {
+        return false;
+    }
+    // Its query never changes, and its history holds only keys, which `check_history` has found open.
+    let is_static = catalog.table(def.table()).is_some_and(|table| table.kind == TableKind::StaticSegment);
+    !is_static
         && list_inputs(catalog, &[def.id.0], stops).iter().any(|t| !list_own_masked(ctx, t, &ctx.identity).is_empty())
 }
 

@@ -8,7 +8,7 @@ use datafusion::logical_expr::ScalarUDF;
 use serde::{Deserialize, Serialize};
 use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_syntax::parser::object::literal;
-use sightline_types::error::{Error, Result};
+use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ColumnId;
 use sightline_types::privileges::privilege;
 
@@ -229,6 +229,19 @@ pub fn refuse_masked(table: &TableDef, column: ColumnId, action: &str) -> Error 
     let name = table.column_by_id(column).map_or("", |column| &column.name);
     privilege(&format!("permission denied to {action} column \"{name}\" of table \"{}\"", table.name))
         .detail("The role sees this column masked.")
+}
+
+/// Removes the text from the error of an expression that a table computes of a written row, if the session sees a column masked.
+/// The row may have its stored value.
+pub fn conceal_error(ctx: &QueryContext, table: &TableDef, error: Error) -> Error {
+    let code = error.code();
+    // Violated constraints and policies leave out such values themselves; limits and cancellations have none.
+    let is_safe = code == SqlState::INSUFFICIENT_PRIVILEGE || ["23", "40", "53", "57"].contains(&&code.as_str()[..2]);
+    if is_safe || list_own_masked(ctx, table, &ctx.identity).is_empty() {
+        return error;
+    }
+    Error::new(code, format!("an expression of table \"{}\" failed", table.name))
+        .detail("The cause is not shown, because it may contain a masked value.")
 }
 
 /// Refuses a change of a table by a role that may not read all of its classes. A new generated column, check or index

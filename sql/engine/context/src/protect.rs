@@ -101,6 +101,7 @@ pub fn is_protected(ctx: &QueryContext, table: &TableDef) -> bool {
     policy::is_active(ctx, table, &ctx.identity)
         || !list_masked(ctx, table, &ctx.identity).is_empty()
         || privacy::check_unbound(ctx, table.id).is_err()
+        || crate::derived::check_session(ctx, table.id.0).is_err()
 }
 
 /// The conditions that an existing row must meet for all `commands` and all readers.

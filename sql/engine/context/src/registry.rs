@@ -24,6 +24,7 @@ use sqlparser::ast;
 
 use crate::catalog::Build;
 use crate::database::Database;
+pub use crate::derived::Exposure;
 use crate::query::QueryContext;
 
 static INSTALLED: OnceLock<Registry> = OnceLock::new();
@@ -87,11 +88,24 @@ pub struct SystemRelation {
     pub build: Build,
     /// For `docs/sys.md`.
     pub description: &'static str,
+    pub exposure: Exposure,
 }
 
 impl SystemRelation {
+    /// `build` hides protected values from its caller. `exposure` hides them from the readers of a query that stores its rows.
+    pub const fn declare(
+        exposure: Exposure,
+        shape: &'static str,
+        build: Build,
+        description: &'static str,
+    ) -> SystemRelation {
+        SystemRelation { shape, build, description, exposure }
+    }
+
+    /// A relation that counts as showing any table.
+    #[deprecated = "use `declare`, which says whose values the relation can show"]
     pub const fn new(shape: &'static str, build: Build, description: &'static str) -> SystemRelation {
-        SystemRelation { shape, build, description }
+        SystemRelation::declare(Exposure::Tables(Exposure::ALL_COLUMNS), shape, build, description)
     }
 }
 

@@ -10,7 +10,7 @@ use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::catalog::{Build, access};
 use sightline_context::external::ForeignTable;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{PostgresSchema, Registry, SystemRelation};
+use sightline_context::registry::{Exposure, PostgresSchema, Registry, SystemRelation};
 use sightline_session::statement::server::authorize_change;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::object::literal;
@@ -39,7 +39,7 @@ const SHAPE: &str = "15810\tsys\tservers\tv
 
 pub(crate) fn register(registry: &mut Registry) {
     let description = "Foreign servers, with the outcome of this node's last connections to each.";
-    registry.add(SystemRelation::new(SHAPE, build_servers, description));
+    registry.add(SystemRelation::declare(Exposure::Nothing, SHAPE, build_servers, description));
     registry.add(PostgresSchema { name: "pg_catalog", find_builder });
     registry.add(PostgresSchema { name: "information_schema", find_builder });
     registry.add(DumpStatements(list_statements));

@@ -10,7 +10,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_lifecycle::runner::{Progress, describe_state, read_lag};
 use sightline_storage::catalog::ObjectDef;
 use sightline_types::error::Result;
@@ -22,7 +22,8 @@ use crate::subscription::{Extra, find_position, find_server, name_slot};
 use crate::tables::Subscribed;
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Subscription], &["reason", "position"]),
         "15800\tsys\tsubscriptions\tv
         subscription_id:oid        The subscription's OID.
         schema_name:name           The subscription's schema.
@@ -32,7 +33,8 @@ pub(crate) fn register(registry: &mut Registry) {
         slot_name:text             Its replication slot; NULL without a PUBLICATION.
         state:text                 `copying`, `running`, `retrying` or `paused`.
         reason:text                Why it is paused, or the error that it retries, unless policies or masks hide it.
-        position:text              How far the source's log is applied; NULL until the first copy commits.
+        position:text              How far the source's log is applied; NULL until the first copy commits, or \
+                                   if policies or masks hide it.
         held_bytes:int8            The WAL that PostgreSQL retains for it, as last reported; NULL if unknown.
         lag_time:interval          The delay between the last transaction's remote commit and its application.
         tables:int8                The number of tables that it copies.
@@ -44,7 +46,8 @@ pub(crate) fn register(registry: &mut Registry) {
         build_subscriptions,
         "[Subscriptions](subscriptions.md), with their state, position and totals.",
     ));
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
         "15801\tsys\tsubscription_tables\tv
         subscription_id:oid  The subscription's OID.
         schema_name:name     The subscription's schema.
@@ -82,7 +85,8 @@ fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
         object.clauses.data.publications.is_some().then_some(slot).into(),
         state.into(),
         derived::filter_message(ctx, def, reason).into(),
-        position.into(),
+        // A position in MongoDB holds the key of a document.
+        derived::filter_message(ctx, def, position).into(),
         read_lag(ctx, def, &progress).map(u64::cast_signed).into(),
         Extra::read(&progress).lag_us.into(),
         Value::Int(Subscribed::list(catalog, def.id)?.len() as i64),

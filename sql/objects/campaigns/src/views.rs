@@ -14,7 +14,7 @@ use sightline_context::catalog::relation::{self, Relation};
 use sightline_context::catalog::rows::Value;
 use sightline_context::derived::check_history;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_functions::error::to_datafusion;
 use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_lifecycle::statement::show_definition;
@@ -66,7 +66,8 @@ macro_rules! shape_of_actions {
 }
 
 const RELATIONS: [SystemRelation; 7] = [
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Campaign], &["last_error"]),
         "15680\tsys\tcampaigns\tv
         campaign_id:oid          The campaign's OID.
         schema_name:name         The campaign's schema.
@@ -92,7 +93,8 @@ const RELATIONS: [SystemRelation; 7] = [
         build_campaigns,
         "[Campaigns](campaigns.md), with their state and totals.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15681\tsys\tcampaign_steps\tv
         campaign_id:oid  The campaign's OID.
         name:name        The campaign's name.
@@ -111,7 +113,8 @@ const RELATIONS: [SystemRelation; 7] = [
         build_steps,
         "The steps of each campaign in written order, with their counts.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15682\tsys\tcampaign_results\tv
         campaign_id:oid         The campaign's OID.
         name:name               The campaign's name.
@@ -126,7 +129,8 @@ const RELATIONS: [SystemRelation; 7] = [
         build_results,
         "The conversions of each arm of a campaign, compared with its holdout.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Campaign], Exposure::ALL_COLUMNS),
         "15683\tsys\tcampaign_enrolments\tv
         campaign_id:int8         The campaign's OID.
         name:text                The campaign's name.
@@ -143,17 +147,20 @@ const RELATIONS: [SystemRelation; 7] = [
         |_, relation| relation.of([]),
         "Each enrolment of an entity in a campaign, and the step that it is at.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Campaign], Exposure::ALL_COLUMNS),
         shape_of_actions!("15684\tsys\tcampaign_actions"),
         build_queued_actions,
         "What became of each step of each enrolment, and the messages that are on their way.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Campaign], Exposure::ALL_COLUMNS),
         shape_of_actions!("15685\tsys\tcampaign_dead_letters"),
         |_, relation| relation.of([]),
         "The actions of campaigns that have failed, or may or may not have been sent.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Entity], Exposure::ALL_COLUMNS),
         "15686\tsys\tconsents\tv
         entity_id:int8          The entity's OID.
         entity:text             The entity's name.

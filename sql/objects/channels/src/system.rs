@@ -3,9 +3,10 @@
 use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
+use sightline_context::derived::filter_message;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::secret_key::is_placeholder;
 use sightline_lifecycle::record::{decoded, state};
 use sightline_lifecycle::statement::show_definition;
@@ -20,10 +21,20 @@ use crate::outbox::{ChannelStatus, Fields, Notification};
 use crate::template::kind::Template;
 
 pub(crate) const RELATIONS: &[SystemRelation] = &[
-    SystemRelation::new(CHANNELS, channels, "Notification channels and the state of their deliveries."),
-    SystemRelation::new(TEMPLATES, templates, "Message templates."),
-    SystemRelation::new(SECRETS, secrets, "The names of secrets, never their values."),
-    SystemRelation::new(NOTIFICATIONS, notifications, "Pending notifications, and those of the last 30 days."),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Channel], &["last_error"]),
+        CHANNELS,
+        channels,
+        "Notification channels and the state of their deliveries.",
+    ),
+    SystemRelation::declare(Exposure::Nothing, TEMPLATES, templates, "Message templates."),
+    SystemRelation::declare(Exposure::Nothing, SECRETS, secrets, "The names of secrets, never their values."),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Alert, ObjectKind::Schedule], &["group_key", "error", "instances"]),
+        NOTIFICATIONS,
+        notifications,
+        "Pending notifications, and those of the last 30 days.",
+    ),
 ];
 
 const CHANNELS: &str = "15113\tsys\tchannels\tv
@@ -34,7 +45,7 @@ const CHANNELS: &str = "15113\tsys\tchannels\tv
     options:jsonb           Its options, as an object. Secrets appear by name.
     queued:int8             Notifications that await delivery, excluding those of campaigns.
     last_ok_at:timestamptz  The last successful delivery; NULL before the first.
-    last_error:text         The error of the last attempt; NULL if it succeeded.";
+    last_error:text         The error of the last attempt; NULL if it succeeded, or if policies or masks hide it.";
 
 fn channels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Channel), &|channel, _| {
@@ -51,7 +62,7 @@ fn channels(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBat
             Value::json(&options.collect::<Fields>()),
             number(queued as u64),
             last_ok_at.into(),
-            last_error.into(),
+            filter_message(ctx, &channel.def, last_error).into(),
         ])
     })
 }

@@ -14,7 +14,7 @@ mod views;
 pub use sightline_context::digest::digest as compute_etag;
 use sightline_context::digest::identity;
 use sightline_context::login::Login;
-use sightline_context::registry::{NodeState, Registry};
+use sightline_context::registry::{Exposure, NodeState, Registry};
 use sightline_lifecycle::kind::register_kind;
 use sightline_types::ids::RoleId;
 
@@ -28,7 +28,7 @@ pub fn register(registry: &mut Registry) {
     register_kind(registry, &kind::EndpointHandler);
     registry.add(NodeState::new(|_| Ok(idempotency::KeyLocks::default())));
     registry.add(NodeState::new(|_| Ok(task::ActiveTasks::default())));
-    sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, address::FUNCTIONS);
     registry.add(address::DESCRIPTIONS);
     views::register(registry);
 }

@@ -5,7 +5,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
@@ -33,8 +33,14 @@ const TASKS: &str = "15301\tsys\ttasks\tv
     sqlstate:text            The error code; NULL without an error.";
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(ENDPOINTS, build_endpoints, "Saved queries that HTTP serves."));
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
+        ENDPOINTS,
+        build_endpoints,
+        "Saved queries that HTTP serves.",
+    ));
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
         TASKS,
         build_tasks,
         "HTTP requests that run or ran in the background. The tenant's owner sees all, and others see their own.",

@@ -24,7 +24,7 @@ pub mod system;
 pub mod trigger;
 pub mod work;
 
-use sightline_context::registry::{FunctionFamily, NodeState, Registry};
+use sightline_context::registry::{Exposure, FunctionFamily, NodeState, Registry};
 use sightline_session::hooks::{FeatureStatements, ObjectStatements, RelationChangeCheck};
 use sightline_syntax::parser::feature::recovery::ResumeRestored;
 use sightline_types::object_kind::ObjectKind;
@@ -44,7 +44,7 @@ pub fn register(registry: &mut Registry) {
     registry.add(RelationChangeCheck(statement::define::check_readers));
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     registry.add(runner::history::RELATION);
-    sightline_system::functions::register_in_sys(registry, catalog_functions::FUNCTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, catalog_functions::FUNCTIONS);
     registry.add(FunctionFamily {
         in_sys: true,
         argument_type: |name, _| functions::argument(name),

@@ -9,7 +9,7 @@ use sightline_context::catalog::dump::{DumpStatements, DumpedStatement};
 use sightline_context::catalog::objects::role_name;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_context::stored::Stored;
 use sightline_session::session::Session;
 use sightline_session::statement::names;
@@ -56,7 +56,12 @@ impl InstalledPack {
 }
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(SHAPE, build_rows, "The installed packs, in the schemas that the role may use."));
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
+        SHAPE,
+        build_rows,
+        "The installed packs, in the schemas that the role may use.",
+    ));
     registry.add(DumpStatements(list_statements));
 }
 

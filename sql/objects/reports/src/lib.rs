@@ -21,7 +21,7 @@ mod words;
 mod write;
 
 use sightline_channels::outbox::files::ReportMailer;
-use sightline_context::registry::Registry;
+use sightline_context::registry::{Exposure, Registry};
 use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::CopyEncoder;
 
@@ -39,7 +39,7 @@ pub fn register(registry: &mut Registry) {
     register_kind(registry, &kind::ReportHandler);
     function::register(registry);
     views::register(registry);
-    sightline_system::functions::register_in_sys(registry, address::FUNCTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, address::FUNCTIONS);
     registry.add(address::DESCRIPTIONS);
     registry.add(CopyEncoder { format: "xlsx", encode: copy::encode_workbook });
 }

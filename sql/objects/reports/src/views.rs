@@ -9,7 +9,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_session::chart::build_address_name;
 use sightline_syntax::parser::object::Block;
 use sightline_types::error::Result;
@@ -33,8 +33,9 @@ const REPORTS: &str = "15720\tsys\treports\tv
     comment:text          Its comment, or NULL.";
 
 pub(crate) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(REPORTS, build_reports, "Reports."));
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(Exposure::Nothing, REPORTS, build_reports, "Reports."));
+    registry.add(SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Report], &["warnings"]),
         runs::SHAPE,
         |_, relation| relation.of([]),
         "The report files that were mailed in the last 30 days. A role sees its own, and those of the reports that it owns.",

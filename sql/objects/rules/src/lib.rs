@@ -16,8 +16,8 @@ mod tree;
 
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{FunctionDescriptions, Registry};
-use sightline_system::functions::{Arg, Function, register_in_sys, returns};
+use sightline_context::registry::{Exposure, FunctionDescriptions, Registry};
+use sightline_system::functions::{Arg, Function, declare_in_sys, returns};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
@@ -28,10 +28,13 @@ pub use self::query::compile_segment;
 /// The option of a segment that has its rule.
 pub const OPTION: &str = "rule";
 
-const FUNCTIONS: &[Function] = &[
+const CATALOG_FUNCTIONS: &[Function] = &[
     Function::new("segment_query", &[Arg::Text, Arg::Text], returns::text, call_query),
-    Function::new("segment_preview", &[Arg::Text, Arg::Text, Arg::Text], || SqlType::Jsonb, call_preview).required(2),
     Function::new("segment_fields", &[Arg::Text], || SqlType::Jsonb, call_fields),
+];
+
+const ROW_FUNCTIONS: &[Function] = &[
+    Function::new("segment_preview", &[Arg::Text, Arg::Text, Arg::Text], || SqlType::Jsonb, call_preview).required(2),
     Function::new("segment_values", &[Arg::Text, Arg::Text, Arg::Text], returns::texts, call_values).required(2),
 ];
 
@@ -56,7 +59,8 @@ const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
 /// Registers the functions for rule builders and `sys.segment_rules`.
 pub fn register(registry: &mut Registry) {
     registry.add(system::SEGMENT_RULES);
-    register_in_sys(registry, FUNCTIONS);
+    declare_in_sys(registry, Exposure::Arguments, ROW_FUNCTIONS);
+    declare_in_sys(registry, Exposure::Nothing, CATALOG_FUNCTIONS);
     registry.add(DESCRIPTIONS);
 }
 

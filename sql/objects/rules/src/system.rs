@@ -7,7 +7,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_syntax::parser::object::Source;
 use sightline_types::codec::json::normalize;
 use sightline_types::error::Result;
@@ -18,7 +18,8 @@ use crate::OPTION;
 use crate::entity::write_name;
 use crate::query::compile_segment;
 
-pub(crate) const SEGMENT_RULES: SystemRelation = SystemRelation::new(
+pub(crate) const SEGMENT_RULES: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15660\tsys\tsegment_rules\tv
     segment_id:oid    The segment's OID.
     schema_name:name  The segment's schema.

@@ -14,7 +14,7 @@ mod system;
 pub mod version;
 mod view;
 
-use sightline_context::registry::{EffectFree, FunctionFamily, Registry, SqlMacros};
+use sightline_context::registry::{EffectFree, Exposure, FunctionFamily, Registry, SqlMacros};
 use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::StaticSegmentCommit;
 
@@ -25,7 +25,7 @@ pub fn register(registry: &mut Registry) {
     register_kind(registry, &entity::EntityHandler);
     registry.add(StaticSegmentCommit(|ctx, transaction| Box::pin(relation::version_static_segments(ctx, transaction))));
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
-    sightline_system::functions::register_in_sys(registry, version::FUNCTIONS);
+    sightline_system::functions::declare_in_sys(registry, Exposure::Nothing, version::FUNCTIONS);
     registry.add(version::DESCRIPTIONS);
     registry.add(FunctionFamily::new([], segment_bitmap::function));
     registry.add(EffectFree(|function| function.name() == segment_bitmap::LOAD));

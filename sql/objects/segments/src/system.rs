@@ -8,7 +8,7 @@ use sightline_context::derived::has_protected_input;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::protect::privacy::hides_row_count;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_lifecycle::record::state;
 use sightline_lifecycle::statement::trigger_shown;
 use sightline_lifecycle::system::objects::{last_run, listed, next_run, show_message};
@@ -23,11 +23,32 @@ use crate::refresh::Refreshed;
 use crate::refresh::incremental::Shape;
 
 pub(crate) const RELATIONS: &[SystemRelation] = &[
-    SystemRelation::new(ENTITIES, entities, "Entities: the tables and keys that segments are defined on."),
-    SystemRelation::new(SEGMENTS, segments, "Segments, with their version and size."),
-    SystemRelation::new(MATVIEWS_REFRESH, matviews_refresh, "How and when each materialized view is refreshed."),
-    SystemRelation::new(SEGMENT_HISTORY, only_stored, "The versions of each segment, retained for 400 days."),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
+        ENTITIES,
+        entities,
+        "Entities: the tables and keys that segments are defined on.",
+    ),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Segment], &["last_error"]),
+        SEGMENTS,
+        segments,
+        "Segments, with their version and size.",
+    ),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::MaterializedView], &["last_error"]),
+        MATVIEWS_REFRESH,
+        matviews_refresh,
+        "How and when each materialized view is refreshed.",
+    ),
+    SystemRelation::declare(
+        Exposure::Nothing,
+        SEGMENT_HISTORY,
+        only_stored,
+        "The versions of each segment, retained for 400 days.",
+    ),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Segment], Exposure::ALL_COLUMNS),
         SEGMENT_OVERRIDES,
         only_stored,
         "The keys that were manually included in or excluded from a segment.",

@@ -6,7 +6,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::login::list_sessions;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::stored::{Stored, decode_value};
 use sightline_types::error::Result;
 use sightline_types::ids::RoleId;
@@ -19,7 +19,8 @@ use crate::registration::{count_members, find_registration};
 use crate::sessions::SessionRecord;
 
 pub(super) const RELATIONS: [SystemRelation; 5] = [
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15250\tsys\tapi_keys\tv
         name:name                The key's name.
         role:name                The role that the key acts as.
@@ -33,7 +34,8 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         build_keys,
         "The API keys that the current role may drop, without their secrets.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15251\tsys\tsessions\tv
         id:text                   The identifier that DROP SESSION takes.
         role:name                 The role that logged in.
@@ -47,7 +49,8 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         build_sessions,
         "The login sessions of the HTTP API that the current role may end. Connections are in `pg_stat_activity`.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15252\tsys\tsecond_factors\tv
         role:name                The role that has enrolled.
         confirmed:bool           Whether CONFIRM TOTP has completed the enrolment.
@@ -56,7 +59,8 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         build_factors,
         "The roles that have enrolled a TOTP device, and how many recovery codes each has left.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15253\tsys\tregistration\tv
         role:name         The role that new users become members of.
         members:int8      How many members it has now.
@@ -64,7 +68,8 @@ pub(super) const RELATIONS: [SystemRelation; 5] = [
         build_registration,
         "The role that self-registered users join. It has no row while registration is off.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15254\tsys\tusers\tv
         name:name                The role's name.
         login:bool               Whether it has LOGIN.

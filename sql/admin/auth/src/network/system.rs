@@ -4,7 +4,7 @@ use arrow::array::RecordBatch;
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::stored::{Stored, decode_value};
 use sightline_storage::catalog::Definition;
 use sightline_types::error::Result;
@@ -12,7 +12,8 @@ use sightline_types::error::Result;
 use super::policy::{Policy, list_subjects};
 use super::statement::Scope;
 
-pub(super) const RELATION: SystemRelation = SystemRelation::new(
+pub(super) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15260\tsys\tnetwork_policies\tv
     policy_id:oid            The policy's OID.
     name:name                The policy's name.

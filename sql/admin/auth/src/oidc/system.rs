@@ -5,7 +5,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::login::Claims;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_context::stored::{Stored, decode_value};
 use sightline_storage::catalog::Definition;
 use sightline_types::error::Result;
@@ -14,7 +14,8 @@ use sightline_types::ids::ObjectId;
 use super::discovery::Issuers;
 use super::provider::{Provider, find_own_role};
 
-pub(super) const RELATION: SystemRelation = SystemRelation::new(
+pub(super) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15261\tsys\tidentity_providers\tv
     provider_id:oid              The provider's OID.
     name:name                    The provider's name.

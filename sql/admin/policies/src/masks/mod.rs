@@ -14,7 +14,7 @@ mod system;
 
 use sightline_context::catalog::dump::DumpStatements;
 use sightline_context::masking::MaskPlanner;
-use sightline_context::registry::{FunctionFamily, Registry};
+use sightline_context::registry::{Exposure, FunctionFamily, Registry};
 use sightline_session::answer::Answer;
 use sightline_session::hooks::{FeatureStatements, RelationChangeCheck};
 use sightline_session::session::Session;
@@ -42,7 +42,7 @@ pub(crate) fn register(registry: &mut Registry) {
         argument_type: |name, _| (name == hash::NAME).then_some(SqlType::Text),
         ..FunctionFamily::new([hash::NAME], hash::bind_function)
     });
-    sightline_system::functions::register_sets_in_sys(registry, detect::FUNCTIONS);
+    sightline_system::functions::declare_sets_in_sys(registry, Exposure::Arguments, detect::FUNCTIONS);
     registry.add(hash::DESCRIPTIONS);
     registry.add(detect::DESCRIPTIONS);
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));

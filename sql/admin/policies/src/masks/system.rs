@@ -10,7 +10,7 @@ use sightline_context::catalog::{access, objects};
 use sightline_context::masking::{ColumnRule, ColumnRules, OnErase, list_masked};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_storage::catalog::TableDef;
 use sightline_types::error::Result;
 use sightline_types::ids::ColumnId;
@@ -20,7 +20,8 @@ use super::columns::is_indexed;
 use super::policy::NamedPolicy;
 
 pub(super) const RELATIONS: [SystemRelation; 4] = [
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15220\tsys\tmasking_policies\tv
         policy_id:oid    The policy's OID.
         name:name        The policy's name.
@@ -30,7 +31,8 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         list_policies,
         "Masking policies. Only a policy's owner sees its expression.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15221\tsys\tmasking_policy_columns\tv
         policy:name          The masking policy's name.
         table_oid:oid        The table's OID.
@@ -41,7 +43,8 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         list_policy_columns,
         "The columns that have a masking policy.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15222\tsys\tcolumn_attributes\tv
         table_oid:oid        The table's OID.
         schema_name:name     The table's schema.
@@ -61,7 +64,8 @@ pub(super) const RELATIONS: [SystemRelation; 4] = [
         list_column_attributes,
         "The attributes of all columns, and whether the current role sees them masked.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         "15223\tsys\tentity_columns\tv
         entity_id:oid        The entity's OID.
         entity:name          The entity's name.

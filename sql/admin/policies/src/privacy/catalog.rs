@@ -8,7 +8,7 @@ use sightline_context::catalog::{objects, relation_shown};
 use sightline_context::protect::policy::{PUBLIC, is_owner};
 use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
@@ -17,7 +17,8 @@ use sightline_types::ids::ColumnId;
 use super::budget::{Spending, to_epsilon};
 use crate::rows::dump::write_roles;
 
-pub(super) const RELATION: SystemRelation = SystemRelation::new(
+pub(super) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15224\tsys\tprivacy_policies\tv
     name:name              The policy's name.
     schema_name:name       The table's schema.

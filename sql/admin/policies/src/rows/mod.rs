@@ -11,7 +11,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::objects;
 use sightline_context::protect::policy::{Command, PUBLIC, Policy, RowSecurity, ViewSecurity, store_unless};
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{FunctionDescriptions, Registry};
+use sightline_context::registry::{Exposure, FunctionDescriptions, Registry};
 use sightline_context::stored::{Stored, decode_value};
 use sightline_session::answer::Answer;
 use sightline_session::hooks::FeatureStatements;
@@ -21,7 +21,7 @@ use sightline_storage::catalog::{Definition, TableDef, TableKind};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::policy::{PolicyAction, PolicyClauses, PolicyStatement, Switch};
-use sightline_system::functions::{Arg, Function, register_in_sys, returns};
+use sightline_system::functions::{Arg, Function, declare_in_sys, returns};
 use sightline_types::error::{Error, Result, SqlState};
 
 use self::predicate::build_predicate;
@@ -36,7 +36,7 @@ const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
 )]);
 
 pub(crate) fn register(registry: &mut Registry) {
-    register_in_sys(registry, FUNCTIONS);
+    declare_in_sys(registry, Exposure::Nothing, FUNCTIONS);
     registry.add(DESCRIPTIONS);
     registry.add(DumpStatements(dump::write_statements));
     registry.add(FeatureStatements {

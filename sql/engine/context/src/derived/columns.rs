@@ -7,11 +7,12 @@ use std::sync::Arc;
 use arrow::array::ArrayRef;
 use sightline_functions::error::to_datafusion;
 use sightline_passes::inline_udf::Kernel;
-use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
+use sightline_storage::catalog::{ColumnDef, ObjectDef, TableDef, TenantCatalog};
 use sightline_types::ids::{ColumnId, ObjectId, TableId, ViewId};
 
+use super::exposure::list_indirect_reads;
 use super::former::load_former;
-use super::{is_published, list_inputs, refuse};
+use super::{is_published, list_inputs, list_tables_behind, refuse};
 use crate::identity::Identity;
 use crate::links;
 use crate::masking::{ColumnMask, PROTECTED_KIND, list_own_masked, list_protected};
@@ -69,6 +70,7 @@ impl<'a> Inspector<'a> {
             return Hidden::default();
         }
         let mut hidden = self.inspect_query(def);
+        hidden.rows = hidden.rows.or_else(|| self.find_indirect_cause(def));
         let former = match load_former(ctx, def) {
             Ok(former) => self.inspect_derivation(def, &former),
             Err(_) => Hidden { rows: Some("an unknown column".to_string()), ..Hidden::default() },
@@ -79,6 +81,15 @@ impl<'a> Inspector<'a> {
             hidden.columns.entry(column).or_insert_with(|| qualify(cause));
         }
         hidden
+    }
+
+    /// The columns behind a system relation or function cannot be followed, so any masked one counts.
+    fn find_indirect_cause(&self, def: &ObjectDef) -> Option<String> {
+        let tables = list_tables_behind(self.ctx, &list_indirect_reads(&self.ctx.snapshot.catalog, def), is_published);
+        tables.into_iter().filter(|table| table.id != def.table()).find_map(|table| {
+            let column = table.column_by_id(*list_own_masked(self.ctx, table, self.reader).first()?)?;
+            Some(name_column(table, column))
+        })
     }
 
     fn inspect_query(&mut self, def: &Arc<ObjectDef>) -> Hidden {
@@ -126,10 +137,14 @@ impl<'a> Inspector<'a> {
         let object = self.ctx.snapshot.catalog.object(ObjectId(table.id.0));
         let mut hidden = object.map(|def| self.inspect_object(def)).unwrap_or_default();
         let masked = list_own_masked(self.ctx, table, self.reader).into_iter().filter_map(|id| table.column_by_id(id));
-        hidden.columns.extend(masked.map(|c| (c.id, format!("column \"{}\" of \"{}\"", c.name, table.name))));
+        hidden.columns.extend(masked.map(|c| (c.id, name_column(table, c))));
         self.known.insert(table.id, hidden.clone());
         hidden
     }
+}
+
+fn name_column(table: &TableDef, column: &ColumnDef) -> String {
+    format!("column \"{}\" of \"{}\"", column.name, table.name)
 }
 
 pub(super) fn trace_derivation(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Option<Arc<Derivation>> {

@@ -12,7 +12,9 @@ use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId, ViewId};
 
 use super::columns::{list_nearest_tables, list_opaque_reads, trace_derivation};
-use super::{Derivation, Origins};
+use super::dead_letters::record_changed_senders;
+use super::exposure::list_indirect_reads;
+use super::{Derivation, Origins, is_published, list_tables_behind};
 use crate::query::QueryContext;
 use crate::routine::list_possible_reads;
 use crate::stored::{decode_value, encode_value};
@@ -62,20 +64,21 @@ pub(super) fn list_former_tables(ctx: &QueryContext, def: &ObjectDef) -> Vec<u32
     }
 }
 
-/// The operations that record the lineage of the objects whose query, or a view or routine in it, a statement has replaced.
+/// The operations that record the lineage of the objects whose query, or a view or routine in it, a statement has replaced, and the
+/// origins of dead letters whose sender it has changed.
 ///
 /// # Errors
 /// XX001 if a record is damaged; 57014.
 pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Result<Vec<Op>> {
-    let (old, new, mut ops) = (&before.snapshot.catalog, &after.snapshot.catalog, Vec::new());
+    let (old, new, mut ops) =
+        (&before.snapshot.catalog, &after.snapshot.catalog, record_changed_senders(before, after));
     let was_refreshed = |def: &ObjectDef| after.snapshot.records.of(RecordKind::State, def.id).next().is_some();
     for def in old.objects.values().filter(|def| def.kind.is_relation() && was_refreshed(def)) {
-        let Some(now) = new
-            .object(def.id)
-            .filter(|now| now.clauses != def.clauses || now.reads != def.reads || has_replaced_input(old, new, def))
-        else {
+        let Some(now) = new.object(def.id) else { continue };
+        let is_replaced = now.clauses != def.clauses || now.reads != def.reads || has_replaced_input(old, new, def);
+        if !is_replaced && list_indirect_tables(before, def).is_subset(&list_indirect_tables(after, now)) {
             continue;
-        };
+        }
         let (edges, known) = (list_edges(before, def), load_edges(after, def)?);
         let is_lost = !edges.is_subset(&list_edges(after, now));
         after.limits.check()?;
@@ -86,6 +89,12 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
         }
     }
     Ok(ops)
+}
+
+/// The tables behind the system relations and functions in an object's query. The objects that link them to it can be dropped.
+fn list_indirect_tables(ctx: &QueryContext, def: &ObjectDef) -> BTreeSet<TableId> {
+    let tables = list_tables_behind(ctx, &list_indirect_reads(&ctx.snapshot.catalog, def), is_published);
+    tables.into_iter().map(|table| table.id).filter(|id| *id != def.table()).collect()
 }
 
 fn has_replaced_input(old: &TenantCatalog, new: &TenantCatalog, def: &ObjectDef) -> bool {
@@ -110,6 +119,7 @@ fn list_edges(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Edges {
     let mut unknown = list_nearest_tables(catalog, &def.reads);
     let tables = Vec::from_iter(unknown.iter().map(|table| (table.id.0, 0, Effect::Rows)));
     unknown.retain(|table| !traced.tables.contains(&table.id));
+    unknown.extend(list_indirect_tables(ctx, def).into_iter().filter_map(|id| Some(&**catalog.table(id)?)));
     unknown.extend(list_nearest_tables(catalog, &list_opaque_reads(catalog, def)));
     let unknown: Origins = unknown.iter().flat_map(|table| table.columns.iter().map(|c| (table.id, c.id))).collect();
     let rows =

@@ -1,46 +1,49 @@
-//! The protected tables whose rows the error of a schedule, pipeline, subscription or expectation may quote.
+//! The tables whose rows the errors of an object may quote, besides those that its stored result is checked for.
 
-use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
-use sightline_types::error::Result;
+use sightline_storage::catalog::{ObjectDef, TenantCatalog};
+use sightline_syntax::parser::object::campaign::{Step, StepAction};
+use sightline_syntax::parser::object::stored;
 use sightline_types::object_kind::ObjectKind;
 
-use super::list_inputs;
-use crate::protect::{is_protected, may_protect, policy};
-use crate::query::QueryContext;
-use crate::routine::Routine;
+use super::exposure::list_exposed;
+use super::mentions::{list_all_tables, list_mentioned};
 
-/// Finds a table that is protected from the session's role, and that another role's job may read or write.
-pub(super) fn find_quotable_table<'a>(ctx: &'a QueryContext, def: &ObjectDef) -> Result<Option<&'a TableDef>> {
+/// The OIDs of what an object's statements may read or write.
+pub(super) fn list_quoted(catalog: &TenantCatalog, def: &ObjectDef) -> Vec<u32> {
     use ObjectKind::*;
-    if !may_protect(ctx) || policy::is_owner(&ctx.identity, def.owner) {
-        return Ok(None);
+    let list_used =
+        |text: &str| [list_mentioned(catalog, text), list_exposed(catalog, text, &def.search_path)].concat();
+    // No wildcard, so that a new kind has to decide.
+    match def.kind {
+        // The tables of a subscription are not all among its dependencies.
+        Subscription => list_all_tables(catalog),
+        Schedule | Pipeline | Expectation => list_used(&def.clauses).into_iter().chain(def.depends_on()).collect(),
+        Alert | Campaign => match list_statements(def) {
+            Some(statements) => statements.iter().flat_map(|text| list_used(text)).collect(),
+            None => list_all_tables(catalog),
+        },
+        // A receiver's refusal may repeat the address or the message.
+        Channel => {
+            let senders = catalog.objects.values().filter(|sender| sender.named.contains(&def.id.0));
+            senders.filter(|sender| matches!(sender.kind, Alert | Campaign)).map(|sender| sender.id.0).collect()
+        }
+        // Their errors come from their own query, and are hidden with its result.
+        Segment | MaterializedView | Model => Vec::new(),
+        // They run as their caller, who alone gets the error, or read no table.
+        Chart | Dashboard | Endpoint | Report | Entity | Probe | Template | Secret => Vec::new(),
     }
-    let catalog = &ctx.snapshot.catalog;
-    let tables = match def.kind {
-        // Its targets are not among its dependencies.
-        Subscription => catalog.tables.values().map(|table| &**table).collect(),
-        Schedule | Pipeline | Expectation => list_inputs(catalog, &list_mentioned(catalog, def)?, |_| false),
-        // No wildcard, so that a new kind has to decide.
-        Alert | Probe | Segment | MaterializedView | Entity | Channel | Template | Secret => Vec::new(),
-        Chart | Dashboard | Endpoint | Model | Campaign | Report => Vec::new(),
-    };
-    Ok(tables.into_iter().find(|table| is_protected(ctx, table)))
 }
 
-/// The OIDs of an object's dependencies, and of all that its text may name. The statements of a schedule are resolved only
-/// when it runs, so words are compared.
-fn list_mentioned(catalog: &TenantCatalog, def: &ObjectDef) -> Result<Vec<u32>> {
-    let (text, routines) = (normalise_text(&def.clauses), Routine::list(catalog)?);
-    let tables = catalog.tables.values().map(|table| (table.id.0, &table.name));
-    let views = catalog.views.values().map(|view| (view.id.0, &view.name));
-    let objects = catalog.objects.values().map(|object| (object.id.0, &object.name));
-    let all = tables.chain(views).chain(objects).chain(routines.iter().map(|routine| (routine.id, &routine.name)));
-    let mentioned = all.filter(|(_, name)| text.contains(&normalise_text(name)));
-    Ok(mentioned.map(|(oid, _)| oid).chain(def.depends_on()).collect())
-}
-
-/// The words of a text in lower case, each between spaces, so that neither quoting nor case hides a name.
-fn normalise_text(text: &str) -> String {
-    let words = text.split(|c: char| !c.is_alphanumeric() && c != '_').filter(|word| !word.is_empty());
-    words.fold(" ".to_string(), |all, word| all + word.to_lowercase().as_str() + " ")
+/// The DO of an alert, or each RUN of a campaign; none if the clauses cannot be read.
+fn list_statements(def: &ObjectDef) -> Option<Vec<String>> {
+    let clauses = stored(def.kind, &def.clauses).ok()?;
+    let mut statements = Vec::from_iter(clauses.command.map(|command| command.text));
+    let mut pending: Vec<Step> = clauses.campaign.and_then(|campaign| campaign.steps).unwrap_or_default();
+    while let Some(step) = pending.pop() {
+        if let StepAction::Run(text) = step.action {
+            statements.push(text);
+        }
+        pending.extend(step.branches.into_iter().flatten());
+    }
+    Some(statements)
 }

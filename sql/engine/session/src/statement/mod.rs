@@ -191,13 +191,14 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
     Ok(answer)
 }
 
-/// Whether a statement can change what a segment or materialized view is computed from.
+/// Whether a statement can change what a segment or materialized view is computed from, or where dead letters come from.
 fn may_replace_query(body: &Body) -> bool {
     match body {
         Body::CreateView(view) => view.or_replace,
-        Body::Object(object) => {
-            object.kind.is_relation() && matches!(object.verb, Verb::Create(_) | Verb::Alter { .. })
-        }
+        Body::Object(object) => match &object.verb {
+            Verb::Create(create) => create.or_replace,
+            verb => matches!(verb, Verb::Alter { .. } | Verb::Drop { .. }),
+        },
         Body::Feature(statement) => statement.downcast::<RoutineStatement>().is_some(),
         _ => false,
     }

@@ -32,6 +32,7 @@ use datafusion::logical_expr::{
     ColumnarValue, ReturnFieldArgs, ScalarFunctionArgs, ScalarUDF, ScalarUDFImpl, Signature, Volatility,
 };
 use sightline_context::catalog::rows::{Value, array, void_field};
+use sightline_context::derived::{Exposure, FunctionExposure};
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, ExtensionPoint, FunctionFamily, Registry, SetFunctions};
 use sightline_functions::error::to_datafusion;
@@ -227,21 +228,38 @@ pub(crate) fn register(registry: &mut Registry) {
     FAMILIES.iter().for_each(|family| registry.add(CatalogFunctions(family)));
     let names = FAMILIES.iter().copied().flatten().map(|f| f.name).chain([pg_typeof::NAME]).chain(sets::names());
     registry.add(FunctionFamily::new(names, find));
-    register_in_sys(registry, relation_definition::FUNCTIONS);
+    declare_in_sys(registry, Exposure::Nothing, relation_definition::FUNCTIONS);
     registry.add(relation_definition::DESCRIPTIONS);
     registry.add(SetFunctions { columns: sets::columns, relation: sets::relation_of });
 }
 
-/// Registers a feature's functions, which may be qualified with `sys.`.
-pub fn register_in_sys(registry: &mut Registry, functions: &'static [Function]) {
+/// Registers a feature's functions, which may be qualified with `sys.`. `exposure` says whose values their results can hold.
+pub fn declare_in_sys(registry: &mut Registry, exposure: Exposure, functions: &'static [Function]) {
     registry.add(CatalogFunctions(functions));
-    registry.add(FunctionFamily { in_sys: true, ..FunctionFamily::new(functions.iter().map(|f| f.name), find) });
+    declare_names(registry, exposure, functions.iter().map(|f| f.name).collect());
 }
 
-/// As [`register_in_sys`], for functions that return rows.
-pub fn register_sets_in_sys(registry: &mut Registry, functions: &'static [Set]) {
+/// As [`declare_in_sys`], for functions that return rows.
+pub fn declare_sets_in_sys(registry: &mut Registry, exposure: Exposure, functions: &'static [Set]) {
     registry.add(sets::FeatureSets(functions));
-    registry.add(FunctionFamily { in_sys: true, ..FunctionFamily::new(functions.iter().map(|f| f.name), find) });
+    declare_names(registry, exposure, functions.iter().map(|f| f.name).collect());
+}
+
+fn declare_names(registry: &mut Registry, exposure: Exposure, names: Vec<&'static str>) {
+    names.iter().for_each(|name| registry.add(FunctionExposure { name, exposure }));
+    registry.add(FunctionFamily { in_sys: true, ..FunctionFamily::new(names, find) });
+}
+
+/// As [`declare_in_sys`], for functions that count as showing any table.
+#[deprecated = "use `declare_in_sys`, which says whose values the functions can show"]
+pub fn register_in_sys(registry: &mut Registry, functions: &'static [Function]) {
+    declare_in_sys(registry, Exposure::Tables(Exposure::ALL_COLUMNS), functions);
+}
+
+/// As [`declare_sets_in_sys`], for functions that count as showing any table.
+#[deprecated = "use `declare_sets_in_sys`, which says whose values the functions can show"]
+pub fn register_sets_in_sys(registry: &mut Registry, functions: &'static [Set]) {
+    declare_sets_in_sys(registry, Exposure::Tables(Exposure::ALL_COLUMNS), functions);
 }
 
 fn all() -> impl Iterator<Item = &'static Function> {

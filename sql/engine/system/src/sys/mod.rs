@@ -13,7 +13,7 @@ mod slow_queries;
 mod statements;
 mod tenants;
 
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_storage::catalog::{History, PartitionExpr, TableDef};
 use sightline_storage::snapshot::TableSnapshot;
 use sightline_types::ids::ColumnId;
@@ -73,68 +73,86 @@ fn duration(us: i64) -> String {
 
 /// The relations about storage, memory and statements.
 pub(crate) const RELATIONS: &[SystemRelation] = &[
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Tables(&["partition", "path", "rows", "deleted_rows"]),
         parts::SHAPE,
         parts::build,
         "Where the rows of each table are stored: one row for each Parquet part, and one for the hot rows.",
     ),
-    SystemRelation::new(tenants::SHAPE, tenants::build, "All tenants for an operator, otherwise the current one."),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
+        tenants::SHAPE,
+        tenants::build,
+        "All tenants for an operator, otherwise the current one.",
+    ),
+    SystemRelation::declare(
+        Exposure::Nothing,
         cluster::NODES_SHAPE,
         cluster::build_nodes,
         "The nodes of the cluster. `lag` is in log entries. For superusers and members of `pg_monitor`.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         cluster::GROUPS_SHAPE,
         cluster::build_groups,
         "The replication groups, with their leaders, members and tenants. For superusers and members of `pg_monitor`.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         integrity::SCRUB_SHAPE,
         integrity::build_scrub,
         "What each node has scrubbed and repaired since its start. For superusers and members of `pg_monitor`.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Tables(&["path", "problem", "repair_error"]),
         integrity::DAMAGED_SHAPE,
         integrity::build_damaged,
         "Copies of parts that failed a check: up to 100 for each node, unrepaired ones first. For superusers.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         memory::SHAPE,
         memory::build,
         "Memory in use by statements and tenants. A superuser also sees each part of the node.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         live_queries::SHAPE,
         live_queries::build,
         "The open subscriptions of WebSocket clients on this node. `timed` ones also run without a commit.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Tables(Exposure::ALL_COLUMNS),
         part_columns::SHAPE,
         part_columns::build,
         "The bounds of each column of each part, by which scans skip parts.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         object_storage::SHAPE,
         object_storage::build,
         "The state and traffic of the bucket that holds the parts, if there is one. For superusers.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Tables(&["partition", "rows_dropped", "error"]),
         maintenance::SHAPE,
         maintenance::build,
         "Running and recent flushes, compactions and retention drops since the last start.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         slow_queries::SHAPE,
         slow_queries::build,
         "The latest statements on this node that took at least `log_min_duration_statement`, without their constants.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         statements::SHAPE,
         statements::build,
         "The cost of each kind of statement, as in PostgreSQL's extension. Unmeasured columns are 0.",
     ),
-    SystemRelation::new(
+    SystemRelation::declare(
+        Exposure::Nothing,
         statements::INFO_SHAPE,
         statements::build_info,
         "When `pg_stat_statements` was last reset, and how often it has evicted entries.",

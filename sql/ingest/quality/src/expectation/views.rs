@@ -9,7 +9,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_lifecycle::runner::{Progress, show_trigger};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
@@ -20,7 +20,8 @@ use super::run::read_last_violations;
 use super::{OnViolation, find_subject, find_table};
 
 pub(super) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Expectation], &["reason", "last_error"]),
         "15840\tsys\texpectations\tv
         expectation_id:oid       The expectation's OID.
         schema_name:name         The expectation's schema.
@@ -40,7 +41,8 @@ pub(super) fn register(registry: &mut Registry) {
         build_expectations,
         "[Expectations](quality.md#expectations), with the result of their last run.",
     ));
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
         "15841\tsys\texpectation_results\tv
         expectation_id:int8  The expectation's OID.
         name:text            The expectation's name.

@@ -14,7 +14,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::error::from_datafusion;
 use sightline_context::object::Object;
 use sightline_context::query::{QueryContext, Relation, run_blocking};
-use sightline_context::registry::{Registry, SystemRelation};
+use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_context::resolve::is_temporary;
 use sightline_plan::plan_for_inspection;
 use sightline_storage::catalog::{ObjectDef, ViewDef};
@@ -28,7 +28,8 @@ use super::trace::trace_plan;
 use super::{ALL_COLUMNS, Edge, build_scope, stored};
 
 pub(super) fn register(registry: &mut Registry) {
-    registry.add(SystemRelation::new(
+    registry.add(SystemRelation::declare(
+        Exposure::Nothing,
         "15842\tsys\tcolumn_lineage\tv
         target_id:oid       The OID of the derived table or view.
         target_schema:name  Its schema.

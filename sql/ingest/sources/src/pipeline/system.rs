@@ -10,7 +10,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::derived;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_lifecycle::runner::{Progress, describe_state, read_lag, show_trigger};
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::Reference;
@@ -24,7 +24,8 @@ use super::query::find_input_of;
 use super::state::State;
 use crate::source::qualify_table;
 
-pub(super) const RELATION: SystemRelation = SystemRelation::new(
+pub(super) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Objects(&[ObjectKind::Pipeline], &["reason", "position", "cursor"]),
     "15820\tsys\tpipelines\tv
     pipeline_id:oid            The pipeline's OID.
     schema_name:name           The pipeline's schema.
@@ -36,8 +37,9 @@ pub(super) const RELATION: SystemRelation = SystemRelation::new(
     trigger:text               When it runs, as SQL.
     state:text                 `running`, `idle`, `retrying` or `paused`.
     reason:text                Why it is paused, or the error that it retries, unless policies or masks hide it.
-    position:jsonb             Where reading resumes, in the source's own form; NULL at the start.
-    cursor:text                The largest value of the `cursor` column in a completed pass, or NULL.
+    position:jsonb             Where reading resumes, in the source's own form; NULL at the start, or if \
+                               policies or masks hide it.
+    cursor:text                The largest value of the `cursor` column in a completed pass; NULL likewise.
     lag:int8                   Messages, files or rows still to read; NULL if unknown.
     lag_time:interval          The age of the last loaded input; 0 if nothing waits, NULL if unknown.
     rows_written:int8          The total of rows written to the target.
@@ -67,6 +69,7 @@ fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
     };
     let age = progress.source_time.map(|time| ctx.now_us.saturating_sub(time).max(0));
     let (state, reason) = describe_state(&ctx.snapshot, def, &progress);
+    let is_open = derived::check_history(ctx, def).is_ok();
     Ok(vec![
         def.id.0.into(),
         schema_name(ctx, def.schema.0).map(str::to_string).into(),
@@ -78,8 +81,9 @@ fn build_row(ctx: &QueryContext, def: &Arc<ObjectDef>) -> Result<Vec<Value>> {
         show_trigger(ctx, def).into(),
         state.into(),
         derived::filter_message(ctx, def, reason).into(),
-        position.and_then(|text| json::normalize(text).ok()).into(),
-        State::load(&progress)?.cursor.into(),
+        // Both can hold a value of the input.
+        position.filter(|_| is_open).and_then(|text| json::normalize(text).ok()).into(),
+        State::load(&progress)?.cursor.filter(|_| is_open).into(),
         lag.map(u64::cast_signed).into(),
         lag.and_then(|lag| if lag == 0 { Some(0) } else { age }).into(),
         progress.rows.cast_signed().into(),

@@ -10,7 +10,7 @@ use sightline_context::catalog::objects::{role_name, schema_name};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::{self, QueryContext};
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_foreign::options::{Settings, write_setting};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::object::literal;
@@ -20,7 +20,8 @@ use sightline_types::object_kind::ObjectKind;
 
 use super::{Source, qualify_table};
 
-pub(super) const RELATION: SystemRelation = SystemRelation::new(
+pub(super) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Nothing,
     "15320\tsys\tsources\tv
     source_id:oid           The source's OID.
     schema_name:name        The source's schema.

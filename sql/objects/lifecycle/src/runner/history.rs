@@ -9,17 +9,19 @@ use sightline_context::catalog::history::{LOADS, of_kind};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
+use sightline_types::object_kind::ObjectKind;
 
 use super::Progress;
 
 const MINUTE_US: i64 = 60_000_000;
 
-pub(crate) const RELATION: SystemRelation = SystemRelation::new(
+pub(crate) const RELATION: SystemRelation = SystemRelation::declare(
+    Exposure::Objects(&[ObjectKind::Pipeline, ObjectKind::Subscription], &["error"]),
     "15821\tsys\tload_history\tv
     object_id:int8     The OID of the pipeline or subscription.
     kind:text          `pipeline` or `subscription`.

@@ -19,7 +19,7 @@ use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
 use parking_lot::Mutex;
 use sightline_context::error::from_datafusion;
-use sightline_context::masking::list_hidden;
+use sightline_context::masking::{conceal_error, list_hidden};
 use sightline_context::partition::{self, KeyPart};
 use sightline_context::protect::Readers;
 use sightline_context::query::QueryContext;
@@ -286,6 +286,10 @@ impl Shape {
     /// # Errors
     /// 23502, 23514, 42501 from a row policy, those of generated columns.
     pub(crate) fn checked(&self, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch> {
+        self.check_rows(columns, rows).map_err(|error| conceal_error(&self.ctx, &self.table, error))
+    }
+
+    fn check_rows(&self, columns: Vec<ArrayRef>, rows: usize) -> Result<RecordBatch> {
         // Binary formats can bring a NaN with any bits.
         let mut columns = Vec::from_iter(columns.into_iter().map(one_nan));
         self.generated.compute(&mut columns, rows)?;

@@ -17,7 +17,7 @@ use arrow::array::{Array, ArrayRef, AsArray};
 use arrow::compute::cast;
 use arrow::datatypes::DataType;
 use futures::TryStreamExt;
-use sightline_context::masking::list_hidden;
+use sightline_context::masking::{conceal_error, list_hidden};
 use sightline_context::protect::policy;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{plain_name, written_name};
@@ -215,16 +215,18 @@ impl<'a> New<'a> {
         }
         let (ctx, relation) = (self.looking()?, ident(&written_name(self.table.id)));
         let planned = plan_query(ctx, &parser::query(&keys(self.table, index, &relation))?, &[])?;
-        let rows = run_plan(ctx, planned, Vec::new()).await?;
-        rows.map_ok(|batch| batch.columns().to_vec()).try_collect().await
+        let conceal = |error| conceal_error(self.ctx, self.table, error);
+        let rows = run_plan(ctx, planned, Vec::new()).await.map_err(conceal)?;
+        rows.map_ok(|batch| batch.columns().to_vec()).try_collect().await.map_err(conceal)
     }
 }
 
 /// Runs a query for keys that must not be.
 async fn refuse(ctx: &Arc<QueryContext>, table: &TableDef, index: &IndexDef, sql: &str) -> Result<()> {
     let planned = plan_query(ctx, &parser::query(sql)?, &[])?;
-    let mut rows = run_plan(ctx, planned, Vec::new()).await?;
-    while let Some(batch) = rows.try_next().await? {
+    let conceal = |error| conceal_error(ctx, table, error);
+    let mut rows = run_plan(ctx, planned, Vec::new()).await.map_err(conceal)?;
+    while let Some(batch) = rows.try_next().await.map_err(conceal)? {
         if batch.num_rows() == 0 {
             continue;
         }
