@@ -61,7 +61,7 @@ const LEVEL_7_KINDS: [&str; 6] =
 const LEVEL_8_KINDS: [&str; 2] = ["key rotation", "master key"];
 
 /// The kinds that level 12 adds.
-const LEVEL_12_KINDS: &[&str] = &["dead letter origins"];
+const LEVEL_12_KINDS: &[&str] = &["dead letter origins", "revoked link"];
 
 /// One definition. Kind, subject and name identify it.
 #[derive(Clone, PartialEq, Eq)]
