@@ -19,7 +19,9 @@ class Bucket:
 
     def __init__(self, host="127.0.0.1"):
         self.objects, self.uploads, self.written, self.deleted = {}, {}, [], []
-        bucket, lock = self, threading.Lock()
+        # Held by each request, so a test can stall them.
+        self.lock = threading.Lock()
+        bucket, lock = self, self.lock
 
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"

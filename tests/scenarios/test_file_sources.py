@@ -7,6 +7,7 @@ import io
 import json
 import os
 import shutil
+import time
 
 import fastavro
 import pyarrow
@@ -448,6 +449,40 @@ class FileSources(ServerTest):
                 self.rename("app.log", "app.log.1")
         wait_for(lambda: self.db.run("SELECT count(DISTINCT id) FROM t") == "30000" and len(self.letters()) >= 6, 120)
         self.assertEqual(self.db.run("SELECT count(*), (SELECT count(*) FROM bad) FROM t"), "30000|6")
+
+    def test_times_without_an_offset_are_in_the_zone_of_the_reader_or_the_source(self):
+        self.db.run("SET timezone = 'Asia/Shanghai'")
+        self.assertEqual(self.select('{"at": "2026-01-05 10:00"}', columns="at timestamptz"), "2026-01-05 10:00:00+08")
+        self.db.run("CREATE TABLE t (at timestamptz); CREATE PIPELINE p MANUAL INTO t AS SELECT at FROM s")
+        self.db.run("SET timezone = 'UTC'")
+        self.assertEqual(self.run_pipeline(), "succeeded|")
+        self.assertEqual(self.db.run("TABLE t"), "2026-01-05 02:00:00+00")
+        self.assertEqual(self.db.run("TABLE s"), "2026-01-05 10:00:00+00")
+        self.db.run("ALTER SOURCE s SET (time_zone = 'America/New_York')")
+        self.assertEqual(self.db.run("TABLE s"), "2026-01-05 15:00:00+00")
+        self.assertRegex(self.db.error("ALTER SOURCE s SET (time_zone = 'Mars')"), "^22023")
+
+        instant, local = ({"type": "long", "logicalType": f"{kind}timestamp-millis"} for kind in ("", "local-"))
+        evening = 20 * 3600 * 1000
+        file = avro_file({"d": instant, "t": instant, "l": local}, [dict.fromkeys("dtl", evening)])
+        self.db.run("DROP PIPELINE p")
+        self.assertEqual(
+            self.select(file, "avro", "d date, t timestamp, l timestamptz", "time_zone = 'Asia/Shanghai'"),
+            "1970-01-02|1970-01-02 04:00:00|1970-01-01 12:00:00+00",
+        )
+
+    def test_a_slow_listing_does_not_delay_the_next(self):
+        self.bucket.objects["in/slow/a.json"] = json_lines(1).encode()
+        self.create_pipeline(path=f"s3://{NAME}/in/slow/*.json", trigger="ON CHANGE")
+        wait_for(self.ids)
+        with self.bucket.lock:
+            time.sleep(4)
+        time.sleep(0.5)
+        self.bucket.objects["in/slow/b.json"] = json_lines(2).encode()
+        # Ten times the slow listing would be 40 seconds.
+        wait_for(lambda: self.ids() == [1, 2], 25)
+        self.db.run("DROP PIPELINE p")
+        del self.bucket.objects["in/slow/a.json"], self.bucket.objects["in/slow/b.json"]
 
     def test_buckets(self):
         objects = self.bucket.objects

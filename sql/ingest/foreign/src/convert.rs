@@ -13,7 +13,7 @@ use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
-pub use crate::exec::{OpenChunks, build_exec, build_table_exec};
+pub use crate::exec::{OpenChunks, build_exec, build_styled_exec, build_table_exec};
 
 #[derive(Debug)]
 pub struct Converted {

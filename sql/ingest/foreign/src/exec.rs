@@ -40,7 +40,7 @@ type Plan = Arc<dyn ExecutionPlan>;
 
 /// Returns a leaf with these columns, which EXPLAIN shows as `label`. A row that cannot be converted fails the query.
 pub fn build_exec(ctx: &Arc<QueryContext>, label: String, columns: Vec<(String, SqlType)>, open: OpenChunks) -> Plan {
-    Arc::new(ChunkExec::new(ctx, label, columns, open, None))
+    Arc::new(ChunkExec::new(build_style(ctx), label, columns, open, None))
 }
 
 /// As [`build_exec`]. Only the table's owner sees the value that failed, since a policy or mask may hide it from others.
@@ -51,9 +51,21 @@ pub fn build_table_exec(
     columns: Vec<(String, SqlType)>,
     open: OpenChunks,
 ) -> Plan {
+    build_styled_exec(ctx, table, label, columns, open, build_style(ctx))
+}
+
+/// As [`build_table_exec`], with the style in which texts are read.
+pub fn build_styled_exec(
+    ctx: &Arc<QueryContext>,
+    table: &TableDef,
+    label: String,
+    columns: Vec<(String, SqlType)>,
+    open: OpenChunks,
+    style: Style,
+) -> Plan {
     let is_owner = authorize(&ctx.identity, Action::ChangeTable(table)).is_ok();
     let hidden_error = (!is_owner).then(|| format!("{} \"{}\" has an invalid row", table.kind.noun(), table.name));
-    Arc::new(ChunkExec::new(ctx, label, columns, open, hidden_error))
+    Arc::new(ChunkExec::new(style, label, columns, open, hidden_error))
 }
 
 struct ChunkExec {
@@ -74,7 +86,7 @@ struct Converter {
 
 impl ChunkExec {
     fn new(
-        ctx: &QueryContext,
+        style: Style,
         label: String,
         columns: Vec<(String, SqlType)>,
         open: OpenChunks,
@@ -88,7 +100,7 @@ impl ChunkExec {
             Boundedness::Bounded,
         ));
         let types = columns.into_iter().map(|(_, ty)| ty).collect();
-        let converter = Arc::new(Converter { schema, types, style: build_style(ctx), hidden_error });
+        let converter = Arc::new(Converter { schema, types, style, hidden_error });
         ChunkExec { label, open, converter, properties, metrics: ExecutionPlanMetricsSet::new() }
     }
 }

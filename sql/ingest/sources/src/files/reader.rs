@@ -31,6 +31,8 @@ use super::whole::WholeFiles;
 const SETTLE_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The pause between two listings is at least so many times the duration of one.
 const IDLE_FACTOR: u32 = 10;
+/// Unless `poll_interval` is longer.
+const IDLE_MAX: Duration = Duration::from_secs(60);
 /// How often in a row a round may start again because files were renamed or changed under it.
 const RESTARTS_MAX: u32 = 5;
 
@@ -55,6 +57,8 @@ struct Worker {
     unsettled: Vec<Duration>,
     /// None before the first listing.
     next_poll: Option<Instant>,
+    /// Of the last listing.
+    listing_time: Duration,
     source_time: Option<i64>,
 }
 
@@ -82,6 +86,7 @@ impl FileReader {
             open: None,
             unsettled: Vec::new(),
             next_poll: None,
+            listing_time: Duration::ZERO,
             source_time: None,
         };
         Ok(FileReader { worker: Some(Box::new(worker)), cancellation })
@@ -143,7 +148,9 @@ impl Worker {
         let plan = loop {
             let started = Instant::now();
             let listed = self.files.root.list_statuses(&settings.path)?;
-            self.next_poll = Some(Instant::now() + settings.poll_interval.max(started.elapsed() * IDLE_FACTOR));
+            // The faster of the last two, because one listing may have waited for a bucket that was away.
+            let usual = std::mem::replace(&mut self.listing_time, started.elapsed()).min(self.listing_time);
+            self.next_poll = Some(Instant::now() + settings.poll_interval.max((usual * IDLE_FACTOR).min(IDLE_MAX)));
             match self.tracker.plan(&self.files, listed, (self.context.clock)(), &mut self.chunk) {
                 Err(error) if is_missing(&error) && restarts < RESTARTS_MAX => restarts += 1,
                 plan => break plan?,

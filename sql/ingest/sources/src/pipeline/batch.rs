@@ -12,7 +12,7 @@ use sightline_connectors::chunk::Chunk;
 use sightline_context::error::from_datafusion;
 use sightline_context::external::build_schema;
 use sightline_context::query::QueryContext;
-use sightline_foreign::convert::{build_style, convert_chunk};
+use sightline_foreign::convert::convert_chunk;
 use sightline_session::dead_letters::DeadLetter;
 use sightline_storage::catalog::TableDef;
 use sightline_types::codec::{Cells, Style};
@@ -87,13 +87,13 @@ pub(crate) struct Converter {
 
 impl Converter {
     /// `columns` are those of the chunks.
-    pub(crate) fn new(ctx: &QueryContext, table: &TableDef, columns: &[(String, SqlType)]) -> Converter {
+    pub(crate) fn new(table: &TableDef, columns: &[(String, SqlType)], style: Style) -> Converter {
         let fields = columns.iter().map(|(name, ty)| ty.field(name, true)).collect::<Vec<_>>();
         Converter {
             chunk_schema: Arc::new(Schema::new(fields)),
             types: columns.iter().map(|(_, ty)| ty.clone()).collect(),
             table_schema: build_schema(table),
-            style: build_style(ctx),
+            style,
         }
     }
 

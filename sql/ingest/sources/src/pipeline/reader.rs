@@ -8,6 +8,7 @@ use futures::TryStreamExt;
 use sightline_connectors::database::Chunks;
 use sightline_connectors::stream::{ReadRequest, Start};
 use sightline_context::query::{QueryContext, run_blocking};
+use sightline_foreign::convert::build_style;
 use sightline_foreign::scan::read_table;
 use sightline_lifecycle::runner::Task;
 use sightline_session::session::Session;
@@ -69,7 +70,7 @@ impl Reader {
                 let start = start.or(start_at.map(Start::At)).unwrap_or(Start::Initial);
                 let request = ReadRequest { start, is_preview: false, cursor: from };
                 let connection = Box::pin(Connection::open(&ctx, table, request)).await?;
-                let converter = Converter::new(&ctx, table, &connection.columns);
+                let converter = Converter::new(table, &connection.columns, connection.style.clone());
                 catalog = task.is_follower().then(|| ctx.snapshot.catalog.clone());
                 Input::Source(Box::new(connection), converter)
             }
@@ -77,7 +78,7 @@ impl Reader {
                 let columns = table.columns.iter().map(|c| (c.name.clone(), c.ty.clone())).collect::<Vec<_>>();
                 let from = pipeline.cursor.as_ref().map(|cursor| cursor.name.as_str()).zip(from.as_deref());
                 let chunks = read_table(&ctx, table, from).await?;
-                Input::Foreign(chunks, Converter::new(&ctx, table, &columns))
+                Input::Foreign(chunks, Converter::new(table, &columns, build_style(&ctx)))
             }
             _ => {
                 let delay = task.is_follower().then_some(pipeline.batch_wait);

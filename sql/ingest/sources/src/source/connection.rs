@@ -7,19 +7,22 @@ use std::time::Duration;
 use sightline_connectors::options::Options;
 use sightline_connectors::stream::{Batch, ReadRequest, Reader, SourceSpec};
 use sightline_context::database::Database;
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, run_blocking};
 use sightline_foreign::options::{Setting, resolve_settings};
 use sightline_lifecycle::record::try_ops;
 use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::codec::Style;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
 use sightline_types::secret::Secret;
 use sightline_types::sql_type::SqlType;
+use sightline_types::zone::Zone;
 use tracing::warn;
 
 use super::Source;
+use super::time_zone::localize_instants;
 
 /// How often a new secret is proposed if other changes of the catalog come first.
 const ROTATION_TRIES_MAX: usize = 20;
@@ -33,6 +36,8 @@ pub(crate) struct Connection {
     spec: SourceSpec,
     /// The columns of its chunks.
     pub(crate) columns: Vec<(String, SqlType)>,
+    /// In which their texts are read.
+    pub(crate) style: Style,
 }
 
 impl Connection {
@@ -51,7 +56,8 @@ impl Connection {
         let columns = spec.columns.iter().cloned().chain(source_type.list_hidden_columns());
         let columns = columns.map(|column| (column.name, column.ty)).collect();
         let (database, tenant) = (ctx.database.clone(), ctx.identity.tenant);
-        Ok(Connection { reader, database, tenant, table: table.clone(), source, spec, columns })
+        let style = source.build_style(ctx)?;
+        Ok(Connection { style, reader, database, tenant, table: table.clone(), source, spec, columns })
     }
 
     /// Whether the source and its secrets are still those that it was opened with.
@@ -66,7 +72,10 @@ impl Connection {
     }
 
     pub(crate) async fn read(&mut self, wait: Duration) -> Result<Batch> {
-        let batch = self.reader.read(wait).await.map_err(|error| redact(&self.spec, error))?;
+        let mut batch = self.reader.read(wait).await.map_err(|error| redact(&self.spec, error))?;
+        if self.spec.format.as_deref() == Some("avro") && self.style.zone != Zone::UTC {
+            run_blocking(true, || localize_instants(&mut batch.chunk, &self.columns, &self.style));
+        }
         let rotated = self.list_rotated(&batch.rotated_secrets);
         if !rotated.is_empty() {
             // The old values are void, so the new ones are stored even if the statement is cancelled now.

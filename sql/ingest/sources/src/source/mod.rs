@@ -5,11 +5,12 @@ pub(crate) mod connection;
 mod scan;
 mod statement;
 mod system;
+mod time_zone;
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use sightline_connectors::options::Options;
+use sightline_connectors::options::{OptionSpec, Options};
 use sightline_connectors::stream::{SourceColumn, SourceSpec, SourceType};
 use sightline_context::catalog::dump::DumpStatements;
 use sightline_context::catalog::objects::qualify_name;
@@ -117,6 +118,10 @@ pub(crate) fn register(registry: &mut Registry) {
     registry.add(BeforeDrop(refuse_used_secrets));
     registry.add(system::RELATION);
     registry.add(DumpStatements(system::list_statements));
+}
+
+fn list_options(source_type: &dyn SourceType) -> Vec<OptionSpec> {
+    [source_type.list_options(), &[time_zone::OPTION]].concat()
 }
 
 fn is_hidden(column: &str) -> bool {

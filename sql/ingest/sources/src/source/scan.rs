@@ -16,7 +16,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::catalog::rows::{Value, batch};
 use sightline_context::external::build_schema;
 use sightline_context::query::{QueryContext, run_blocking};
-use sightline_foreign::convert::build_table_exec;
+use sightline_foreign::convert::build_styled_exec;
 use sightline_macros::async_impl;
 use sightline_session::answer::{Answer, RowsTag};
 use sightline_session::session::Session;
@@ -24,12 +24,13 @@ use sightline_session::statement::names;
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser::feature::FeatureStatement;
 use sightline_syntax::parser::feature::source::ExecuteSource;
+use sightline_types::codec::Style;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
 use super::connection::Connection;
-use super::qualify_table;
+use super::{Source, qualify_table};
 use crate::pipeline::batch::Converter;
 
 /// How long one read waits if the source has nothing yet.
@@ -40,10 +41,12 @@ struct SourceTable {
     ctx: Arc<QueryContext>,
     table: Arc<TableDef>,
     schema: SchemaRef,
+    style: Style,
 }
 
 pub(super) fn open_provider(ctx: &Arc<QueryContext>, table: &Arc<TableDef>) -> Result<Arc<dyn TableProvider>> {
-    Ok(Arc::new(SourceTable { ctx: ctx.clone(), table: table.clone(), schema: build_schema(table) }))
+    let style = Source::load(&ctx.snapshot.catalog, table)?.build_style(ctx)?;
+    Ok(Arc::new(SourceTable { ctx: ctx.clone(), table: table.clone(), schema: build_schema(table), style }))
 }
 
 #[async_impl]
@@ -72,7 +75,7 @@ impl TableProvider for SourceTable {
             Box::pin(read_chunks(ctx.clone(), table.clone(), names.clone()))
         };
         let label = format!("SourceScan: source={}", qualify_table(&self.ctx, &self.table));
-        Ok(build_table_exec(&self.ctx, &self.table, label, columns, Arc::new(open)))
+        Ok(build_styled_exec(&self.ctx, &self.table, label, columns, Arc::new(open), self.style.clone()))
     }
 }
 
@@ -127,7 +130,7 @@ pub(super) async fn test_connection(session: &mut Session, statement: &dyn Featu
         first = connection.read(READ_WAIT).await?;
     }
     let latency_us = ctx.database.engine.clock().now_us() - started_us;
-    let converter = Converter::new(&ctx, &table, &connection.columns);
+    let converter = Converter::new(&table, &connection.columns, connection.style.clone());
     let (part, rejects) = run_blocking(true, || converter.convert(first.chunk))?;
     let row = vec![
         Value::Int(part.rows.num_rows() as i64),

@@ -15,7 +15,7 @@ use sightline_session::answer::Answer;
 use sightline_session::session::Session;
 use sightline_session::statement::{done, names, require_level, table};
 use sightline_storage::catalog::{TableDef, TableKind};
-use sightline_storage::cluster::GATEWAYS_LEVEL;
+use sightline_storage::cluster::{GATEWAYS_LEVEL, SAFEGUARDS_LEVEL};
 use sightline_syntax::copy::copy_tree;
 use sightline_syntax::parser::definition::RenameTo;
 use sightline_syntax::parser::feature::FeatureStatement;
@@ -89,7 +89,7 @@ async fn create_source(session: &mut Session, create: &CreateSource) -> Result<(
     }
     let mut source = Source { source_type: create.source_type.clone(), ..Source::default() };
     let source_type = source.find_type(&ctx)?;
-    change_settings(&ctx, source_type.list_options(), &mut source.options, &create.options, &[])?;
+    change_settings(&ctx, &super::list_options(&*source_type), &mut source.options, &create.options, &[])?;
     if let Some((format, options)) = &create.format {
         let unknown =
             || Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("format \"{format}\" is not recognized"));
@@ -161,7 +161,7 @@ async fn alter_source(session: &mut Session, table: &TableDef, change: &SourceCh
     let ctx = session.write_context()?;
     authorize_change(&ctx, table)?;
     let mut source = Source::load(&ctx.snapshot.catalog, table)?;
-    let specs = source.find_type(&ctx)?.list_options();
+    let specs = &super::list_options(&*source.find_type(&ctx)?);
     match change {
         SourceChange::Set(options) => change_settings(&ctx, specs, &mut source.options, options, &[])?,
         SourceChange::Reset(keys) => change_settings(&ctx, specs, &mut source.options, &[], keys)?,
@@ -184,6 +184,10 @@ fn store_source(session: &mut Session, table: &TableDef, source: &Source) -> Res
     let (allowed, catalog) = (authorize_change(&ctx, table)?, &ctx.snapshot.catalog);
     if source.format.as_deref() == Some("xlsx") || source.options.contains_key("max_bytes") {
         require_level(&ctx, GATEWAYS_LEVEL, "a source with FORMAT xlsx or max_bytes")?;
+    }
+    if source.options.contains_key(super::time_zone::OPTION.name) {
+        require_level(&ctx, SAFEGUARDS_LEVEL, "a source with time_zone")?;
+        source.build_style(&ctx)?;
     }
     source.find_type(&ctx)?.check(&source.build_spec(table, |settings| Ok(mask_settings(settings)))?)?;
     if let Some(Setting::Secret(oid)) = source.options.get(ROTATED_OPTION)
