@@ -11,7 +11,6 @@ use datafusion::execution::memory_pool::MemoryReservation;
 use sightline_connectors::chunk::Chunk;
 use sightline_context::error::from_datafusion;
 use sightline_context::external::build_schema;
-use sightline_context::query::QueryContext;
 use sightline_foreign::convert::convert_chunk;
 use sightline_session::dead_letters::DeadLetter;
 use sightline_storage::catalog::TableDef;
