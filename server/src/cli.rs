@@ -14,7 +14,7 @@ use sightline_storage::error::{Error, Result};
 
 use self::arguments::{AddressFlags, Arguments, ClusterCommand, Command, NodeFlags, list_settings, parse_arguments};
 use crate::cluster::commands;
-use crate::{demo, node, parquet_to_csv, test_overrides};
+use crate::{demo, node, parquet_to_csv, password_reset, test_overrides};
 
 /// Arguments that cannot be understood.
 const EXIT_USAGE: u8 = 2;
@@ -48,6 +48,12 @@ fn execute(command: Command) -> ExitCode {
             run_configured(&node, AddressFlags::default(), |config| {
                 run_offline(&config, commands::recover_alone(&config, RecoveryOptions { merge, drop_missing }))
             })
+        }
+        Command::ResetPassword(node) => run_configured(&node, AddressFlags::default(), |config| {
+            exit_code(password_reset::request_reset(&config.data_dir).and_then(|report| print(&report)))
+        }),
+        Command::TakeOver(node) => {
+            run_configured(&node, AddressFlags::default(), |config| run_offline(&config, commands::take_over(&config)))
         }
         Command::Demo => run_async(demo::run()),
         Command::Config => exit_code(print(config::DEFAULT)),

@@ -13,6 +13,7 @@ mod master_keys;
 pub mod node;
 pub mod outbound;
 pub mod parquet_to_csv;
+mod password_reset;
 pub mod pg;
 mod running_config;
 pub mod telemetry;

@@ -226,10 +226,12 @@ pub async fn start(config: Config) -> Result<Node> {
         // The first makes its table, which would fail a client's transaction that defines something just then.
         metrics::sample(&database, &statements).await;
     }
-    let configured = Arc::clone(&database);
+    let (configured, directory) = (Arc::clone(&database), config.data_dir.clone());
     let configurator = Service::start(|stop| async move {
         let rotations = sightline_encryption::follow_rotations(&configured);
-        stop.run_until_cancelled(futures::future::join(sightline_config::follow_changes(&configured), rotations)).await;
+        let resets = Box::pin(crate::password_reset::follow_requests(&configured, directory));
+        let changes = sightline_config::follow_changes(&configured);
+        stop.run_until_cancelled(futures::future::join3(changes, rotations, resets)).await;
         Ok(())
     });
     let sampled = Arc::clone(&database);

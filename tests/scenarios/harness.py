@@ -40,9 +40,20 @@ class Server:
         self.environment = environment or {}
         self.start()
 
-    def start(self, http_port=0):
+    def build_environment(self):
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
         settings = {f"SIGHTLINE_{key.upper()}": str(value) for key, value in self.settings.items()}
+        return inherited | settings | self.environment
+
+    def command(self, *arguments):
+        """Runs `sightline ARGUMENT… --data-dir …` to its end, and returns the exit code and the output."""
+        binary = os.environ["SIGHTLINE_IT_BINARY"]
+        program = [binary] if Path(binary).name == "sightline" else [binary, "--sightline"]
+        command = [*program, *arguments, "--data-dir", self.data]
+        done = subprocess.run(command, env=self.build_environment(), capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout + done.stderr
+
+    def start(self, http_port=0):
         binary = os.environ["SIGHTLINE_IT_BINARY"]
         ports = ["--pg-listen", "127.0.0.1:0", "--http-listen", f"127.0.0.1:{http_port}"]
         arguments = ["serve", *ports, "--data-dir"] if Path(binary).name == "sightline" else ["--serve"]
@@ -55,7 +66,7 @@ class Server:
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
                 [binary, *arguments, self.data],
-                env=inherited | settings | self.environment,
+                env=self.build_environment(),
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=log,

@@ -29,6 +29,10 @@ pub(super) enum Command {
     /// Create or recover a cluster, on a stopped node
     #[command(subcommand)]
     Cluster(ClusterCommand),
+    /// Give the initial superuser a new password, and remove its second factor
+    ResetPassword(NodeFlags),
+    /// Let an outdated copy of a data directory use its bucket. Newer parts will be deleted
+    TakeOver(NodeFlags),
     /// Show a load, a query, a segment, an alert and a chart on a temporary server
     Demo,
     /// Print the default settings with their explanations
@@ -135,7 +139,9 @@ mod tests {
 
     #[test]
     fn each_command_has_its_own_help() {
-        for name in ["serve", "cluster", "cluster init", "cluster alone", "demo", "config"] {
+        for name in
+            ["serve", "cluster", "cluster init", "cluster alone", "reset-password", "take-over", "demo", "config"]
+        {
             for line in [format!("{name} --help"), format!("help {name}")] {
                 let help = parse(&line).err().unwrap();
                 assert!(!help.use_stderr() && help.to_string().contains(&format!("Usage: sightline {name}")), "{help}");

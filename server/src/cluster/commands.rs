@@ -1,4 +1,4 @@
-//! `sightline cluster init` and `sightline cluster alone`, which work on the directory of a stopped node. Each returns its report.
+//! `sightline cluster init`, `cluster alone` and `take-over`, which work on the directory of a stopped node. Each returns its report.
 
 use std::fmt::Write;
 
@@ -58,6 +58,17 @@ A cluster needs three nodes to survive the loss of one.
 ",
         identity.node, identity.cluster
     ))
+}
+
+/// Lets an outdated copy of a data directory use its bucket.
+pub(crate) async fn take_over(config: &Config) -> Result<String> {
+    let directory = config.data_dir.display();
+    Ok(match cluster::take_over_parts(engine_options(config, &[])).await? {
+        true => format!(
+            "\"{directory}\" now owns its parts. When it starts, it deletes those that were written after it was copied.\n"
+        ),
+        false => format!("parts_url is not set, so \"{directory}\" needs no take-over.\n"),
+    })
 }
 
 /// Makes this node the only member, after the majority is lost for good.

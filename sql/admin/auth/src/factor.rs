@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use sightline_context::database::Database;
 use sightline_context::stored::{Stored, decode_value, encode_value};
 use sightline_macros::boxed;
-use sightline_storage::catalog::RoleDef;
+use sightline_storage::catalog::{MetaCatalog, RoleDef};
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_types::error::Result;
@@ -126,6 +126,11 @@ pub fn is_required(database: &Database, realm: Option<&Realm>, role: RoleId) -> 
         Some(realm) => Ok(find_confirmed(realm, role)?.is_some()),
         None => Ok(SecondFactor::find(&database.engine.meta().definitions, role.0, "")?.is_some_and(|f| f.confirmed)),
     }
+}
+
+/// The operation that removes the second factor of an operator, if it has one.
+pub fn remove_operator_factor(meta: &MetaCatalog, role: RoleId) -> Option<Op> {
+    meta.definitions.get(SecondFactor::KIND, role.0, "").map(|factor| Op::DropDefinition(factor.id))
 }
 
 /// Uses up a one-time or recovery code. Returns false if it is wrong or has been used.
