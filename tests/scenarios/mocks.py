@@ -61,7 +61,7 @@ class HttpMock:
 
 
 class SmtpMock:
-    """`replies` maps a recipient to its replies in turn; `delays` maps "." and "QUIT" to seconds."""
+    """`replies` maps a recipient, or "MAIL", to its replies in turn; `delays` maps "." and "QUIT" to seconds."""
 
     def __init__(self, greeting=b"220 mock", replies=None, delays=None):
         self.greetings, self.mails = [], []
@@ -76,6 +76,8 @@ class SmtpMock:
                     reply = "250 ok"
                     if verb == "EHLO":
                         mock.greetings.append(argument)
+                    elif verb == "MAIL" and replies.get(verb):
+                        reply = replies[verb].pop(0)
                     elif verb == "RCPT":
                         address = argument[4:-1]
                         reply = replies[address].pop(0) if replies.get(address) else reply

@@ -423,7 +423,7 @@ class Sending(CampaignTest):
 
 
 class Restores(CampaignTest):
-    def check_restore(self, save, restore):
+    def check_restore(self, save, restore, needs_confirmation=False):
         """The copy is taken while 1 has been sent, 2 has withdrawn, 3 is being sent, and 5 is an older member."""
         self.create_shop(5)
         self.db.run("CREATE TABLE gate (id bigint); INSERT INTO picked (id) VALUES (5)")
@@ -450,6 +450,9 @@ class Restores(CampaignTest):
         self.assertEqual(copy.run("SELECT id FROM reachable ORDER BY 1"), "1\n3\n4\n5")
         copy.run("RESUME CAMPAIGN c; RESUME SEGMENT ALL; INSERT INTO gate VALUES (1); DELETE FROM picked WHERE id < 5")
         copy.run("INSERT INTO picked (id) VALUES (1), (2), (3), (4)")
+        if needs_confirmation:
+            self.expect("SELECT state, pending FROM sys.campaigns", "pending_confirmation|1", copy)
+            copy.run("EXECUTE CAMPAIGN c WITH (confirm = true)")
         self.finish(4, db=copy)
         self.assertEqual(self.receiver.list_sent(), [(1, "a"), (1, "later"), (3, "a"), (3, "later"), (4, "new")])
         self.assertEqual(copy.run("SELECT entity_key, step, state FROM sys.campaign_dead_letters"), "3|a|unknown")
@@ -460,6 +463,7 @@ class Restores(CampaignTest):
         self.check_restore(
             lambda: self.db.run(f"BACKUP TENANT {self.tenant} TO 'campaigns'"),
             lambda _, name: self.db.run(f"RESTORE TENANT {self.tenant} FROM 'campaigns' INTO {name}"),
+            needs_confirmation=True,
         )
 
     def run_program(self, program, *arguments, script=None):

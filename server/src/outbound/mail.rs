@@ -6,6 +6,7 @@ use lettre::Address;
 use lettre::message::header::{ContentTransferEncoding, ContentType};
 use lettre::message::{Attachment, Body, Mailbox, MultiPart, SinglePart};
 use serde_json::json;
+use sightline_channels::outbox::Blame;
 use sightline_sql::watch::outbox::files::MailFile;
 use sightline_sql::watch::outbox::{Delivery, Failure};
 use sightline_sql::watch::secret::Endpoint;
@@ -23,8 +24,11 @@ const PICTURE: &str = r#"<p><img src="cid:{{ id }}" alt="{{ alt_text }}" width="
 /// Sends the mail to the recipients that are not finished, and stores each outcome. Returns the server's code.
 pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u16>, Failure> {
     let channel = &delivery.channel;
-    let (senders, recipients) = (parse_mailboxes(channel, "sender")?, parse_mailboxes(channel, "recipients")?);
-    let [sender] = &senders[..] else { return Err(fail_permanently("sender must be one email address")) };
+    let senders = parse_mailboxes(channel, "sender").map_err(Failure::blame_channel)?;
+    let recipients = parse_mailboxes(channel, "recipients")?;
+    let [sender] = &senders[..] else {
+        return Err(fail_permanently("sender must be one email address").blame_channel());
+    };
     let mail = compose(sender, &recipients, &delivery.message, &delivery.files)?.formatted();
     let mail = [write_unsubscribe_headers(&delivery.message).into_bytes(), mail].concat();
     let mut seen = HashSet::new();
@@ -32,17 +36,18 @@ pub(super) async fn send(guard: &Guard, delivery: &Delivery) -> Result<Option<u1
     let is_pending = |to: &&Address| !delivery.recipients.lock().is_finished(to.as_ref());
     let pending = addresses.iter().filter(is_pending).cloned().collect::<Vec<_>>();
 
-    let mut unsure = false;
+    let (mut unsure, mut blame) = (false, Blame::Message);
     if !pending.is_empty() {
         let connection = Connection::open(guard, channel, sender.email.domain()).await?;
         for (to, result) in pending.iter().zip(connection.send(&sender.email, &pending, &mail).await?) {
             let result = result.map_err(|failure| Failure { error: shown(channel, &failure.error), ..failure });
             unsure |= result.as_ref().is_err_and(|failure| failure.unsure);
+            blame = result.as_ref().map_or_else(|failure| failure.blame, |_| blame);
             delivery.recipients.lock().record(to.as_ref(), result.as_ref().copied());
         }
     }
     let summary = delivery.recipients.lock().summarize(&addresses.iter().map(Address::to_string).collect::<Vec<_>>());
-    summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, ..failure })
+    summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, blame, ..failure })
 }
 
 /// The headers of RFC 8058. lettre would encode a URL that is too long to fold, and mail programs would not recognise it.

@@ -6,6 +6,7 @@ mod guard;
 mod mail;
 mod oidc;
 mod probe;
+mod rejection;
 mod response;
 mod smtp;
 mod sources;
@@ -15,6 +16,7 @@ use std::time::Duration;
 
 use ipnet::IpNet;
 use reqwest::{Client, Method, RequestBuilder, Response, Url, redirect};
+use sightline_channels::outbox::Blame;
 use sightline_channels::sending::{HttpSender, Request, Requests, Transport, cut, fail_permanently};
 use sightline_channels::types::ChannelType;
 use sightline_macros::boxed;
@@ -111,7 +113,7 @@ impl Outbound {
         recipients: &[String],
         build: impl Fn(usize) -> Request,
     ) -> Result<Option<u16>, Failure> {
-        let (mut unsure, mut retry_after_us) = (false, None);
+        let (mut unsure, mut retry_after_us, mut blame) = (false, None, Blame::Message);
         for (place, recipient) in recipients.iter().enumerate() {
             if delivery.recipients.lock().is_finished(recipient) {
                 continue;
@@ -120,6 +122,7 @@ impl Outbound {
             delivery.recipients.lock().record(recipient, result.as_ref().copied());
             if let Err(failure) = result {
                 (unsure, retry_after_us) = (unsure || failure.unsure, retry_after_us.max(failure.retry_after_us));
+                blame = failure.blame;
                 // These are about the service, not about the recipient.
                 if failure.status == Some(429) || (failure.status.is_none() && !failure.unsure && !failure.permanent) {
                     break;
@@ -127,13 +130,13 @@ impl Outbound {
             }
         }
         let summary = delivery.recipients.lock().summarize(recipients);
-        summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, retry_after_us, ..failure })
+        summary.map_err(|failure| Failure { unsure: unsure || failure.unsure, retry_after_us, blame, ..failure })
     }
 
     /// A request to the `url` of a channel or probe, with its `authorization`.
     async fn request(&self, method: Method, to: &Endpoint) -> Result<RequestBuilder, Failure> {
         let url = Url::parse(to.reveal("url").unwrap_or_default())
-            .map_err(|e| fail_permanently(format!("invalid url: {e}")))?;
+            .map_err(|e| fail_permanently(format!("invalid url: {e}")).blame_channel())?;
         let request = self.build_request(method, url).await?;
         Ok(to
             .reveal("authorization")
@@ -184,13 +187,13 @@ async fn body(mut response: Response) -> Result<String, Failure> {
 fn http_failure(error: reqwest::Error) -> Failure {
     let (wrong, unsure) = (error.is_builder(), !error.is_connect());
     let failure = failure(&error.without_url());
-    Failure { permanent: failure.permanent || wrong, unsure, ..failure }
+    Failure { permanent: failure.permanent || wrong, unsure, ..failure }.blame_channel()
 }
 
 /// An error by its first cause, which says what happened.
 fn failure(error: &(dyn std::error::Error + 'static)) -> Failure {
     let cause = std::iter::successors(Some(error), |error| error.source()).last().unwrap_or(error);
-    Failure { error: cause.to_string(), permanent: cause.is::<Refused>(), ..Failure::default() }
+    Failure { error: cause.to_string(), permanent: cause.is::<Refused>(), ..Failure::default() }.blame_channel()
 }
 
 fn shown(of: &Endpoint, error: &str) -> String {

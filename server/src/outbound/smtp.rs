@@ -21,6 +21,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::guard::Guard;
+use super::rejection::blame_rejection;
 use super::{fail_permanently, failure, timeout_of, within};
 
 /// The wait for the reply to the final dot. Giving up earlier would send copies (RFC 5321, section 4.5.3.2.6).
@@ -38,7 +39,7 @@ impl Connection {
     pub(super) async fn open(guard: &Guard, channel: &Endpoint, sender_domain: &str) -> Result<Connection, Failure> {
         let timeout = timeout_of(channel);
         let smtp = Box::pin(within(timeout, connect(guard, channel, sender_domain))).await;
-        Ok(Connection { smtp: smtp.map_err(|failure| Failure { unsure: false, ..failure })?, timeout })
+        Ok(Connection { smtp: smtp.map_err(|failure| Failure { unsure: false, ..failure }.blame_channel())?, timeout })
     }
 
     /// Sends the mail to the recipients that the server accepts, and returns the outcome for each recipient.
@@ -69,9 +70,9 @@ impl Connection {
             .extend((eight_bit && !mail.is_ascii()).then_some(MailParameter::Body(MailBodyParameter::EightBitMime)));
         let unsupported = || fail_permanently("the address is not ASCII, and the server does not support SMTPUTF8");
         if needs_utf8(from) && !utf8 {
-            return Err(unsupported());
+            return Err(unsupported().blame_channel());
         }
-        self.command(Mail::new(Some(from.clone()), parameters)).await?;
+        self.command(Mail::new(Some(from.clone()), parameters)).await.map_err(Failure::blame_channel)?;
         let mut outcomes = Vec::new();
         for address in to {
             let outcome = if needs_utf8(address) && !utf8 {
@@ -85,6 +86,10 @@ impl Connection {
                 // Some servers use 552 for "too many recipients" (RFC 5321, section 4.5.3.1.10).
                 Err(failure) if failure.status == Some(552) && outcomes.iter().any(Result::is_ok) => {
                     outcomes.push(Err(Failure { permanent: false, ..failure }));
+                }
+                Err(failure) if failure.permanent => {
+                    let blame = blame_rejection(failure.status, &failure.error, address.as_ref());
+                    outcomes.push(Err(Failure { blame, ..failure }));
                 }
                 outcome => outcomes.push(outcome),
             }

@@ -190,7 +190,7 @@ fn check_expressions(owner: &Arc<QueryContext>, campaign: &Campaign, flow: &Flow
 /// The checks that a restore omits, since they concern what a dump may create later.
 pub(crate) fn check_effects(session: &mut Session, campaign: &Campaign) -> Result<()> {
     let ctx = session.context()?;
-    let (catalog, mut has_mail) = (&ctx.snapshot.catalog, false);
+    let catalog = &ctx.snapshot.catalog;
     for node in Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default()).nodes {
         match &node.step.action {
             StepAction::Run(text) => {
@@ -207,8 +207,18 @@ pub(crate) fn check_effects(session: &mut Session, campaign: &Campaign) -> Resul
                 };
                 authorize(&ctx.identity_of(campaign.def().owner)?, action)?;
             }
-            StepAction::Send { channel, .. } => has_mail |= Object::by_oid(catalog, channel.oid)?.of_type() == "email",
             _ => {}
+        }
+    }
+    warn_without_link(session, campaign)
+}
+
+/// Warns if the recipients of mails would have no way to unsubscribe.
+pub(crate) fn warn_without_link(session: &mut Session, campaign: &Campaign) -> Result<()> {
+    let (ctx, mut has_mail) = (session.context()?, false);
+    for node in Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default()).nodes {
+        if let StepAction::Send { channel, .. } = &node.step.action {
+            has_mail |= Object::by_oid(&ctx.snapshot.catalog, channel.oid)?.of_type() == "email";
         }
     }
     if has_mail && find_public_url(&ctx.database).is_none() {

@@ -26,9 +26,12 @@ use sightline_types::ids::ObjectId;
 use crate::campaign::Campaign;
 use crate::check::check_effects;
 use crate::flow::StoredFlow;
-use crate::rows::{DEAD, UNKNOWN};
-use crate::state::{CONFIRM, ENROL, FLOW, RETRY, Records, State};
+use crate::rows::{DEAD, TEMPLATE, UNKNOWN};
+use crate::state::{CONFIRM, CONFIRM_UNKNOWN, ENROL, FLOW, RETRY, Records, State};
 use crate::tables::{ACTIONS, ENROLMENTS};
+
+/// The actions that can be retried together.
+const RETRIED: [&str; 3] = [DEAD, UNKNOWN, TEMPLATE];
 
 fn create_tables(ctx: &QueryContext, def: &ObjectDef) -> Result<Vec<Op>> {
     Ok(ENROLMENTS.create(ctx, def)?.into_iter().chain(ACTIONS.create(ctx, def)?).collect())
@@ -76,15 +79,17 @@ pub(crate) fn execute_options(
         let is_action_id = value.len() == 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
         let names = match (key.as_str(), value.as_str()) {
             ("confirm", "false") => Vec::new(),
-            ("confirm", "true") => {
+            ("confirm", "true" | UNKNOWN) => {
                 // Confirming a waiting enrolment must not also request another one.
                 starts_run &= records.load_state()?.pending == 0;
-                vec![CONFIRM.to_string()]
+                [CONFIRM].into_iter().chain((value == UNKNOWN).then_some(CONFIRM_UNKNOWN)).map(str::to_string).collect()
             }
-            ("confirm", _) => return Err(invalid(key, &value).hint("It takes true or false.")),
-            ("retry", "all") => vec![format!("{RETRY}{DEAD}"), format!("{RETRY}{UNKNOWN}")],
-            ("retry", which) if which == DEAD || which == UNKNOWN || is_action_id => vec![format!("{RETRY}{which}")],
-            ("retry", _) => return Err(invalid(key, &value).hint("It takes dead, unknown, all or an action_id.")),
+            ("confirm", _) => return Err(invalid(key, &value).hint("It takes true, false or unknown.")),
+            ("retry", "all") => RETRIED.map(|which| format!("{RETRY}{which}")).to_vec(),
+            ("retry", which) if RETRIED.contains(&which) || is_action_id => vec![format!("{RETRY}{which}")],
+            ("retry", _) => {
+                return Err(invalid(key, &value).hint("It takes dead, unknown, template, all or an action_id."));
+            }
             _ => return Err(unknown(key, &["confirm", "retry"])),
         };
         starts_run &= key != "retry";

@@ -3,7 +3,7 @@
 //! A message is *queued*, then *leased*, then replaced by its *outcome*. For each burst:
 //!
 //! 1. [`Sender::lease_messages`] commits the leases, together with the time at which RATE LIMIT allows the next burst.
-//! 2. It then checks PAUSE and consent once more, and returns the messages that fail to the tick, unsent.
+//! 2. It then checks PAUSE, consent and suppressions once more, and returns the messages that fail to the tick, unsent.
 //! 3. The caller sends the others.
 //! 4. [`Sender::record_results`] commits their outcomes.
 //!
@@ -13,19 +13,19 @@
 //!
 //! The sender never repeats a message. The tick decides on that, and renders it again.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
-use sightline_channels::outbox::{Delivery, Failure, update_channel_status};
+use sightline_channels::outbox::{Blame, Delivery, Failure, update_channel_status};
 use sightline_channels::secret::Endpoint;
 use sightline_channels::template;
 use sightline_context::database::Database;
 use sightline_context::object::Object;
+use sightline_context::object::mailbox::parse_mailboxes;
 use sightline_context::stored::{decode_value, encode_value};
 use sightline_lifecycle::record::try_ops;
 use sightline_lifecycle::work::tenant_name;
 use sightline_macros::boxed;
-use sightline_segments::entity::CONSENT_LOG;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
@@ -36,8 +36,11 @@ use sightline_types::ids::{ObjectId, TenantId};
 
 use crate::campaign::{Campaign, list_contact_kinds, parse_rate};
 use crate::consent::list_permitted;
+use crate::hold::Hold;
 use crate::queue::{Content, FailedAttempt, Message, Outcome};
-use crate::state::{OUTCOME, PACE, Records};
+use crate::rows::SENT;
+use crate::state::{HOLD, OUTCOME, PACE, Records};
+use crate::suppression::{count_entries, digest_address, list_suppressed};
 use crate::tick::open_session;
 
 /// The sender of one campaign.
@@ -55,6 +58,19 @@ pub struct Lease {
     pub delivery: Delivery,
     key: RecordKey,
     message: Message,
+}
+
+impl Lease {
+    fn find_address(&self) -> Option<&str> {
+        self.delivery.message.fields["to"].as_str()
+    }
+
+    /// An error without the recipient's address.
+    fn redact(&self, error: &str) -> String {
+        let Some(to) = self.find_address() else { return error.to_string() };
+        let bare = parse_mailboxes(to).and_then(|mut all| all.pop()).map_or(to.to_string(), |mailbox| mailbox.address);
+        error.strip_prefix(&format!("{bare}: ")).unwrap_or(error).replace(&bare, "…")
+    }
 }
 
 /// The status from the receiver, or why the attempt failed.
@@ -82,6 +98,11 @@ impl Sender {
         // Even when nothing may be sent, the loop settles the abandoned and expired messages at the head of the queue.
         let burst = if records.get::<i64>(PACE)?.is_some_and(|at| now_us < at && spacing_us > 0) { 0 } else { burst };
         let (mut ops, mut leases, mut refused) = (Vec::new(), Vec::new(), HashSet::new());
+        let mut allowed = HashMap::new();
+        for (channel, record) in records.list(HOLD) {
+            let count = decode_value::<Hold>(&record.value)?.count_allowed(&snapshot, campaign.def(), now_us);
+            allowed.extend(channel.parse::<u32>().ok().zip(count));
+        }
         for (key, record) in snapshot.records.of(RecordKind::Notification, self.campaign) {
             let message: Message = decode_value(&record.value)?;
             let failed = |error: String| FailedAttempt { at: now_us, error, ..FailedAttempt::default() };
@@ -93,12 +114,13 @@ impl Sender {
                 Outcome::Returned
             } else if leases.len() == burst {
                 break;
-            } else if refused.contains(&message.channel) {
+            } else if refused.contains(&message.channel) || allowed.get(&message.channel) == Some(&0) {
                 continue;
             } else {
                 match self.build_delivery(&snapshot, &campaign, &message) {
                     Err(error) => Outcome::Failed(failed(error.message().to_string())),
                     Ok(delivery) if admit(&delivery.channel) => {
+                        allowed.entry(message.channel).and_modify(|count| *count -= 1);
                         // A leased record is never sent from again, so only the delivery in memory keeps the text.
                         let message = Message { is_leased: true, content: Content::default(), ..message };
                         ops.push(Op::PutRecord(snapshot.records.change(key.clone(), Some(encode_value(&message)))));
@@ -144,15 +166,22 @@ impl Sender {
         let snapshot = self.database.engine.snapshot(self.tenant)?;
         let campaign = Campaign::load(&snapshot.catalog, self.campaign)?;
         let keys = leases.iter().map(|lease| lease.message.key.clone()).collect();
-        let consent_rows = CONSENT_LOG.count_rows(&snapshot, &campaign.entity.object.def);
+        let consent_rows = count_entries(&snapshot, &campaign.entity.object.def);
         if campaign.def().paused.is_some() {
             Ok(HashSet::new())
         } else if leases.iter().all(|lease| lease.message.consent_rows == consent_rows) {
-            // The log only grows, so the same length means that the tick's check still holds.
+            // The logs only grow, so the same length means that the tick's check still holds.
             Ok(keys)
         } else {
             let mut session = Box::pin(open_session(&self.database, self.tenant, campaign.def())).await?;
-            list_permitted(&session.context()?, &campaign, keys).await
+            let ctx = session.context()?;
+            let mut keys = list_permitted(&ctx, &campaign, keys).await?;
+            let addresses =
+                leases.iter().filter_map(|l| Some((l.message.key.clone(), digest_address(l.find_address()?))));
+            for (key, _) in Box::pin(list_suppressed(&ctx, &campaign, addresses.collect())).await? {
+                keys.remove(&key);
+            }
+            Ok(keys)
         }
     }
 
@@ -169,6 +198,7 @@ impl Sender {
             for (lease, result) in results {
                 let outcome = match result {
                     Ok(status) => Outcome::Sent { at, status: *status },
+                    Err(failure) if failure.blame == Blame::Channel => Outcome::Returned,
                     Err(failure) => Outcome::Failed(FailedAttempt {
                         at,
                         status: failure.status,
@@ -177,6 +207,7 @@ impl Sender {
                         may_have_arrived: failure.unsure,
                         is_interrupted: false,
                         retry_after_us: failure.retry_after_us.unwrap_or_default(),
+                        bounced: lease.find_address().filter(|_| failure.blame == Blame::Address).map(digest_address),
                     }),
                 };
                 ops.extend(self.finish_message(snapshot, &lease.key, &lease.message, outcome));
@@ -188,12 +219,33 @@ impl Sender {
             for (channel, (status, recent)) in statuses {
                 ops.extend(update_channel_status(snapshot, ObjectId(channel), status, recent)?);
             }
+            ops.extend(self.update_holds(snapshot, results, at)?);
             // The receiver may have counted the messages as late as now.
             let (_, spacing_us) = compute_pace(&campaign)?;
             ops.extend((spacing_us > 0).then(|| Records(snapshot, self.campaign).put(PACE, &(at + spacing_us))));
             Ok(ops)
         })
         .await
+    }
+
+    fn update_holds(&self, snapshot: &TenantSnapshot, results: &[(Lease, SendResult)], at: i64) -> Result<Vec<Op>> {
+        let (records, mut ops) = (Records(snapshot, self.campaign), Vec::new());
+        for channel in results.iter().map(|(lease, _)| lease.message.channel).collect::<HashSet<_>>() {
+            let (name, own) =
+                (Hold::name(channel), results.iter().filter(|(lease, _)| lease.message.channel == channel));
+            if own.clone().any(|(_, result)| result.is_ok()) {
+                ops.extend(records.remove(&name));
+                continue;
+            }
+            let (mut hold, steps) =
+                (records.get::<Hold>(&name)?.unwrap_or_default(), records.load_state()?.counts.steps);
+            for (lease, failure) in own.filter_map(|(lease, result)| Some((lease, result.as_ref().err()?))) {
+                let has_sent = steps.sum(&lease.message.step, &[SENT]) > 0;
+                hold.add(failure, lease.redact(&failure.error), has_sent, at, snapshot.catalog.version);
+            }
+            ops.extend((!hold.is_empty()).then(|| records.put(&name, &hold)));
+        }
+        Ok(ops)
     }
 
     /// Retries conflicts without a limit, since giving up would turn known outcomes into unknown ones.

@@ -13,6 +13,7 @@ use sightline_types::error::{Error, Result, SqlState};
 
 use crate::batch::Batch;
 use crate::campaign::{Campaign, qualify_table};
+use crate::check::warn_without_link;
 use crate::enrol::{EnrolmentQuery, write_members};
 use crate::flow::Flow;
 use crate::query::{Row, decode_rows, read_rows, start_query};
@@ -33,6 +34,7 @@ pub(crate) async fn simulate_campaign(session: &mut Session, object: &Object, li
     }
     let (ctx, samples_max) = (as_owner(&ctx, &object.def)?, limit.unwrap_or(SAMPLES) as usize);
     let campaign = Campaign::new(&ctx.snapshot.catalog, object.clone())?;
+    warn_without_link(session, &campaign)?;
     let state = State { restored_at: None, ..Records(&ctx.snapshot, campaign.id()).load_state()? };
     let flow = Arc::new(Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default()));
     let members = write_members(&campaign, ctx.now_us);

@@ -6,11 +6,15 @@
 //!
 //! If the first enrolment exceeds `confirm_above`, only its size is stored and nothing is consumed. After the
 //! confirmation the query runs again, and enrols those who qualify then.
+//!
+//! The same holds for a day after a restored campaign is resumed. Pipelines and refreshes then catch up with what happened
+//! since the backup, and the original has already written to those who entered in that time.
 
 use std::sync::Arc;
 
 use futures::TryStreamExt;
 use serde_json::json;
+use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::segment_name;
 use sightline_context::stored::decode_value;
@@ -30,15 +34,22 @@ use crate::campaign::{Campaign, parse_length, qualify_table};
 use crate::flow::{Flow, StoredFlow, name_arm};
 use crate::query::{Row, Table, read_rows, start_query, write_object, write_time};
 use crate::rows::{ACTIVE, COMPLETED, Cursor, Enrolment, HOLDOUT, TREATMENT};
-use crate::state::{CONFIRM, ENROL, FLOW, Records, State};
+use crate::state::{CONFIRM, CONFIRM_UNKNOWN, ENROL, FLOW, Records, State};
 use crate::tables::ENROLMENTS;
 
 const GOAL_WITHIN: &str = "30 days";
+const CATCH_UP_US: i64 = 24 * 3600 * 1_000_000;
 
 pub(crate) fn is_enrolment_due(snapshot: &TenantSnapshot, def: &ObjectDef, state: &State) -> Result<bool> {
     let records = Records(snapshot, def.id);
-    if def.paused.is_some() || state.pending > 0 && !records.has(CONFIRM) {
+    // A batch has to see the restore first.
+    if def.paused.is_some() || records.has(&records.name_restore()) {
         return Ok(false);
+    }
+    if state.pending > 0 && !records.has(CONFIRM) {
+        return Ok(
+            state.is_catching_up && read_segment_version(snapshot, ObjectId(state.segment))? != state.pending_version
+        );
     }
     Ok(records.has(ENROL)
         || records.has(CONFIRM)
@@ -57,8 +68,13 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let version = read_segment_version(&ctx.snapshot, campaign.segment.id)?;
     let mut sources = Vec::from_iter(records.get(ENROL)?.map(|at| write_members(campaign, at)));
     sources.extend(write_changes(campaign, &state, version));
-    let mut ops = Vec::from_iter(records.remove(ENROL).into_iter().chain(records.remove(CONFIRM)));
+    let mut ops = Vec::from_iter([ENROL, CONFIRM, CONFIRM_UNKNOWN].into_iter().filter_map(|name| records.remove(name)));
+    if let Some(restored_at) = state.restored_at.filter(|_| state.is_catching_up && records.has(CONFIRM_UNKNOWN)) {
+        sources = backdate_sources(&ctx, campaign, &sources, restored_at)?;
+    }
     state.is_confirmed |= records.has(CONFIRM);
+    state.is_catching_up &=
+        !records.has(CONFIRM) && (state.pending > 0 || ctx.now_us < campaign.def().since + CATCH_UP_US);
 
     // Enrolments keep the steps with which they began, so an altered definition gets a new version.
     let stored = StoredFlow { clauses: campaign.def().clauses.clone(), named: campaign.def().named.clone() };
@@ -68,9 +84,11 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let (sql, flow_version) = (query.write(&ctx, &sources)?, query.version);
     let groups = if sources.is_empty() { Vec::new() } else { count_groups(&ctx, &sql, &flow).await? };
     let count = groups.iter().map(|(_, count)| count).sum::<i64>();
-    if !state.is_confirmed && campaign.object.number("confirm_above").is_some_and(|most: i64| count > most) {
+    let is_large = !state.is_confirmed && campaign.object.number("confirm_above").is_some_and(|most: i64| count > most);
+    if is_large || state.is_catching_up && count > 0 && may_send_twice(&ctx, &flow) {
         // `ops` is dropped, so that the request to enrol is still there after the confirmation.
-        return session.transaction().push(vec![records.put_state(&State { pending: count, ..state })], 0, None);
+        let state = State { pending: count, pending_version: version, ..state };
+        return session.transaction().push(vec![records.put_state(&state)], 0, None);
     }
     if count > 0 {
         Box::pin(insert_rows(session, &ctx, &Table::find(&ctx, &ENROLMENTS, campaign.def())?, &sql)).await?;
@@ -82,6 +100,30 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     }
     ops.push(records.put_state(&State { consumed_version: version, pending: 0, is_from_dump: false, ..state }));
     session.transaction().push(ops, 0, None)
+}
+
+/// Whether a step sends to a receiver that would not recognise a repeated message.
+pub(crate) fn may_send_twice(ctx: &QueryContext, flow: &Flow) -> bool {
+    flow.nodes.iter().any(|node| match &node.step.action {
+        StepAction::Send { channel, .. } => {
+            Object::by_oid(&ctx.snapshot.catalog, channel.oid).is_ok_and(|channel| !channel.says("idempotent", "true"))
+        }
+        _ => false,
+    })
+}
+
+/// Dates the sources at the earliest time at which the original can have enrolled them. Every message that it may have sent
+/// is then due before the restore.
+fn backdate_sources(
+    ctx: &QueryContext,
+    campaign: &Campaign,
+    sources: &[String],
+    restored_at: i64,
+) -> Result<Vec<String>> {
+    let enrolments = Table::find(ctx, &ENROLMENTS, campaign.def())?.name();
+    let (created, restored) = (write_time(campaign.def().created_at), write_time(restored_at));
+    let due = format!("least(coalesce((SELECT max(enrolled_at) FROM {enrolments}), {created}), {restored})");
+    Ok(sources.iter().map(|source| format!("SELECT k, {due} AS due, traits FROM ({source}) AS s")).collect())
 }
 
 fn find_goal_end(campaign: &Campaign, now_us: i64) -> Result<Option<i64>> {

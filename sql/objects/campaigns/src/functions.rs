@@ -1,4 +1,4 @@
-//! `sys.set_consent` and `sys.retry_campaign_action`. Each batch of calls commits by itself, as `setval` does.
+//! `sys.set_consent`, `sys.set_suppression` and `sys.retry_campaign_action`. Each batch of calls commits by itself, as `setval` does.
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::{Hash, Hasher};
@@ -19,6 +19,8 @@ use sightline_context::registry::{FunctionDescriptions, FunctionFamily, Registry
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
 use sightline_session::session::Session;
+use sightline_session::statement::require_level;
+use sightline_storage::cluster::SAFEGUARDS_LEVEL;
 use sightline_syntax::parser::object::literal;
 use sightline_types::codec::Cells;
 use sightline_types::error::{Error, Result, SqlState};
@@ -30,9 +32,11 @@ use crate::consent::{ConsentEntry, append_consents, authorize_consent, normalize
 use crate::query::{Table, read_rows};
 use crate::rows::{DEAD, UNKNOWN};
 use crate::state::{RETRY, Records};
+use crate::suppression::{SQL, Suppression, append_suppressions, digest_address};
 use crate::tables::ACTIONS;
 
 const SET_CONSENT: &str = "set_consent";
+const SET_SUPPRESSION: &str = "set_suppression";
 const RETRY_ACTION: &str = "retry_campaign_action";
 const ARGUMENT_BYTES_MAX: usize = 1024;
 
@@ -43,6 +47,11 @@ const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
          be NULL.†",
     ),
     (
+        "set_suppression(entity, address, suppressed)",
+        "Adds an address to the entity's [suppression list](campaigns.md#suppressed-addresses) or takes it off, and returns \
+         `suppressed`. No argument may be NULL.†",
+    ),
+    (
         "retry_campaign_action(action_id)",
         "Requests another attempt at a dead letter. Returns false if no campaign that the role may execute has it.†",
     ),
@@ -51,14 +60,15 @@ const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[
 pub(crate) fn register(registry: &mut Registry) {
     registry.add(FunctionFamily {
         in_sys: true,
-        argument_type: |name, _| [SET_CONSENT, RETRY_ACTION].contains(&name).then_some(SqlType::Text),
-        ..FunctionFamily::new([SET_CONSENT, RETRY_ACTION], bind_function)
+        argument_type: |name, _| [SET_CONSENT, SET_SUPPRESSION, RETRY_ACTION].contains(&name).then_some(SqlType::Text),
+        ..FunctionFamily::new([SET_CONSENT, SET_SUPPRESSION, RETRY_ACTION], bind_function)
     });
     registry.add(DESCRIPTIONS);
 }
 
 fn bind_function(ctx: &Arc<QueryContext>, name: &str) -> Option<Arc<ScalarUDF>> {
-    let (name, arguments) = [(SET_CONSENT, 4), (RETRY_ACTION, 1)].into_iter().find(|(known, _)| *known == name)?;
+    let (name, arguments) =
+        [(SET_CONSENT, 4), (SET_SUPPRESSION, 3), (RETRY_ACTION, 1)].into_iter().find(|(known, _)| *known == name)?;
     let function = Function { name, ctx: ctx.clone(), signature: Signature::any(arguments, Volatility::Volatile) };
     Some(Arc::new(AsyncScalarUDF::new(Arc::new(function)).into_scalar_udf()))
 }
@@ -115,6 +125,7 @@ impl Function {
         ctx.set_pending_commit(PendingCommit::Nested);
         let results = match self.name {
             SET_CONSENT => Box::pin(self.set_consents(&mut session, &calls)).await,
+            SET_SUPPRESSION => Box::pin(self.set_suppressions(&mut session, &calls)).await,
             _ => Box::pin(self.retry_actions(&mut session, &calls)).await,
         };
         if results.as_ref().is_err_and(|e| e.code() != SqlState::TRANSACTION_RESOLUTION_UNKNOWN) {
@@ -132,19 +143,9 @@ impl Function {
                 return Err(Error::new(SqlState::new("22004"), "the arguments of set_consent cannot be NULL"));
             };
             if !by_entity.contains_key(name) {
-                let def = find(&self.ctx, ObjectKind::Entity, &split_name(name)?)?;
-                let entity = Entity::load(&self.ctx.snapshot.catalog, &def)?;
-                authorize_consent(&self.ctx, &entity, true)?;
-                by_entity.insert(name, (entity, Vec::new()));
+                by_entity.insert(name, (self.load_entity(name)?, Vec::new()));
             }
-            let is_granted = match granted.to_ascii_lowercase().as_str() {
-                "t" | "true" => true,
-                "f" | "false" => false,
-                _ => {
-                    let message = format!("invalid input syntax for type boolean: \"{granted}\"");
-                    return Err(Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message));
-                }
-            };
+            let is_granted = parse_boolean(granted)?;
             if let Some((entity, entries)) = by_entity.get_mut(name) {
                 entries.push(ConsentEntry { key: normalize_key(entity, key)?, purpose: purpose.clone(), is_granted });
             }
@@ -154,6 +155,31 @@ impl Function {
             append_consents(session, &entity.object.def, entries, Some(&self.ctx.identity.role_name)).await?;
         }
         Ok(results)
+    }
+
+    async fn set_suppressions(&self, session: &mut Session, calls: &[Call]) -> Result<Vec<bool>> {
+        require_level(&self.ctx, SAFEGUARDS_LEVEL, SET_SUPPRESSION)?;
+        let (mut by_entity, mut results) = (BTreeMap::<_, Vec<Suppression>>::new(), Vec::new());
+        for call in calls {
+            let [Some(name), Some(address), Some(suppressed)] = call.as_slice() else {
+                return Err(Error::new(SqlState::new("22004"), "the arguments of set_suppression cannot be NULL"));
+            };
+            let (digest, is_suppressed) = (digest_address(address), parse_boolean(suppressed)?);
+            by_entity.entry(name).or_default().push(Suppression { digest, purpose: None, is_suppressed, source: SQL });
+            results.push(is_suppressed);
+        }
+        let entities = by_entity.keys().map(|name| self.load_entity(name)).collect::<Result<Vec<_>>>()?;
+        for (entity, entries) in entities.iter().zip(by_entity.values()) {
+            append_suppressions(session, &entity.object.def, entries).await?;
+        }
+        Ok(results)
+    }
+
+    /// An entity whose consents the role may change.
+    fn load_entity(&self, name: &str) -> Result<Entity> {
+        let def = find(&self.ctx, ObjectKind::Entity, &split_name(name)?)?;
+        let entity = Entity::load(&self.ctx.snapshot.catalog, &def)?;
+        authorize_consent(&self.ctx, &entity, true).map(|_| entity)
     }
 
     /// Returns for each call whether it names a dead letter of a campaign that the role may control.
@@ -179,6 +205,17 @@ impl Function {
         }
         session.end_implicit(false).await?;
         Ok(calls.iter().map(|call| call[0].as_ref().is_some_and(|id| found.contains(id))).collect())
+    }
+}
+
+fn parse_boolean(text: &str) -> Result<bool> {
+    match text.to_ascii_lowercase().as_str() {
+        "t" | "true" => Ok(true),
+        "f" | "false" => Ok(false),
+        _ => {
+            let message = format!("invalid input syntax for type boolean: \"{text}\"");
+            Err(Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message))
+        }
     }
 }
 

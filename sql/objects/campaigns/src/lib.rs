@@ -24,7 +24,7 @@
 //! and so run exactly once.
 //!
 //! A restored campaign has no queue, and its original may have gone on sending. So each message that was due before the
-//! restore is treated as one that may have arrived.
+//! restore is treated as one that may have arrived, and those who enter soon after it wait for a confirmation.
 //!
 //! The timers and sockets are in `server/src/jobs/campaigns.rs`.
 
@@ -39,6 +39,7 @@ mod enrol;
 pub mod erasure;
 mod flow;
 mod functions;
+mod hold;
 mod kind;
 mod macros;
 mod query;
@@ -46,6 +47,7 @@ mod queue;
 mod rows;
 mod scope;
 mod state;
+mod suppression;
 pub mod tables;
 pub mod tick;
 pub mod unsubscribe;

@@ -15,13 +15,14 @@ use sightline_context::table_columns::of_columns;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_scan::{Place, Places};
+use sightline_session::session::Session;
 use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::parser;
 use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::column::Column;
-use sightline_types::error::{Error, Result};
+use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
 pub(crate) type Row = Vec<Value>;
@@ -85,6 +86,25 @@ pub(crate) fn write_object<'a>(members: impl Iterator<Item = (&'a str, String)>)
     let members = members.map(|(name, value)| format!("{}, {value}", literal(name))).collect::<Vec<_>>();
     let calls = members.chunks(MEMBERS_PER_CALL).map(|some| format!("jsonb_build_object({})", some.join(", ")));
     calls.reduce(|all, one| format!("{all} || {one}")).map_or("'{}'::text".to_string(), |all| format!("({all})::text"))
+}
+
+/// Commits what `push` adds to a log, in a transaction of its own.
+pub(crate) async fn commit_entries(
+    session: &mut Session,
+    push: &(dyn Fn(&mut Session) -> Result<()> + Sync),
+) -> Result<()> {
+    /// Creating the log can lose a race against any other change of the catalog.
+    const TRIES_MAX: usize = 20;
+    let mut tries = 1;
+    loop {
+        session.begin_implicit(true);
+        let pushed = push(session);
+        let ended = session.end_implicit(pushed.is_err()).await;
+        match pushed.and(ended) {
+            Err(e) if tries < TRIES_MAX && e.code() == SqlState::SERIALIZATION_FAILURE => tries += 1,
+            result => return result,
+        }
+    }
 }
 
 /// A hidden table that exists. Its users have checked the privileges.

@@ -38,7 +38,7 @@ pub(crate) struct Message {
     /// The attempts before this one.
     pub(crate) attempts: u32,
     pub(crate) is_idempotent: bool,
-    /// The length of the consent log when consent was checked.
+    /// The length of the consent log and the suppression list when they were checked.
     pub(crate) consent_rows: u64,
     /// Set before it is sent. A leased message without a living sender may have arrived.
     pub(crate) is_leased: bool,
@@ -59,7 +59,7 @@ pub(crate) struct Content {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Outcome {
-    /// No attempt was made.
+    /// No attempt was made, or the channel would have refused any message.
     Returned,
     Sent {
         at: i64,
@@ -79,6 +79,8 @@ pub(crate) struct FailedAttempt {
     /// The sender ended, which says nothing about the receiver.
     pub(crate) is_interrupted: bool,
     pub(crate) retry_after_us: i64,
+    /// The digest of the address, if the receiver says that it does not exist.
+    pub(crate) bounced: Option<String>,
 }
 
 impl Message {

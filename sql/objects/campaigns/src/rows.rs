@@ -29,6 +29,9 @@ pub(crate) const UNKNOWN: &str = "unknown";
 /// The reason of an enrolment that a failing expression has ended, and of the action that failed.
 pub(crate) const ERROR: &str = "error";
 
+/// The reason of a message that was skipped because its template failed.
+pub(crate) const TEMPLATE: &str = "template";
+
 /// The step at which an enrolment is. It has several within PARALLEL. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]

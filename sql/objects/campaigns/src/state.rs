@@ -20,9 +20,13 @@ use crate::rows::{Enrolment, SENT};
 
 /// When all members were asked to be enrolled.
 pub(crate) const ENROL: &str = "enrol";
-/// When the first enrolment was confirmed.
+/// When the waiting enrolment was confirmed.
 pub(crate) const CONFIRM: &str = "confirm";
-/// Followed by `dead`, `unknown` or an action's id: when a retry was asked for.
+/// Beside [`CONFIRM`]: the original of a restored campaign may have written to those who wait.
+pub(crate) const CONFIRM_UNKNOWN: &str = "confirm unknown";
+/// Followed by the OID of a channel: a `Hold`.
+pub(crate) const HOLD: &str = "hold ";
+/// Followed by `dead`, `unknown`, `template` or an action's id: when a retry was asked for.
 pub(crate) const RETRY: &str = "retry ";
 /// Followed by a version: a `StoredFlow`.
 pub(crate) const FLOW: &str = "flow ";
@@ -102,6 +106,10 @@ pub(crate) struct State {
     pub(crate) is_confirmed: bool,
     /// How many entities wait for the confirmation.
     pub(crate) pending: i64,
+    /// The version of the segment for which they were counted.
+    pub(crate) pending_version: i64,
+    /// Since a restore of a backup, the original may have enrolled those who enter.
+    pub(crate) is_catching_up: bool,
     pub(crate) next_step_at: Option<i64>,
     /// By the OID of the channel.
     pub(crate) next_send_at: BTreeMap<u32, i64>,

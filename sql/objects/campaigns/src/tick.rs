@@ -47,9 +47,10 @@ use crate::enrol::{enrol_entities, is_enrolment_due};
 use crate::flow::{Flow, StoredFlow};
 use crate::query::{RowPlace, Table, decode_rows, provide_keys, read_rows, start_query, write_time};
 use crate::queue::{Message, Room};
-use crate::rows::{CONVERTED, DEAD, DeadLetter, Enrolment, UNKNOWN};
+use crate::rows::{CONVERTED, DEAD, DeadLetter, Enrolment, TEMPLATE, UNKNOWN};
 use crate::scope::{KEY, Output, ROW_ID, is_data_error, write_expression, write_query, write_where};
 use crate::state::{Counts, FAILURE, FLOW, OUTCOME, RECOUNT, RETRY, Records, State, TickError};
+use crate::suppression::push_suppressions;
 use crate::tables::{ACTIONS, ENROLMENTS};
 
 /// How many enrolments a tick takes for each reason.
@@ -237,7 +238,8 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         ops.extend(records.remove(RECOUNT));
     }
     if restored_at.is_some() {
-        state.restored_at = restored_at;
+        // After a dump, what enters before RESUME is ignored instead.
+        (state.restored_at, state.is_catching_up) = (restored_at, !state.is_from_dump);
         ops.extend(records.remove(&records.name_restore()));
         selection.add(&ctx, "is_sending").await?;
     }
@@ -298,6 +300,7 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
         Op::PutRecord(ctx.snapshot.records.change(key, Some(encode_value(message))))
     }));
     session.transaction().push(ops, 0, None)?;
+    push_suppressions(session, &campaign.entity.object.def, &batch.bounces)?;
 
     state.counts = counts;
     // A new context sees the rows that were just pushed; `ctx` would give the due times from before the batch.
@@ -336,6 +339,8 @@ async fn take_dead_letters(
         let requested_at: i64 = decode_value(&record.value)?;
         if which == DEAD || which == UNKNOWN {
             conditions.push(format!("state = '{which}' AND ended_at <= {}", write_time(requested_at)));
+        } else if which == TEMPLATE {
+            conditions.push(format!("skip_reason = '{which}' AND ended_at <= {}", write_time(requested_at)));
         } else {
             ids.push(literal(which));
         }

@@ -9,6 +9,7 @@ use sightline_context::query::QueryContext;
 use sightline_context::stored::{decode_value, encode_value};
 use sightline_macros::boxed;
 use sightline_storage::catalog::ObjectDef;
+use sightline_storage::cluster::SAFEGUARDS_LEVEL;
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TenantId};
@@ -18,6 +19,7 @@ use url::Url;
 use crate::campaign::Campaign;
 use crate::consent::{ConsentEntry, append_consents, read_consents};
 use crate::state::Records;
+use crate::suppression::{Suppression, UNSUBSCRIBE, append_suppressions, read_standings};
 use crate::tick::open_session;
 
 /// No other sealed value opens as a link.
@@ -27,7 +29,7 @@ pub(crate) fn find_public_url(database: &Database) -> Option<Url> {
     Url::parse(&database.configuration.get().find_parameter("public_url")?.value).ok()
 }
 
-/// What a link stands for. Links outlive releases, so their encoding must not change.
+/// What a link stands for. Links outlive releases, so every encoding must stay readable.
 #[derive(Debug)]
 pub(crate) struct Link {
     /// These two find the entity after the campaign is dropped.
@@ -38,6 +40,8 @@ pub(crate) struct Link {
     pub(crate) purpose: String,
     pub(crate) key: String,
     pub(crate) is_chinese: bool,
+    /// The digest of the address that it was sent to. Links from before format 12 have none.
+    pub(crate) address: Option<String>,
 }
 
 impl Link {
@@ -45,7 +49,11 @@ impl Link {
     pub(crate) fn write_url(&self, ctx: &QueryContext) -> Result<Option<String>> {
         let Some(base) = find_public_url(&ctx.database) else { return Ok(None) };
         let fields = (self.tenant, self.entity, &self.campaign, &self.purpose, &self.key, self.is_chinese);
-        let sealed = ctx.database.options.secret_key.sealed(SEAL_PURPOSE, encode_value(&fields).to_vec())?;
+        let bytes = match self.address.as_ref().filter(|_| ctx.meta.supports(SAFEGUARDS_LEVEL)) {
+            Some(address) => encode_value(&(fields, address)),
+            None => encode_value(&fields),
+        };
+        let sealed = ctx.database.options.secret_key.sealed(SEAL_PURPOSE, bytes.to_vec())?;
         Ok(Some(join_url(base, &ctx.identity.tenant_name, &BASE64_URL_SAFE_NO_PAD.encode(sealed))))
     }
 
@@ -60,8 +68,9 @@ impl Link {
 
     fn open(database: &Database, token: &str) -> Option<Link> {
         let bytes = database.options.secret_key.opened(SEAL_PURPOSE, BASE64_URL_SAFE_NO_PAD.decode(token).ok()?)?;
-        let (tenant, entity, campaign, purpose, key, is_chinese) = decode_value(&bytes).ok()?;
-        Some(Link { tenant, entity, campaign, purpose, key, is_chinese })
+        let decoded = decode_value(&bytes).or_else(|_| decode_value(&bytes).map(|fields| (fields, None)));
+        let ((tenant, entity, campaign, purpose, key, is_chinese), address) = decoded.ok()?;
+        Some(Link { tenant, entity, campaign, purpose, key, is_chinese, address })
     }
 
     fn find_entity(&self, snapshot: &TenantSnapshot) -> Option<Arc<ObjectDef>> {
@@ -110,7 +119,7 @@ impl Subscription {
         self.link.is_chinese
     }
 
-    /// Withdraws the consent durably. Repeating it adds no entry.
+    /// Withdraws the consent durably, also for the other rows with the address. Repeating it adds no entry.
     ///
     /// # Errors
     /// Those of a commit.
@@ -119,10 +128,22 @@ impl Subscription {
         let Link { key, purpose, .. } = &self.link;
         let mut session = Box::pin(open_session(database, self.tenant, &self.entity)).await?;
         let consents = read_consents(&session.context()?, &self.entity, purpose, &HashSet::from([key.clone()])).await?;
-        if consents.get(key) == Some(&false) {
+        let is_new = consents.get(key) != Some(&false);
+        if is_new {
+            let entry = ConsentEntry { key: key.clone(), purpose: purpose.clone(), is_granted: false };
+            Box::pin(append_consents(&mut session, &self.entity, &[entry], None)).await?;
+        }
+        let Some(digest) = self.link.address.clone() else { return Ok(()) };
+        // The consent may have been withdrawn by SQL, or by a request that failed after its first commit.
+        if !is_new
+            && read_standings(&session.context()?, &self.entity, purpose, [&digest].into_iter())
+                .await?
+                .get(&digest)
+                .is_some_and(|standing| standing.unsubscribed_at.is_some())
+        {
             return Ok(());
         }
-        let entry = ConsentEntry { key: key.clone(), purpose: purpose.clone(), is_granted: false };
-        Box::pin(append_consents(&mut session, &self.entity, &[entry], None)).await
+        let entry = Suppression { digest, purpose: Some(purpose.clone()), is_suppressed: true, source: UNSUBSCRIBE };
+        Box::pin(append_suppressions(&mut session, &self.entity, &[entry])).await
     }
 }

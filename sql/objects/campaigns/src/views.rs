@@ -18,7 +18,7 @@ use sightline_context::registry::{Exposure, Registry, SystemRelation};
 use sightline_functions::error::to_datafusion;
 use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_lifecycle::statement::show_definition;
-use sightline_segments::entity::CONSENT_LOG;
+use sightline_segments::entity::{CONSENT_LOG, SUPPRESSIONS};
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::campaign::{Entry, StepAction};
 use sightline_types::error::Result;
@@ -28,6 +28,7 @@ use sightline_types::object_kind::ObjectKind;
 use crate::campaign::{Campaign, Entity};
 use crate::consent::authorize_consent;
 use crate::flow::{Flow, name_arm};
+use crate::hold::describe_hold;
 use crate::query::Row;
 use crate::queue::{Outcome, list_messages};
 use crate::rows::{
@@ -65,7 +66,7 @@ macro_rules! shape_of_actions {
     };
 }
 
-const RELATIONS: [SystemRelation; 7] = [
+const RELATIONS: [SystemRelation; 8] = [
     SystemRelation::declare(
         Exposure::Objects(&[ObjectKind::Campaign], &["last_error"]),
         "15680\tsys\tcampaigns\tv
@@ -174,6 +175,20 @@ const RELATIONS: [SystemRelation; 7] = [
         |_, relation| relation.of([]),
         "The log of [consent](campaigns.md#consent) given and withdrawn.",
     ),
+    SystemRelation::declare(
+        Exposure::Objects(&[ObjectKind::Entity], Exposure::ALL_COLUMNS),
+        "15687\tsys\tsuppressions\tv
+        entity_id:int8          The entity's OID.
+        entity:text             The entity's name.
+        address_sha256:text     The SHA-256, in hexadecimal, of a mail address in lower case or of a phone number's digits.
+        purpose:text            What its recipient has unsubscribed from; NULL if the entry is for all purposes.
+        suppressed:bool         False for an entry that lifts the earlier ones of the address.
+        seq:int8                Orders the entity's list, from 0.
+        changed_at:timestamptz  When the entry was written.
+        source:text             `bounce`, `unsubscribe` or `sql`.",
+        |_, relation| relation.of([]),
+        "The log of [addresses that campaigns do not write to](campaigns.md#suppressed-addresses).",
+    ),
 ];
 
 pub(crate) fn register(registry: &mut Registry) {
@@ -188,6 +203,10 @@ pub(crate) fn register(registry: &mut Registry) {
     });
     registry.add(StoredRows { relation: "campaign_dead_letters", plan: plan_dead_letters });
     registry.add(StoredRows { relation: "consents", plan: plan_consents });
+    registry.add(StoredRows {
+        relation: "suppressions",
+        plan: |ctx| scan_tables(ctx, "suppressions", &SUPPRESSIONS, list_entities(ctx))?.build().map(Some),
+    });
 }
 
 fn list_visible(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
@@ -230,12 +249,18 @@ fn plan_dead_letters(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>>
     all.filter(col("state").in_list(states.to_vec(), false))?.build().map(Some)
 }
 
-fn plan_consents(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
+/// The entities whose consents the role may read.
+fn list_entities(ctx: &QueryContext) -> impl Iterator<Item = &Arc<ObjectDef>> {
     let catalog = &ctx.snapshot.catalog;
     let entities = catalog.objects.values().filter(|def| def.kind == ObjectKind::Entity);
-    let entities =
-        entities.filter(|def| Entity::load(catalog, def).and_then(|e| authorize_consent(ctx, &e, false)).is_ok());
-    scan_tables(ctx, "consents", &CONSENT_LOG, entities)?.filter(col("entity_key").is_not_null())?.build().map(Some)
+    entities.filter(move |def| Entity::load(catalog, def).and_then(|e| authorize_consent(ctx, &e, false)).is_ok())
+}
+
+fn plan_consents(ctx: &Arc<QueryContext>) -> PlanResult<Option<LogicalPlan>> {
+    scan_tables(ctx, "consents", &CONSENT_LOG, list_entities(ctx))?
+        .filter(col("entity_key").is_not_null())?
+        .build()
+        .map(Some)
 }
 
 fn build_queued_actions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
@@ -281,7 +306,7 @@ fn build_campaigns(ctx: &QueryContext, relation: &'static Relation) -> Result<Re
     build_rows(ctx, relation, |campaign, state| {
         let def = campaign.def();
         let failure = Records(&ctx.snapshot, def.id).get::<TickError>(FAILURE)?.map(|failure| failure.message);
-        let error = failure.or(state.goal_error.clone());
+        let error = failure.or(describe_hold(&ctx.snapshot, def.id, state)?).or(state.goal_error.clone());
         let status = match error {
             _ if def.paused.is_some() => "paused",
             Some(_) => "failing",

@@ -187,6 +187,27 @@ pub struct Failure {
     pub unsure: bool,
     /// The retry delay that the receiver asked for, in microseconds.
     pub retry_after_us: Option<i64>,
+    pub blame: Blame,
+}
+
+/// What a permanent failure is about.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Blame {
+    /// This message, as far as is known.
+    #[default]
+    Message,
+    /// The recipient does not exist.
+    Address,
+    /// Every message would fail, as with a wrong password.
+    Channel,
+}
+
+impl Failure {
+    /// Blames a permanent failure on the channel.
+    #[must_use]
+    pub fn blame_channel(self) -> Failure {
+        Failure { blame: if self.permanent { Blame::Channel } else { self.blame }, ..self }
+    }
 }
 
 impl Notification {
@@ -349,7 +370,7 @@ impl<'a> Outbox<'a> {
                 info!(tenant, channel, id = notification.id, name = notification.name, event, "delivered");
                 self.end(&notification, "delivered", Some(now_us));
             }
-            Err(Failure { error, status, permanent, unsure, retry_after_us }) => {
+            Err(Failure { error, status, permanent, unsure, retry_after_us, .. }) => {
                 let again_at = now_us.saturating_add(notification.backoff_us().max(retry_after_us.unwrap_or_default()));
                 let over = *permanent || again_at - notification.created_at > self.channel.duration_us("give_up_after");
                 warn!(tenant, channel = self.channel.def.name, id = notification.id, error, over, "delivery failed");

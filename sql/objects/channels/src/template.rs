@@ -2,13 +2,15 @@
 //! template's steps and bytes are limited.
 
 pub(crate) mod kind;
+mod names;
+mod nulls;
 
 use std::collections::HashSet;
 use std::io::Write;
 
 use chrono::{DateTime, SecondsFormat};
 use minijinja::value::Serde;
-use minijinja::{AutoEscape, Environment, UndefinedBehavior, escape_formatter};
+use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value, escape_formatter};
 use serde_json::{Value as Json, json};
 use sightline_context::object::Object;
 use sightline_storage::catalog::TenantCatalog;
@@ -19,6 +21,7 @@ use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 use sightline_types::zone::Tz;
 
+pub use self::names::{find_unknown_operation, list_variables};
 use crate::markup::{Markup, map_row_strings};
 use crate::outbox::Notification;
 
@@ -72,7 +75,8 @@ pub fn render(source: &str, format: &str, fields: &Json) -> Result<String> {
     with_deep_stack(|| rendered(source, format, fields, None))?
 }
 
-/// Renders the subject and the body of a template for each set of fields. Blocks while the templates run.
+/// Renders the subject and the body of a template for each set of fields. NULL prints as nothing, except in JSON.
+/// Blocks while the templates run.
 ///
 /// # Errors
 /// XX000 if no thread can be spawned. Each message can fail separately with 22023.
@@ -80,8 +84,10 @@ pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<
     let render_one = |(template, fields): &(&Clauses, Json)| {
         let format = template.format.as_deref().unwrap_or("text");
         let markup = Markup::of(channel_type, format);
-        let subject = rendered(template.subject.as_deref().unwrap_or_default(), "text", fields, markup)?;
-        let body = rendered(template.body.as_deref().unwrap_or_default(), format, fields, markup)?;
+        let convert = if format == "json" { keep_nulls } else { nulls::blank_nulls };
+        let subject =
+            render_as(template.subject.as_deref().unwrap_or_default(), "text", fields, markup, nulls::blank_nulls)?;
+        let body = render_as(template.body.as_deref().unwrap_or_default(), format, fields, markup, convert)?;
         Ok((subject.replace(['\r', '\n'], " "), body))
     };
     with_deep_stack(|| all.iter().map(render_one).collect())
@@ -93,9 +99,9 @@ pub fn render_batch(channel_type: &str, all: &[(&Clauses, Json)]) -> Result<Vec<
 /// 22023 for any rendering error.
 pub fn render_with(source: &str, fields: &Json, configure: impl FnOnce(&mut Environment<'_>) + Send) -> Result<String> {
     with_deep_stack(|| {
-        let mut environment = Environment::new();
+        let mut environment = create_environment();
         configure(&mut environment);
-        run_template(environment, source, "text", fields)
+        run_template(environment, source, "text", keep_nulls(fields))
     })?
 }
 
@@ -131,7 +137,21 @@ fn escape_output(environment: &mut Environment<'_>, source: &str, fields: &Json,
 }
 
 fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -> Result<String> {
-    let mut environment = Environment::new();
+    render_as(source, format, fields, markup, keep_nulls)
+}
+
+fn keep_nulls(fields: &Json) -> Value {
+    Serde(fields).into()
+}
+
+fn render_as(
+    source: &str,
+    format: &str,
+    fields: &Json,
+    markup: Option<Markup>,
+    convert: fn(&Json) -> Value,
+) -> Result<String> {
+    let mut environment = create_environment();
     let mut escaped_fields = None;
     match markup {
         // `tojson` would bypass the formatter.
@@ -141,14 +161,23 @@ fn rendered(source: &str, format: &str, fields: &Json, markup: Option<Markup>) -
         Some(markup) => escape_output(&mut environment, source, fields, markup),
         None => {}
     }
-    run_template(environment, source, format, escaped_fields.as_ref().unwrap_or(fields))
+    run_template(environment, source, format, convert(escaped_fields.as_ref().unwrap_or(fields)))
 }
 
-fn run_template<'a>(mut environment: Environment<'a>, source: &'a str, format: &str, fields: &Json) -> Result<String> {
+fn create_environment() -> Environment<'static> {
+    let mut environment = Environment::new();
     // A namespace is the only mutable value. It could be made to contain itself, and printing it would never end.
     environment.remove_global("namespace");
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_fuel(Some(FUEL));
+    nulls::add_null_rules(&mut environment);
+    environment
+}
+
+fn run_template(environment: Environment<'_>, source: &str, format: &str, fields: Value) -> Result<String> {
+    let source = nulls::guard_comparisons(source);
+    // Rebound, so that it need not outlive the source.
+    let mut environment = environment;
     let format = format.to_string();
     environment.set_auto_escape_callback(move |_| match format.as_str() {
         "html" => AutoEscape::Html,
@@ -156,8 +185,8 @@ fn run_template<'a>(mut environment: Environment<'a>, source: &'a str, format: &
         _ => AutoEscape::None,
     });
     let mut out = Bounded(Vec::new());
-    let template = environment.template_from_named_str("template", source);
-    let rendered = template.and_then(|template| template.render_captured_to(Serde(fields), &mut out).map(drop));
+    let template = environment.template_from_named_str("template", &source);
+    let rendered = template.and_then(|template| template.render_captured_to(fields, &mut out).map(drop));
     rendered.map_err(|e| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("the template fails: {e}")))?;
     Ok(String::from_utf8_lossy(&out.0).into_owned())
 }

@@ -34,7 +34,21 @@ pub static CONSENT_LOG: HiddenTable = HiddenTable::of_records(
     ],
 );
 
-static HIDDEN_TABLES: [&HiddenTable; 1] = [&CONSENT_LOG];
+/// The addresses that have bounced or unsubscribed, as digests. `sightline-campaigns` writes it.
+pub static SUPPRESSIONS: HiddenTable = HiddenTable::of_records(
+    "suppressions",
+    &[
+        ("address_sha256", Text),
+        ("purpose", Text),
+        ("suppressed", Boolean),
+        ("seq", BigInt),
+        ("consent_seq", BigInt),
+        ("changed_at", TimestampTz),
+        ("source", Text),
+    ],
+);
+
+static HIDDEN_TABLES: [&HiddenTable; 2] = [&CONSENT_LOG, &SUPPRESSIONS];
 
 pub(crate) struct EntityHandler;
 

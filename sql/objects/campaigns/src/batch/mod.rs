@@ -39,6 +39,7 @@ use crate::queue::{Message, Room};
 use crate::rows::{ACTIVE, Action, CANCELLED, COMPLETED, CONVERTED, Cursor, DONE, ERROR, EXITED, Enrolment};
 use crate::scope::{self, Evaluated, KEY, Output, TRAITS, write_condition, write_expression};
 use crate::state::State;
+use crate::suppression::Suppression;
 
 /// RUN takes a statement per enrolment, so one transaction runs fewer of them than other steps.
 const RUNS_MAX: usize = 200;
@@ -54,6 +55,8 @@ pub(crate) struct Batch<'a> {
     /// The actions that have ended, and the messages to queue.
     pub(crate) actions: Vec<Action>,
     pub(crate) messages: Vec<Message>,
+    /// The addresses that the outcomes of this batch suppress.
+    pub(crate) bounces: Vec<Suppression>,
     /// In a dry run nothing waits, and messages count as sent.
     pub(crate) is_dry: bool,
     /// How many messages a dry run retains.
@@ -85,6 +88,7 @@ impl<'a> Batch<'a> {
             enrolments,
             actions,
             messages,
+            bounces: Vec::new(),
             is_dry: false,
             samples_max: 0,
             room,

@@ -2,7 +2,7 @@
 //!
 //! | Outcome | The step |
 //! |---|---|
-//! | returned without an attempt | is due again, and no attempt is counted |
+//! | returned without an attempt, or by a channel that is held | is due again, and no attempt is counted |
 //! | sent | ends as `sent` |
 //! | failed, and cannot have arrived | is due again after a backoff; `dead` if the failure is permanent or the last |
 //! | failed, but may have arrived | ends as `unknown`, unless the channel is idempotent and may be tried again |
@@ -17,6 +17,7 @@ use super::Batch;
 use crate::campaign::DURATION_US_MAX;
 use crate::queue::{FailedAttempt, Message, Outcome};
 use crate::rows::{ACTIVE, Action, Cursor, DEAD, DeadLetter, ERROR, SENT, UNKNOWN};
+use crate::suppression::{BOUNCE, Suppression};
 
 impl Batch<'_> {
     fn index_enrolments(&self) -> HashMap<(String, i64), usize> {
@@ -47,6 +48,9 @@ impl Batch<'_> {
 
     fn apply_failure(&mut self, n: usize, message: &Message, failed: &FailedAttempt) -> Result<()> {
         let (flow, attempts) = (self.find_flow(n)?, message.attempts + 1);
+        if let Some(digest) = failed.bounced.clone() {
+            self.bounces.push(Suppression { digest, purpose: None, is_suppressed: true, source: BOUNCE });
+        }
         let is_exhausted = attempts >= self.campaign.attempts_max(&flow.nodes[flow.find(&message.step)?].step);
         if failed.is_permanent || is_exhausted || failed.may_have_arrived && !message.is_idempotent {
             let action = Action {

@@ -1,16 +1,15 @@
 //! The SEND step: decides who gets a message, and renders it.
 //!
-//! The checks run in this order: consent, the address, a restore, SEND WINDOW, CAP and the template. A closed window or
+//! The checks run in this order: consent, the address, its suppression, a restore, SEND WINDOW, CAP and the template. A closed window or
 //! a full queue only postpones the step; the other checks end it. A message that comes back unsent passes all of them
 //! again.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde_json::{Value as Json, json};
-use sightline_channels::template::{in_locale, language, render_batch};
+use sightline_channels::template::{find_unknown_operation, in_locale, language, list_variables, render_batch};
 use sightline_context::object::Object;
 use sightline_context::query::run_blocking;
-use sightline_segments::entity::CONSENT_LOG;
 use sightline_storage::catalog::TenantCatalog;
 use sightline_syntax::parser::object::Clauses;
 use sightline_syntax::parser::object::campaign::{Step, StepAction};
@@ -22,14 +21,20 @@ use crate::campaign::{Campaign, is_address, list_contact_kinds, parse_rate};
 use crate::consent::list_permitted;
 use crate::query::{Row, Table, provide_keys, read_rows, write_object, write_time};
 use crate::queue::{Content, LIFETIME_US, Message, Outcome, list_messages};
-use crate::rows::{Action, SENT, UNKNOWN};
+use crate::rows::{Action, SENT, TEMPLATE, UNKNOWN};
 use crate::scope::{Output, TRAITS, write_column, write_expression};
+use crate::suppression::{count_entries, digest_address, list_suppressed};
 use crate::tables::ACTIONS;
 use crate::unsubscribe::{Link, find_public_url};
 use crate::window::{Opening, Window};
 
 /// Bounds the rendered text that is held before it counts against the queue.
 const RENDERED_AT_ONCE: usize = 16;
+/// If a template fails for so many recipients of a batch and works for none, the fault is not in their data.
+const TEMPLATE_FAILURES_MAX: usize = 10;
+/// The fields of a template.
+const FIELDS: [&str; 10] =
+    ["entity", "traits", "unsubscribe_url", "id", "kind", "database", "campaign", "step", "entity_key", "to"];
 
 /// An enrolment that has passed the checks of its entity.
 struct Recipient {
@@ -92,6 +97,10 @@ impl Batch<'_> {
         let (campaign, now_us) = (self.campaign, self.ctx.now_us);
         let keys = all.iter().map(|(n, _)| self.enrolments[*n].key.clone()).collect();
         let permitted = list_permitted(&self.ctx, campaign, keys).await?;
+        let addresses =
+            all.iter().filter_map(|(n, row)| Some((self.enrolments[*n].key.clone(), digest_address(row[0].text()?))));
+        let suppressed = Box::pin(list_suppressed(&self.ctx, campaign, addresses.collect())).await?;
+        let bounced = self.bounces.iter().map(|bounce| bounce.digest.clone()).collect::<HashSet<_>>();
         let window = campaign.clauses.window.as_ref().filter(|_| !self.is_dry);
         let window = window.map(|window| Window::parse(window, &campaign.def().time_zone)).transpose()?;
         let mut recipients = Vec::new();
@@ -100,10 +109,15 @@ impl Batch<'_> {
             self.find_cursor(n, step)?.window_version = None;
             let cursor = self.find_cursor(n, step)?.clone();
             let to = to.map(str::trim).filter(|to| is_address(channel.of_type(), to));
+            let is_suppressed = |digest: String| {
+                bounced.contains(&digest) || suppressed.contains(&(self.enrolments[n].key.clone(), digest))
+            };
             let refusal = if !permitted.contains(&self.enrolments[n].key) {
                 Some(Action::skipped("consent"))
             } else if to.is_none() && !list_contact_kinds(channel.of_type()).is_empty() {
                 Some(Action::skipped("contact"))
+            } else if to.map(digest_address).is_some_and(is_suppressed) {
+                Some(Action::skipped("suppressed"))
             } else if self.precedes_restore(&cursor) && !channel.says("idempotent", "true") {
                 let error = Some("it was due before the restore, and the original may have sent it".to_string());
                 Some(Action { error, sent_at: cursor.due, ..Action::new(UNKNOWN) })
@@ -187,6 +201,7 @@ impl Batch<'_> {
     ) -> Result<()> {
         let cap = self.campaign.clauses.cap.as_ref().map(parse_rate).transpose()?.map(|(count, _)| count);
         let (mut templates, mut rest) = (HashMap::new(), recipients.as_slice());
+        let (mut has_rendered, mut failures) = (false, Vec::new());
         while let count @ 1.. = rest.len().min(RENDERED_AT_ONCE).min(self.room.count_free(channel.def.id.0)) {
             self.ctx.limits.check()?;
             let (chunk, mut drafts) = (&rest[..count], Vec::new());
@@ -208,11 +223,15 @@ impl Batch<'_> {
             for ((recipient, mut message), text) in chunk.iter().zip(messages).zip(texts) {
                 // Counted as each is queued, since one batch can have several messages for the same entity.
                 let recent = self.recent_messages.get_or_insert_default().entry(message.key.clone()).or_default();
+                has_rendered |= text.is_ok();
                 let refusal = match text {
                     _ if cap.is_some_and(|cap| *recent >= cap) => Action::skipped("cap"),
                     Err(error) => {
-                        check_fields(self.campaign, step, &templates[&recipient.locale])?;
-                        Action { error: Some(error.message().to_string()), ..Action::skipped("template") }
+                        if failures.iter().all(|(locale, _)| *locale != &recipient.locale) {
+                            run_blocking(true, || check_names(self.campaign, step, &templates[&recipient.locale]))?;
+                        }
+                        failures.push((&recipient.locale, error.message().to_string()));
+                        Action { error: Some(error.message().to_string()), ..Action::skipped(TEMPLATE) }
                     }
                     Ok(text) => {
                         *recent += 1;
@@ -224,7 +243,13 @@ impl Batch<'_> {
                 self.finish_step(recipient.enrolment, step, refusal, &[])?;
             }
         }
-        Ok(())
+        match failures.first() {
+            Some((_, error)) if !has_rendered && failures.len() >= TEMPLATE_FAILURES_MAX => {
+                let message = format!("step \"{step}\" cannot write any of {} messages: {error}", failures.len());
+                Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn queue_message(&mut self, n: usize, message: Message) -> Result<()> {
@@ -252,6 +277,7 @@ impl Batch<'_> {
             purpose: campaign.purpose().to_string(),
             key: enrolment.key.clone(),
             is_chinese: language(&to.locale) == "zh",
+            address: to.to.as_deref().map(digest_address),
         };
         let unsubscribe_url = if self.is_dry { Some(Link::write_sample(ctx)) } else { link.write_url(ctx)? };
         let format = template.format.clone().unwrap_or_else(|| "text".to_string());
@@ -265,7 +291,7 @@ impl Batch<'_> {
             expires_at: to.expires_at,
             attempts: cursor.attempts,
             is_idempotent: channel.says("idempotent", "true"),
-            consent_rows: CONSENT_LOG.count_rows(&ctx.snapshot, &campaign.entity.object.def),
+            consent_rows: count_entries(&ctx.snapshot, &campaign.entity.object.def),
             is_leased: false,
             content: Content { to: to.to.clone(), format, unsubscribe_url, ..Content::default() },
             outcome: None,
@@ -275,13 +301,7 @@ impl Batch<'_> {
     fn build_fields(&self, message: &Message, recipient: &Recipient) -> Json {
         let mut fields = message.build_fields(&self.ctx.identity.tenant_name, &self.campaign.def().name);
         for (name, text) in [("entity", &recipient.entity), ("traits", &recipient.traits)] {
-            let mut object: Json = serde_json::from_str(text).unwrap_or_else(|_| json!({}));
-            // A template would print "none".
-            let values = object.as_object_mut().into_iter().flat_map(|members| members.values_mut());
-            values
-                .filter(|value| value.is_null() && message.content.format != "json")
-                .for_each(|value| *value = json!(""));
-            fields[name] = object;
+            fields[name] = serde_json::from_str(text).unwrap_or_else(|_| json!({}));
         }
         fields
     }
@@ -302,11 +322,22 @@ fn write_entity(campaign: &Campaign, sources: &str) -> String {
     write_object(names.map(|name| (name, write_column(campaign, name))))
 }
 
-/// Fails if a template names a column or trait that does not exist. Skipping its messages would use up the audience.
-fn check_fields(campaign: &Campaign, step: &str, template: &Clauses) -> Result<()> {
+/// Fails if a template names something that does not exist. Skipping its messages would use up the audience.
+fn check_names(campaign: &Campaign, step: &str, template: &Clauses) -> Result<()> {
     let columns = campaign.entity.table.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>();
     let traits = campaign.segment.list_traits().collect::<Vec<_>>();
     let texts = [&template.subject, &template.body].into_iter().flatten();
+    let refuse = |code, name: &str| {
+        Error::new(code, format!("the template of step \"{step}\" uses {name}, which does not exist"))
+    };
+    for text in texts.clone() {
+        if let Some(operation) = find_unknown_operation(text) {
+            return Err(refuse(SqlState::UNDEFINED_FUNCTION, &format!("the {operation}")));
+        }
+        if let Some(name) = list_variables(text)?.iter().find(|name| !FIELDS.contains(&name.as_str())) {
+            return Err(refuse(SqlState::UNDEFINED_COLUMN, name));
+        }
+    }
     let tags = texts.flat_map(|text| text.split('{').skip(1)).filter_map(|rest| Some(rest.split_once('}')?.0));
     for path in tags.flat_map(|tag| tag.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.')) {
         let mut parts = path.split('.');
@@ -316,8 +347,7 @@ fn check_fields(campaign: &Campaign, step: &str, template: &Clauses) -> Result<(
             _ => true,
         };
         if !is_known {
-            let message = format!("the template of step \"{step}\" uses {path}, which does not exist");
-            return Err(Error::new(SqlState::UNDEFINED_COLUMN, message));
+            return Err(refuse(SqlState::UNDEFINED_COLUMN, path));
         }
     }
     Ok(())

@@ -64,6 +64,6 @@ impl Recipients {
             _ => format!("delivered to {delivered} of {}; {}", all.len(), listed.collect::<Vec<_>>().join("; ")),
         };
         let permanent = !all.iter().any(|(outcome, _)| matches!(outcome, Outcome::Retrying(..)));
-        Err(Failure { error, status, permanent, unsure: delivered > 0, retry_after_us: None })
+        Err(Failure { error, status, permanent, unsure: delivered > 0, ..Failure::default() })
     }
 }

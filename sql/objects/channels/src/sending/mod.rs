@@ -87,14 +87,16 @@ impl HttpSender {
             return Ok(status);
         }
         let body = if (300..400).contains(&status) { "redirects are not followed" } else { body };
-        Err(Failure {
+        let failure = Failure {
             error: format!("HTTP {status}: {body}"),
             status: Some(effective),
             permanent: verdict == Verdict::Rejected,
             // A proxy may have passed the request on before it gave up.
             unsure: matches!(effective, 502 | 504),
-            retry_after_us: None,
-        })
+            ..Failure::default()
+        };
+        // A wrong URL, key or balance. 403 and 404 can also be about one recipient.
+        Err(if matches!(effective, 300..=399 | 401 | 402 | 405 | 407) { failure.blame_channel() } else { failure })
     }
 }
 

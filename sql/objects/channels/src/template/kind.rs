@@ -5,9 +5,9 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use sightline_context::object::{Object, find_all};
 use sightline_context::query::QueryContext;
-use sightline_lifecycle::dump::{DumpedState, Restored};
+use sightline_lifecycle::dump::{DumpedState, Restored, build_warning};
 use sightline_lifecycle::erasure::PersonalData;
-use sightline_lifecycle::kind::{BASE_LEVEL, KindSpec, ObjectHandler, RestorePause, require_clause};
+use sightline_lifecycle::kind::{BASE_LEVEL, Change, KindSpec, ObjectHandler, RestorePause, require_clause};
 use sightline_lifecycle::statement::run_common;
 use sightline_session::answer::Answer;
 use sightline_session::session::Session;
@@ -58,6 +58,16 @@ impl ObjectHandler for TemplateHandler {
                 .hint(format!("Valid formats are {}.", FORMATS.join(", "))));
         }
         subject.into_iter().chain([body]).try_for_each(super::check)
+    }
+
+    /// Only a warning, because a dump may hold such a template.
+    fn after_define<'a>(&self, session: &'a mut Session, change: Change<'a>) -> BoxFuture<'a, Result<()>> {
+        let Clauses { subject, body, .. } = &change.object.clauses;
+        if let Some(unknown) = subject.iter().chain(body).find_map(|text| super::find_unknown_operation(text)) {
+            let message = format!("template \"{}\" uses the {unknown}, which does not exist", change.object.def.name);
+            session.notice(build_warning(message, "Messages that need it cannot be sent."));
+        }
+        Box::pin(std::future::ready(Ok(())))
     }
 
     fn find_feature_level(&self, object: &Object) -> u32 {

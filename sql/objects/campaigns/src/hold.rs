@@ -1,0 +1,74 @@
+//! Holds the messages of a channel that refuses them all, so that a wrong password does not use up the audience.
+//!
+//! While a channel is held, its messages stay due. One is tried after each backoff, and after each change of the catalog,
+//! which may have corrected the channel or its secret. The first that is sent ends the hold.
+
+use serde::{Deserialize, Serialize};
+use sightline_channels::outbox::{Blame, Failure};
+use sightline_context::stored::decode_value;
+use sightline_storage::catalog::ObjectDef;
+use sightline_storage::snapshot::TenantSnapshot;
+use sightline_types::error::Result;
+use sightline_types::ids::ObjectId;
+
+use crate::queue::list_messages;
+use crate::state::{HOLD, Records, State};
+
+/// A step that has never sent anything is held after so many rejections, even if they do not say whose fault they are.
+const REJECTIONS_MAX: u32 = 20;
+
+/// The failures of a channel since its last success.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Hold {
+    error: String,
+    /// Rejections that may be about their messages.
+    rejections: u32,
+    /// The bursts that have failed since the hold began; 0 before that.
+    failures: u32,
+    failed_at: i64,
+    catalog_version: u64,
+}
+
+impl Hold {
+    pub(crate) fn name(channel: u32) -> String {
+        format!("{HOLD}{channel}")
+    }
+
+    /// How many messages may be leased now; none for no limit.
+    pub(crate) fn count_allowed(&self, snapshot: &TenantSnapshot, def: &ObjectDef, now_us: i64) -> Option<usize> {
+        let backoff = def.options.retry_backoff_us.saturating_mul(1 << self.failures.checked_sub(1)?.min(30));
+        let due = self.failed_at.saturating_add(backoff.min(def.options.retry_max_backoff_us));
+        Some(usize::from(due <= now_us || self.catalog_version != snapshot.catalog.version))
+    }
+
+    /// Counts a failure. `error` must not name the recipient.
+    pub(crate) fn add(&mut self, failure: &Failure, error: String, has_sent: bool, at: i64, catalog_version: u64) {
+        let is_suspect = failure.permanent && failure.blame == Blame::Message && !has_sent;
+        self.rejections = self.rejections.saturating_add(is_suspect.into());
+        if failure.blame == Blame::Channel || is_suspect && self.rejections >= REJECTIONS_MAX {
+            self.failures = self.failures.saturating_add((at != self.failed_at).into());
+            (self.error, self.failed_at, self.catalog_version) = (error, at, catalog_version);
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.rejections == 0 && self.failures == 0
+    }
+}
+
+/// Why messages of the campaign are held, if any are.
+pub(crate) fn describe_hold(snapshot: &TenantSnapshot, campaign: ObjectId, state: &State) -> Result<Option<String>> {
+    for (channel, record) in Records(snapshot, campaign).list(HOLD) {
+        let hold: Hold = decode_value(&record.value)?;
+        let Some(def) = channel.parse().ok().and_then(|oid| snapshot.catalog.object(ObjectId(oid))) else { continue };
+        let is_waiting = || {
+            state.next_send_at.contains_key(&def.id.0)
+                || list_messages(snapshot, campaign).flatten().any(|message| message.channel == def.id.0)
+        };
+        if hold.failures > 0 && is_waiting() {
+            return Ok(Some(format!("channel \"{}\" refuses the messages: {}", def.name, hold.error)));
+        }
+    }
+    Ok(None)
+}

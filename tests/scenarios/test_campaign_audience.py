@@ -1,0 +1,164 @@
+"""A campaign writes to the right people once: NULL in templates, mistakes, refused addresses and restores."""
+
+import email
+import email.policy
+import hashlib
+import json
+
+from campaigns import wait_for
+from mocks import SmtpMock
+from test_campaigns import PUBLIC_URL, SEND, CampaignTest
+
+STATUS = "SELECT state, last_error FROM sys.campaigns"
+FAST = "WITH (retry_backoff = '50 ms', retry_max_backoff = '50 ms')"
+
+
+class Templates(CampaignTest):
+    def test_null_only_prints_as_nothing(self):
+        self.create_shop(2)
+        self.db.run("UPDATE customers SET name = NULL, spent = NULL WHERE id = 2")
+        self.db.run(f"CREATE CAMPAIGN c FOR SEGMENT everybody MANUAL DO ({SEND})")
+        expected = {
+            "{% if entity.spent > 0 %}gold{% else %}plain{% endif %}": ("gold", "plain"),
+            "{% if entity.spent <= 10 -%} low{% endif %}": ("low", ""),
+            "{{ 'y' if 10 > entity.spent and 0 < entity.spent < 5 else 'n' }}": ("y", "n"),
+            "{{ 'y' if not (entity.name | upper >= 'C' or [entity.spent][0] < 9) else 'n' }}": ("n", "y"),
+            "{{ 'y' if entity.spent is none else 'n' }}{{ 'y' if entity.name != none else 'n' }}": ("ny", "yn"),
+            "{{ entity.name | default('friend') }}": ("c1", "friend"),
+            "[{{ entity.spent | round(1) }}{{ entity.spent | abs }}]": ("[11]", "[]"),
+            "{{ 'Hi ' ~ entity.name | upper }}{{ entity.name[:1] }} <b>": ("Hi C1c <b>", "Hi  <b>"),
+            "{{ [entity.name, 'x'] | join('-') }} {{ entity.name | length }}": ("c1-x 2", "-x 0"),
+            "{{ 'y' if entity.name == '' else 'n' }} {{ '1 < 2' }}{# a > b #}": ("n 1 < 2", "y 1 < 2"),
+        }
+        for body, texts in expected.items():
+            self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY $${body}$$")
+            rows = self.db.rows("EXECUTE CAMPAIGN c DRY RUN")
+            self.assertEqual(tuple(row[-1] for row in rows if row[1] == "sample"), texts, body)
+        body = '{"name": {{ entity.name }}, "low": {{ entity.spent < 5 }}}'
+        self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN FORMAT json BODY $${body}$$")
+        self.assertEqual(json.loads(self.db.rows("EXECUTE CAMPAIGN c DRY RUN")[-1][-1]), {"name": None, "low": False})
+
+    def test_a_mistake_holds_the_campaign_until_it_is_corrected(self):
+        self.create_shop(12)
+        mistakes = {
+            "{{ entity.spent | number(2) }}": 'uses the filter "number", which does not exist',
+            "{{ customer.name }}": "uses customer, which does not exist",
+            "{{ entity.name + 1 }}": "cannot write any of 12 messages",
+        }
+        for place, (body, error) in enumerate(mistakes.items()):
+            self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY $${body}$$")
+            if place == 0:
+                self.assertIn(error, self.db.notices[0])
+                self.start(SEND)
+            wait_for(lambda error=error: error in self.db.run(STATUS))
+            self.assertEqual(self.db.run("SELECT state, active FROM sys.campaigns"), "failing|12")
+        self.db.run("CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY '{{ 12 // (entity.id - 1) }}'")
+        self.finish(12)
+        self.assertEqual(self.list_actions("state = 'skipped'"), ["1|a|template"])
+        self.db.run("CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY 'Hi'; EXECUTE CAMPAIGN c WITH (retry = 'all')")
+        self.expect("SELECT sent, skipped FROM sys.campaign_steps", "12|0")
+        self.assertEqual(self.receiver.list_sent(), [(key, "a") for key in range(1, 13)])
+
+
+class Receivers(CampaignTest):
+    def create_mail(self, **options):
+        smtp = SmtpMock(**options)
+        self.addCleanup(smtp.close)
+        self.db.run(f"""CREATE CHANNEL mail TYPE email
+                          WITH (host = '127.0.0.1', port = {smtp.port}, tls = 'none', sender = 'shop@x.example')""")
+        return smtp
+
+    def test_a_server_that_refuses_the_sender_uses_up_nobody(self):
+        self.create_shop(30)
+        smtp = self.create_mail(replies={"MAIL": ["530 5.7.0 Authentication required"] * 8})
+        self.start("STEP a SEND TEMPLATE hello VIA mail, STEP b SEND TEMPLATE hello VIA mail")
+        wait_for(lambda: self.db.run(STATUS).startswith('failing|channel "mail" refuses the messages'))
+        self.assertIn("Authentication required", self.db.run(STATUS))
+        self.assertEqual(self.db.run("SELECT active, dead_letters FROM sys.campaigns"), "30|0")
+        self.assertEqual(len(smtp.greetings), 8)
+        self.db.run("ALTER CHANNEL mail SET (sender = 'other@x.example')")
+        self.finish(30)
+        self.assertEqual(self.db.run("SELECT state, sent, dead_letters FROM sys.campaigns"), "active|60|0")
+        self.assertEqual(len(smtp.mails), 60)
+
+    def test_a_wrong_key_is_tried_again_after_a_backoff(self):
+        self.create_shop(3)
+        self.receiver.answer = lambda _: (401, "wrong key")
+        self.start(SEND, FAST)
+        wait_for(lambda: len(self.receiver.messages) > 5)
+        self.assertEqual(self.db.run(STATUS), 'failing|channel "hook" refuses the messages: HTTP 401: wrong key')
+        self.receiver.answer = lambda _: None
+        self.finish(3)
+        self.assertEqual(self.db.run("SELECT state, sent, dead_letters FROM sys.campaigns"), "active|3|0")
+
+    def test_a_step_that_is_only_rejected_is_held(self):
+        self.create_shop(60)
+        self.receiver.answer = lambda _: (400, "unknown field")
+        self.start(SEND)
+        self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|36|24")
+
+    def test_an_address_that_does_not_exist_is_suppressed(self):
+        self.create_shop(3)
+        replies = {"c1@x.example": ["550 5.1.1 No such user"], "c2@x.example": ["552 5.2.2 Mailbox full"]}
+        smtp = self.create_mail(replies=replies)
+        self.start("STEP a SEND TEMPLATE hello VIA mail, STEP b SEND TEMPLATE hello VIA mail")
+        self.finish(3)
+        self.assertEqual(self.list_actions("entity_key < '3'"), ["1|a|dead", "1|b|suppressed", "2|a|dead", "2|b|sent"])
+        digest = hashlib.sha256(b"c1@x.example").hexdigest()
+        self.assertEqual(self.db.run("SELECT address_sha256, source FROM sys.suppressions"), f"{digest}|bounce")
+
+        self.db.run("""UPDATE customers SET email = 'Two <C1@X.example>' WHERE id = 2;
+                       SELECT sys.set_suppression('customer', 'c3@x.example', true)""")
+        smtp.mails.clear()
+        self.start("STEP c SEND TEMPLATE hello VIA mail", "REENTRY ALWAYS", name="other")
+        self.finish(3, "other")
+        self.assertEqual(smtp.mails, [])
+        self.db.run("SELECT sys.set_suppression('customer', 'c1@x.example', false); EXECUTE CAMPAIGN other")
+        self.finish(6, "other")
+        self.assertEqual(len(smtp.mails), 2)
+
+    def test_unsubscribing_reaches_every_row_with_the_address(self):
+        self.create_shop(3)
+        smtp = self.create_mail()
+        self.start("STEP a SEND TEMPLATE hello VIA mail", "REENTRY ALWAYS")
+        self.finish(3)
+        (data,) = (data for to, data in smtp.mails if to == ["c1@x.example"])
+        link = email.message_from_bytes(data, policy=email.policy.default)["List-Unsubscribe"].strip("<>")
+        self.db.run("UPDATE customers SET email = 'C1@x.example' WHERE id = 2")
+        for _ in range(2):
+            self.assertEqual(self.server.http(link.removeprefix(PUBLIC_URL), "POST")[0], 200)
+        self.assertEqual(self.db.run("SELECT purpose, source FROM sys.suppressions"), "marketing|unsubscribe")
+        self.start("STEP r SEND TEMPLATE hello VIA mail", "WITH (purpose = 'receipt', consent = 'opt_out')", name="r")
+        self.finish(3, "r")
+        self.assertEqual(self.list_actions("step = 'r'"), ["1|r|sent", "2|r|sent", "3|r|sent"])
+        self.db.run("EXECUTE CAMPAIGN c")
+        self.finish(6)
+        self.assertEqual(self.list_actions("enrolment_no = 2"), ["1|a|consent", "2|a|suppressed", "3|a|sent"])
+        self.db.run("SELECT sys.set_consent('customer', 1, 'marketing', true); EXECUTE CAMPAIGN c")
+        self.finish(9)
+        self.assertEqual(self.list_actions("enrolment_no = 3"), ["1|a|sent", "2|a|suppressed", "3|a|sent"])
+
+
+class CatchingUp(CampaignTest):
+    def test_those_who_entered_since_the_backup_wait_for_a_confirmation(self):
+        self.create_shop(5)
+        self.db.run(f"""CREATE CAMPAIGN c ON SEGMENT picked ENTER DO ({SEND});
+                        CREATE CAMPAIGN safe ON SEGMENT picked ENTER DO (STEP s SEND TEMPLATE hello VIA safe)""")
+        self.db.run("INSERT INTO picked (id) VALUES (1)")
+        self.finish(1)
+        self.db.run(f"BACKUP TENANT {self.tenant} TO 'catching-up'")
+        self.db.run("INSERT INTO picked (id) VALUES (2), (3)")
+        self.finish(3)
+        self.db.run(f"RESTORE TENANT {self.tenant} FROM 'catching-up' INTO caught_up")
+        copy = self.connect("caught_up")
+        copy.run("RESUME ALL RESTORED")
+        for count, key in enumerate((2, 3), 1):
+            copy.run(f"INSERT INTO picked (id) VALUES ({key})")
+            self.expect("SELECT state, pending FROM sys.campaigns WHERE name = 'c'", f"pending_confirmation|{count}", copy)
+        self.finish(3, "safe", copy)
+        copy.run("EXECUTE CAMPAIGN c WITH (confirm = 'unknown')")
+        self.finish(3, db=copy)
+        self.assertEqual(self.list_actions("step = 'a'", copy), ["1|a|sent", "2|a|unknown", "3|a|unknown"])
+        copy.run("INSERT INTO picked (id) VALUES (4)")
+        self.finish(4, db=copy)
+        self.assertEqual([key for key, step in self.receiver.list_sent() if step == "a"], [1, 2, 3, 4])
