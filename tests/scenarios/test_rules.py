@@ -205,7 +205,10 @@ class Rules(ServerTest):
         self.assertEqual((self.db.run(state), self.db.run("SHOW CREATE SEGMENT s")), ("t|", definition))
 
         self.db.run("ALTER TABLE people RENAME city TO town; REFRESH SEGMENT s FULL")
-        self.assertRegex(self.db.run(state), r'^f\|invalid rule at \$.all\[0\].column: column "city"')
+        self.assertEqual(self.db.run(state), "t|")
+        self.db.run("""CREATE SCHEMA other; ALTER TABLE orders RENAME TO "Sales"; ALTER TABLE "Sales" SET SCHEMA other""")
+        names = "SELECT rule #>> '{all,0,column}', rule #>> '{all,1,did}', is_current FROM sys.segment_rules"
+        self.assertEqual(self.db.run(names + " WHERE name = 's'"), 'town|other."Sales"|t')
         self.assertEqual(read_ids(self.db, "TABLE s"), [2, 3])
         self.db.run("ALTER SEGMENT s RESET (rule)")
         self.assertEqual((self.db.run(state), read_ids(self.db, "TABLE s")), ("", [2, 3]))

@@ -10,6 +10,7 @@ mod nested;
 mod place;
 mod preview;
 mod query;
+mod rename;
 mod resolve;
 mod system;
 mod tree;
@@ -17,6 +18,7 @@ mod tree;
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{Exposure, FunctionDescriptions, Registry};
+use sightline_session::hooks::AfterCatalogChange;
 use sightline_system::functions::{Arg, Function, declare_in_sys, returns};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -62,6 +64,7 @@ pub fn register(registry: &mut Registry) {
     declare_in_sys(registry, Exposure::Arguments, ROW_FUNCTIONS);
     declare_in_sys(registry, Exposure::Nothing, CATALOG_FUNCTIONS);
     registry.add(DESCRIPTIONS);
+    registry.add(AfterCatalogChange(rename::follow_renames));
 }
 
 /// Checks the form of a rule, without looking up its names.
