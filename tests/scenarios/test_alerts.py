@@ -109,6 +109,19 @@ class AlertTest(ServerTest):
             self.db.run(drop)
             self.assertEqual(self.news(), ["resolved dropped x"], drop)
 
+    def test_dropping_the_database_closes_incidents(self):
+        self.db.run(f"CREATE ALERT a CRON '0 0 29 2 *' {KEYED} NOTIFY hook AS SELECT * FROM load")
+        self.assertEqual(self.evaluate("('x', 99)"), ["firing x"])
+        admin = self.server.connect()
+        self.addCleanup(admin.close)
+        admin.run(f"BACKUP TENANT {self.tenant} TO 'open'")
+        admin.run(f"RESTORE TENANT {self.tenant} FROM 'open' INTO spare")
+        admin.run("DROP DATABASE spare")
+        self.assertEqual(self.news(), [])
+        admin.run(f"DROP DATABASE {self.tenant} WITH (FORCE)")
+        closed = [(body["event"], body["cause"]) for body in self.receiver.bodies("hook")[self.seen :]]
+        self.assertEqual((closed, admin.notices), ([("resolved", "dropped")], []))
+
     def test_changes_close_incidents(self):
         self.alert(f"{KEYED} LABELS (team = 'old')")
         self.assertEqual(self.evaluate("('x', 99)"), ["firing x old"])

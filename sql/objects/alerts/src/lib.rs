@@ -16,6 +16,7 @@ use sightline_context::database::Database;
 use sightline_context::registry::{NodeState, Registry};
 use sightline_lifecycle::kind::register_kind;
 use sightline_session::hooks::{AfterCatalogChange, BeforeDrop};
+use sightline_session::statement::BeforeTenantDrop;
 use sightline_types::ids::TenantId;
 
 /// Applies silences and inhibitions to queued notifications.
@@ -27,6 +28,7 @@ pub fn register(registry: &mut Registry) {
     register_kind(registry, &schedule::ScheduleHandler);
     register_kind(registry, &probe::ProbeHandler);
     registry.add(BeforeDrop(alert::incidents::close_dropped));
+    registry.add(BeforeTenantDrop(|ctx, tenant| Box::pin(alert::incidents::close_tenant(ctx, tenant))));
     registry.add(AfterCatalogChange(stale_names::warn_of_stale_names));
     system::RELATIONS.iter().for_each(|relation| registry.add(*relation));
     registry.add(NodeState::new(|_| Ok(alert::figure::Traces::default())));

@@ -56,7 +56,7 @@ use sightline_types::error::{Error, Result, SqlState};
 pub use self::feature::require_level;
 pub use self::owned::reassign_routine;
 pub use self::role::create_default_roles;
-pub use self::tenant::change_meta;
+pub use self::tenant::{BeforeTenantDrop, change_meta};
 use crate::answer::Answer;
 use crate::hooks::{ObjectStatements, report_catalog_change};
 use crate::session::{Prepared, Session};

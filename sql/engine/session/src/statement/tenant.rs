@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use sightline_context::answer::Notice;
 use sightline_context::audit;
 use sightline_context::authorize::{Action, Allowed, authorize};
@@ -11,6 +12,7 @@ use sightline_context::catalog::objects::find_visible_tenant;
 use sightline_context::database::tenants::Question;
 use sightline_context::database::{ALIAS, PendingCommit, find_tenant};
 use sightline_context::query::QueryContext;
+use sightline_context::registry::{self, ExtensionPoint};
 use sightline_macros::boxed;
 use sightline_storage::catalog::access::{Acl, EVERYBODY};
 use sightline_storage::catalog::tenant::DEFAULT_TENANT;
@@ -301,6 +303,11 @@ async fn change_group(engine: &Engine, _allowed: Allowed, group: GroupId, tenant
     }
 }
 
+/// Runs before a tenant is dropped, to end what other systems know of it. It returns a warning if it could not.
+pub struct BeforeTenantDrop(pub for<'a> fn(&'a QueryContext, &'a TenantDef) -> BoxFuture<'a, Option<Notice>>);
+
+impl ExtensionPoint for BeforeTenantDrop {}
+
 async fn drop(session: &mut Session, ctx: &QueryContext, if_exists: bool, name: &str, force: bool) -> Result<()> {
     let Some(tenant) = find_visible_tenant(ctx, name).filter(|_| name != ALIAS) else {
         let e = missing(name);
@@ -319,6 +326,11 @@ async fn drop(session: &mut Session, ctx: &QueryContext, if_exists: bool, name: 
     }
     if !force {
         not_in_use(ctx, tenant).await?;
+    }
+    for hook in registry::entries::<BeforeTenantDrop>() {
+        if let Some(warning) = (hook.0)(ctx, tenant).await {
+            session.notice(warning);
+        }
     }
     let (engine, id, group) = (ctx.database.engine.clone(), tenant.id, tenant.group);
     let ops = audit::attach(ctx, vec![Op::DropTenant(id)]);

@@ -5,11 +5,16 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use sightline_channels::outbox::{Fields, Notification, Outbox};
-use sightline_context::object::Object;
+use sightline_context::answer::Notice;
+use sightline_context::database::identity_of;
+use sightline_context::object::{Object, RESTORE_PAUSE_REASON};
 use sightline_context::query::QueryContext;
-use sightline_lifecycle::record::{decoded, put, remove};
+use sightline_lifecycle::dump::build_warning;
+use sightline_lifecycle::record::{decoded, put, remove, try_ops};
+use sightline_storage::catalog::TenantDef;
 use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
@@ -21,6 +26,10 @@ use sightline_types::object_kind::ObjectKind;
 
 use super::route::{News, build_notifications};
 use super::{AlertStatus, Transition, own_labels};
+
+/// How long DROP DATABASE waits for its notifications, which are dropped with it.
+const DELIVERY_WAIT: Duration = Duration::from_secs(10);
+const DELIVERY_POLL: Duration = Duration::from_millis(50);
 
 /// The key of the record that marks the incidents as closed. It holds the LABELS that the instances still have.
 fn closed_key(object: ObjectId) -> RecordKey {
@@ -91,6 +100,59 @@ pub(crate) fn close_dropped(ctx: &Arc<QueryContext>, drops: &[Op]) -> Result<Vec
         notifications.extend(queued.filter(|n| n.event == Some(Event::Resolved)).map(|n| (*oid, n)));
     }
     queue(&ctx.snapshot, notifications, &dropped)
+}
+
+/// Closes the incidents of a tenant that is about to be dropped, at the receivers that track them.
+pub(crate) async fn close_tenant(ctx: &QueryContext, tenant: &TenantDef) -> Option<Notice> {
+    // Only other nodes can tell whether it has any.
+    if !ctx.database.engine.holds_group(tenant.group) {
+        return None;
+    }
+    let is_closed = deliver_closings(ctx, tenant).await.unwrap_or(false);
+    let message = format!("not all incidents of database \"{}\" could be closed", tenant.name);
+    (!is_closed).then(|| build_warning(message, "Resolve them at their receivers."))
+}
+
+/// Returns whether all notifications have left the queue. It waits for one attempt at each.
+async fn deliver_closings(ctx: &QueryContext, tenant: &TenantDef) -> Result<bool> {
+    let (engine, started) = (&ctx.database.engine, Instant::now());
+    let keys = loop {
+        let snapshot = engine.snapshot(tenant.id)?;
+        let identity = identity_of(&ctx.meta, &snapshot, tenant.owner)?;
+        let inside = QueryContext { identity, ..ctx.with_snapshot(snapshot.clone(), None) };
+        let is_stateful = |route: &Route| {
+            Object::by_oid(&snapshot.catalog, route.channel.oid).is_ok_and(|channel| channel.says("stateful", "true"))
+        };
+        // The incidents of a restored copy are its original's.
+        let own = snapshot.catalog.objects.values().filter(|def| {
+            def.paused.as_ref().is_none_or(|paused| paused.reason.as_deref() != Some(RESTORE_PAUSE_REASON))
+        });
+        let objects = own.filter_map(|def| Object::load(def).ok());
+        let closings = objects.flat_map(|object| close(&inside, &object, is_stateful, "dropped").unwrap_or_default());
+        let ops = queue(&snapshot, closings.collect(), &BTreeSet::new())?;
+        let records = ops.iter().filter_map(|op| if let Op::PutRecord(change) = op { Some(&change.key) } else { None });
+        let keys = Vec::from_iter(records.filter(|key| key.kind == RecordKind::Notification).cloned());
+        if keys.is_empty() || try_ops(&ctx.database, None, &snapshot, ops).await? {
+            break keys;
+        }
+        if started.elapsed() > DELIVERY_WAIT {
+            return Ok(false);
+        }
+    };
+    if engine.is_clustered() && !keys.is_empty() {
+        engine.barrier(&[tenant.group]).await?;
+    }
+    loop {
+        let snapshot = engine.snapshot(tenant.id)?;
+        let queued = keys.iter().filter_map(|key| snapshot.records.get(key));
+        let queued = queued.map(decoded::<Notification>).collect::<Result<Vec<_>>>()?;
+        let has_failed =
+            |notification: &Notification| notification.attempts > 0 && notification.next_attempt_at.is_some();
+        if queued.iter().all(has_failed) || started.elapsed() > DELIVERY_WAIT {
+            return Ok(queued.is_empty());
+        }
+        tokio::time::sleep(DELIVERY_POLL).await;
+    }
 }
 
 /// Closes the incidents that the new definition would never close.
