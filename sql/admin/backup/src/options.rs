@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use datafusion::scalar::ScalarValue;
 use serde::{Deserialize, Serialize};
+use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::find;
@@ -20,6 +21,8 @@ use sightline_types::secret::Secret;
 use sightline_types::size::parse_size;
 use sightline_types::sql_type::SqlType;
 
+/// A shorter key gets a warning.
+const KEY_BYTES_MIN: usize = 16;
 const ARCHIVE_US_MIN: i64 = 100_000;
 const BACKLOG_BYTES_MIN: u64 = 1 << 10;
 
@@ -99,6 +102,12 @@ pub(crate) fn parse_options(ctx: &Arc<QueryContext>, statement: &BackupStatement
     }
     options.as_of = statement.as_of.as_ref().map(|text| evaluate_time(ctx, text)).transpose()?;
     options.key = statement.key.as_ref().map(|name| read_key(ctx, name)).transpose()?;
+    let is_short = options.key.as_ref().is_some_and(|key| key.reveal().len() < KEY_BYTES_MIN);
+    if is_short && matches!(statement.verb, BackupVerb::Backup(_)) {
+        let message = format!("the key of the backup has fewer than {KEY_BYTES_MIN} bytes, so it can be guessed");
+        let hint = "Generate one with: openssl rand -base64 32".to_string();
+        ctx.limits.push_notice(Notice { hint: Some(hint), ..Notice::warning(SqlState::new("01000"), message) });
+    }
     Ok(options)
 }
 

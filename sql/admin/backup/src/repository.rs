@@ -34,7 +34,7 @@ const OVERHEAD_BYTES: u64 = 28;
 const DOCUMENT_BYTES_MAX: u64 = 256 << 20;
 /// The rounds of PBKDF2 for a new backup. An unoptimised build would need a second for the usual number.
 const KEY_ITERATIONS: NonZeroU32 =
-    NonZeroU32::new(if cfg!(debug_assertions) { 1000 } else { 100_000 }).expect("it is not zero");
+    NonZeroU32::new(if cfg!(debug_assertions) { 1000 } else { 600_000 }).expect("it is not zero");
 const KEY_ITERATIONS_MAX: u32 = 2_000_000;
 
 #[derive(Serialize, Deserialize)]
