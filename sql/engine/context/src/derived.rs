@@ -59,6 +59,12 @@ pub fn list_inputs<'a>(
     )
 }
 
+/// The tables whose values an object may hold, also through system relations and functions.
+pub fn list_possible_inputs<'a>(catalog: &'a TenantCatalog, def: &ObjectDef) -> Vec<&'a TableDef> {
+    let list_sources = |object: &ObjectDef| exposure::list_sources(catalog, object);
+    collect_inputs(catalog, &list_sources(def), Sources::Exposed, list_sources)
+}
+
 /// Which sources of views and routines count.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Sources {
@@ -181,20 +187,32 @@ pub(crate) fn check_private_inputs(ctx: &QueryContext, def: &ObjectDef, readers:
     Ok(())
 }
 
+/// Whether objects of a kind store what they have read as their owner, for other roles to read.
+fn stores_rows(kind: ObjectKind) -> bool {
+    use ObjectKind::*;
+    // No wildcard, so that a new kind has to decide.
+    match kind {
+        Segment | MaterializedView | Model | Alert | Campaign => true,
+        // These leave only errors and dead letters, besides what they write to tables.
+        Schedule | Pipeline | Subscription | Expectation | Channel => false,
+        // These read under the protection that binds their caller, or read no table.
+        Chart | Dashboard | Endpoint | Report | Entity | Probe | Template | Secret => false,
+    }
+}
+
 /// Refuses the rows of a segment, materialized view, model, alert, campaign or table of dead letters if they may reveal what is hidden
 /// from one of the readers, whichever columns are read. Any other OID passes.
 ///
 /// # Errors
 /// 42501.
 pub fn check_readable(ctx: &QueryContext, oid: u32, readers: &Readers) -> Result<()> {
-    let is_derived = |kind: ObjectKind| kind.is_refreshed() || matches!(kind, ObjectKind::Alert | ObjectKind::Campaign);
     if !may_protect(ctx) {
         return Ok(());
     }
     if let Some(table) = ctx.snapshot.catalog.table(TableId(oid)) {
         check_letters(ctx, table, &readers.list_filtered(), &readers.list_masked())?;
     }
-    let Some(def) = ctx.snapshot.catalog.object(ObjectId(oid)).filter(|def| is_derived(def.kind)) else {
+    let Some(def) = ctx.snapshot.catalog.object(ObjectId(oid)).filter(|def| stores_rows(def.kind)) else {
         return Ok(());
     };
     check_private_inputs(ctx, def, &readers.list_masked())?;

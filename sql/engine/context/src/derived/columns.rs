@@ -107,7 +107,9 @@ impl<'a> Inspector<'a> {
     fn inspect_derivation(&mut self, def: &ObjectDef, derivation: &Derivation) -> Hidden {
         let catalog = &self.ctx.snapshot.catalog;
         let inputs = self.list_hidden_inputs(&Vec::from_iter(derivation.tables.iter().map(|table| table.0)));
-        let Some(table) = catalog.table(def.table()).filter(|_| !inputs.is_empty()) else { return Hidden::default() };
+        let Some(table) = catalog.table(def.table()).filter(|_| !inputs.is_empty()) else {
+            return Hidden { rows: inputs.values().find_map(Hidden::find_cause).cloned(), ..Hidden::default() };
+        };
         let find_cause = |(table, column): &(TableId, ColumnId)| inputs.get(table)?.columns.get(column).cloned();
         let protected = list_protected(catalog, table);
         let (covered, open): (Vec<_>, Vec<_>) = derivation.columns.iter().partition(|(id, _)| protected.contains(id));

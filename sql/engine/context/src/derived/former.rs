@@ -1,4 +1,4 @@
-//! What a segment or materialized view was computed from before a query was replaced. Its rows, its history and the objects above
+//! What a segment, materialized view or alert was computed from before a query was replaced. Its rows, its history and the objects above
 //! it may still hold such values, so they count until it is dropped.
 
 use std::collections::BTreeSet;
@@ -10,6 +10,7 @@ use sightline_storage::command::Op;
 use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId, ViewId};
+use sightline_types::object_kind::ObjectKind;
 
 use super::columns::{list_nearest_tables, list_opaque_reads, trace_derivation};
 use super::dead_letters::record_changed_senders;
@@ -73,7 +74,8 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
     let (old, new, mut ops) =
         (&before.snapshot.catalog, &after.snapshot.catalog, record_changed_senders(before, after));
     let was_refreshed = |def: &ObjectDef| after.snapshot.records.of(RecordKind::State, def.id).next().is_some();
-    for def in old.objects.values().filter(|def| def.kind.is_relation() && was_refreshed(def)) {
+    let has_history = |def: &ObjectDef| def.kind.is_relation() || def.kind == ObjectKind::Alert;
+    for def in old.objects.values().filter(|def| has_history(def) && was_refreshed(def)) {
         let Some(now) = new.object(def.id) else { continue };
         let is_replaced = now.clauses != def.clauses || now.reads != def.reads || has_replaced_input(old, new, def);
         if !is_replaced && list_indirect_tables(before, def).is_subset(&list_indirect_tables(after, now)) {

@@ -12,6 +12,7 @@ mod views;
 use std::sync::Arc;
 
 use sightline_context::authorize::{Action, authorize};
+use sightline_context::masking::check_clearance;
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::registry::Registry;
@@ -129,7 +130,8 @@ fn check_rule(ctx: &QueryContext, object: &Object, condition: &str, table: &Arc<
     }
     // A rule sees the rows of all writers, and can reject or copy them. This comes last because the check after an ALTER TABLE
     // ignores a missing privilege.
-    authorize(&ctx.identity, Action::ChangeTable(table)).map(drop)
+    authorize(&ctx.identity, Action::ChangeTable(table))?;
+    check_clearance(ctx, table)
 }
 
 fn refuse_definition(message: &str) -> Error {
