@@ -61,6 +61,11 @@ class Noise(PrivacyTest):
         self.assertEqual(min(counts), 15)
         self.check_share(len(counts), 1 / (1 + math.e))
 
+    def test_a_budget_of_many_queries_raises_the_threshold(self):
+        # Each of 2,000 queries gets a delta of 1e-8.
+        self.db.run(write_setup("epsilon = 1, budget = 2000", GROUPS, 19))
+        self.assertEqual(min(int(count) for (count,) in self.connect().rows(f"{COUNT} GROUP BY g")), 20)
+
     def test_no_cache_repeats_a_result(self):
         self.db.run(write_setup("budget = 100"))
         partner, query = self.connect(), "SELECT dp_sum(v, 0, %s) FROM visits WHERE id > %s"

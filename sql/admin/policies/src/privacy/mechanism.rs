@@ -19,7 +19,7 @@ use sightline_types::error::{Error, Result, SqlState};
 
 use super::budget::{MILLION, charge_query};
 use super::functions::Statistic;
-use super::noise::{Laplace, Random};
+use super::noise::{Laplace, Random, compute_delta};
 
 /// Sums are integers, in which the largest contribution of a unit is so many steps.
 const STEPS: u128 = 1 << 40;
@@ -67,7 +67,8 @@ impl Processor for Mechanism {
         }
         let keys = run.input_schema.fields()[1..=self.keys].iter().map(|key| SortField::new(key.data_type().clone()));
         let converter = RowConverter::new(keys.collect())?;
-        Ok(Box::new(Grouped { release, keys: self.keys, converter, groups: BTreeMap::new(), bytes: 0 }))
+        let threshold = noise.compute_threshold(compute_delta(epsilon, self.privacy.policy.budget)) as i64;
+        Ok(Box::new(Grouped { release, threshold, keys: self.keys, converter, groups: BTreeMap::new(), bytes: 0 }))
     }
 
     /// A data exception, such as that of a mask or row policy, may quote a value.
@@ -183,6 +184,8 @@ impl Worker for Ungrouped {
 
 struct Grouped {
     release: Release,
+    /// The least noisy count of a group that is released.
+    threshold: i64,
     keys: usize,
     converter: RowConverter,
     /// Sorted, because the order of arrival would reveal the group of the first unit.
@@ -219,7 +222,7 @@ impl Worker for Grouped {
     }
 
     fn finish(&mut self, run: &mut Run) -> Result<()> {
-        let (threshold, mut released) = (ScalarValue::from(self.release.noise.compute_threshold() as i64), Vec::new());
+        let (threshold, mut released) = (ScalarValue::from(self.threshold), Vec::new());
         while released.len() < OUTPUT_ROWS
             && let Some((key, totals)) = self.groups.pop_first()
         {

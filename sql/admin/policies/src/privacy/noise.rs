@@ -6,8 +6,15 @@
 use ring::rand::{SecureRandom, SystemRandom};
 use sightline_types::error::{Error, Result};
 
-/// The most probability with which a group of one unit is released.
-const DELTA: f64 = 1e-6;
+/// The most probability with which a query releases a group of one unit.
+const QUERY_DELTA: f64 = 1e-6;
+/// The same for all queries of a budget together.
+const BUDGET_DELTA: f64 = 2e-5;
+
+/// The delta of a query. It gets the same share of [`BUDGET_DELTA`] as of the budget, so counting epsilon bounds both.
+pub(super) fn compute_delta(epsilon: u64, budget: u64) -> f64 {
+    QUERY_DELTA.min(BUDGET_DELTA * epsilon as f64 / budget as f64)
+}
 
 /// The distribution that gives `n` a probability proportional to `exp(-|n| * numerator / denominator)`.
 #[derive(Clone, Copy)]
@@ -22,10 +29,10 @@ impl Laplace {
         Laplace { denominator: self.denominator * sensitivity, ..self }
     }
 
-    /// The least count that 1 plus this noise reaches with a probability of at most [`DELTA`].
-    pub(super) fn compute_threshold(self) -> i128 {
+    /// The least count that 1 plus this noise reaches with a probability of at most `delta`.
+    pub(super) fn compute_threshold(self, delta: f64) -> i128 {
         let rate = self.numerator as f64 / self.denominator as f64;
-        1 + (-(DELTA * (1.0 + (-rate).exp())).ln() / rate).ceil() as i128
+        1 + (-(delta * (1.0 + (-rate).exp())).ln() / rate).ceil() as i128
     }
 
     pub(super) fn draw(self, random: &mut Random) -> Result<i128> {
