@@ -74,6 +74,8 @@ class Partition:
 
     def __init__(self):
         self.batches, self.start = [], 0
+        # Of the leader that writes new batches.
+        self.epoch = 0
         # By producer, the first offset of its open transaction.
         self.open = {}
         # The producer, the first offset, and the offset of the marker.
@@ -99,7 +101,7 @@ class Partition:
             self.open.setdefault(producer, base)
         body = struct.pack("!hiqqqhii", attributes, len(values) - 1, time, time, producer, 0, 0, len(records))
         body += compress(b"".join(records))
-        data = struct.pack("!q", base) + encode_bytes(struct.pack("!ibI", 0, 2, compute_crc32c(body)) + body)
+        data = struct.pack("!q", base) + encode_bytes(struct.pack("!ibI", self.epoch, 2, compute_crc32c(body)) + body)
         self.batches.append(Batch(base, base + len(values), time, data))
 
     def end_transaction(self, producer, commits):

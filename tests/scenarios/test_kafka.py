@@ -184,6 +184,14 @@ class Topics(StreamTest):
         self.produce([encode_avro(ORDER, {"id": 1} | ORDER_FIELDS)])
         self.assertEqual(self.db.run("SELECT * FROM s"), "1|-12.50|2024-02-03 04:05:00+00")
 
+    def test_a_registry_that_lags_costs_no_message(self):
+        misses = [(404, '{"error_code": 40403}')] * 2
+        found = (200, json.dumps({"schema": json.dumps(ORDER)}))
+        self.registry.answers["schemas/ids/5"] = lambda _: misses.pop() if misses else found
+        self.create_topic("id bigint", f"avro (registry_url = '{self.registry.url('')}')", partitions=1)
+        self.produce([encode_avro(ORDER, {"id": n} | ORDER_FIELDS, 5) for n in (1, 2)])
+        self.assertEqual(self.db.run(SELECT), "1,2")
+
     def test_avro_with_a_registry(self):
         def serve(schema):
             login = "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()
@@ -343,6 +351,22 @@ class Topics(StreamTest):
         self.wait_result(LOADED, "1,2,5")
         self.db.run("ALTER PIPELINE p RESTART")
         self.wait_result(LOADED, "1,2,4,5,5")
+
+    def test_a_log_that_a_new_leader_has_cut_back_pauses(self):
+        self.start_broker()
+        self.db.run(f"{self.define_source()}; {PIPELINE}")
+        self.wait_result(LOADED, "1,2")
+        self.log.epoch = 1
+        self.log.append(encode_ids(3))
+        self.wait_result(LOADED, "1,2,3")
+        self.db.run("ALTER PIPELINE p PAUSE")
+        self.log.epoch = 2
+        self.log.batches.pop()
+        for number in (4, 5):
+            self.log.append(encode_ids(number))
+        self.db.run("ALTER PIPELINE p RESUME")
+        self.assertIn("was rewritten before offset 3", self.wait_paused())
+        self.assertEqual(self.db.run(LOADED), "1,2,3")
 
     def test_a_position_does_not_apply_to_another_topic(self):
         self.start_broker()

@@ -49,6 +49,17 @@ impl AvroDecoder {
         split_header(message).is_some_and(|(id, _)| !registry.has_result(id))
     }
 
+    pub(crate) fn has_unknown_schema(&self, message: &[u8]) -> bool {
+        let Schemas::Registry(registry) = &self.schemas else { return false };
+        split_header(message).is_some_and(|(id, _)| registry.is_unknown(id))
+    }
+
+    pub(crate) fn forget_unknown_schemas(&mut self) {
+        if let Schemas::Registry(registry) = &mut self.schemas {
+            registry.forget_unknown();
+        }
+    }
+
     pub(crate) async fn fetch_schema(&mut self, context: &Context, message: &[u8]) -> Result<()> {
         match (&mut self.schemas, split_header(message)) {
             (Schemas::Registry(registry), Some((id, _))) if !registry.has_result(id) => {

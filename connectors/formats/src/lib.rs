@@ -135,6 +135,18 @@ impl Decoder {
         matches!(&self.format, Format::Avro(avro) if avro.needs_schema(message))
     }
 
+    /// Whether the registry did not know the schema of this message.
+    pub fn has_unknown_schema(&self, message: &[u8]) -> bool {
+        matches!(&self.format, Format::Avro(avro) if avro.has_unknown_schema(message))
+    }
+
+    /// Makes [`prepare`](Self::prepare) ask again for the schemas that the registry did not know.
+    pub fn forget_unknown_schemas(&mut self) {
+        if let Format::Avro(avro) = &mut self.format {
+            avro.forget_unknown_schemas();
+        }
+    }
+
     /// Fetches the schema of a message from the registry. If the registry does not know it, the message will be rejected.
     ///
     /// # Errors

@@ -13,7 +13,7 @@ use sightline_types::codec::datetime::write_timestamp;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::hex::push_hex;
 
-use crate::position::Offsets;
+use crate::position::{Epochs, Offsets};
 use crate::records::{Record, RecordBatch, Records};
 use crate::settings::OnNull;
 
@@ -24,6 +24,7 @@ pub(crate) struct Backlog {
     pub(crate) rows: RowWriter,
     /// Of the next record to decode.
     pub(crate) offsets: Offsets,
+    pub(crate) epochs: Epochs,
     /// Records from these offsets on are ignored.
     limits: Option<Offsets>,
     memory: Arc<dyn Memory>,
@@ -37,7 +38,17 @@ pub(crate) struct Backlog {
 impl Backlog {
     pub(crate) fn new(rows: RowWriter, limits: Option<Offsets>, memory: Arc<dyn Memory>) -> Backlog {
         let (offsets, batches) = (Offsets::new(), VecDeque::new());
-        Backlog { rows, offsets, limits, memory, batches, queued_bytes: 0, current: None, deferred: None }
+        Backlog {
+            rows,
+            offsets,
+            epochs: Epochs::new(),
+            limits,
+            memory,
+            batches,
+            queued_bytes: 0,
+            current: None,
+            deferred: None,
+        }
     }
 
     pub(crate) fn extend(&mut self, batches: Vec<RecordBatch>) {
@@ -60,6 +71,7 @@ impl Backlog {
                 let Some(batch) = self.batches.pop_front() else { break };
                 self.queued_bytes -= batch.count_bytes();
                 let (partition, offset) = (batch.partition, batch.base_offset);
+                self.epochs.extend(batch.epoch.map(|epoch| (partition, epoch)));
                 let opened = batch.open(self.memory.as_ref());
                 self.current = Some(opened.map_err(|error| locate_error(error, partition, offset))?);
             }

@@ -13,7 +13,9 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use crate::cluster::Cluster;
 use crate::messages::{self, EARLIEST, FetchedPartition, LATEST, Metadata, TRANSIENT, check_code};
-use crate::position::{Offsets, Position, check_topic_id, report_lost_position, report_missing_offset};
+use crate::position::{
+    Epochs, Offsets, Position, check_topic_id, report_lost_position, report_missing_offset, report_truncation,
+};
 use crate::records::{RecordBatch, split_batches};
 use crate::settings::Address;
 
@@ -41,9 +43,15 @@ pub(crate) struct Fetcher {
 pub(crate) struct Partition {
     /// Where this reader began.
     pub(crate) start: i64,
+    /// The epoch of the message before `start`, if it is known.
+    pub(crate) start_epoch: Option<i32>,
     /// The last known end of the committed messages.
     pub(crate) end: i64,
     fetch_offset: i64,
+    /// The epoch of the message before `fetch_offset`; none if it is unknown, or has just been checked.
+    epoch: Option<i32>,
+    /// Whether the next fetch includes that message, to see whether a new leader still has it.
+    looks_back: bool,
     /// None after a failure, until the metadata is refreshed.
     leader: Option<Address>,
     /// The broker that has a request for it.
@@ -73,7 +81,10 @@ impl Fetcher {
         for (&index, partition) in &self.partitions {
             let is_done = self.stops_at_end && partition.fetch_offset >= partition.end;
             if let Some(leader) = partition.leader.as_ref().filter(|_| !is_done && partition.fetching_from.is_none()) {
-                by_leader.entry(leader.clone()).or_default().push((index, partition.fetch_offset));
+                by_leader
+                    .entry(leader.clone())
+                    .or_default()
+                    .push((index, partition.fetch_offset - i64::from(partition.looks_back)));
             }
         }
         for busy in self.partitions.values().filter_map(|partition| partition.fetching_from.as_ref()) {
@@ -135,6 +146,11 @@ impl Fetcher {
         let (index, topic) = (fetched.partition, &self.cluster.settings.topic);
         let Some(partition) = self.partitions.get_mut(&index) else { return Ok(Vec::new()) };
         if fetched.code == ResponseError::OffsetOutOfRange.code() {
+            if partition.looks_back {
+                // Retention has removed the message.
+                (partition.looks_back, partition.epoch) = (false, None);
+                return Ok(Vec::new());
+            }
             return Err(report_missing_offset(topic, index, partition.fetch_offset));
         }
         if fetched.code != 0
@@ -147,7 +163,18 @@ impl Fetcher {
             partition.end = partition.end.max(fetched.stable_end);
         }
         let mut batches = split_batches(fetched)?;
+        let Some(first) = batches.first() else { return Ok(batches) };
+        // A log is only cut back by a new leader, whose messages then begin before the position.
+        let is_newer = |batch: &RecordBatch| partition.epoch.is_some_and(|known| batch.epoch > Some(known));
+        if batches.iter().any(|batch| is_newer(batch) && batch.base_offset < partition.fetch_offset) {
+            return Err(report_truncation(topic, index, partition.fetch_offset));
+        }
+        if is_newer(first) && !partition.looks_back {
+            partition.looks_back = true;
+            return Ok(Vec::new());
+        }
         batches.retain(|batch| batch.next_offset > partition.fetch_offset);
+        (partition.looks_back, partition.epoch) = (false, batches.last().and_then(|batch| batch.epoch));
         partition.fetch_offset = batches.last().map_or(partition.fetch_offset, |batch| batch.next_offset);
         Ok(batches)
     }
@@ -190,7 +217,7 @@ impl Fetcher {
         if !self.stops_at_end {
             let starts = self.cluster.list_offsets(&metadata, &added, EARLIEST).await?;
             let ends = self.cluster.list_offsets(&metadata, &added, LATEST).await?;
-            self.partitions.append(&mut build_partitions(&metadata, &starts, &ends));
+            self.partitions.append(&mut build_partitions(&metadata, &starts, &ends, &Epochs::new()));
         }
         Ok(())
     }
@@ -237,6 +264,7 @@ async fn locate_start(cluster: &Cluster, start: &Start) -> Result<(Option<String
     let metadata = cluster.fetch_metadata().await?;
     let all: Vec<i32> = metadata.leaders.keys().copied().collect();
     let ends = cluster.list_offsets(&metadata, &all, LATEST).await?;
+    let mut epochs = Epochs::new();
     let starts = match start {
         Start::Initial if cluster.settings.starts_at_latest => ends.clone(),
         Start::Initial => cluster.list_offsets(&metadata, &all, EARLIEST).await?,
@@ -250,10 +278,11 @@ async fn locate_start(cluster: &Cluster, start: &Start) -> Result<(Option<String
             let mut starts = cluster.list_offsets(&metadata, &all, EARLIEST).await?;
             check_position(&cluster.settings.topic, &position, &metadata, &starts, &ends)?;
             starts.extend(position.offsets);
+            epochs = position.epochs;
             starts
         }
     };
-    let partitions = build_partitions(&metadata, &starts, &ends);
+    let partitions = build_partitions(&metadata, &starts, &ends, &epochs);
     Ok((metadata.topic_id, partitions))
 }
 
@@ -277,11 +306,30 @@ fn check_position(
     Ok(())
 }
 
-fn build_partitions(metadata: &Metadata, starts: &Offsets, ends: &Offsets) -> BTreeMap<i32, Partition> {
+fn build_partitions(
+    metadata: &Metadata,
+    starts: &Offsets,
+    ends: &Offsets,
+    epochs: &Epochs,
+) -> BTreeMap<i32, Partition> {
     let build = |(&index, &start): (&i32, &i64)| {
         let leader = metadata.find_leader(index).ok().cloned();
         let end = ends.get(&index).copied().unwrap_or(start);
-        (index, Partition { start, end, fetch_offset: start, leader, fetching_from: None, failing_since: None })
+        let epoch = epochs.get(&index).copied();
+        (
+            index,
+            Partition {
+                start,
+                start_epoch: epoch,
+                end,
+                fetch_offset: start,
+                epoch,
+                looks_back: false,
+                leader,
+                fetching_from: None,
+                failing_since: None,
+            },
+        )
     };
     starts.iter().map(build).collect()
 }

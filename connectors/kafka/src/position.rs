@@ -9,6 +9,9 @@ use sightline_types::error::{Error, Result};
 /// An offset for each partition.
 pub(crate) type Offsets = BTreeMap<i32, i64>;
 
+/// For each partition, the epoch of the leader that wrote the last message read.
+pub(crate) type Epochs = BTreeMap<i32, i32>;
+
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Position {
     pub(crate) topic: String,
@@ -16,6 +19,8 @@ pub(crate) struct Position {
     pub(crate) topic_id: Option<String>,
     /// Of the next message to read.
     pub(crate) offsets: Offsets,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) epochs: Epochs,
 }
 
 impl Position {
@@ -38,6 +43,11 @@ pub(crate) fn check_topic_id(topic: &str, expected: Option<&str>, found: Option<
 
 pub(crate) fn report_missing_offset(topic: &str, partition: i32, offset: i64) -> Error {
     report_lost_position(format!("partition {partition} of topic \"{topic}\" no longer has offset {offset}"))
+}
+
+pub(crate) fn report_truncation(topic: &str, partition: i32, offset: i64) -> Error {
+    report_lost_position(format!("partition {partition} of topic \"{topic}\" was rewritten before offset {offset}"))
+        .detail("A new leader has cut the log back, as after an unclean election.")
 }
 
 pub(crate) fn report_lost_position(message: impl Into<String>) -> Error {

@@ -1,5 +1,6 @@
 //! Reads a topic: fetches ahead while earlier batches are decoded, and reports the position and the lag.
 
+use std::collections::btree_map::Entry;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use sightline_connectors::failure::report_lost_connection;
 use sightline_connectors::stream::{Batch, ReadRequest, Reader, RotatedSecrets, SourceSpec};
 use sightline_formats::Decoder;
 use sightline_types::error::{Error, Result};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::HIDDEN_COLUMNS;
 use crate::backlog::{Backlog, RowWriter};
@@ -25,6 +26,11 @@ const CATCH_UP_WAIT: Duration = Duration::from_secs(1);
 const WAIT_MAX: Duration = Duration::from_secs(3600);
 /// Offsets are reported only for monitoring, so that must not hold up loading for long.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a message waits for a registry that does not know its schema. A node of it may be behind the one that a producer asked.
+const SCHEMA_WAIT: Duration = Duration::from_secs(5);
+const SCHEMA_RETRY_DELAY: Duration = Duration::from_millis(500);
+/// After a wait in vain no message waits for so long, since bad messages can name any number of ids.
+const SCHEMA_WAIT_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) struct TopicReader {
     context: Context,
@@ -36,6 +42,8 @@ pub(crate) struct TopicReader {
     goals: Offsets,
     is_preview: bool,
     has_returned: bool,
+    /// When a message may wait for its schema again.
+    may_wait_at: Instant,
 }
 
 impl TopicReader {
@@ -47,7 +55,16 @@ impl TopicReader {
         let fetcher = Fetcher::open(cluster.clone(), &request.start, is_preview).await?;
         let goals = list_ends(&fetcher);
         let backlog = Some(Box::new(Backlog::new(rows, is_preview.then(|| goals.clone()), context.memory.clone())));
-        Ok(TopicReader { context: context.clone(), cluster, fetcher, backlog, goals, is_preview, has_returned: false })
+        Ok(TopicReader {
+            context: context.clone(),
+            cluster,
+            fetcher,
+            backlog,
+            goals,
+            is_preview,
+            has_returned: false,
+            may_wait_at: Instant::now(),
+        })
     }
 
     /// Returns when the backlog has a batch, or the wait is over.
@@ -75,10 +92,29 @@ impl TopicReader {
         }
     }
 
+    async fn fetch_schema(&mut self, decoder: &mut Decoder, message: &[u8]) -> Result<()> {
+        let started = Instant::now();
+        loop {
+            decoder.prepare(&self.context, message).await?;
+            if !decoder.has_unknown_schema(message) || started < self.may_wait_at {
+                return Ok(());
+            }
+            if started.elapsed() >= SCHEMA_WAIT {
+                self.may_wait_at = Instant::now() + SCHEMA_WAIT_INTERVAL;
+                return Ok(());
+            }
+            sleep(SCHEMA_RETRY_DELAY).await;
+            decoder.forget_unknown_schemas();
+        }
+    }
+
     fn add_partitions(&self, backlog: &mut Backlog) {
         if backlog.offsets.len() < self.fetcher.partitions.len() {
             for (index, partition) in &self.fetcher.partitions {
-                backlog.offsets.entry(*index).or_insert(partition.start);
+                if let Entry::Vacant(offset) = backlog.offsets.entry(*index) {
+                    offset.insert(partition.start);
+                    backlog.epochs.extend(partition.start_epoch.map(|epoch| (*index, epoch)));
+                }
             }
         }
     }
@@ -100,7 +136,8 @@ impl TopicReader {
         Batch {
             source_time: backlog.rows.time_us.filter(|_| !backlog.rows.chunk.is_empty()),
             chunk: backlog.rows.chunk.finish(),
-            position: Position { topic, topic_id, offsets: backlog.offsets.clone() }.format(),
+            position: Position { topic, topic_id, offsets: backlog.offsets.clone(), epochs: backlog.epochs.clone() }
+                .format(),
             is_at_end,
             lag: Some(lag),
             rotated_secrets: RotatedSecrets::default(),
@@ -114,13 +151,14 @@ impl Reader for TopicReader {
         let mut backlog =
             self.backlog.take().ok_or_else(|| Error::internal("a Kafka reader was used after a failure"))?;
         self.fill(&mut backlog, wait).await?;
+        backlog.rows.decoder.forget_unknown_schemas();
         while !backlog.is_empty() && !backlog.rows.chunk.is_full() {
             let decoding =
                 tokio::task::spawn_blocking(move || backlog.decode().map(|unprepared| (backlog, unprepared)));
             let (returned, unprepared) = decoding.await.map_err(|cause| Error::internal(cause.to_string()))??;
             backlog = returned;
             if let Some(message) = unprepared {
-                backlog.rows.decoder.prepare(&self.context, &message).await?;
+                self.fetch_schema(&mut backlog.rows.decoder, &message).await?;
             }
         }
         let batch = self.finish_batch(&mut backlog);

@@ -25,6 +25,8 @@ pub(crate) struct RecordBatch {
     pub(crate) base_offset: i64,
     /// Follows the last offset, even if compaction has removed that record.
     pub(crate) next_offset: i64,
+    /// Of the leader that wrote it, if the broker tells.
+    pub(crate) epoch: Option<i32>,
     checksum: u32,
     /// The bytes that the checksum covers.
     checked: Bytes,
@@ -76,7 +78,7 @@ pub(crate) fn split_batches(fetched: FetchedPartition) -> Result<Vec<RecordBatch
 impl RecordBatch {
     fn parse(partition: i32, base_offset: i64, bytes: Bytes) -> Result<RecordBatch> {
         let mut input = Input::new(bytes, false);
-        let _leader_epoch = input.read_i32()?;
+        let epoch = Some(input.read_i32()?).filter(|epoch| *epoch >= 0);
         let [format] = input.read_fixed()?;
         if format != 2 {
             return Err(Error::unsupported(format!("message format {format} is not supported"))
@@ -91,6 +93,7 @@ impl RecordBatch {
         let next_offset = next_offset.filter(|_| base_offset >= 0 && last_delta >= 0 && visible_count >= 0);
         Ok(RecordBatch {
             partition,
+            epoch,
             base_offset,
             next_offset: next_offset.ok_or_else(|| report_bad_response("a record batch has invalid offsets"))?,
             checksum,

@@ -1,6 +1,6 @@
 //! Fetches and caches schemas from a registry with Confluent's API.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use reqwest::{Method, StatusCode, Url};
@@ -26,6 +26,8 @@ pub(crate) struct Registry {
     options: Options,
     /// By id: the schema, or the reason why its messages are rejected.
     results: HashMap<u32, Result<WriterSchema>>,
+    /// Those of `results` that the registry did not know. It may have been behind its other nodes.
+    unknown: HashSet<u32>,
 }
 
 /// Returns the schema id and the datum of a message.
@@ -45,11 +47,21 @@ impl Registry {
         if options.get("registry_password").is_some() {
             options.require("registry_user")?;
         }
-        Ok(Registry { url, options: options.clone(), results: HashMap::new() })
+        Ok(Registry { url, options: options.clone(), results: HashMap::new(), unknown: HashSet::new() })
     }
 
     pub(crate) fn has_result(&self, id: u32) -> bool {
         self.results.contains_key(&id)
+    }
+
+    pub(crate) fn is_unknown(&self, id: u32) -> bool {
+        self.unknown.contains(&id)
+    }
+
+    pub(crate) fn forget_unknown(&mut self) {
+        for id in self.unknown.drain() {
+            self.results.remove(&id);
+        }
     }
 
     pub(crate) fn get_schema(&self, id: u32) -> Result<&WriterSchema> {
@@ -57,13 +69,16 @@ impl Registry {
     }
 
     pub(crate) async fn fetch(&mut self, context: &Context, id: u32) -> Result<()> {
-        let result = match self.fetch_texts(context, id).await.map_err(|error| self.options.redact(error))? {
+        let texts = self.fetch_texts(context, id).await.map_err(|error| self.options.redact(error))?;
+        if self.results.len() >= CACHED_SCHEMAS_MAX {
+            self.results.clear();
+            self.unknown.clear();
+        }
+        self.unknown.extend(texts.is_none().then_some(id));
+        let result = match texts {
             Some(texts) => WriterSchema::parse(&texts[0], &texts[1..]),
             None => Err(report_unknown(id)),
         };
-        if self.results.len() >= CACHED_SCHEMAS_MAX {
-            self.results.clear();
-        }
         self.results.insert(id, result);
         Ok(())
     }
