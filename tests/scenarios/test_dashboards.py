@@ -149,6 +149,115 @@ class Pages(DashboardTest):
         self.assertEqual(self.refusal(unset, **drill(0, ["华东"])), (403, "42501"))
 
 
+class Filters(DashboardTest):
+    def list_warnings(self, sql):
+        self.db.run(sql)
+        return [notice.split(" | ")[0].removeprefix("01000 ") for notice in self.db.notices]
+
+    def test_a_filter_that_nothing_reads(self):
+        self.assertEqual(
+            self.list_warnings("CREATE CHART deaf (p_region text DEFAULT NULL) AS SELECT count(*) FROM orders"),
+            ['nothing in chart "deaf" reads parameter "p_region"'],
+        )
+        self.db.run("CREATE CHART numbered (p_region text) AS SELECT count(*) FROM orders WHERE region = $1")
+        for rows, is_read in [
+            ("ROW (deaf, city_total)", False),
+            ("ROW (by_province ON CLICK OPEN DASHBOARD sales)", True),
+            ("ROW (deaf ON CLICK OPEN CHART totals)", True),
+            ("ROW (numbered)", True),
+        ]:
+            warnings = self.list_warnings(f"CREATE OR REPLACE DASHBOARD d (p_region text DEFAULT NULL) AS {rows}")
+            self.assertEqual(warnings, [] if is_read else ['nothing in dashboard "d" reads parameter "p_region"'], rows)
+        self.assertEqual(
+            self.list_warnings("CREATE OR REPLACE CHART numbered AS SELECT count(*) FROM orders"),
+            ['filter "p_region" of dashboard "d" no longer applies to chart "numbered"'],
+        )
+        self.assertEqual(
+            self.list_warnings("CREATE REPORT r (p_region text DEFAULT NULL) AS ROW (deaf)"),
+            ['nothing in report "r" reads parameter "p_region"'],
+        )
+        for call in ("dashboard_url('d.txt", "chart_url('deaf.csv", "report_url('r"):
+            self.assertRegex(self.db.error(f"SELECT {call}?p_region=华北')"), '^22023 nothing in .* reads parameter "p_region"')
+        self.assertEqual(self.list_warnings("SELECT dashboard_url('d?p_region=华北', free => '{p_region}')"), [])
+        self.db.run("SELECT dashboard_url('sales?p_from=2020-01-01')")
+        self.assertRegex(self.db.notices[0], "shown unfiltered: by_region, orders_of_day, by_province, by_city")
+
+    def test_a_file_names_its_filters_and_its_time(self):
+        arguments = {"p_region": "华北", "p_from": "2020-01-01", "tz": "Asia/Tokyo", **drill(3, ["河北"])}
+        del arguments["panel"]
+        line = (
+            r"Generated \d{4}-\d\d-\d\d \d\d:\d\d \(Asia/Tokyo\)  \|  地区: 华北  \|  "
+            rf"{re.escape(MARKUP)}: 2020-01-01 \(not applied to by_region, by_city\)  \|  by_city, province: 河北"
+        )
+        self.assertRegex(self.get(f"{self.path}.txt", **arguments), f"^Sales\n{line}\n")
+        # A PDF and a PNG are made from this SVG.
+        self.assertRegex(self.get(f"{self.path}.svg", p_region="华北", locale="zh"), "生成于 .*地区：华北")
+
+    def test_the_currency_does_not_follow_the_reader(self):
+        kpi = "SELECT * FROM chart((SELECT 115000 AS revenue), mark => 'kpi', y_format => 'currency'"
+        self.db.run(f"""CREATE CHART yuan AS {kpi}, locale => 'zh'); CREATE CHART titled AS {kpi}, title => '营收');
+                        CREATE CHART plain AS {kpi}); CREATE CHART dollars AS {kpi}, locale => 'en');
+                        CREATE CHART nested AS SELECT * FROM chart('yuan');
+                        CREATE DASHBOARD d WITH (locale = 'zh') AS ROW (plain, dollars);
+                        CREATE REPORT r WITH (locale = 'zh') AS ROW (plain, dollars)""")
+        for locale, amount in ("en", "115k"), ("zh", "11.5万"):
+            for chart, sign in {"yuan": "¥", "titled": "¥", "nested": "¥", "plain": "$", "dollars": "$"}.items():
+                self.assertIn(sign + amount, self.get(f"/charts/{self.tenant}/{chart}.txt", locale=locale), chart)
+            for path in f"/dashboards/{self.tenant}/d.txt", f"/reports/{self.tenant}/r.html":
+                self.assertRegex(self.get(path, locale=locale), rf"(?s)¥{amount}.*\${amount}")
+
+
+class Links(DashboardTest):
+    def test_names_with_separators(self):
+        self.db.run("""CREATE SCHEMA "a.b?"; CREATE DASHBOARD "a.b?"."Why ""so""?" AS ROW (totals);
+                       CREATE DASHBOARD "5"" %41" AS ROW (totals)""")
+        for name in '"a.b?"."Why ""so""?"', '5" %41':
+            url = self.db.run(f"SELECT dashboard_url('{name}.html?p_region=华北')")
+            self.assertEqual(read_total(self.get(url, panel=0)), 200)
+
+    def test_list_and_revoke(self):
+        self.create_viewer()
+        self.db.run("CREATE ROLE bob LOGIN; GRANT SELECT ON DASHBOARD sales TO bob")
+        ann, bob = self.server.connect(self.tenant, "ann", "secret"), self.server.connect(self.tenant, "bob")
+        self.addCleanup(ann.close)
+        self.addCleanup(bob.close)
+        ann.run("BEGIN READ ONLY")
+        url = ann.run("SELECT dashboard_url('sales?p_region=华北&locale=zh', '365 days', '{p_from}')")
+        ann.run("ROLLBACK")
+        brief, other = ann.run("SELECT dashboard_url('sales', '10 minutes')"), bob.run("SELECT dashboard_url('sales')")
+        listed = "SELECT role, name, fixed, free, expires_at::date - created_at::date FROM sys.shared_links ORDER BY 1"
+        self.assertEqual(self.db.run(listed), "ann|sales|{p_region}|{p_from}|365\nbob|sales|{}|{}|7")
+        self.assertEqual(bob.run(listed), "bob|sales|{}|{}|7")
+
+        link = ann.run("SELECT link_id FROM sys.shared_links")
+        for target in link, url, brief:
+            self.assertRegex(bob.error(f"CALL sys.revoke_link('{target}')"), "^42501")
+        for target in "'beef'", "NULL", f"'{url[:-2]}'":
+            self.assertRegex(ann.error(f"CALL sys.revoke_link({target})"), "^42704")
+        self.db.run("CREATE ROLE cy; ALTER DASHBOARD sales OWNER TO cy; GRANT SELECT ON CHART totals TO cy")
+        self.assertEqual(read_total(self.get(url, panel=0)), 200)
+        self.db.run(f"SET ROLE cy; CALL sys.revoke_link('{link}'); RESET ROLE")
+        ann.raw.execute("CALL sys.revoke_link(%s)", [f"https://example.com{brief}"])
+        self.server.restart()
+        self.assertEqual([self.refusal(url), self.refusal(brief)], [(401, "28000")] * 2)
+        self.assertEqual(read_total(self.get(other, panel=0)), 1250)
+        self.db = self.server.connect(self.tenant)
+        self.addCleanup(self.db.close)
+        self.assertEqual(self.db.run(listed), "bob|sales|{}|{}|7")
+        self.db.run("ALTER ROLE bob PASSWORD 'new'")
+        self.assertEqual(self.db.run(listed), "")
+
+    def test_a_browser_gets_a_page_for_an_error(self):
+        self.db.run("CREATE REPORT r AS ROW (totals)")
+        for call in "dashboard_url('sales'", "chart_url('totals'", "report_url('r'":
+            url = self.db.run(f"SELECT {call}, '1 microsecond')")
+            for language, title in ("en", "This link does not work"), ("zh-CN", "链接无法使用"):
+                status, body = self.server.http(url, headers={"Accept": "text/html,*/*", "Accept-Language": language})
+                self.assertEqual((status, re.search("<h1>(.*)</h1>", body.decode())[1]), (401, title))
+        status, body = self.server.http(f"{self.path}%3Cb%3E", headers={"Accept": "text/html"})
+        self.assertEqual((status, b"sales&lt;b>" in body), (404, True))
+
+
 class LivePanels(DashboardTest):
     def watch(self, live=None, **params):
         """Returns a function that waits for the next total of the first panel, or for the SQLSTATE of its error."""

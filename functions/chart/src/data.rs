@@ -10,7 +10,7 @@ use sightline_types::chart_words::Channel::{self, Color, Facet, High, Low, X, XE
 
 use self::categories::{Order, Rest, Rule};
 pub(crate) use self::domain::{Breaks, Domain};
-use crate::number::{self, Unit};
+use crate::number::{self, CurrencyLocale, Unit};
 use crate::sketch::{Bins, Row, renumber};
 use crate::spec::{Dash, Format, Guide, Kind, Layer, Locale, Mark, Position, Sort, Spec, Transform};
 use crate::theme::{self, Theme};
@@ -158,6 +158,14 @@ impl Data {
         labels.dedup();
         let numbers = std::collections::HashMap::<_, _>::from_iter(labels.iter().zip(0_u32..));
         let locale = spec.locale.unwrap_or_else(|| infer_locale(&spec, &labels));
+        let currency_locale = match spec.currency_locale {
+            CurrencyLocale::Shown => locale,
+            CurrencyLocale::Inferred => infer_locale(&spec, &labels),
+            CurrencyLocale::Given(given) => given,
+        };
+        for guide in [&mut spec.x, &mut spec.y, &mut spec.y2, &mut spec.color] {
+            guide.unit = guide.unit.with_sign_of(currency_locale);
+        }
         if spec.title.is_empty() {
             spec.title.clone_from(&spec.default_title);
         }

@@ -25,6 +25,25 @@ pub(crate) enum Unit {
     Seconds,
 }
 
+/// The locale whose sign the format `currency` has. It is the author's: a reader's language must not turn yuan into dollars.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum CurrencyLocale {
+    /// That in which the chart is drawn.
+    Shown,
+    /// That of the chart's own words.
+    Inferred,
+    Given(Locale),
+}
+
+impl CurrencyLocale {
+    pub(crate) fn named(word: &str) -> Result<CurrencyLocale> {
+        match word.eq_ignore_ascii_case("auto") {
+            true => Ok(CurrencyLocale::Inferred),
+            false => Locale::named(word).map(CurrencyLocale::Given),
+        }
+    }
+}
+
 type Ladder = &'static [(f64, &'static str)];
 
 const SHORT: Ladder = &[(1.0, ""), (1e3, "k"), (1e6, "M"), (1e9, "B"), (1e12, "T")];
@@ -59,6 +78,11 @@ impl Unit {
                 ));
             }
         })
+    }
+
+    /// Gives a currency without a sign that of the locale.
+    pub(crate) fn with_sign_of(self, locale: Locale) -> Unit {
+        if self == Unit::Currency(None) { Unit::Currency(Some(locale.pick('$', '¥'))) } else { self }
     }
 
     /// What numbers up to this size are counted in, and its name.
@@ -131,7 +155,7 @@ impl Unit {
     }
 
     fn written(self, value: f64, (multiple, name): (f64, &str), decimals: usize, locale: Locale) -> String {
-        let currency = if let Unit::Currency(sign) = self { sign.or(Some(locale.pick('$', '¥'))) } else { None };
+        let currency = if let Unit::Currency(sign) = self.with_sign_of(locale) { sign } else { None };
         let front = String::from_iter((value < 0.0).then_some('−').into_iter().chain(currency));
         let size = value.abs() / multiple;
         if value == 0.0 {

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use sightline_types::function_error::FunctionError;
 use sightline_types::zone::Zone;
 
-use crate::number::Unit;
+use crate::number::{CurrencyLocale, Unit};
 use crate::spec::{
     Dash, Fit, Format, Guide, Layer, Locale, Look, Note, Place, Position, Rise, Sort, Spec, Style, Transform,
 };
@@ -42,6 +42,7 @@ const CHART: Table<Spec> = &[
     ("scale", |s, v| put(&mut s.scale, number(v, 0.25..=4.0)?)),
     ("theme", |s, v| put(&mut s.look, Look::named(v)?)),
     ("locale", |s, v| put(&mut s.locale, Some(Locale::named(v)?))),
+    ("currency_locale", |s, v| put(&mut s.currency_locale, CurrencyLocale::named(v)?)),
     ("timezone", |s, v| put(&mut s.zone, Zone::of_setting(v).ok_or_else(|| wants("a time zone"))?)),
     ("palette", |s, v| put(&mut s.palette, theme::palette(v)?)),
     ("horizontal", |s, v| put(&mut s.horizontal, Some(switch(v)?))),

@@ -11,7 +11,7 @@ use sightline_types::zone::Zone;
 
 pub use self::words::{Dash, Fit, Format, Kind, Locale, Look, Mark, Note, Position, Rise, Sort, Transform};
 use crate::data::Domain;
-use crate::number::Unit;
+use crate::number::{CurrencyLocale, Unit};
 use crate::theme::Color;
 use crate::time::{Calendar, Step};
 use crate::{Result, Thinning};
@@ -180,6 +180,7 @@ pub struct Spec {
     pub(crate) caption: String,
     pub(crate) look: Look,
     pub(crate) locale: Option<Locale>,
+    pub(crate) currency_locale: CurrencyLocale,
     pub(crate) zone: Zone,
     pub(crate) x: Guide,
     pub(crate) y: Guide,
@@ -260,6 +261,7 @@ impl Spec {
             caption: String::new(),
             look: Look::Light,
             locale: None,
+            currency_locale: CurrencyLocale::Shown,
             zone,
             x: Guide::default(),
             y: Guide::default(),

@@ -7,13 +7,13 @@ use axum::extract::{ConnectInfo, Path, Query, State};
 use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use sightline_server_http::caller::Caller;
-use sightline_server_http::error::refused;
 use sightline_server_http::router::Shared;
 use sightline_sql::chart::pass::SIGNATURE;
 use sightline_sql::chart::{Format, Picture, Request, policy};
 use sightline_storage::catalog::ObjectKind;
 
 use crate::dashboard::load_assets;
+use crate::message::refuse_viewer;
 
 /// What is no page runs no script and loads nothing, even if it is opened as one.
 pub(crate) const PICTURE_POLICY: &str = "default-src 'none'; img-src data:; style-src 'unsafe-inline'";
@@ -36,7 +36,9 @@ pub(crate) async fn get(
         let known = caller.header(header::IF_NONE_MATCH).unwrap_or_default();
         caller.session(user).await?.draw_with_assets(&request, known, load_assets()).await
     };
-    Box::pin(drawn).await.map_or_else(|e| refused(&e), |picture| answer(&request, picture))
+    Box::pin(drawn)
+        .await
+        .map_or_else(|e| refuse_viewer(&e, &headers, signature.is_some()), |picture| answer(&request, picture))
 }
 
 fn answer(request: &Request, Picture { bytes, etag, alt_text: _ }: Picture) -> Response {

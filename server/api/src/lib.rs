@@ -5,6 +5,7 @@ mod chart;
 mod dashboard;
 mod endpoints;
 mod health;
+mod message;
 mod metrics;
 mod oidc;
 mod openapi;

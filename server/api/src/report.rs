@@ -10,12 +10,12 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::json;
 use sightline_reports::{Address, Format, ReportFile, download};
 use sightline_server_http::caller::Caller;
-use sightline_server_http::error::refused;
 use sightline_server_http::route::Route;
 use sightline_server_http::router::Shared;
 use sightline_sql::chart::pass::SIGNATURE;
 
 use crate::chart::PICTURE_POLICY;
+use crate::message::refuse_viewer;
 
 /// A percent-encoded JSON array.
 const WARNINGS: HeaderName = HeaderName::from_static("x-sightline-warnings");
@@ -46,7 +46,7 @@ async fn get(
         let user = caller.authenticate_viewer(signature.as_ref().map(|(_, value)| value.as_str()), &request).await?;
         download(&mut caller.session(user).await?, &address).await
     };
-    Box::pin(rendered).await.map_or_else(|e| refused(&e), build_response)
+    Box::pin(rendered).await.map_or_else(|e| refuse_viewer(&e, &headers, signature.is_some()), build_response)
 }
 
 fn build_response(ReportFile { name, format, bytes, warnings }: ReportFile) -> Response {

@@ -12,8 +12,9 @@ use sightline_server_http::router::Shared;
 use sightline_server_http::schema::string;
 use sightline_storage::error::{Result, SqlState};
 
+use crate::message::{prefers_chinese, write_page};
+
 const PATH: &str = "/unsubscribe/{tenant}/{token}";
-const PAGE: &str = include_str!("unsubscribe.html");
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'";
 
 pub(crate) fn list_routes() -> [Route; 2] {
@@ -42,8 +43,7 @@ async fn serve_link(
     method: Method,
     headers: HeaderMap,
 ) -> Response {
-    let languages = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
-    let mut is_chinese = languages.is_some_and(|languages| languages.starts_with("zh"));
+    let mut is_chinese = prefers_chinese(&headers);
     let page: Result<Page> = Box::pin(async {
         let (database, _) = find_open(&shared)?;
         let subscription = Subscription::open(database, &tenant, &token)?;
@@ -77,8 +77,7 @@ fn render_page(page: Page, is_chinese: bool) -> Response {
         Page::Invalid => (StatusCode::NOT_FOUND, String::new()),
         Page::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, String::new()),
     };
-    let html = PAGE.replace("$language", if is_chinese { "zh-CN" } else { "en" });
-    let html = html.replace("$title", title).replace("$text", text).replace("$form", &form);
+    let html = write_page(title, text, &form, is_chinese);
     let headers = [
         (header::CONTENT_TYPE, "text/html; charset=utf-8"),
         (header::CONTENT_SECURITY_POLICY, POLICY),

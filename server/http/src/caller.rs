@@ -25,6 +25,7 @@ use crate::upload::Uploads;
 
 /// The user on trust, if the request names none.
 const SUPERUSER: &str = "sightline";
+const ZONE_HEADER: &str = "x-sightline-time-zone";
 
 /// What endpoints need once clients are let in.
 #[derive(Debug)]
@@ -163,10 +164,13 @@ impl<'a> Caller<'a> {
         Ok(self.statements.observe(self.visit().open_session(self.startup(), verified).await?))
     }
 
-    /// Authenticates the request, and opens a session for statements.
+    /// Authenticates the request, and opens a session for statements. Only such a client may choose the time zone, as it could with SET.
     #[boxed]
     pub async fn open_sql_session(&self) -> Result<Session> {
-        Ok(self.statements.observe(self.visit().open_sql_session(self.startup(), self.authenticate().await?).await?))
+        let zone = self.headers.get(ZONE_HEADER).map(|zone| String::from_utf8_lossy(zone.as_bytes()).into_owned());
+        let parameters = Vec::from_iter(zone.map(|zone| ("TimeZone".to_string(), zone)));
+        let startup = Startup { parameters, ..self.startup() };
+        Ok(self.statements.observe(self.visit().open_sql_session(startup, self.authenticate().await?).await?))
     }
 
     pub fn startup(&self) -> Startup {

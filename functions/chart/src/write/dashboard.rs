@@ -5,6 +5,7 @@ use super::{Escaped, html, pdf, pixels, svg};
 use crate::scene::{Anchor, Paint, Pen, Rect, Scene};
 use crate::spec::{Format, Locale, Spec};
 use crate::theme::Theme;
+use crate::time::Calendar;
 use crate::{Result, font, invalid, largest, options};
 
 /// Around and between charts, in pixels.
@@ -12,6 +13,8 @@ pub const GAP: f64 = 12.0;
 /// An A4 sheet on its side.
 pub const WIDTH: f64 = 1122.0;
 const TITLE_HEIGHT: f64 = 40.0;
+const SUBTITLE_SIZE: f64 = 12.0;
+const SUBTITLE_LINE: f64 = 15.0;
 
 /// One chart of a dashboard.
 #[derive(Debug)]
@@ -20,6 +23,44 @@ pub struct Panel {
     pub height: f64,
     /// It, in the format that [`of_panels`] says; or why it could not be drawn.
     pub drawn: std::result::Result<String, String>,
+}
+
+/// A value that narrows a dashboard.
+#[derive(Debug)]
+pub struct Filter {
+    pub label: String,
+    pub value: String,
+    /// The names of the charts that ignore it.
+    pub skipped: Vec<String>,
+}
+
+/// Sets the line below the title of a file: when the data was read, and by which filters.
+pub fn set_subtitle(spec: &mut Spec, filters: &[Filter], now_us: i64, zone_name: &str) {
+    let locale = find_locale(spec);
+    let describe = |Filter { label, value, skipped }: &Filter| {
+        let names = skipped.join(locale.pick(", ", "、"));
+        let exception = locale.pick(format!(" (not applied to {names})"), format!("（未应用于 {names}）"));
+        format!("{label}{}{value}{}", locale.pick(": ", "："), if skipped.is_empty() { "" } else { &exception })
+    };
+    let time = Calendar { zone: Some(spec.zone), locale }.local(now_us as f64).format("%F %R");
+    let generated = format!("{} {time} ({zone_name})", locale.pick("Generated", "生成于"));
+    // The time comes first, since the end of a long line is cut.
+    let parts = [generated].into_iter().chain(filters.iter().map(describe));
+    spec.subtitle = options::text(&Vec::from_iter(parts).join("  |  "));
+}
+
+fn find_locale(spec: &Spec) -> Locale {
+    spec.locale.unwrap_or(if spec.title.contains(font::is_ideograph) { Locale::Zh } else { Locale::En })
+}
+
+fn wrap_subtitle(spec: &Spec) -> Vec<String> {
+    font::wrapped(&spec.subtitle, SUBTITLE_SIZE, spec.width - 2.0 * GAP - 4.0)
+}
+
+/// The height of the heading and the rows. One line of the subtitle fits beside the title.
+fn measure_sheet(spec: &Spec, rows: &[Vec<Panel>]) -> f64 {
+    let heading = TITLE_HEIGHT + GAP + SUBTITLE_LINE * (wrap_subtitle(spec).len() - 1) as f64;
+    heading + rows.iter().map(|row| height(row)).sum::<f64>()
 }
 
 /// The format that the panels of a dashboard are needed in.
@@ -39,7 +80,7 @@ pub fn of_panels(format: Format) -> Result<Format> {
 /// # Errors
 /// 54000 for too many pixels.
 pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec<u8>> {
-    let height = TITLE_HEIGHT + GAP + rows.iter().map(|row| height(row)).sum::<f64>();
+    let height = measure_sheet(spec, rows);
     match spec.format {
         Format::Html => Ok(write_page(spec, rows, refresh_s, "", PageAssets::standard()).into()),
         Format::Pdf => pdf::pdf(&sheets(spec, rows)),
@@ -49,7 +90,8 @@ pub fn dashboard(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64) -> Result<Vec
             .and_then(|()| pixels::png(&sheet(spec, rows, height, ""), spec.scale)),
         Format::Text | Format::Sixel | Format::Json | Format::Csv => {
             let texts = rows.iter().flatten().map(|Panel { drawn: Ok(text) | Err(text), .. }| text.trim_end());
-            Ok((Vec::from_iter([spec.title.as_str()].into_iter().chain(texts)).join("\n\n") + "\n").into())
+            let heading = format!("{}\n{}", spec.title, spec.subtitle);
+            Ok((Vec::from_iter([heading.trim_end()].into_iter().chain(texts)).join("\n\n") + "\n").into())
         }
     }
 }
@@ -81,15 +123,13 @@ pub fn write_page(spec: &Spec, rows: &[Vec<Panel>], refresh_s: u64, description:
         }
         body += "</div>\n";
     }
-    let usual = if spec.title.contains(font::is_ideograph) { Locale::Zh } else { Locale::En };
-    html::page(&spec.title, &theme, spec.locale.unwrap_or(usual), &(body + "</main>"), assets)
+    html::page(&spec.title, &theme, find_locale(spec), &(body + "</main>"), assets)
 }
 
 /// As many rows to a page as fit; a row that is higher than a page has a longer one.
 fn sheets(spec: &Spec, mut rows: &[Vec<Panel>]) -> Vec<String> {
     let usual = (spec.width / std::f64::consts::SQRT_2).round();
-    let (needs, mut pages) =
-        (|rows: &[Vec<Panel>]| TITLE_HEIGHT + GAP + rows.iter().map(|row| height(row)).sum::<f64>(), Vec::new());
+    let (needs, mut pages) = (|rows: &[Vec<Panel>]| measure_sheet(spec, rows), Vec::new());
     while !rows.is_empty() {
         let (page, rest) = rows.split_at((1..=rows.len()).rfind(|count| needs(&rows[..*count]) <= usual).unwrap_or(1));
         pages.push(page);
@@ -104,14 +144,15 @@ fn sheets(spec: &Spec, mut rows: &[Vec<Panel>]) -> Vec<String> {
 
 fn sheet(spec: &Spec, rows: &[Vec<Panel>], high: f64, number: &str) -> String {
     let theme = Theme::of(spec);
-    let (mut scene, mut charts, mut top) = (Scene::new(spec.width, high, &theme), String::new(), TITLE_HEIGHT + GAP);
-    scene.text((spec.width - GAP, top / 2.0), number, Pen::new(theme.em, theme.muted, Anchor::End));
-    scene.text_within(
-        (GAP + 4.0, top / 2.0),
-        &spec.title,
-        spec.width - 100.0,
-        Pen::new(22.0, theme.text, Anchor::Start),
-    );
+    let (mut scene, mut charts, mut top) =
+        (Scene::new(spec.width, high, &theme), String::new(), measure_sheet(spec, &[]));
+    let (left, middle) = (GAP + 4.0, TITLE_HEIGHT / 2.0 - 1.0);
+    scene.text((spec.width - GAP, middle), number, Pen::new(theme.em, theme.muted, Anchor::End));
+    scene.text_within((left, middle), &spec.title, spec.width - 100.0, Pen::new(22.0, theme.text, Anchor::Start));
+    for (line, n) in wrap_subtitle(spec).iter().zip([0.0, 1.0]) {
+        let pen = Pen::new(SUBTITLE_SIZE, theme.muted, Anchor::Start);
+        scene.text((left, TITLE_HEIGHT + 1.0 + n * SUBTITLE_LINE), line, pen);
+    }
     for row in rows {
         let mut left = GAP;
         for panel in row {

@@ -148,7 +148,7 @@ export class Board {
   followDrill(panel) {
     const steps = this.steps[panel.number] ?? [];
     const clicks = readDrill(this.address, panel.number, steps);
-    return { steps, clicks, step: steps[clicks.length] ?? { chart: "", parameters: [], click: null } };
+    return { steps, clicks, step: steps[clicks.length] ?? { chart: "", parameters: [], reads: [], click: null } };
   }
 
   /** @param {Panel} panel */
@@ -170,7 +170,12 @@ export class Board {
       return control ? readValue(this.address, control) : "";
     };
     const values = step.click?.action === "SET" ? step.click.arguments.map(read) : [""];
-    return { chart: step.chart, click: step.click, selection: values.every(Boolean) ? values : null, trail: crumbs.length ? [root, ...crumbs] : [] };
+    // The panel that sets a filter highlights the chosen mark, unless the viewer cannot click.
+    const isSource = (/** @type {string} */ name) => step.click?.action === "SET" && step.click.arguments.some(([own]) => own === name);
+    const skipped = this.description.controls
+      .filter((control) => readValue(this.address, control) && !step.reads.includes(control.name) && !isSource(control.name))
+      .map(({ label }) => label);
+    return { chart: step.chart, click: step.click, selection: values.every(Boolean) ? values : null, trail: crumbs.length ? [root, ...crumbs] : [], skipped };
   }
 
   /** The address without anything that the viewer has chosen. */

@@ -11,6 +11,7 @@ import { createElement, createPlaceholder, extractElement } from "./dom.js";
  * @property {Click | null} click
  * @property {string[] | null} selection The current values of the parameters that its click sets.
  * @property {string[]} trail The breadcrumb; empty unless it was drilled into.
+ * @property {string[]} skipped The labels of the filters that have a value, and that its chart does not read.
  *
  * @typedef {object} PanelOwner
  * @property {(panel: Panel) => URLSearchParams} writeRequest
@@ -47,7 +48,7 @@ function describeAction(action, isSelected) {
 
 export class Panel extends View {
   /** @type {PanelState} */
-  state = { chart: "", click: null, selection: null, trail: [] };
+  state = { chart: "", click: null, selection: null, trail: [], skipped: [] };
   /** The query string of the last request, and of the picture that is shown. */
   requested = "";
   shown = "";
@@ -81,7 +82,8 @@ export class Panel extends View {
     this.served = true;
     this.pin = this.section.appendChild(createElement("div", { className: "board-pin", hidden: true }));
     this.trail = createElement("div", { className: "board-trail", role: "group", ariaLabel: word("Drill path", "下钻路径") });
-    this.card = createElement("div", { className: "board-card" }, this.trail, this.section);
+    this.skipped = createElement("p", { className: "board-skipped" });
+    this.card = createElement("div", { className: "board-card" }, this.trail, this.section, this.skipped);
     // Not `click`, which is lost if a live update replaces the mark while the button is down.
     this.section.addEventListener("pointerup", (event) => this.click(event));
     let timer = 0;
@@ -106,6 +108,7 @@ export class Panel extends View {
       this.clear();
       this.renderTrail(state.trail);
     }
+    this.skipped.textContent = state.skipped.length ? word(`Not filtered by ${state.skipped.join(", ")}`, `未按${state.skipped.join("、")}筛选`) : "";
     this.state = state;
     this.adopt();
   }

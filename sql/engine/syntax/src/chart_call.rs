@@ -24,6 +24,8 @@ const FUNCTIONS: [(&str, Option<&str>); 10] = [
 ];
 /// It answers a row for each line of a text chart, in one column of this name.
 pub const LINES: &str = "chart_text";
+/// The option by which a dashboard or report gives its currency sign to the charts that have no locale of their own.
+pub const CURRENCY_LOCALE: &str = "currency_locale";
 
 /// What is drawn.
 #[derive(Clone, Debug)]
@@ -144,8 +146,20 @@ pub fn drawn(query: &Query, columns: &str, lines: bool, more: Vec<(String, Expr)
         Some(call) => (call.source, call.arguments, query.with.clone()),
         None => (Source::Query(Box::new(query.clone())), Vec::new(), None),
     };
-    arguments.extend(more);
+    // A named chart decides this itself, when the arguments reach its query.
+    let currency = matches!(source, Source::Query(_)).then(|| keep_currency(&arguments, &more)).flatten();
+    arguments.extend(more.into_iter().chain(currency));
     Ok(Query { with, ..Call { source, arguments, lines, alias: alias("chart") }.selected(columns)? })
+}
+
+/// The argument that keeps a chart's currency sign when its reader asks for another language.
+fn keep_currency(own: &[(String, Expr)], more: &[(String, Expr)]) -> Option<(String, Expr)> {
+    let find = |arguments: &[(String, Expr)], wanted: &str| {
+        arguments.iter().rfind(|(name, _)| name == wanted).map(|(_, value)| value.clone())
+    };
+    let offered = find(more, CURRENCY_LOCALE).or_else(|| find(more, "locale").map(|_| text("auto")))?;
+    let locale = find(own, CURRENCY_LOCALE).or_else(|| find(own, "locale")).unwrap_or(offered);
+    Some((CURRENCY_LOCALE.to_string(), locale))
 }
 
 pub fn argument(given: &FunctionArg) -> Option<(String, Expr)> {

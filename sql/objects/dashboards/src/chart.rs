@@ -16,6 +16,8 @@ use sightline_types::column::Column;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
+use crate::controls::warn_unread;
+
 pub(crate) const CHART_OPTIONS: ReservedNames = ReservedNames { contains: is_reserved, noun: "an option of charts" };
 
 pub(crate) struct ChartHandler;
@@ -54,5 +56,12 @@ impl ObjectHandler for ChartHandler {
     fn check_query(&self, ctx: &QueryContext, chart: &mut Object) -> Result<Arc<[Column]>> {
         let columns = plan_own_query(ctx, chart)?;
         check_parameters(ctx, chart, CHART_OPTIONS).map(|()| columns)
+    }
+
+    fn prepare_definition(&self, session: &mut Session, chart: &mut Object, _: Option<&Object>) -> Result<()> {
+        let (ctx, read) = (session.context()?, chart.list_read_parameters()?);
+        let unread = chart.parameters().iter().filter(|parameter| !read.contains(&parameter.name.as_str()));
+        unread.for_each(|parameter| warn_unread(&ctx, chart, &parameter.name));
+        Ok(())
     }
 }

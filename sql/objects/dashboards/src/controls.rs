@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use sightline_context::answer::Notice;
 use sightline_context::dependencies::relations_of;
 use sightline_context::object::chart::write_default_query;
 use sightline_context::object::{Object, as_owner, endpoint};
@@ -12,8 +13,10 @@ use sightline_plan::plan_query;
 use sightline_session::statement::plpgsql;
 use sightline_syntax::parser::object::{Click, ClickAction, Row};
 use sightline_syntax::parser::{self, Body};
+use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
 
 use crate::chart::CHART_OPTIONS;
 
@@ -48,6 +51,32 @@ pub(crate) fn check_controls(ctx: &QueryContext, dashboard: &mut Object) -> Resu
     Arc::make_mut(&mut dashboard.def).reads = reads;
     check_parameters(ctx, dashboard, CHART_OPTIONS)?;
     queries.iter().try_for_each(|(place, sql)| check_query(&owner, sql).map_err(|e| plpgsql::inside(e, place)))
+}
+
+/// The parameters whose controls would change nothing: no chart reads them, no list of options, and no dashboard that a click opens.
+pub(crate) fn list_unread<'a>(ctx: &QueryContext, dashboard: &'a Object) -> Result<Vec<&'a str>> {
+    let mut unread = Vec::from_iter(dashboard.parameters().iter().map(|parameter| parameter.name.as_str()));
+    for options in dashboard.parameters().iter().filter_map(|parameter| parameter.options.as_ref()) {
+        let read = dashboard.list_parameters_in(&parser::query(options)?);
+        unread.retain(|name| !read.contains(name));
+    }
+    for oid in &dashboard.def.named {
+        let target = Object::by_oid(&ctx.snapshot.catalog, *oid)?;
+        let read = match target.def.kind {
+            ObjectKind::Dashboard => target.parameters().iter().map(|parameter| parameter.name.as_str()).collect(),
+            _ => target.list_read_parameters()?,
+        };
+        unread.retain(|name| !read.contains(name));
+    }
+    Ok(unread)
+}
+
+/// Warns of a parameter that nothing reads. Released programs may declare one, so it is not an error.
+pub fn warn_unread(ctx: &QueryContext, object: &Object, name: &str) {
+    let message = format!("nothing in {} \"{}\" reads parameter \"{name}\"", object.def.kind.noun(), object.def.name);
+    let hint = format!("A query must use it, as in WHERE {0} IS NULL OR column = {0}.", ident(name));
+    ctx.limits
+        .push_notice(Notice::warning(SqlState::new("01000"), message).detail("Its value filters no rows.").hint(hint));
 }
 
 fn check_query(owner: &Arc<QueryContext>, sql: &str) -> Result<()> {

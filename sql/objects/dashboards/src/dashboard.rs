@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use sightline_context::answer::Notice;
+use sightline_context::authorize::{Action, authorize};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::object::Object;
 use sightline_context::object::options::{Omitted, OptionSpec, POLICIES, Takes};
@@ -71,7 +73,37 @@ impl ObjectHandler for DashboardHandler {
     }
 
     fn prepare_definition(&self, session: &mut Session, dashboard: &mut Object, _: Option<&Object>) -> Result<()> {
-        controls::check_clicks(&*session.context()?, dashboard, read_rows(dashboard)?)
+        let ctx = session.context()?;
+        controls::check_clicks(&ctx, dashboard, read_rows(dashboard)?)?;
+        controls::list_unread(&ctx, dashboard)?
+            .into_iter()
+            .for_each(|name| controls::warn_unread(&ctx, dashboard, name));
+        Ok(())
+    }
+
+    /// Warns if a chart stops reading a filter, since a link that is fixed to the filter then shows all of the chart's rows.
+    fn check_dependents(&self, ctx: &QueryContext, old: &Object, new: &Object) -> Result<()> {
+        if new.def.kind != ObjectKind::Chart {
+            return Ok(());
+        }
+        let (mut lost, read) = (old.list_read_parameters()?, new.list_read_parameters()?);
+        lost.retain(|name| !read.contains(name));
+        let is_affected = |def: &&Arc<ObjectDef>| {
+            def.kind == ObjectKind::Dashboard
+                && def.named.contains(&new.def.id.0)
+                && authorize(&ctx.identity, Action::SeeObject(def)).is_ok()
+        };
+        for def in ctx.snapshot.catalog.objects.values().filter(is_affected) {
+            for parameter in Object::load(def)?.parameters().iter().filter(|own| lost.contains(&own.name.as_str())) {
+                let message = format!(
+                    "filter \"{}\" of dashboard \"{}\" no longer applies to chart \"{}\"",
+                    parameter.name, def.name, new.def.name
+                );
+                let detail = "Signed links that are fixed to the filter now show all rows of this chart.";
+                ctx.limits.push_notice(Notice::warning(SqlState::new("01000"), message).detail(detail));
+            }
+        }
+        Ok(())
     }
 
     /// `check_query` has recorded what the controls read before it planned them.

@@ -6,7 +6,7 @@ use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_context::registry::SystemRelation;
+use sightline_context::registry::{Exposure, SystemRelation};
 use sightline_lifecycle::system::objects::{listed, visible};
 use sightline_storage::catalog::ObjectDef;
 use sightline_syntax::parser::object::Source;
@@ -15,25 +15,37 @@ use sightline_types::ids::ObjectId;
 use sightline_types::object_kind::ObjectKind;
 
 pub(crate) const RELATIONS: &[SystemRelation] = &[
-    SystemRelation::new(CHARTS, charts, "Named charts."),
-    SystemRelation::new(DASHBOARDS, dashboards, "Dashboards."),
-    SystemRelation::new(PARAMETERS, build_parameters, "The parameters that dashboards show as controls."),
-    SystemRelation::new(PANELS, build_panels, "The panels of dashboards, with their ON CLICK clauses."),
+    SystemRelation::declare(Exposure::Nothing, CHARTS, charts, "Named charts."),
+    SystemRelation::declare(Exposure::Nothing, DASHBOARDS, dashboards, "Dashboards."),
+    SystemRelation::declare(
+        Exposure::Nothing,
+        PARAMETERS,
+        build_parameters,
+        "The parameters that dashboards show as controls.",
+    ),
+    SystemRelation::declare(
+        Exposure::Nothing,
+        PANELS,
+        build_panels,
+        "The panels of dashboards, with their ON CLICK clauses.",
+    ),
 ];
 
 const CHARTS: &str = "15122\tsys\tcharts\tv
-    chart_id:oid      The chart's OID.
-    schema_name:name  The chart's schema.
-    name:name         The chart's name.
-    parameters:text   The parameter list, as SQL; empty if there is none.
-    path:text         The URL path of its PNG image.
-    owner:name        The role that owns it.
-    comment:text      Its comment, or NULL.";
+    chart_id:oid           The chart's OID.
+    schema_name:name       The chart's schema.
+    name:name              The chart's name.
+    parameters:text        The parameter list, as SQL; empty if there is none.
+    path:text              The URL path of its PNG image.
+    owner:name             The role that owns it.
+    comment:text           Its comment, or NULL.
+    read_parameters:_text  The names of the parameters that its query uses.";
 
 fn charts(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, Some(ObjectKind::Chart), &|chart, _| {
         let parameters = Vec::from_iter(chart.parameters().iter().map(ToString::to_string)).join(", ");
-        Ok(row(ctx, &chart.def, parameters.into(), ".png"))
+        let read = Vec::from_iter(chart.list_read_parameters()?.into_iter().map(str::to_string));
+        Ok(row(ctx, &chart.def, parameters.into(), ".png").into_iter().chain([read.into()]).collect())
     })
 }
 

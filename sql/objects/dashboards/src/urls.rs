@@ -3,25 +3,28 @@
 use sightline_context::catalog::rows::Value;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::FunctionDescriptions;
-use sightline_session::chart::token;
+use sightline_session::chart::{Request, token};
 use sightline_session::delegation::Delegate;
 use sightline_system::functions::{Arg, Function, returns};
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
+use crate::links::record_link;
+
 pub(crate) const FUNCTIONS: &[Function] = &[
     Function::new("chart_url", &[Arg::Text; 4], returns::text, |ctx, args| {
-        let terms = token::Terms::from_arguments(ctx, &args[1..])?;
-        Ok(token::sign_address(ctx, ObjectKind::Chart, args[0].text().unwrap_or_default(), &terms)?.into())
+        sign_address(ctx, ObjectKind::Chart, &args[0], &token::Terms::from_arguments(ctx, &args[1..])?)
     })
-    .required(1),
+    .required(1)
+    .volatile(),
     Function::new(
         "dashboard_url",
         &[Arg::Text, Arg::Text, Arg::Texts, Arg::Text, Arg::Text],
         returns::text,
         sign_dashboard,
     )
-    .required(1),
+    .required(1)
+    .volatile(),
     Function::new("chart_token", &[Arg::Text; 3], returns::text, |ctx, args| {
         Ok(token::issue_pass(ctx, None, &token::Terms::from_arguments(ctx, args)?)?.into())
     })
@@ -50,7 +53,13 @@ fn sign_dashboard(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
         Some(Value::List(names)) => names.iter().map(|name| name.text().unwrap_or_default().to_string()).collect(),
         _ => Vec::new(),
     };
-    let (wanted, lifetime) = (args[0].text().unwrap_or_default(), args.get(1).and_then(Value::text));
+    let lifetime = args.get(1).and_then(Value::text);
     let terms = token::Terms { lifetime, free, delegate: Delegate::from_arguments(ctx, args, 3)? };
-    Ok(token::sign_address(ctx, ObjectKind::Dashboard, wanted, &terms)?.into())
+    sign_address(ctx, ObjectKind::Dashboard, &args[0], &terms)
+}
+
+fn sign_address(ctx: &QueryContext, kind: ObjectKind, wanted: &Value, terms: &token::Terms) -> Result<Value> {
+    let wanted = wanted.text().unwrap_or_default();
+    let url = token::sign_address(ctx, kind, wanted, terms)?;
+    Ok(record_link(ctx, &Request::parse(kind, wanted), terms, url)?.into())
 }

@@ -8,6 +8,7 @@ use sightline_context::catalog::rows::Value;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::FunctionDescriptions;
+use sightline_dashboards::record_link;
 use sightline_macros::boxed;
 use sightline_session::answer::Answer;
 use sightline_session::chart::{Request, build_address_name, full_name, token};
@@ -15,10 +16,11 @@ use sightline_session::session::Session;
 use sightline_syntax::parser::object::{Name, literal, written};
 use sightline_syntax::words::ident;
 use sightline_system::functions::{Arg, Function, returns};
-use sightline_types::error::{Error, Result};
+use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::object_kind::ObjectKind;
 use url::{Position, Url, form_urlencoded};
 
+use crate::check::list_unread;
 use crate::format::{Format, ReportFile, build_file_name};
 use crate::render::Options;
 
@@ -27,9 +29,12 @@ const ZONE_ARGUMENTS: [&str; 2] = ["tz", "timezone"];
 pub(crate) const FUNCTIONS: &[Function] =
     &[Function::new("report_url", &[Arg::Text; 4], returns::text, |ctx, args| {
         let address = Address::parse(args[0].text().unwrap_or_default(), Format::Html);
-        Ok(address.sign(ctx, &token::Terms::from_arguments(ctx, &args[1..])?)?.into())
+        let terms = token::Terms::from_arguments(ctx, &args[1..])?;
+        let url = address.sign(ctx, &terms)?;
+        Ok(record_link(ctx, &address.build_signed_request(), &terms, url)?.into())
     })
-    .required(1)];
+    .required(1)
+    .volatile()];
 
 pub(crate) const DESCRIPTIONS: FunctionDescriptions = FunctionDescriptions(&[(
     "report_url(report [, valid_for, role, claims])",
@@ -102,6 +107,14 @@ impl Address {
         let (report, options) = (self.load_report(ctx)?, self.parse_options()?);
         if options.run.is_none() {
             report.check_arguments(&Vec::from_iter(options.arguments.iter().map(|(name, _)| name.as_str())))?;
+        }
+        let unread = list_unread(ctx, &report)?;
+        let is_unread = |(name, value): &&(String, Option<String>)| value.is_some() && unread.contains(&name.as_str());
+        if let Some((name, _)) = options.arguments.iter().find(is_unread) {
+            let message = format!("nothing in report \"{}\" reads parameter \"{name}\"", report.def.name);
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+                .detail("A link that is fixed to it would show all rows.")
+                .hint(format!("Filter by {name} in a query or chart, or leave it out of the link.")));
         }
         let qualified = Address { name: build_address_name(ctx, &report.def).join("."), ..self.clone() };
         let signature = token::issue_pass(ctx, Some(&qualified.build_signed_request()), terms)?;

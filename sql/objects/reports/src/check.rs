@@ -65,6 +65,23 @@ pub(crate) fn check_blocks(ctx: &QueryContext, report: &mut Object) -> Result<()
     Ok(())
 }
 
+/// The parameters that no query, chart or text mentions. The heading would show their values as if they had filtered the report.
+pub(crate) fn list_unread<'a>(ctx: &QueryContext, report: &'a Object) -> Result<Vec<&'a str>> {
+    let mut unread = Vec::from_iter(report.parameters().iter().map(|parameter| parameter.name.as_str()));
+    let charts = report.def.named.iter().map(|oid| Object::by_oid(&ctx.snapshot.catalog, *oid));
+    for part in charts.chain(report.list_block_queries().map(Ok)) {
+        let part = part?;
+        let read = part.list_read_parameters()?;
+        unread.retain(|name| !read.contains(name));
+    }
+    for block in report.clauses.blocks() {
+        if let Block::Text { template, .. } = block {
+            unread.retain(|name| !template.contains(name));
+        }
+    }
+    Ok(unread)
+}
+
 fn refuse(message: String) -> Error {
     Error::new(SqlState::INVALID_OBJECT_DEFINITION, message)
 }

@@ -211,6 +211,8 @@ impl Rendering {
             ("default_title", chart.def.name.clone()),
         ];
         let mut arguments = Vec::from_iter(looks.map(|(name, value)| (name.to_string(), chart_call::text(&value))));
+        let own_locale = self.report.option("locale").or(self.title().contains(is_ideograph).then_some("zh"));
+        arguments.extend(own_locale.map(|locale| (chart_call::CURRENCY_LOCALE.to_string(), chart_call::text(locale))));
         for (given, parameter) in self.arguments.iter().zip(self.report.parameters()) {
             if chart.parameters().iter().any(|own| own.name == given.name) {
                 arguments.push((given.name.clone(), cast_argument(to_literal(given.text.as_deref()), &parameter.ty)?));

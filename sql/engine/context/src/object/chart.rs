@@ -19,6 +19,27 @@ impl Object {
         self.clauses.parameters.as_deref().unwrap_or_default()
     }
 
+    /// The names of the parameters that a query mentions, in their order.
+    pub fn list_parameters_in(&self, query: &Query) -> Vec<&str> {
+        let mut is_used = vec![false; self.parameters().len()];
+        let _: ControlFlow<()> = walk::expressions(query, |expr| {
+            find_parameter(self.parameters(), expr).into_iter().for_each(|place| is_used[place] = true);
+            ControlFlow::Continue(())
+        });
+        let used = self.parameters().iter().zip(is_used).filter(|(_, is_used)| *is_used);
+        used.map(|(parameter, _)| parameter.name.as_str()).collect()
+    }
+
+    /// The names of the parameters that the object's own query mentions.
+    pub fn list_read_parameters(&self) -> Result<Vec<&str>> {
+        match &self.clauses.source {
+            Some(Source::Query(text)) if !self.parameters().is_empty() => {
+                Ok(self.list_parameters_in(&parser::query(text)?))
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
     /// The query of a chart as CREATE looks at it: parameters that have no default are NULL.
     pub(crate) fn unbound(&self) -> Result<Query> {
         let needed = self.parameters().iter().filter(|parameter| parameter.default.is_none());
@@ -44,14 +65,7 @@ impl Object {
             endpoint::alias_parameters(&mut query, parameters);
         }
         let _: ControlFlow<()> = walk::expressions_mut(&mut query, |expr| {
-            let place = match expr {
-                Expr::Identifier(name) => parameters.iter().position(|parameter| parameter.name == fold(name)),
-                Expr::Value(value) => {
-                    (1..=values.len()).position(|n| value.value == Value::Placeholder(format!("${n}")))
-                }
-                _ => None,
-            };
-            place.into_iter().for_each(|place| *expr = values[place].clone());
+            find_parameter(parameters, expr).into_iter().for_each(|place| *expr = values[place].clone());
             ControlFlow::Continue(())
         });
         if is_chart { chart_call::drawn(&query, "*", lines, arguments) } else { Ok(query) }
@@ -88,6 +102,15 @@ impl Object {
         let subject = if is_chart { "Beside options such as width and theme it" } else { "It" };
         let message = format!("{} \"{}\" {problem}", self.def.kind.noun(), self.def.name);
         Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).hint(format!("{subject} takes ({known}).")))
+    }
+}
+
+/// The position of the parameter that an expression names or numbers.
+fn find_parameter(parameters: &[Parameter], expr: &Expr) -> Option<usize> {
+    match expr {
+        Expr::Identifier(name) => parameters.iter().position(|parameter| parameter.name == fold(name)),
+        Expr::Value(value) => (1..=parameters.len()).position(|n| value.value == Value::Placeholder(format!("${n}"))),
+        _ => None,
     }
 }
 

@@ -12,13 +12,14 @@ use sightline_context::error::from_datafusion;
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_plan::chart::{drawing, named};
+use sightline_syntax::chart_call::CURRENCY_LOCALE;
 use sightline_syntax::parser::object::{ClickAction, Source, written};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::function_error::from_function;
 
 use super::controls::Control;
 use super::panel::{Drill, FixedParameters, PanelCharts, has_parameter};
-use super::{PANEL, Picture, Request, build_address_name, full_name, is_reserved, query};
+use super::{PANEL, Picture, Request, build_address_name, filters, full_name, is_reserved, query};
 use crate::session::Session;
 
 /// The default height of a row, in pixels.
@@ -60,9 +61,7 @@ impl Board {
             return Err(Error::internal("a dashboard has no rows"));
         };
         let ctx = session.context()?;
-        let places = rows.iter().flat_map(|row| (0..row.charts.len()).map(move |position| (row, position)));
-        let panels =
-            places.map(|(row, position)| PanelCharts::load(&ctx, row, position)).collect::<Result<Vec<_>>>()?;
+        let panels = PanelCharts::load_all(&ctx, object)?;
         let part = read_part(object, request, panels.len())?;
         let arguments = list_arguments(object, request);
         let objects = || panels.iter().flat_map(|panel| &panel.charts).chain([object]);
@@ -81,7 +80,7 @@ impl Board {
         let is_page = request.format == Format::Html && !matches!(part, Part::Panel(_));
         let calls =
             PanelCalls { ctx: &ctx, object, arguments: &arguments, controls: &controls, fixed: &fixed, format, part };
-        let (mut numbered, mut described_rows) = (panels.iter().enumerate(), Vec::new());
+        let (mut numbered, mut described_rows, mut shown) = (panels.iter().enumerate(), Vec::new(), Vec::new());
         for row in rows {
             let room = board.spec.width - GAP * (row.charts.len() + 1) as f64;
             let (height, mut placed, mut described) = (row.height.unwrap_or(ROW_HEIGHT), Vec::new(), Vec::new());
@@ -91,6 +90,7 @@ impl Board {
                     let drill = panel.follow_clicks(number, &fixed, part != Part::Whole)?;
                     board.queries.push(calls.write_query(&drill, width, height));
                     placed.push(Panel { width, height: height as f64, drawn: Err(drill.chart.def.name.clone()) });
+                    shown.push(drill);
                 }
                 if is_page {
                     described.push(json!({"share": share, "steps": panel.describe(&ctx, &fixed)?}));
@@ -98,6 +98,10 @@ impl Board {
             }
             board.rows.push(placed);
             described_rows.push(json!({"height": height, "panels": described}));
+        }
+        if part == Part::Whole && !is_page {
+            let applied = filters::list_applied(&controls, request, &shown)?;
+            dashboard::set_subtitle(&mut board.spec, &applied, ctx.now_us, ctx.settings.time_zone());
         }
         if is_page {
             let described_controls = session.describe_controls(object, &controls).await?;
@@ -166,9 +170,11 @@ fn read_part(object: &Object, request: &Request, panel_count: usize) -> Result<P
 /// The dashboard's own options, then the arguments of the request. The last of a name applies.
 fn list_arguments(object: &Object, request: &Request) -> Vec<(String, String)> {
     let pair = |name: &str, value: &str| (name.to_string(), value.to_string());
-    let own = ["title", "theme", "locale"].into_iter().filter_map(|name| Some(pair(name, object.option(name)?)));
+    let own = ["title", "theme"].into_iter().filter_map(|name| Some(pair(name, object.option(name)?)));
     let is_chinese = object.option("title").unwrap_or(&object.def.name).contains(is_ideograph);
-    let defaults = [pair("title", &object.def.name)].into_iter().chain(is_chinese.then(|| pair("locale", "zh")));
+    let locale = object.option("locale").or(is_chinese.then_some("zh"));
+    let locales = locale.into_iter().flat_map(|locale| [pair("locale", locale), pair(CURRENCY_LOCALE, locale)]);
+    let defaults = [pair("title", &object.def.name)].into_iter().chain(locales);
     defaults.chain(own).chain(request.arguments.clone()).collect()
 }
 

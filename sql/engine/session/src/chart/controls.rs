@@ -7,8 +7,7 @@ use sightline_context::object::Object;
 use sightline_context::object::chart::write_default_query;
 use sightline_plan::chart::named::plan_object_query;
 use sightline_plan::run;
-use sightline_syntax::parser::object::Parameter;
-use sightline_syntax::{parser, walk, words::fold};
+use sightline_syntax::parser::{self, object::Parameter};
 use sightline_types::codec::cells::Cells;
 use sightline_types::error::{Result, SqlState};
 use sqlparser::ast::{Expr, Query};
@@ -72,7 +71,7 @@ impl Session {
             });
             if let Some(sql) = parameter.options.as_ref().filter(|_| !is_fixed) {
                 let query = board.bind_options(sql, &values)?;
-                control["depends_on"] = json!(list_used_parameters(board, &parser::query(sql)?));
+                control["depends_on"] = json!(board.list_parameters_in(&parser::query(sql)?));
                 control["ordered"] = query.order_by.is_some().into();
                 match self.read_as_owner(board, sql, &query).await {
                     Ok((mut rows, is_complete)) => {
@@ -140,15 +139,4 @@ fn read_literal(default: &Expr) -> Option<Option<String>> {
         Expr::Value(value) => value.to_string().parse::<i64>().ok().map(|number| Some(number.to_string())),
         _ => None,
     }
-}
-
-fn list_used_parameters<'a>(board: &'a Object, query: &Query) -> Vec<&'a str> {
-    let is_used = |name: &&str| {
-        let found = walk::expressions(query, |expr| match expr {
-            Expr::Identifier(ident) if fold(ident) == *name => std::ops::ControlFlow::Break(()),
-            _ => std::ops::ControlFlow::Continue(()),
-        });
-        found.is_break()
-    };
-    board.parameters().iter().map(|parameter| parameter.name.as_str()).filter(is_used).collect()
 }

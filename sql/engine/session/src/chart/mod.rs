@@ -5,6 +5,7 @@
 
 mod board;
 mod controls;
+mod filters;
 mod panel;
 pub mod token;
 
@@ -76,9 +77,9 @@ impl Request {
         Request { kind, name: name.splitn(2, '.').map(str::to_string).collect(), format, arguments }
     }
 
-    /// That of `name.png?region=east`.
+    /// That of `name.png?region=east`. A name with a question mark needs double quotes.
     pub fn parse(kind: ObjectKind, wanted: &str) -> Request {
-        let (file, query) = wanted.split_once('?').unwrap_or((wanted, ""));
+        let (file, query) = split_query(wanted);
         Request::new(kind, file, url::form_urlencoded::parse(query.as_bytes()).into_owned().collect())
     }
 
@@ -94,6 +95,21 @@ impl Request {
     fn argument(&self, name: &str) -> Option<&String> {
         self.arguments.iter().rfind(|(key, _)| key == name).map(|(_, value)| value)
     }
+}
+
+/// Splits at the first question mark that is not in a quoted name. A quote that starts no part of the name, or is never closed, is an
+/// ordinary character.
+fn split_query(wanted: &str) -> (&str, &str) {
+    let (mut is_quoted, mut previous) = (false, '.');
+    for (at, c) in wanted.char_indices() {
+        match c {
+            '?' if !is_quoted => return (&wanted[..at], &wanted[at + 1..]),
+            '"' => is_quoted = !is_quoted && matches!(previous, '.' | '"') && wanted[at + 1..].contains('"'),
+            _ => {}
+        }
+        previous = c;
+    }
+    (wanted, "")
 }
 
 /// Splits `Sales."2026.q1"` at the dots outside quotes. Unlike SQL, an address keeps the case of unquoted parts.

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
-use sightline_syntax::parser::object::{Click, ClickAction, Row};
+use sightline_syntax::parser::object::{Click, ClickAction, Row, Source};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{DRILL, Request, build_address_name};
@@ -70,7 +70,14 @@ fn list_parameter_names(object: &Object) -> Vec<&str> {
 }
 
 impl<'a> PanelCharts<'a> {
-    pub(super) fn load(ctx: &QueryContext, row: &'a Row, position: usize) -> Result<PanelCharts<'a>> {
+    /// The panels of a dashboard, row by row.
+    pub(super) fn load_all(ctx: &QueryContext, board: &'a Object) -> Result<Vec<PanelCharts<'a>>> {
+        let Some(Source::Rows(rows)) = &board.clauses.source else { return Ok(Vec::new()) };
+        let places = rows.iter().flat_map(|row| (0..row.charts.len()).map(move |position| (row, position)));
+        places.map(|(row, position)| PanelCharts::load(ctx, row, position)).collect()
+    }
+
+    fn load(ctx: &QueryContext, row: &'a Row, position: usize) -> Result<PanelCharts<'a>> {
         let clicks = Vec::from_iter(row.list_clicks(position));
         let targets = clicks.iter().filter(|click| click.action.is_drill()).filter_map(|click| click.target.as_ref());
         let references = [&row.charts[position].0].into_iter().chain(targets);
@@ -126,7 +133,8 @@ impl<'a> PanelCharts<'a> {
     pub(super) fn describe(&self, ctx: &QueryContext, fixed: &FixedParameters<'_>) -> Result<Vec<Value>> {
         let describe_step = |(depth, chart): (usize, &Object)| {
             let click = self.clicks.get(depth).map(|click| describe_click(ctx, click, fixed)).transpose()?;
-            Ok(json!({"chart": chart.def.name, "parameters": list_parameter_names(chart), "click": click}))
+            let (parameters, reads) = (list_parameter_names(chart), chart.list_read_parameters()?);
+            Ok(json!({"chart": chart.def.name, "parameters": parameters, "reads": reads, "click": click}))
         };
         self.charts.iter().enumerate().map(describe_step).collect()
     }

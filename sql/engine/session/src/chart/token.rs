@@ -1,6 +1,6 @@
 //! What lets somebody see charts in the name of a role without its password: a token for all of them, or a signed address for
-//! one, since an `<img>` sends no header. A pass is sealed by the node's key and stored nowhere. It ends at its time, or when the
-//! role gets another password; and it never allows more than the role may by then.
+//! one, since an `<img>` sends no header. A pass is sealed by the node's key and stored nowhere. It ends at its time, when it is
+//! revoked, or when the role gets another password; and it never allows more than the role may by then.
 
 use std::sync::Arc;
 
@@ -9,18 +9,19 @@ use serde::{Deserialize, Serialize};
 use sightline_chart::spec::Format;
 use sightline_context::catalog::rows::Value;
 use sightline_context::database::{Database, find_role, find_tenant};
-use sightline_context::digest::identity;
+use sightline_context::digest::{digest, identity};
 use sightline_context::duration::parse_duration_us;
 use sightline_context::login::{Claims, Delegation, External, Login, Method, Scope};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
+use sightline_context::stored::Stored;
 use sightline_storage::catalog::RoleDef;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
 use sightline_types::object_kind::ObjectKind;
 
 use super::panel::has_parameter;
-use super::{DRILL, PANEL, Request, build_address_name};
+use super::{DRILL, PANEL, Request, build_address_name, filters};
 use crate::delegation::Delegate;
 
 /// The argument of an address that holds its pass.
@@ -59,6 +60,45 @@ struct DashboardGrant {
     page: String,
     /// The parameters that the viewer may choose.
     free: Vec<String>,
+}
+
+/// A pass that has been revoked. It has no subject, and its name is the [id](PassSummary::id).
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Revocation {
+    /// When the pass would have ended. The revocation can be forgotten then.
+    pub expires_us: i64,
+}
+
+impl Stored for Revocation {
+    const KIND: &'static str = "revoked link";
+    const IS_RESTORED: bool = true;
+}
+
+/// What a pass says about itself.
+#[derive(Debug)]
+pub struct PassSummary {
+    /// It names the pass, and does not reveal it.
+    pub id: String,
+    pub role_name: String,
+    pub expires_us: i64,
+}
+
+/// Returns the id and the content of a pass of this tenant.
+fn unseal(database: &Database, tenant: TenantId, pass: &str) -> Option<(String, Pass)> {
+    let sealed = BASE64_URL_SAFE_NO_PAD.decode(pass).ok()?;
+    let id = digest(&sealed);
+    Some((id, serde_json::from_slice(&database.options.secret_key.opened(&purpose(tenant), sealed)?).ok()?))
+}
+
+/// Describes a signature or token of the session's tenant, whether or not it is still valid.
+pub fn summarize_pass(ctx: &QueryContext, pass: &str) -> Option<PassSummary> {
+    let (id, Pass(role_name, expires_us, ..)) = unseal(&ctx.database, ctx.identity.tenant, pass)?;
+    Some(PassSummary { id, role_name, expires_us })
+}
+
+/// A digest of what all passes of a role end with: its identity and its password.
+pub fn digest_role(role: &RoleDef) -> String {
+    binding(role, None, &[])
 }
 
 fn digest_page(role: &RoleDef, request: &Request) -> String {
@@ -173,7 +213,7 @@ pub fn address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, length: Optio
 /// As [`address`], on these terms.
 ///
 /// # Errors
-/// As `address`; 22023 unless the dashboard declares each free parameter.
+/// As `address`; 22023 unless the dashboard declares each free parameter, and a chart reads each fixed one.
 pub fn sign_address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, terms: &Terms) -> Result<String> {
     let request = Request::parse(kind, wanted);
     let object = Object::load(&request.object(ctx)?)?;
@@ -181,6 +221,7 @@ pub fn sign_address(ctx: &QueryContext, kind: ObjectKind, wanted: &str, terms: &
         let message = format!("{} \"{}\" has no parameter \"{name}\"", kind.noun(), object.def.name);
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
+    filters::check_fixed(ctx, &object, &request, &terms.free)?;
     let request = Request { name: build_address_name(ctx, &object.def), ..request };
     if let Some((name, _)) = request.arguments.iter().find(|(name, _)| name != "width" && request.is_free(name)) {
         return Err(Error::new(
@@ -222,15 +263,14 @@ pub fn open_pass(database: &Database, tenant: &str, pass: &str, request: Option<
     let (meta, now_us) = (database.engine.meta(), database.engine.clock().now_us());
     let bearer = || {
         let snapshot = database.engine.snapshot(find_tenant(&meta, tenant)?.id).ok()?;
-        let opened =
-            database.options.secret_key.opened(&purpose(snapshot.tenant), BASE64_URL_SAFE_NO_PAD.decode(pass).ok()?)?;
-        let Pass(name, until, bound, issuer) = serde_json::from_slice(&opened).ok()?;
+        let (id, Pass(name, until, bound, issuer)) = unseal(database, snapshot.tenant, pass)?;
+        let is_revoked = snapshot.catalog.definitions.get(Revocation::KIND, 0, &id).is_some();
         let role = find_role(&meta, Some(&snapshot.catalog), &name).ok()?;
         let Issuer { key, session, provider, claims, dashboard, delegation } = issuer.unwrap_or_default();
         let (page, free) = dashboard.map(|grant| (grant.page, grant.free)).unzip();
         let free = free.unwrap_or_default();
         let scope = if key.is_some() || delegation.is_some() { Scope::Endpoints } else { Scope::All };
-        if now_us >= until.min(role.valid_until.unwrap_or(until)) {
+        if is_revoked || now_us >= until.min(role.valid_until.unwrap_or(until)) {
             return None;
         }
         if bound != binding(&role, request, &free) {

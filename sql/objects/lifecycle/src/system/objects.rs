@@ -76,7 +76,9 @@ pub(super) const OBJECTS: &str = "15101\tsys\tobjects\tv
     definition_version:int8    The version of the definition, from 1.
     comment:text               Its comment, or NULL.
     created_at:timestamptz     When the object was created.
-    privileges:_text           The access control list, as in `pg_class.relacl`.";
+    privileges:_text           The access control list, as in `pg_class.relacl`.
+    time_zone:text             The time zone in which its SQL runs.
+    search_path:_text          The schemas in which its SQL resolves names.";
 
 pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     listed(ctx, relation, None, &|Object { def, .. }, job| {
@@ -91,6 +93,8 @@ pub(super) fn objects(ctx: &QueryContext, relation: &'static Relation) -> Result
             def.comment.clone().into(),
             def.created_at.into(),
             sightline_context::catalog::access::of_object(ctx, def.id.0, def.owner),
+            (&def.time_zone).into(),
+            def.search_path.clone().into(),
         ])
     })
 }

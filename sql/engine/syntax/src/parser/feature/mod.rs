@@ -7,6 +7,7 @@ pub mod encryption;
 pub mod erasure;
 pub mod foreign;
 pub mod hypertable;
+pub mod link;
 pub mod mask;
 pub mod network;
 pub mod pack;
@@ -90,6 +91,7 @@ const RULES: &[fn(&mut Parser, &str) -> Parsed] = &[
     encryption::parse_statement,
     erasure::parse_statement,
     foreign::parse_statement,
+    link::parse_statement,
     mask::parse_statement,
     network::parse_statement,
     pack::parse_statement,

@@ -62,7 +62,7 @@ CREATE CHART purchase_count {{ city }} AS SELECT * FROM chart(
 CREATE CHART revenue {{ city }} AS SELECT * FROM chart(
   (SELECT round(coalesce(sum(amount) FILTER (WHERE {{ today }}), 0)) AS revenue, sum(amount) FILTER (WHERE {{ yesterday }}) AS before
    {{ two_days }} AND kind = 'buy'),
-  mark => 'kpi', y => revenue, previous => before, y_format => 'currency', title => '[[Revenue, 24 h|24 小时营收]]');
+  mark => 'kpi', y => revenue, previous => before, y_format => '[[usd|cny]]', title => '[[Revenue, 24 h|24 小时营收]]');
 
 CREATE CHART conversion {{ city }} AS SELECT * FROM chart(
   (SELECT count(*) FILTER (WHERE {{ today }} AND kind = 'buy')::float8 / nullif(count(*) FILTER (WHERE {{ today }} AND kind = 'view'), 0) AS share,
@@ -85,21 +85,21 @@ CREATE CHART purchase_funnel {{ city }} AS SELECT * FROM chart(
 CREATE CHART hourly_revenue {{ city }} AS SELECT * FROM chart(
   (SELECT date_trunc('hour', at) AS "[[Hour|时间]]", coalesce(sum(amount) FILTER (WHERE kind = 'buy'), 0) AS "[[Revenue|营收]]" FROM activity
    WHERE at >= date_trunc('hour', now()) - interval '7 days' + interval '1 hour' AND at < date_trunc('hour', now()) AND {{ in_city }} GROUP BY 1),
-  mark => 'area', y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue per hour, 7 days|近 7 天每小时营收]]');
+  mark => 'area', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per hour, 7 days|近 7 天每小时营收]]');
 
 CREATE CHART revenue_by_city AS SELECT * FROM chart(
   (SELECT city AS "[[City|城市]]", sum(amount) AS "[[Revenue|营收]]" FROM activity WHERE kind = 'buy' AND {{ today }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue by city, 24 h|24 小时各城市营收]]');
+  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by city, 24 h|24 小时各城市营收]]');
 
 CREATE CHART revenue_by_category {{ city }} AS SELECT * FROM chart(
   (SELECT category AS "[[Category|品类]]", sum(amount) AS "[[Revenue|营收]]" FROM purchases WHERE {{ today }} AND {{ in_city }}
    GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10),
-  mark => 'bar', horizontal => true, y_format => 'currency', x_label => '', y_label => '', title => '[[Top categories, 24 h|24 小时热销品类]]');
+  mark => 'bar', horizontal => true, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Top categories, 24 h|24 小时热销品类]]');
 
 CREATE CHART revenue_by_product (p_category text DEFAULT NULL, p_city text DEFAULT NULL) AS SELECT * FROM chart(
   (SELECT product AS "[[Product|商品]]", sum(amount) AS "[[Revenue|营收]]" FROM purchases
    WHERE {{ today }} AND {{ in_city }} AND (p_category IS NULL OR category = p_category) GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10),
-  mark => 'bar', horizontal => true, y_format => 'currency', x_label => '', y_label => '', title => '[[Top products, 24 h|24 小时热销商品]]');
+  mark => 'bar', horizontal => true, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Top products, 24 h|24 小时热销商品]]');
 
 CREATE CHART latest_purchases {{ city }} AS SELECT * FROM chart(
   (SELECT to_char(at, 'HH24:MI:SS') AS "[[Time|时间]]", product AS "[[Product|商品]]", city AS "[[City|城市]]", amount AS "[[Amount|金额]]"
@@ -131,7 +131,7 @@ CREATE CHART buyer_classes {{ city }} AS SELECT * FROM chart(
 CREATE CHART daily_revenue {{ city }} AS SELECT * FROM chart(
   (SELECT at::date AS "[[Day|日期]]", sum(amount) AS "[[Revenue|营收]]" FROM activity
    WHERE kind = 'buy' AND at >= current_date - 30 AND at < current_date AND {{ in_city }} GROUP BY 1),
-  mark => 'bar', y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
+  mark => 'bar', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
 
 {% set city_control = "(p_city text DEFAULT NULL OPTIONS (SELECT DISTINCT city FROM users WHERE city IS NOT NULL ORDER BY 1 LIMIT 200) LABEL '[[City|城市]]')" %}
 CREATE DASHBOARD live {{ city_control }} REFRESH ON CHANGE WITH (title = '[[Live shop|实时商店]]', locale = '[[en|zh]]')

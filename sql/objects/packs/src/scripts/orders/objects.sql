@@ -23,11 +23,11 @@ CREATE CHART order_count {{ region }} AS SELECT * FROM chart(
 
 CREATE CHART weekly_revenue {{ region }} AS SELECT * FROM chart(
   (SELECT round(coalesce(sum(revenue) FILTER (WHERE {{ this_week }}), 0)) AS total, sum(revenue) FILTER (WHERE {{ last_week }}) AS before {{ two_weeks }}),
-  mark => 'kpi', y => total, previous => before, y_format => 'currency', title => '[[Revenue, 7 days|近 7 天营收]]');
+  mark => 'kpi', y => total, previous => before, y_format => '[[usd|cny]]', title => '[[Revenue, 7 days|近 7 天营收]]');
 
 CREATE CHART average_order {{ region }} AS SELECT * FROM chart(
   (SELECT avg(amount) FILTER (WHERE {{ this_week }}) AS average, avg(amount) FILTER (WHERE {{ last_week }}) AS before {{ two_weeks }}),
-  mark => 'kpi', y => average, previous => before, y_format => 'currency', title => '[[Average order, 7 days|近 7 天客单价]]');
+  mark => 'kpi', y => average, previous => before, y_format => '[[usd|cny]]', title => '[[Average order, 7 days|近 7 天客单价]]');
 
 CREATE CHART awaiting_shipment {{ region }} AS SELECT * FROM chart(
   (SELECT count(*) AS total FROM orders WHERE status = 'paid' AND {{ in_region }}), mark => 'kpi', title => '[[Awaiting shipment|待发货订单]]');
@@ -40,7 +40,7 @@ CREATE CHART revenue_forecast {{ region }} AS SELECT * FROM chart(
    SELECT day, revenue AS "[[Actual|实际]]", NULL::float8 AS "[[Forecast|预测]]", NULL::float8 AS low, NULL::float8 AS high FROM days
    UNION ALL
    SELECT ts, NULL, forecast, lower_bound, upper_bound FROM forecast((TABLE days), time => day, value => revenue, horizon => 14) WHERE forecast IS NOT NULL),
-  x => day, y_format => 'currency', y_min => 0, x_label => '', y_label => '', title => '[[Revenue per day, with a forecast|每日营收与预测]]',
+  x => day, y_format => '[[usd|cny]]', y_min => 0, x_label => '', y_label => '', title => '[[Revenue per day, with a forecast|每日营收与预测]]',
   draw => 'line', y => "[[Actual|实际]]", draw => 'line', y => "[[Forecast|预测]]", ymin => low, ymax => high, linetype => 'dashed');
 
 CREATE CHART orders_per_day {{ region }} AS SELECT * FROM chart(
@@ -49,7 +49,7 @@ CREATE CHART orders_per_day {{ region }} AS SELECT * FROM chart(
 
 CREATE CHART by_type {{ region }} AS SELECT * FROM chart(
   (SELECT type AS "[[Type|类型]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue by type, 7 days|近 7 天各类型营收]]');
+  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by type, 7 days|近 7 天各类型营收]]');
 
 CREATE CHART by_status {{ region }} AS SELECT * FROM chart(
   (SELECT status_name AS "[[Status|状态]]", count(*) AS "[[Orders|订单数]]" FROM order_details WHERE {{ this_week }} AND {{ in_region }} GROUP BY 1),
@@ -57,7 +57,7 @@ CREATE CHART by_status {{ region }} AS SELECT * FROM chart(
 
 CREATE CHART by_region AS SELECT * FROM chart(
   (SELECT region AS "[[Region|地区]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ this_week }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue by region, 7 days|近 7 天各地区营收]]');
+  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by region, 7 days|近 7 天各地区营收]]');
 
 CREATE CHART order_list (p_region text DEFAULT NULL, p_type text DEFAULT NULL, p_status text DEFAULT NULL, p_day date DEFAULT NULL) AS SELECT * FROM chart(
   (SELECT id::text AS "[[Order|订单号]]", to_char(created_at, 'YYYY-MM-DD HH24:MI') AS "[[Ordered|下单时间]]", customer AS "[[Customer|客户]]",
@@ -89,11 +89,11 @@ SELECT * FROM orders WHERE (p_status IS NULL OR status = p_status) AND (p_type I
 
 CREATE CHART month_by_day {{ month }} AS SELECT * FROM chart(
   (SELECT created_at::date AS "[[Day|日期]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ in_month }} GROUP BY 1),
-  mark => 'bar', y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
+  mark => 'bar', y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue per day|每日营收]]');
 
 CREATE CHART month_by_type {{ month }} AS SELECT * FROM chart(
   (SELECT type AS "[[Type|类型]]", sum(revenue) AS "[[Revenue|营收]]" FROM order_details WHERE {{ in_month }} GROUP BY 1),
-  mark => 'bar', horizontal => true, top => 8, y_format => 'currency', x_label => '', y_label => '', title => '[[Revenue by type|各类型营收]]');
+  mark => 'bar', horizontal => true, top => 8, y_format => '[[usd|cny]]', x_label => '', y_label => '', title => '[[Revenue by type|各类型营收]]');
 
 CREATE REPORT monthly {{ month }} WITH (title = '[[Monthly order report|月度订单报表]]', page = 'A4')
   COMMENT '[[The orders and revenue of one month, by default the last.|一个月的订单与营收，默认为上月。]]' AS

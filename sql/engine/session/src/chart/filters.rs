@@ -1,0 +1,85 @@
+//! Which charts a filter reaches, so that neither a file's heading nor a signed link claims a filter that is not applied.
+
+use sightline_chart::write::dashboard::Filter;
+use sightline_context::answer::Notice;
+use sightline_context::object::Object;
+use sightline_context::query::QueryContext;
+use sightline_syntax::parser::object::Parameter;
+use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::object_kind::ObjectKind;
+
+use super::Request;
+use super::controls::Control;
+use super::panel::{Drill, PanelCharts, has_parameter};
+
+/// The names of the charts that do not read a parameter.
+fn list_skipping<'a>(charts: impl IntoIterator<Item = &'a Object>, name: &str) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    for chart in charts {
+        if !chart.list_read_parameters()?.contains(&name) {
+            names.push(chart.def.name.clone());
+        }
+    }
+    Ok(names)
+}
+
+fn find_label(parameter: &Parameter) -> String {
+    parameter.label.as_deref().unwrap_or(parameter.name.strip_prefix("p_").unwrap_or(&parameter.name)).to_string()
+}
+
+/// The values that narrow at least one of the shown charts: those of controls, of the charts' own parameters, and of clicks.
+pub(super) fn list_applied(controls: &[Control<'_>], request: &Request, shown: &[Drill<'_>]) -> Result<Vec<Filter>> {
+    let charts = || shown.iter().map(|drill| drill.chart);
+    let mut values =
+        Vec::from_iter(controls.iter().map(|control| (control.parameter, control.value.clone().flatten())));
+    for parameter in charts().flat_map(Object::parameters) {
+        if values.iter().all(|(known, _)| known.name != parameter.name) {
+            values.push((parameter, request.argument(&parameter.name).cloned()));
+        }
+    }
+    let mut filters = Vec::new();
+    for (parameter, value) in values {
+        let Some(value) = value else { continue };
+        let skipped = list_skipping(charts(), &parameter.name)?;
+        if skipped.len() < shown.len() {
+            filters.push(Filter { label: find_label(parameter), value, skipped });
+        }
+    }
+    for Drill { chart, arguments, .. } in shown {
+        for (name, value) in arguments {
+            let label = format!("{}, {}", chart.def.name, name.strip_prefix("p_").unwrap_or(name));
+            filters.push(Filter { label, value: value.clone(), skipped: Vec::new() });
+        }
+    }
+    Ok(filters)
+}
+
+/// Checks the values that a signature is about to fix, and warns of the panels that one of them leaves unfiltered.
+///
+/// # Errors
+/// 22023 if no chart reads one: the link would show the rows that it was meant to hide.
+pub(super) fn check_fixed(ctx: &QueryContext, object: &Object, request: &Request, free: &[String]) -> Result<()> {
+    let panels = PanelCharts::load_all(ctx, object)?;
+    let mut charts = Vec::from_iter(panels.iter().flat_map(|panel| &panel.charts));
+    charts.extend(Some(object).filter(|object| object.def.kind == ObjectKind::Chart));
+    let (noun, own_name) = (object.def.kind.noun(), &object.def.name);
+    for (name, value) in &request.arguments {
+        let is_declared = charts.iter().chain([&object]).any(|declaring| has_parameter(declaring, name));
+        if !is_declared || value.is_empty() || free.contains(name) {
+            continue;
+        }
+        let skipped = list_skipping(charts.iter().copied(), name)?;
+        if skipped.len() == charts.len() {
+            let message = format!("nothing in {noun} \"{own_name}\" reads parameter \"{name}\"");
+            return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
+                .detail("A link that is fixed to it would show all rows.")
+                .hint(format!("Declare {name} in a chart and filter by it there, or leave it out of the link.")));
+        }
+        if !skipped.is_empty() {
+            let message = format!("the link is fixed to \"{name}\", which some charts do not read");
+            let detail = format!("These are shown unfiltered: {}.", skipped.join(", "));
+            ctx.limits.push_notice_once(Notice::warning(SqlState::new("01000"), message).detail(detail));
+        }
+    }
+    Ok(())
+}
