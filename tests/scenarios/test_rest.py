@@ -1,6 +1,7 @@
 """HTTP sources: paging, cursors, rate limits, authentication and presets, all against local mocks."""
 
 import base64
+import datetime
 import json
 import tempfile
 import threading
@@ -198,6 +199,25 @@ class Apis(StreamTest):
         self.db.run("ALTER PIPELINE p RESTART AT '2024-01-20 00:00+00'")
         self.assertEqual(self.run_pipeline(), "")
         self.assertEqual(read_query(requests[-1]), {"since": "2024-01-20T00:00:00Z"})
+
+    def test_the_cursor_does_not_pass_an_edit_between_two_pages(self):
+        rows = [{"id": n, "v": "old", "at": "2024-01-01T00:00:00+00:00"} for n in (1, 2, 3)]
+
+        def respond(request):
+            query = read_query(request)
+            if "after" in query and rows[0]["v"] == "old":
+                for row in rows[0], rows[2]:
+                    row.update(v="new", at=datetime.datetime.now(datetime.UTC).isoformat())
+            since = datetime.datetime.fromisoformat(query["since"])
+            return page_by_token(request, [row for row in rows if datetime.datetime.fromisoformat(row["at"]) >= since])
+
+        self.serve(respond)
+        url = self.api.url("items?since={{ cursor }}")
+        self.create_source("id int, v text, at timestamptz", url=url, initial_cursor="2020-01-01T00:00:00Z", **BY_TOKEN)
+        self.create_pipeline("id int PRIMARY KEY, v text, at timestamptz", "ON CONFLICT DO UPDATE WITH (cursor = 'at')")
+        for expected in "old\nold\nnew", "new\nold\nnew":
+            self.assertEqual(self.run_pipeline(), "")
+            self.assertEqual(self.db.run("SELECT v FROM t ORDER BY id"), expected)
 
     def test_an_expired_page_pauses_until_a_restart(self):
         self.serve_in_turn({"data": ROWS[:2], "next": "x"}, (200, "<html>"), (410, ""), {"data": ROWS[2:]})

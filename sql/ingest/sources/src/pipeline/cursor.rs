@@ -83,18 +83,18 @@ impl Cursor {
         Ok(self.read_marks(rows.column(self.position))?.into_iter().map(|mark| Some(mark > last)).collect())
     }
 
-    /// Returns the largest value among the rows and `largest`. Given the present time it ignores values in the future, which
-    /// would hide all changes until then.
+    /// Returns the largest value among the rows and `largest`. It ignores times after `limit_us`, which would hide all
+    /// changes until then.
     pub(super) fn find_largest(
         &self,
         rows: &RecordBatch,
         largest: Option<&str>,
-        now_us: Option<i64>,
+        limit_us: Option<i64>,
     ) -> Result<Option<String>> {
-        let limit = now_us.and_then(|now_us| match self.ty {
-            SqlType::TimestampTz => Some(Mark::Number(now_us)),
-            SqlType::Timestamp => self.zone.to_local(now_us).map(Mark::Number),
-            SqlType::Date => self.zone.to_local(now_us).map(|local_us| Mark::Number(local_us / DAY_US)),
+        let limit = limit_us.and_then(|us| match self.ty {
+            SqlType::TimestampTz => Some(Mark::Number(us)),
+            SqlType::Timestamp => self.zone.to_local(us).map(Mark::Number),
+            SqlType::Date => self.zone.to_local(us).map(|local_us| Mark::Number(local_us / DAY_US)),
             _ => None,
         });
         let marks = self.read_marks(rows.column(self.position))?.into_iter().flatten();

@@ -30,8 +30,10 @@ struct Loader<'a> {
 }
 
 pub(super) async fn run(task: &mut Task) -> Result<()> {
-    let (progress, state) = (task.progress.clone(), State::load(&task.progress)?);
+    let (progress, mut state) = (task.progress.clone(), State::load(&task.progress)?);
+    let started_at = task.database.engine.clock().now_us();
     let (mut reader, pipeline) = Box::pin(Reader::open(task, &state)).await?;
+    state.pass_started_at = pipeline.cursor.as_ref().map(|_| state.pass_started_at.unwrap_or(started_at));
     let mut loader = Loader { task, pipeline, progress, state, session: None };
     loop {
         let (batch, mut failure) = Box::pin(reader.gather()).await;
@@ -72,6 +74,7 @@ impl Loader<'_> {
         }
         if summary.is_at_end {
             self.state.cursor = self.state.pending_cursor.take().or(self.state.cursor.take());
+            self.state.pass_started_at = None;
         }
         self.progress.lag = summary.lag;
         self.progress.source_time = summary.source_time.or(self.progress.source_time);
@@ -82,9 +85,10 @@ impl Loader<'_> {
     fn apply_cursor(&mut self, part: Part) -> Result<Part> {
         let Some(cursor) = &self.pipeline.cursor else { return Ok(part) };
         let (state, can_repeat) = (&mut self.state, self.pipeline.conflict.is_some());
-        let now_us = can_repeat.then(|| self.task.database.engine.clock().now_us());
+        // Pages are no snapshot: a row that was read may have changed since, earlier than one that is read later.
+        let limit_us = state.pass_started_at.filter(|_| can_repeat);
         let largest = state.pending_cursor.as_deref().or(state.cursor.as_deref());
-        state.pending_cursor = cursor.find_largest(&part.rows, largest, now_us)?;
+        state.pending_cursor = cursor.find_largest(&part.rows, largest, limit_us)?;
         match state.cursor.as_deref().filter(|_| !can_repeat) {
             Some(last) => part.filter(&cursor.find_later_rows(&part.rows, last)?),
             None => Ok(part),

@@ -21,6 +21,9 @@ pub(super) struct State {
     pub(super) cursor: Option<String>,
     /// The same, including the pass in progress.
     pub(super) pending_cursor: Option<String>,
+    /// When the pass in progress began, if there is a cursor.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) pass_started_at: Option<i64>,
     /// The time of RESTART AT, until there is a position.
     pub(super) start_at: Option<i64>,
 }
