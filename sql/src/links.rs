@@ -23,9 +23,7 @@ pub(crate) fn install() {
         report_mailer: sightline_reports::REPORT_MAILER,
         suppression: sightline_alerts::SUPPRESSION,
     });
-    sightline_sources::links::install(sightline_sources::links::Links {
-        erased_rows: sightline_sources::links::ErasedRows(sightline_erasure::find_erased_rows),
-    });
+    sightline_lifecycle::erasure::links::install(sightline_erasure::LEDGER_LINKS);
     sightline_backup::links::install(sightline_backup::links::Links {
         restored_erasures: sightline_erasure::RESTORED_ERASURES,
     });

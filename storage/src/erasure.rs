@@ -99,6 +99,21 @@ impl Engine {
         Ok((!erased.is_empty()).then(|| (erased.len(), Op::PutRecord(tenant.records.change(key, Some(value.into()))))))
     }
 
+    /// The rows of a table that are erased and still stored.
+    ///
+    /// # Errors
+    /// 58030 from the store; XX001 if a part is damaged.
+    #[boxed]
+    pub async fn list_erased_rows(&self, tenant: &TenantSnapshot, table: &TableSnapshot) -> Result<Deletes> {
+        let erased = tenant.list_erased(table.def.id)?;
+        let mut rows = Deletes { hot: table.rows.deleted_through(Index(u64::MAX)) & &erased, ..Deletes::default() };
+        for part in table.parts.iter() {
+            let positions = locate_erased(&self.parts, part, &erased).await?;
+            rows.parts.extend((!positions.is_empty()).then(|| (part.meta.path.clone(), positions)));
+        }
+        Ok(rows)
+    }
+
     /// The paths of a tenant's part files that its manifest does not list. For a bucket, only the tenant's home has any.
     ///
     /// # Errors

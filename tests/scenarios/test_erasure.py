@@ -1,4 +1,4 @@
-"""ERASE: what stays in files, restores, pipelines, campaigns and notifications, and how it resumes."""
+"""ERASE: what stays in files, restores, pipelines, campaigns, results and errors, and how it resumes. Also EXPORT."""
 
 import contextlib
 import shutil
@@ -12,6 +12,7 @@ import campaigns
 import psycopg
 from bucket import Bucket
 from cluster import Cluster, ClusterTest, wait_until
+from databases import Postgres
 from encrypted import generate_key
 from erased import (
     AFTER,
@@ -28,6 +29,8 @@ from erased import (
     load_shop,
 )
 from harness import Server, ServerTest, wait_for
+from mocks import SmtpMock
+from task_client import Client
 
 DETAIL = "SELECT detail FROM sys.erasures"
 
@@ -80,7 +83,101 @@ class Files(OwnServerTest):
         self.assertEqual(self.connect(server).run(past), KEPT)
 
 
+class Results(OwnServerTest):
+    def test_the_files_of_reports_go_with_a_person_or_their_report(self):
+        server = self.start_server(outbound_allow="127.0.0.1")
+        db, receiver = self.connect(server), self.enterContext(contextlib.closing(SmtpMock()))
+        db.run(f"""CREATE TABLE customers (id bigint PRIMARY KEY, email text);
+            INSERT INTO customers VALUES (42, '{ERASED}');
+            CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', port = {receiver.port}, tls = 'none',
+                sender = 'db@example.com', recipients = 'a@example.com');
+            CREATE REPORT listed AS TABLE (TABLE customers); CREATE REPORT replaced AS TABLE (TABLE customers);
+            CREATE REPORT dropped AS TABLE (TABLE customers); CREATE REPORT other AS TABLE (SELECT '{KEPT}')""")
+        db.run("EXECUTE CHANNEL mail WITH (report = 'listed.csv, replaced.csv, dropped.csv, other.csv')")
+        wait_for(lambda: db.run("SELECT status FROM sys.notifications") == "delivered")
+        runs = dict(db.rows("SELECT name, run_id FROM sys.report_runs"))
+        db.run("DROP REPORT dropped; CREATE OR REPLACE REPORT replaced AS TABLE (SELECT 1)")
+        wait_for(lambda: db.run("SELECT count(*) FROM sys.report_runs") == "3")
+
+        self.assertIn("sys.report_runs|not searched|", db.run("EXPORT customers KEY (42)"))
+        self.assertEqual(
+            db.run("ERASE customers KEY (42)"), "public.customers|1|delete|0|1\nsys.report_runs|2|delete|0|1"
+        )
+        self.assertRegex(db.error(f"SELECT report('listed', run => '{runs['listed']}')"), "^42704")
+        self.assertIn(KEPT.encode().hex(), db.run(f"SELECT report('other', run => '{runs['other']}')"))
+        wait_done(db)
+        self.assertEqual(find_in_folder(server.data), [])
+
+    def test_tasks_responses_and_errors(self):
+        server = self.start_server()
+        db, client = self.connect(server), Client(server, "sightline")
+        db.run(f"""CREATE TABLE customers (id bigint PRIMARY KEY, street text, visits int DEFAULT 0);
+            INSERT INTO customers VALUES (42, '{ERASED}'), (43, '{KEPT}'); CREATE TABLE numbers (n int);
+            CREATE PIPELINE p ON CHANGE INTO numbers AS SELECT street::int FROM customers WHERE id = 42""")
+        convert = "SELECT street::int FROM customers WHERE id = {}"
+        for key in (42, 43):
+            db.run(f"CREATE SCHEDULE s{key} EVERY '1 day' DO ({convert.format(key)})")
+            db.run(f"SELECT sys.wait_run({db.run(f'EXECUTE SCHEDULE s{key}')})")
+        wait_for(lambda: ERASED in db.run("SELECT reason FROM sys.pipelines"))
+        finished, failed = client.start_task("TABLE customers"), client.start_task(convert.format(42))
+        self.assertEqual([client.wait_for_task(task)["state"] for task in (finished, failed)], ["succeeded", "failed"])
+        db.run("SELECT pg_advisory_lock(1)")
+        running = client.start_task("SELECT street, pg_advisory_xact_lock(1) FROM customers")
+        visit = "UPDATE customers SET visits = visits + 1 WHERE id = {} RETURNING id, street"
+        bodies = {key: client.run(visit.format(key), key=str(key)).body for key in (42, 43)}
+
+        result = db.run("ERASE customers KEY (42)")
+        for line in (
+            "sys.tasks (results)|1|",
+            "sys.tasks (errors)|1|",
+            "idempotent responses|1|",
+            "sys.job_runs (errors)",
+        ):
+            self.assertIn(line, result)
+        db.run("SELECT pg_advisory_unlock(1)")
+        for task in (finished, running):
+            self.assertEqual(client.wait_for_task(task)["state"], "succeeded")
+            self.assertEqual(client.get(f"{task}/result").status, 409)
+        self.assertEqual(client.get(failed).data["error"]["message"], "removed by ERASE")
+        self.assertEqual(client.run(visit.format(42), key="42").json, {"data": None, "success": True, "erased": True})
+        self.assertEqual(client.run(visit.format(43), key="43").body, bodies[43])
+        later = client.start_task("SELECT visits FROM customers")
+        client.wait_for_task(later)
+        self.assertEqual(client.get(f"{later}/result").data, [{"visits": 1}])
+        erasure = client.start_task("ERASE customers KEY (44)")
+        client.wait_for_task(erasure)
+        self.assertEqual(client.get(f"{erasure}/result").data[0]["erasure_id"], 2)
+        errors = "".join(db.run(f"TABLE sys.{view}") for view in ("job_runs", "schedules", "pipelines", "load_history"))
+        self.assertEqual((ERASED in errors, KEPT in errors), (False, True))
+        wait_done(db)
+        self.assertEqual(find_in_folder(server.data), [])
+
+
 class Restores(OwnServerTest):
+    def test_a_tenant_that_replaces_its_original_writes_to_the_old_backup(self):
+        server = self.start_server()
+        admin, key = self.connect(server), "WITH (key = SECRET k)"
+        admin.run("CREATE DATABASE shop")
+        admin.run("CREATE SECRET k AS 'a passphrase of some length'")
+        with contextlib.closing(server.connect("shop")) as db:
+            db.run("CREATE TABLE customers (id int PRIMARY KEY); INSERT INTO customers VALUES (41), (42), (43), (44)")
+            admin.run(f"BACKUP TENANT shop TO 'b' {key}")
+            for name in ("trial", "spare"):
+                admin.run(f"RESTORE TENANT shop FROM 'b' INTO {name} {key}")
+            # From here on, the ledgers have different secrets, and the same ids.
+            db.run("ERASE customers KEY (41)")
+            wait_done(db)
+        self.assertIn("b (backup)||not erased", self.connect(server, "trial").run("ERASE customers KEY (42)"))
+        admin.run("ALTER TENANT shop SWAP WITH spare")
+        self.assertEqual(self.connect(server, "shop").run("ERASE customers KEY (43)"), "public.customers|1|delete|0|1")
+
+        admin.run(f"RESTORE TENANT shop FROM 'b' INTO again {key}")
+        db = self.connect(server, "again")
+        self.assertEqual(db.run("TABLE customers ORDER BY id"), "42\n44")
+        db.run("""CREATE TABLE staging AS SELECT unnest(ARRAY[41, 43, 45]) AS id;
+            CREATE PIPELINE p ON CHANGE INTO customers AS TABLE staging""")
+        wait_for(lambda: db.run("TABLE customers ORDER BY id") == "42\n44\n45")
+
     def test_an_older_backup_is_erased_on_another_server(self):
         server = self.start_server()
         self.connect(server).run("CREATE DATABASE shop")
@@ -142,7 +239,13 @@ class Recovery(OwnServerTest):
         for place in places:
             with self.subTest(place):
                 server = self.start_server()
-                load_shop(self.connect(server).run)
+                db = self.connect(server)
+                load_shop(db.run)
+                db.run("""ALTER TABLE customers ALTER email SET (pii = 'email');
+                    CREATE ALERT a EVERY '1 day' KEYED BY (address) AS SELECT DISTINCT address FROM orders
+                    WHERE customer_id = 42""")
+                db.run("EXECUTE ALERT a")
+                wait_for(lambda db=db: ERASED in db.run("TABLE sys.alert_instances"))
                 server.environment = {"SIGHTLINE_TEST_DIE_AT": place}
                 server.restart()
                 with contextlib.suppress(psycopg.OperationalError):
@@ -282,6 +385,153 @@ class Objects(ServerTest):
         wait_for(lambda: self.db.run("SELECT name FROM events WHERE n = 2") == "bob")
         views = ("sys.audit_log", "sys.erasures", "pg_stat_statements", "sys.slow_queries")
         self.assertNotIn(ERASED, self.server.log.read_text() + "".join(self.db.run(f"TABLE {view}") for view in views))
+
+    def load_file(self, table, columns, lines):
+        """Creates a pipeline for a file, and returns the function that writes it and loads it from the start."""
+        name, names = f"{self.tenant}-{table}.csv", [column.split()[0] for column in columns.split(",")]
+        self.db.run(f"""CREATE SOURCE {table}_file ({columns}) TYPE file FORMAT csv
+            WITH (path = '{name}', settle_time = '0 s');
+            CREATE PIPELINE {table} MANUAL INTO {table} ON ERROR DEAD LETTER INTO letters WITH (mode = 'replace')
+            AS SELECT {", ".join(names)} FROM {table}_file""")
+
+        def load(lines=lines):
+            (self.server.files / name).write_text("\n".join([",".join(names), *lines, ""]))
+            self.db.run(f"ALTER PIPELINE {table} RESTART")
+            self.assertEqual(
+                self.db.run(f"SELECT sys.wait_run({self.db.run(f'EXECUTE PIPELINE {table}')})"), "succeeded"
+            )
+            return self.db.run(f"TABLE {table} ORDER BY 1").split("\n")
+
+        load()
+        return load
+
+    def test_a_pipeline_sets_the_nulls_of_the_erasure(self):
+        self.db.run("""CREATE TABLE customers (id bigint PRIMARY KEY, email text);
+            INSERT INTO customers VALUES (42, 'li@x.cn');
+            CREATE ENTITY customer ON customers KEY (id) CONTACT (email = email);
+            CREATE TABLE orders (id int PRIMARY KEY, customer_id bigint REFERENCES customers, address text,
+                amount int CHECK (amount > 0));
+            CREATE TABLE parcels (id int PRIMARY KEY, customer_id bigint REFERENCES customers ON DELETE SET NULL,
+                address text, amount int);
+            ALTER TABLE orders ALTER address SET (on_erase = 'null'), ALTER customer_id SET (on_erase = 'null');
+            ALTER TABLE parcels ALTER address SET (on_erase = 'null')""")
+        columns, lines = "id int, customer_id bigint, address text, amount int", ["1,42,Main St,120", "2,43,Side St,80"]
+        loads = [self.load_file(table, columns, [*lines, "3,42,li@x.cn,bad"]) for table in ("orders", "parcels")]
+        self.assertIn("public.letters|2|delete", self.db.run(ERASE))
+        for load in loads:
+            self.assertEqual(load(), ["1|||120", "2|43|Side St|80"])
+            # The source has deleted the customer, and kept the address.
+            self.assertEqual(load(["1,,Main St,120", "4,,Guest St,5"]), ["1|||120", "4||Guest St|5"])
+        self.assertEqual(self.db.run("TABLE letters"), "")
+        loads[0]([*lines, "5,42,Main St,-1"])
+        self.assertEqual(self.db.run("SELECT line, reason FROM letters"), "|a row of an erased person cannot be stored")
+
+    def test_a_pipeline_skips_rows_at_any_distance(self):
+        self.db.run("""CREATE EXTENSION citext; CREATE TABLE customers (id bigint PRIMARY KEY, email citext UNIQUE);
+            INSERT INTO customers VALUES (42, 'li@x.cn'), (43, 'wang@x.cn');
+            CREATE TABLE tickets (id int PRIMARY KEY, customer_id bigint REFERENCES customers);
+            CREATE TABLE items (ticket_id int REFERENCES tickets, note text);
+            CREATE TABLE mails (address citext REFERENCES customers (email))""")
+        tickets = self.load_file("tickets", "id int, customer_id bigint", ["1,42", "2,43"])
+        items = self.load_file("items", "ticket_id int, note text", ["1,a", "2,b"])
+        mails = self.load_file("mails", "address text", ["LI@x.cn", "wang@x.cn"])
+        self.db.run("ERASE customers KEY (42)")
+        self.assertEqual((items(), tickets(), mails()), (["2|b"], ["2|43"], ["wang@x.cn"]))
+        # Ticket 3 is new, and ticket 1 has passed to somebody else.
+        self.assertEqual(tickets(["1,43", "3,42"]), ["1|43"])
+        self.assertEqual(items(["1,c", "3,d", "4,e"]), ["1|c", "4|e"])
+
+    def test_a_subscription_brings_nobody_back(self):
+        pg = self.enterContext(contextlib.closing(Postgres()))
+        remote = self.enterContext(contextlib.closing(pg.create_database(self.tenant)))
+        # The large value is omitted from updates, and then taken from the stored row.
+        remote.run("""CREATE TABLE customers (id int PRIMARY KEY, seen int, big text);
+            CREATE TABLE orders (id int PRIMARY KEY, customer_id int, address text, seen int);
+            CREATE TABLE items (id int PRIMARY KEY, order_id int, seen int);
+            INSERT INTO customers SELECT id, 0, string_agg(md5(id || '-' || n), '')
+            FROM generate_series(42, 43) id, generate_series(1, 300) n GROUP BY id;
+            INSERT INTO orders VALUES (1, 42, 'Main St', 0), (2, 43, 'Side St', 0);
+            INSERT INTO items VALUES (10, 1, 0), (20, 2, 0); CREATE PUBLICATION p FOR ALL TABLES""")
+        self.db.run(f"""CREATE SECRET pw AS '{pg.password}';
+            CREATE SERVER pg FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({pg.format_options(self.tenant, "pw")})""")
+        self.db.run("CREATE SUBSCRIPTION s SERVER pg PUBLICATION p")
+        self.addCleanup(self.db.run, "DROP SUBSCRIPTION s")
+        wait_for(lambda: self.db.run("SELECT count(*) FROM items") == "2")
+        self.db.run("""ALTER TABLE orders ADD FOREIGN KEY (customer_id) REFERENCES customers;
+            ALTER TABLE items ADD FOREIGN KEY (order_id) REFERENCES orders;
+            ALTER TABLE orders ALTER address SET (on_erase = 'null'), ALTER customer_id SET (on_erase = 'null')""")
+        self.db.run("ERASE customers KEY (42)")
+        self.assertRegex(self.db.notices[0], 'subscription "s" .* its source may still have')
+        rows = """SELECT id, NULL::int, NULL, seen FROM customers UNION ALL TABLE orders
+            UNION ALL SELECT id, order_id, NULL, seen FROM items ORDER BY 1"""
+        expected = "1|||{0}\n2|43|Side St|{0}\n20|2||{0}\n43|||{0}"
+        update = "UPDATE customers SET seen = {0}; UPDATE orders SET seen = {0}; UPDATE items SET seen = {0}"
+        remote.run(update.format(1))
+        wait_for(lambda: self.db.run(rows) == expected.format(1))
+        self.db.run("PAUSE SUBSCRIPTION s")
+        remote.run(update.format(2))
+        self.db.run("ALTER SUBSCRIPTION s RESTART; RESUME SUBSCRIPTION s")
+        wait_for(lambda: self.db.run(rows) == expected.format(2))
+        remote.run("DELETE FROM customers WHERE id = 42; UPDATE orders SET customer_id = NULL WHERE id = 1")
+        remote.run(update.format(3))
+        wait_for(lambda: self.db.run(rows) == expected.format(3))
+
+    def test_an_erasure_counts_as_a_withdrawal_of_consent(self):
+        receiver = self.enterContext(contextlib.closing(campaigns.Receiver()))
+        self.db.run(campaigns.SHOP.format(size=3, url=receiver.url))
+        # Consent may also be given by another key than the one that is erased.
+        self.db.run("""CREATE TABLE devices (id int PRIMARY KEY, customer_id bigint REFERENCES customers);
+            INSERT INTO devices VALUES (11, 1), (13, 3);
+            CREATE ENTITY device ON devices KEY (id); CREATE SEGMENT all_devices ON device WHERE true""")
+        self.db.run("SELECT sys.set_consent('customer', 1, 'marketing', false)")
+        for key in (1, 2):
+            self.db.run(f"ERASE customer KEY ({key})")
+        self.db.run("INSERT INTO customers (id) VALUES (1), (2); INSERT INTO devices VALUES (11, 1)")
+        self.db.run("SELECT sys.set_consent('customer', 2, 'marketing', true)")
+        self.db.run("CREATE TEMPLATE plain FOR CAMPAIGN BODY 'Hello'")
+        for segment in ("everybody", "all_devices"):
+            self.db.run(f"REFRESH SEGMENT {segment}")
+            self.db.run(f"""CREATE CAMPAIGN to_{segment} FOR SEGMENT {segment} MANUAL WITH (consent = 'opt_out')
+                DO (STEP one SEND TEMPLATE plain VIA hook); EXECUTE CAMPAIGN to_{segment}""")
+        wait_for(lambda: self.db.run("SELECT sum(completed) FROM sys.campaigns") == "5")
+        self.assertEqual({message.key for message in receiver.messages}, {2, 3, 13})
+
+    def test_an_export_has_consent_segments_and_campaigns(self):
+        receiver = self.enterContext(contextlib.closing(campaigns.Receiver()))
+        self.db.run(campaigns.SHOP.format(size=2, url=receiver.url))
+        self.db.run(campaigns.CONSENT)
+        self.db.run("""ALTER TABLE orders ADD FOREIGN KEY (customer_id) REFERENCES customers;
+            INSERT INTO orders SELECT 2 FROM generate_series(1, 10000)""")
+        self.db.run("""CREATE CAMPAIGN c FOR SEGMENT everybody MANUAL DO (STEP one SEND TEMPLATE hello VIA hook);
+            EXECUTE CAMPAIGN c""")
+        wait_for(lambda: self.db.run("SELECT completed FROM sys.campaigns") == "2")
+        exported = self.db.raw.execute("EXPORT customer KEY (%s)", [1]).fetchall()
+        rows = [row for row in exported if row[1] != "past"]
+        members = {
+            "customers": ("email", "c1@x.example"),
+            "customer (consents)": ("granted", True),
+            "everybody": ("id", 1),
+            "everybody (changes)": ("id", 1),
+            "c (enrolments)": ("entity_key", "1"),
+            "c (actions)": ("step", "one"),
+        }
+        self.assertCountEqual([row[:2] for row in rows], [(f"public.{name}", "current") for name in members])
+        for name, _, data in rows:
+            member, value = members[name.removeprefix("public.")]
+            self.assertEqual(data[member], value)
+        over_http = Client(self.server, self.tenant).query("EXPORT customer KEY ($1)", 2).data
+        self.assertEqual(
+            (sum(row["state"] == "current" for row in over_http), over_http[0]["data"]["name"]), (10006, "c2")
+        )
+        events = "SELECT object, rows, statement FROM sys.audit_log WHERE event_type = 'export' ORDER BY seq"
+        wait_for(lambda: len(self.db.rows(events)) == 2)
+        self.assertEqual(
+            [row[:2] for row in self.db.rows(events)],
+            [("public.customer", str(len(result))) for result in (exported, over_http)],
+        )
+        self.assertNotRegex(self.db.run(events), r"KEY \(\d")
+        self.db.run("SET statement_timeout = 1")
+        self.assertRegex(self.db.error("EXPORT customer KEY (2)"), "^57014")
 
     def test_campaigns_and_alerts_send_nothing_more(self):
         receiver = self.enterContext(contextlib.closing(campaigns.Receiver()))

@@ -62,7 +62,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/objects/segments", "segments", &["lifecycle", "rules"]),
     ("sql/objects/dashboards", "dashboards", &["lifecycle"]),
     ("sql/objects/dumps", "dumps", &["alerts", "segments"]),
-    ("sql/objects/watch", "watch", &["alerts", "campaigns", "dashboards", "models", "sources"]),
+    ("sql/objects/watch", "watch", &["alerts", "campaigns", "dashboards", "models"]),
     ("sql/admin/policies", "policies", &["session"]),
     ("sql/admin/auth", "auth", &["session"]),
     ("sql/admin/quotas", "quotas", &["session"]),
@@ -88,7 +88,7 @@ const ARROWS: &[(&str, &str, &[&str])] = &[
     ("sql/ingest/sources", "sources", &["foreign", "kafka", "lifecycle", "push", "rest"]),
     ("sql/ingest/subscriptions", "subscriptions", &["foreign", "lifecycle"]),
     ("sql/ingest/quality", "quality", &["segments"]),
-    ("sql/admin/erasure", "erasure", &["alerts", "backup", "campaigns"]),
+    ("sql/admin/erasure", "erasure", &["alerts", "backup", "campaigns", "endpoints"]),
     (
         "sql",
         "sql",

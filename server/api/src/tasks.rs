@@ -42,7 +42,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .response(200, "A page of tasks.", Some((JSON, page))),
         returns_task(Route::api(Method::GET, ONE, "getTask", "Read a task's status", get_task)),
         Route::api(Method::GET, RESULT, "getTaskResult", "Read a task's result", get_result)
-            .describe("The status is 409 unless the task has succeeded.")
+            .describe("The status is 409 unless the task has succeeded, and after an erasure.")
             .response(200, "The body that the request would have had without a task.", Some(("*/*", json!({})))),
         returns_task(Route::api(Method::POST, CANCEL, "cancelTask", "Cancel a task", cancel_task))
             .describe("A task that has ended stays as it is."),
@@ -88,6 +88,11 @@ async fn get_result(call: Call) -> Result<Response, Failure> {
     let mut session = call.open_any_session().await?;
     let task = task::find_task(&mut session, call.path("task")).await?;
     let Some(result) = &task.result else {
+        if task.state == TaskState::Succeeded {
+            let error =
+                Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "an erasure has removed the task's result");
+            return Err(error.hint("Its writes were committed. To get the rows of a query, send it again.").into());
+        }
         let message = format!("the task has no result, because its state is {}", task.state.name());
         let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
         return Err(task.error().into_iter().fold(error, |error, cause| error.detail(cause.message())).into());

@@ -193,7 +193,14 @@ impl ClusterBackup {
         let mut undo = Undo { engine: engine.clone(), tenants: Vec::new(), roles: Vec::new(), is_done: false };
         let mut ids = self.reserve_oids(&mut undo).await?;
         let (installer, mut summaries) = (
-            Installer { ctx, progress, is_vouched_for, has_api_keys: options.has_api_keys, server: Some(&self.meta) },
+            Installer {
+                ctx,
+                progress,
+                is_vouched_for,
+                has_api_keys: options.has_api_keys,
+                passphrase: options.key.as_ref(),
+                server: Some(&self.meta),
+            },
             Vec::new(),
         );
         let is_taken = |name: &str| self.meta.tenants.contains_key(name);

@@ -16,6 +16,7 @@ use crate::archiver::open_key;
 use crate::destination::{Backups, Destination};
 use crate::links;
 use crate::location::normalize_name;
+use crate::origin::{list_origins, read_later_ledgers};
 use crate::reader::Recovered;
 use crate::repository::{Repository, Source};
 use crate::writer::find_tenant;
@@ -29,11 +30,13 @@ pub type LedgerCopy = BTreeMap<String, String>;
 pub struct RestoredErasures {
     /// Returns the operations that add the later erasures of these ledgers to a restored state.
     pub import: fn(&TenantSnapshot, &[LedgerCopy]) -> Result<Vec<Op>>,
+    /// The same for the ledger of a tenant that was restored from the backup earlier.
+    pub import_later: fn(&TenantSnapshot, &LedgerCopy) -> Result<Vec<Op>>,
     /// Runs them once the tenant exists, and reports the outcome to the client of RESTORE.
     pub repeat: for<'a> fn(&'a QueryContext, TenantId) -> BoxFuture<'a, ()>,
 }
 
-fn export_ledger(snapshot: &TenantSnapshot) -> LedgerCopy {
+pub(crate) fn export_ledger(snapshot: &TenantSnapshot) -> LedgerCopy {
     let records = snapshot.records.of(RecordKind::Erasure, ObjectId(0));
     records.map(|(key, record)| (key.name.clone(), String::from_utf8_lossy(&record.value).into_owned())).collect()
 }
@@ -99,10 +102,12 @@ pub fn list_lagging_archives(snapshot: &TenantSnapshot, index: Index) -> Vec<Str
 
 /// For each of a tenant's backups, when it began and for how many microseconds it keeps a state; none for ever.
 pub fn list_retentions(snapshot: &TenantSnapshot) -> Vec<(i64, Option<i64>)> {
-    Destination::list(snapshot).map(|(_, found)| (found.started_at.unwrap_or(i64::MIN), found.keep_us)).collect()
+    let own = Destination::list(snapshot).map(|(_, found)| (found.started_at.unwrap_or(i64::MIN), found.keep_us));
+    // Nothing expires in a backup that its tenant no longer writes to.
+    own.chain(list_origins(snapshot).iter().map(|_| (i64::MIN, None))).collect()
 }
 
-/// Adds the erasures that the backup's ledger has, or that of the original tenant if it is on this node.
+/// Adds the erasures that the backup's ledgers have, or that of the original tenant if it is on this node.
 pub(crate) async fn import_erasures(ctx: &QueryContext, recovered: &mut Recovered) -> Result<()> {
     let (engine, mut ledgers) = (&ctx.database.engine, vec![std::mem::take(&mut recovered.ledger)]);
     let original = ctx.meta.tenant(recovered.tenant.id).filter(|original| engine.holds_group(original.group));
@@ -112,7 +117,11 @@ pub(crate) async fn import_erasures(ctx: &QueryContext, recovered: &mut Recovere
         drop(engine.barrier(&[original.group]).await);
         ledgers.extend(engine.snapshot(original.id).map(|snapshot| export_ledger(&snapshot)));
     }
-    recovered.apply((links::get().restored_erasures.import)(&recovered.replay.snapshot(), &ledgers)?).await
+    recovered.apply((links::get().restored_erasures.import)(&recovered.replay.snapshot(), &ledgers)?).await?;
+    for ledger in read_later_ledgers(&recovered.parts.repository).await? {
+        recovered.apply((links::get().restored_erasures.import_later)(&recovered.replay.snapshot(), &ledger)?).await?;
+    }
+    Ok(())
 }
 
 pub(crate) async fn repeat_erasures(ctx: &QueryContext, tenant_name: &str) {

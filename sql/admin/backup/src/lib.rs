@@ -3,7 +3,7 @@
 //!
 //! | Job | Modules |
 //! |---|---|
-//! | Files | `location`, `repository`, `manifest`, `ledger` |
+//! | Files | `location`, `repository`, `manifest`, `ledger`, `origin` |
 //! | Writing, at the tenant's home | `backup`, `archiver`, `cluster_archive`, `writer`, `retention`, `destination`, `remote` |
 //! | Reading | `reader`, `restore`, `roles`, `secrets`, `show` |
 //! | SQL | `statement`, `options`, `cluster`, `swap`, `status`, `progress` |
@@ -20,6 +20,7 @@ pub mod links;
 mod location;
 mod manifest;
 mod options;
+mod origin;
 mod progress;
 mod reader;
 mod remote;
@@ -44,6 +45,7 @@ use sightline_syntax::parser::feature::recovery::SwapTenants;
 
 pub use self::archiver::run_archives;
 pub use self::ledger::{LedgerCopy, RestoredErasures, copy_ledger, list_lagging_archives, list_retentions};
+pub use self::origin::{copy_to_origins, list_origins};
 pub use self::remote::{SERVICE, serve_call};
 pub use self::status::{Metrics, collect_metrics};
 pub use self::swap::find_former_name;

@@ -6,7 +6,7 @@
 //! | `log-AFTER-THROUGH` | The [`Manifest`] of the commands in a range of indexes |
 //! | `data-INDEX-ID` | Bytes that a manifest lists. The index is the end of the range that wrote them, or 0 for a base. |
 //! | `latest-base`, `latest-archive` | The newest [`Point`]s, which reveal missing manifests |
-//! | `erasures` | The [ledger](crate::ledger). Only it and the newest points are ever replaced. |
+//! | `erasures`, `erasures-OID-TIME` | The [ledger](crate::ledger), and those of [restored tenants](crate::origin). Only they and the newest points are ever replaced. |
 //! | `cluster-TIME` | A [`ClusterManifest`] |
 
 use std::collections::{BTreeMap, BTreeSet};

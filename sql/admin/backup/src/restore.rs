@@ -17,8 +17,10 @@ use sightline_storage::records::{RecordKey, RecordKind};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TenantId;
+use sightline_types::secret::Secret;
 
 use crate::ledger::import_erasures;
+use crate::origin::record_origin;
 use crate::progress::Progress;
 use crate::reader::Recovered;
 use crate::roles::{RoleMap, check_roles, map_operators, revoke_server_privileges};
@@ -81,6 +83,8 @@ pub(crate) struct Installer<'a> {
     /// Whether the backup is trusted even without this server's signature.
     pub(crate) is_vouched_for: bool,
     pub(crate) has_api_keys: bool,
+    /// The backup's key.
+    pub(crate) passphrase: Option<&'a Secret>,
     /// The meta catalog of the backup, if the whole server is restored.
     pub(crate) server: Option<&'a MetaCatalog>,
 }
@@ -115,7 +119,8 @@ impl Installer<'_> {
             new_tenant: id,
             lost: BTreeSet::new(),
         };
-        let ops = list_adaptations(&recovered.replay.snapshot(), &roles, &withheld, &mut secrets, ctx.now_us)?;
+        let mut ops = list_adaptations(&recovered.replay.snapshot(), &roles, &withheld, &mut secrets, ctx.now_us)?;
+        ops.extend(record_origin(&recovered, self.passphrase, &secrets)?);
         warnings.extend(warn_of_lost_secrets(&secrets));
         recovered.apply(ops).await?;
         let routes = self.adapt_keys(&mut recovered, id, &mut warnings).await?;

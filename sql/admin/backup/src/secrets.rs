@@ -103,7 +103,7 @@ impl SecretImport<'_> {
         secrets.all(|text| matches!(self.reseal(text), Ok(Some(_))))
     }
 
-    fn reseal(&self, sealed: &str) -> Result<Option<String>> {
+    pub(crate) fn reseal(&self, sealed: &str) -> Result<Option<String>> {
         let value = self.values.get(sealed).cloned().flatten();
         let value = value.or_else(|| open_secret(self.key, self.old_tenant?, sealed));
         value.map(|value| self.key.seal(self.new_tenant, &Secret::new(value))).transpose()

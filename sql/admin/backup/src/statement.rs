@@ -253,6 +253,7 @@ impl Request<'_> {
             progress,
             is_vouched_for: options.is_trusted,
             has_api_keys: options.has_api_keys,
+            passphrase: options.key.as_ref(),
             server: None,
         };
         Box::pin(installer.install(recovered, name, |_| {})).await

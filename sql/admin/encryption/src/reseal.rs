@@ -64,7 +64,7 @@ fn reseal_tenant(key: &SecretKey, snapshot: &TenantSnapshot) -> Result<Vec<Op>> 
         let sealed = key.reseal(*tenant, &secret.clauses)?;
         ops.extend(sealed.map(|clauses| Op::PutObject(ObjectDef { clauses, ..ObjectDef::clone(secret) })));
     }
-    let kinds = [RecordKind::Backup, RecordKind::Notification];
+    let kinds = [RecordKind::Backup, RecordKind::Notification, RecordKind::State];
     for (name, record) in kinds.into_iter().flat_map(|kind| records.of(kind, ObjectId(0))) {
         let value = reseal_json(key, *tenant, &record.value)?;
         ops.extend(value.map(|value| Op::PutRecord(records.change(name.clone(), Some(value)))));

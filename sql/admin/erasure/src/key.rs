@@ -3,6 +3,7 @@
 use arrow::array::ArrayRef;
 use sightline_types::codec::{Cells, Style};
 use sightline_types::error::Result;
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 /// One text for each column.
@@ -65,9 +66,21 @@ pub(crate) fn format_values(column: &ArrayRef, ty: &SqlType) -> Result<Vec<Optio
     Ok((0..column.len()).map(|row| (!cells.is_null(row)).then(|| format(row))).collect())
 }
 
-/// The key in each row of these columns; none where one of them is NULL or no value of its type.
-pub(crate) fn read_keys(columns: &[(&ArrayRef, &SqlType)], types: &[KeyType]) -> Result<Vec<Option<Key>>> {
+/// As [`KeyType::normalize`], for a value of any type that a foreign key can refer to.
+pub(crate) fn normalize_value(ty: &SqlType, text: &str) -> Option<String> {
+    match ty.base() {
+        _ if let Some(ty) = KeyType::of(ty) => ty.normalize(text),
+        SqlType::Char(_) => Some(text.trim_end_matches(' ').to_owned()),
+        SqlType::Numeric(_) if text.contains('.') => Some(text.trim_end_matches('0').trim_end_matches('.').to_owned()),
+        SqlType::Extension(ExtensionType::Citext, _) => Some(text.to_lowercase()),
+        _ => Some(text.to_owned()),
+    }
+}
+
+/// The key in each row of these columns, as values of `types`; none where one of them is NULL or no value of its type.
+pub(crate) fn read_keys(columns: &[(&ArrayRef, &SqlType)], types: &[SqlType]) -> Result<Vec<Option<Key>>> {
     let texts = columns.iter().map(|(column, ty)| format_values(column, ty)).collect::<Result<Vec<_>>>()?;
-    let read = |row: usize| texts.iter().zip(types).map(|(texts, ty)| ty.normalize(texts[row].as_ref()?)).collect();
+    let read =
+        |row: usize| texts.iter().zip(types).map(|(texts, ty)| normalize_value(ty, texts[row].as_ref()?)).collect();
     Ok((0..texts.first().map_or(0, Vec::len)).map(read).collect())
 }

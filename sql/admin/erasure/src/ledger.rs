@@ -4,7 +4,9 @@
 //! erasure is done, a record of kind [`RecordKind::Purge`] with the same name has its [`Progress`].
 //!
 //! The [`Stage`] of an erasure only advances. Erasing a key again replaces both records, with a new id and the first
-//! stage. Entries are never removed: pipelines and restores consult them for as long as the tenant exists.
+//! stage. Entries are never removed: loads, campaigns and restores consult them for as long as the tenant exists.
+
+use std::collections::BTreeSet;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -25,9 +27,11 @@ use sightline_types::ids::{Index, ObjectId, TenantId};
 use crate::key::Key;
 use crate::pass::report_contention;
 use crate::rules::Rules;
+use crate::traces::Subject;
 
 /// Records are changed by compare-and-swap, and other writers may change them several times a second.
 const TRIES_MAX: usize = 200;
+const DIGEST_BYTES: usize = 16;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Header {
@@ -70,6 +74,9 @@ pub(crate) struct Progress {
     pub(crate) stage: Stage,
     /// Whether the tenant's backups have the entry.
     pub(crate) is_copied: bool,
+    /// Whether a removal that is held up no longer needs the erased rows to find its key and contacts.
+    #[serde(default)]
+    pub(crate) is_searched: bool,
 }
 
 /// The name of an entry that is not done, and its progress.
@@ -113,12 +120,31 @@ impl Header {
     pub(crate) fn add_rules(&mut self, mut rules: Rules, catalog: &TenantCatalog) -> usize {
         let same_entity = self.rules.iter().find(|known| (known.table, &known.key) == (rules.table, &rules.key));
         // A key must keep its HMAC when the foreign keys around its table change, or it would get a second entry.
-        rules.domain = same_entity.map_or(self.rules.len(), |known| known.domain);
+        // A new domain is random, since a restore may merge the ledgers of two tenants with the same secret.
+        let new = || (uuid::Uuid::new_v4().as_fields().0 as usize, None);
+        (rules.domain, rules.secret) = same_entity.map_or_else(new, |known| (known.domain, known.secret));
         rules.record_names(catalog);
+        self.place_rules(rules)
+    }
+
+    /// As [`add_rules`](Header::add_rules), for rules of another ledger, whose entries keep their names.
+    pub(crate) fn adopt_rules(&mut self, rules: Rules, other: &Header) -> usize {
+        let secret = Some(rules.secret.unwrap_or(other.secret)).filter(|secret| *secret != self.secret);
+        self.place_rules(Rules { secret, ..rules })
+    }
+
+    fn place_rules(&mut self, rules: Rules) -> usize {
         self.rules.iter().position(|known| *known == rules).unwrap_or_else(|| {
             self.rules.push(rules);
             self.rules.len() - 1
         })
+    }
+
+    /// Rules that name only an entity, for each that has entries. Which tables refer to it is a matter of the catalog.
+    pub(crate) fn list_entities(&self) -> Vec<Rules> {
+        let entities = BTreeSet::from_iter(self.rules.iter().map(|r| (r.table, r.key.clone(), r.domain, r.secret)));
+        let build = |(table, key, domain, secret)| Rules { table, key, domain, secret, ..Rules::default() };
+        entities.into_iter().map(build).collect()
     }
 
     pub(crate) fn get_rules(&self, position: usize) -> Result<&Rules> {
@@ -129,8 +155,16 @@ impl Header {
 
     /// Returns the function that names the entries for the keys of an entity.
     pub(crate) fn build_namer(&self, rules: &Rules) -> impl Fn(&Key) -> String + use<> {
-        let (secret, domain) = (hmac::Key::new(hmac::HMAC_SHA256, &self.secret), rules.domain);
+        let (secret, domain) = (hmac::Key::new(hmac::HMAC_SHA256, &rules.secret.unwrap_or(self.secret)), rules.domain);
         move |key| URL_SAFE_NO_PAD.encode(hmac::sign(&secret, &encode_value(&(domain, key))))
+    }
+
+    /// Returns the function that computes the digests of [traces](crate::traces).
+    pub(crate) fn build_digester(&self, subject: &Subject) -> impl Fn(&Key) -> String + use<> {
+        let (secret, subject) = (hmac::Key::new(hmac::HMAC_SHA256, &self.secret), subject.clone());
+        move |key| {
+            URL_SAFE_NO_PAD.encode(&hmac::sign(&secret, &encode_value(&(&subject, key))).as_ref()[..DIGEST_BYTES])
+        }
     }
 }
 

@@ -1,5 +1,5 @@
 //! ERASE: removes an entity from a tenant's tables and their history, from the files of all nodes, and from later
-//! restores.
+//! restores. EXPORT returns what the same search finds.
 //!
 //! # The life of an erasure
 //!
@@ -22,27 +22,33 @@
 //! # What it does not do
 //!
 //! It takes no row locks: a pass that conflicts with a writer is planned again. It does not rewrite backups: `restore`
-//! repeats the erasures instead. It only reports copies that no foreign key leads to (`derived`). It keeps an erased
-//! key out of `pipelines`, but not out of INSERT or COPY.
+//! repeats the erasures instead. It only reports copies that no foreign key leads to (`derived`). It keeps erased
+//! rows out of the `loads` of pipelines and subscriptions, but not out of INSERT or COPY.
 //!
 //! | Job | Modules |
 //! |---|---|
 //! | What an erasure covers | `key`, `rules`, `names`, `scope`, `derived` |
-//! | Finding and removing rows | `query`, `rows`, `search`, `mentions`, `patterns`, `pass`, `sweep` |
-//! | After the command | `ledger`, `worker`, `purge`, `restore`, `pipelines` |
-//! | SQL | `statement`, `status` |
+//! | Finding | `query`, `rows`, `search`, `mentions`, `patterns`, `errors`, `findings`, `records`, `results` |
+//! | Removing | `pass`, `sweep` |
+//! | After the command | `ledger`, `traces`, `worker`, `purge`, `restore`, `loads` |
+//! | SQL | `statement`, `export`, `status` |
 
 mod derived;
+mod errors;
+mod export;
+mod findings;
 mod key;
 mod ledger;
+mod loads;
 mod mentions;
 mod names;
 mod pass;
 mod patterns;
-mod pipelines;
 mod purge;
 mod query;
+mod records;
 mod restore;
+mod results;
 mod rows;
 mod rules;
 mod scope;
@@ -50,14 +56,15 @@ mod search;
 mod statement;
 mod status;
 mod sweep;
+mod traces;
 mod worker;
 
 use sightline_backup::RestoredErasures;
 use sightline_context::registry::{NodeState, Registry};
-use sightline_session::hooks::FeatureStatements;
-use sightline_syntax::parser::feature::erasure::Erase;
+use sightline_lifecycle::erasure::links::Links;
+use sightline_session::hooks::{BeforeDrop, FeatureStatements};
+use sightline_syntax::parser::feature::erasure::{Erase, Export};
 
-pub use self::pipelines::find_erased_rows;
 pub use self::purge::{SERVICE, serve_request};
 pub use self::status::{Metrics, collect_metrics};
 pub use self::worker::run_erasures;
@@ -65,7 +72,15 @@ pub use self::worker::run_erasures;
 /// Repeats erasures in a restored tenant.
 pub const RESTORED_ERASURES: RestoredErasures = RestoredErasures {
     import: restore::import_ledgers,
+    import_later: restore::import_later_ledger,
     repeat: |ctx, tenant| Box::pin(restore::repeat_erasures(ctx, tenant)),
+};
+
+/// Tells loads and campaigns who has been erased.
+pub const LEDGER_LINKS: Links = Links {
+    erased_rows: |session, table, columns| Box::pin(loads::find_erased_rows(session, table, columns)),
+    erased_letters: |ctx, inputs| Box::pin(loads::find_erased_letters(ctx, inputs)),
+    erased_keys: |ctx, table, column, keys| Box::pin(loads::find_erased_keys(ctx, table, column, keys)),
 };
 
 pub fn register(registry: &mut Registry) {
@@ -74,6 +89,12 @@ pub fn register(registry: &mut Registry) {
         run: |session, statement| Box::pin(statement::run(session, statement.downcast().expect("it is handled here"))),
         columns: |_| Some(statement::list_columns()),
     });
+    registry.add(FeatureStatements {
+        handles: |statement| statement.downcast::<Export>().is_some(),
+        run: |session, statement| Box::pin(export::run(session, statement.downcast().expect("it is handled here"))),
+        columns: |_| Some(export::list_columns()),
+    });
+    registry.add(BeforeDrop(results::mark_dropped_reports));
     registry.add(status::RELATION);
     registry.add(NodeState::new(|_| Ok(worker::Activity::default())));
 }

@@ -1,40 +1,38 @@
 //! Finds an entity in what has no foreign key and no columns: dead letters, notifications and the histories of jobs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use arrow::array::{Array, AsArray, BooleanArray, RecordBatch};
 use arrow::compute::{cast, filter};
 use arrow::datatypes::DataType;
+use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
 use regex::bytes::Regex;
-use serde_json::Value as Json;
-use sightline_alerts::alert::erasure::anonymize_instances;
 use sightline_context::catalog::history::{ALERTS, LOADS, NOTIFICATIONS};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::{QueryContext, run_blocking};
-use sightline_context::stored::{decode_value, encode_value};
+use sightline_endpoints::idempotency::RESPONSES_TABLE;
 use sightline_storage::catalog::{ObjectKind, TableDef, TableKind, TenantCatalog};
-use sightline_storage::command::Op;
-use sightline_storage::records::RecordKind;
-use sightline_storage::snapshot::TenantSnapshot;
 use sightline_storage::table::Deletes;
 use sightline_types::error::Result;
 use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
 
-use crate::key::{Key, KeyType, format_values};
-use crate::patterns::{Boundary, Terms, compile_patterns};
-use crate::query::{Versions, name_places};
+use crate::errors::list_quotations;
+use crate::key::{Key, KeyType, format_values, normalize_value, read_keys};
+use crate::patterns::{Boundary, Terms, compile_patterns, write_named_value};
+use crate::query::{Versions, find_table, name_places};
 use crate::rules::Action;
-use crate::scope::{Scope, convert_ids, name_columns};
+use crate::scope::{Scope, convert_ids, list_types, name_columns};
+use crate::search::Search;
 
 /// A shorter value would also be found where it means something else.
 const IDENTIFIER_BYTES_MIN: usize = 6;
 /// The columns by which a table of dead letters is recognised.
 const LETTER_COLUMNS: [&str; 5] = ["digest", "line", "protocol", "reason", "received_at"];
-/// The fields of a queued notification that can hold users' data, apart from its instances.
-const NOTIFICATION_FIELDS: [&str; 5] = ["annotations", "figure", "group", "message", "subject"];
+/// What a value takes in a set, beside its text.
+const ENTRY_BYTES: usize = 64;
 
 pub(crate) struct Mentions {
     /// For dead letters and the instances of alerts.
@@ -43,13 +41,77 @@ pub(crate) struct Mentions {
     in_prose: Option<Regex>,
     /// The key's own name may be as common as `id`, so it counts only in the dead letters of the entity's table.
     in_own_letters: Option<Regex>,
-    own_sources: BTreeSet<String>,
+    /// The senders of those, and whether each also sends the letters of other tables.
+    own_sources: Vec<(String, bool)>,
+    own_table: String,
+    /// A response may have the key as a cell of a row, without a name.
+    in_cells: Option<Regex>,
+    references: Vec<Reference>,
+    /// The values of the entity's rows that errors quote.
+    quoted: HashSet<String>,
+}
+
+/// The values by which a foreign key refers to the entity's rows. There may be too many for a regular expression.
+struct Reference {
+    /// Finds the column's name, and captures the value after it.
+    pattern: Regex,
+    ty: SqlType,
+    values: HashSet<String>,
+    _memory: MemoryReservation,
+}
+
+impl Reference {
+    /// Those that the dead letters of a tenant can have.
+    async fn list(ctx: &QueryContext, scope: &Scope, search: &mut Search<'_>) -> Result<Vec<Reference>> {
+        let has_letters = list_text_tables(&ctx.snapshot.catalog).iter().any(|table| table.kind == TableKind::Ordinary);
+        let mut references = Vec::new();
+        for link in &scope.links {
+            let [column] = link.columns[..] else { continue };
+            let is_own = link.cleared.is_none() || scope.find_marked(link.table).is_some();
+            let column = find_table(ctx, link.table)?.def.column_by_id(column);
+            let Some(column) = column.filter(|column| has_letters && is_own && column.name != "id") else { continue };
+            let owned = Box::pin(search.list_owned(link.parent, &link.parent_columns)).await?;
+            let types = list_types(&find_table(ctx, link.parent)?.def, &link.parent_columns);
+            let (memory, mut values) = (MemoryConsumer::new("erasure").register(&ctx.memory.pool()), HashSet::new());
+            for batch in owned.batches() {
+                memory
+                    .try_grow(batch.get_array_memory_size() + batch.num_rows() * ENTRY_BYTES)
+                    .map_err(from_datafusion)?;
+                let keys = read_keys(&[(batch.column(0), &owned.def.columns[0].ty)], &types)?;
+                values.extend(keys.into_iter().flatten().flatten());
+            }
+            let pattern = compile_patterns([(!values.is_empty()).then(|| write_named_value(&column.name))])?;
+            references.extend(pattern.map(|pattern| Reference {
+                pattern,
+                ty: types[0].clone(),
+                values,
+                _memory: memory,
+            }));
+        }
+        Ok(references)
+    }
+
+    fn is_in(&self, text: &[u8]) -> bool {
+        self.pattern.captures_iter(text).filter_map(|groups| groups.get(1).or(groups.get(2))).any(|value| {
+            let value = String::from_utf8_lossy(value.as_bytes());
+            // Line protocol marks integers.
+            let is_integer = KeyType::of(&self.ty) == Some(KeyType::Integer);
+            let value = value.strip_suffix(['i', 'u']).filter(|_| is_integer).unwrap_or(&value);
+            normalize_value(&self.ty, value).is_some_and(|value| self.values.contains(&value))
+        })
+    }
 }
 
 impl Mentions {
-    /// `rows` are the versions of the keys' rows in the entity's table.
-    pub(crate) async fn new(ctx: &QueryContext, scope: &Scope, keys: &[Key], rows: &Deletes) -> Result<Mentions> {
-        let mut identifiers = BTreeSet::new();
+    pub(crate) async fn new(
+        ctx: &QueryContext,
+        scope: &Scope,
+        keys: &[Key],
+        search: &mut Search<'_>,
+        quoted: HashSet<String>,
+    ) -> Result<Mentions> {
+        let references = Reference::list(ctx, scope, search).await?;
+        let (rows, mut identifiers) = (&search.found[&scope.root.id], BTreeSet::new());
         let contacts = name_columns(&scope.root, &Vec::from_iter(scope.rules.contacts.iter().copied().map(ColumnId)));
         if !contacts.is_empty() && !rows.is_empty() {
             let versions = Versions::new(ctx, scope.root.id, Some(rows))?;
@@ -80,25 +142,63 @@ impl Mentions {
             in_fields: compile(Boundary::Word)?,
             in_prose: compile(Boundary::Ascii)?,
             in_own_letters: compile_patterns([values.write_pair(&own_name)])?,
-            own_sources: own_writers.map(|(def, _)| def.name.clone()).collect(),
+            own_sources: own_writers.map(|(def, _)| (def.name.clone(), def.kind == ObjectKind::Subscription)).collect(),
+            own_table: scope.root.name.clone(),
+            in_cells: compile_patterns([values
+                .write_cell()
+                .filter(|_| ctx.snapshot.tables.contains_key(&RESPONSES_TABLE))])?,
+            references,
+            quoted,
         })
+    }
+
+    pub(crate) fn is_in_fields(&self, text: &[u8]) -> bool {
+        self.in_fields.as_ref().is_some_and(|pattern| pattern.is_match(text))
+    }
+
+    pub(crate) fn is_in_prose(&self, text: &[u8]) -> bool {
+        self.in_prose.as_ref().is_some_and(|pattern| pattern.is_match(text))
+    }
+
+    pub(crate) fn is_in_response(&self, text: &[u8]) -> bool {
+        [&self.in_prose, &self.in_own_letters, &self.in_cells]
+            .into_iter()
+            .flatten()
+            .any(|pattern| pattern.is_match(text))
+    }
+
+    pub(crate) fn is_in_error(&self, message: &str) -> bool {
+        self.is_in_prose(message.as_bytes())
+            || list_quotations(message).iter().any(|value| self.quoted.contains(*value))
+    }
+
+    /// Whether any error quotes a value of the entity.
+    pub(crate) fn is_quoted(&self) -> bool {
+        !self.quoted.is_empty()
     }
 
     /// The stored versions of a table's rows that have a mention in any text.
     pub(crate) async fn find_rows(&self, ctx: &QueryContext, table: &TableDef) -> Result<Deletes> {
-        let pattern = if table.kind == TableKind::Ordinary { &self.in_fields } else { &self.in_prose };
-        if pattern.is_none() && self.in_own_letters.is_none() {
+        let (pattern, references) = match table.kind {
+            TableKind::Ordinary => (&self.in_fields, &self.references[..]),
+            _ => (&self.in_prose, &[][..]),
+        };
+        if pattern.is_none() && self.in_own_letters.is_none() && references.is_empty() {
             return Ok(Deletes::default());
         }
         let is_text = |ty: &SqlType| matches!(ty, SqlType::Text | SqlType::Json | SqlType::Jsonb | SqlType::Bytea);
         let texts = Vec::from_iter(table.columns.iter().filter(|column| is_text(&column.ty)).map(|column| column.id));
-        let source = if table.column("source").is_some() { "t.source::text" } else { "''::text" };
-        let items =
-            [vec![name_places(), format!("{source} AS sender")], name_columns(table, &texts)].concat().join(", ");
+        let select = |name: &str| match table.column(name) {
+            Some(_) => format!("t.\"{name}\"::text AS \"letter's {name}\""),
+            None => format!("''::text AS \"letter's {name}\""),
+        };
+        let items = [vec![name_places(), select("source"), select("position")], name_columns(table, &texts)]
+            .concat()
+            .join(", ");
         let versions = Versions::new(ctx, table.id, None)?;
         let (mut rows, mut places) = (versions.select(&items, "").await?.1, versions.open_places());
         while let Some(batch) = rows.try_next().await? {
-            let found = run_blocking(true, || self.match_rows(&batch, pattern.as_ref()))?;
+            let found = run_blocking(true, || self.match_rows(&batch, pattern.as_ref(), references))?;
             places
                 .take(&filter(batch.column(0), &found)?, &filter(batch.column(1), &found)?)
                 .map_err(from_datafusion)?;
@@ -106,52 +206,35 @@ impl Mentions {
         places.finish().map_err(from_datafusion)
     }
 
-    /// The batch has the places, the sender and the texts.
-    fn match_rows(&self, batch: &RecordBatch, pattern: Option<&Regex>) -> Result<BooleanArray> {
-        let (senders, mut found) = (format_values(batch.column(2), &SqlType::Text)?, vec![false; batch.num_rows()]);
-        for column in &batch.columns()[3..] {
+    /// The position of a subscription's letter starts with the name of the remote table.
+    fn is_own_letter(&self, sender: &str, position: &str) -> bool {
+        let table = &self.own_table;
+        let names_table = || position.starts_with(&format!("{table} ")) || position.contains(&format!(".{table} "));
+        self.own_sources.iter().any(|(name, is_shared)| name == sender && (!is_shared || names_table()))
+    }
+
+    /// The batch has the places, the sender, the position and the texts.
+    fn match_rows(
+        &self,
+        batch: &RecordBatch,
+        pattern: Option<&Regex>,
+        references: &[Reference],
+    ) -> Result<BooleanArray> {
+        let [senders, positions] = [2, 3].map(|at| format_values(batch.column(at), &SqlType::Text));
+        let origins = senders?.into_iter().zip(positions?);
+        let is_own =
+            Vec::from_iter(origins.map(|(s, p)| self.is_own_letter(&s.unwrap_or_default(), &p.unwrap_or_default())));
+        let mut found = vec![false; batch.num_rows()];
+        for column in &batch.columns()[4..] {
             let texts = cast(column, &DataType::BinaryView)?;
             for row in (0..texts.len()).filter(|row| texts.is_valid(*row)) {
-                let is_own = senders[row].as_ref().is_some_and(|sender| self.own_sources.contains(sender));
-                let mut patterns = pattern.into_iter().chain(self.in_own_letters.iter().filter(|_| is_own));
-                found[row] |= patterns.any(|pattern| pattern.is_match(texts.as_binary_view().value(row)));
+                let text = texts.as_binary_view().value(row);
+                let mut patterns = pattern.into_iter().chain(self.in_own_letters.iter().filter(|_| is_own[row]));
+                found[row] |=
+                    patterns.any(|pattern| pattern.is_match(text)) || references.iter().any(|r| r.is_in(text));
             }
         }
         Ok(found.into())
-    }
-
-    /// One operation for each alert whose instances have a mention.
-    pub(crate) fn clean_alerts(&self, snapshot: &TenantSnapshot) -> Result<Vec<Op>> {
-        let Some(pattern) = &self.in_fields else { return Ok(Vec::new()) };
-        let alerts = snapshot.catalog.objects.values().filter(|def| def.kind == ObjectKind::Alert);
-        let clean = |id| anonymize_instances(snapshot, id, |fields| pattern.is_match(&encode_value(fields)));
-        alerts.filter_map(|def| clean(def.id).transpose()).collect()
-    }
-
-    /// One operation for each queued notification with a mention. One that also reports other instances of its alert
-    /// keeps those.
-    pub(crate) fn clean_outbox(&self, snapshot: &TenantSnapshot) -> Result<Vec<Op>> {
-        let (Some(in_fields), Some(in_prose)) = (&self.in_fields, &self.in_prose) else { return Ok(Vec::new()) };
-        let (records, has_mention) = (&snapshot.records, |value: &Json| in_fields.is_match(&encode_value(value)));
-        // A campaign's messages carry their entity's key, and are removed by that instead.
-        let is_channel = |id: &_| snapshot.catalog.object(*id).is_none_or(|def| def.kind != ObjectKind::Campaign);
-        let channels = records.objects(RecordKind::Notification).filter(is_channel);
-        let mut ops = Vec::new();
-        for (key, record) in channels.flat_map(|id| records.of(RecordKind::Notification, id)) {
-            let mut notification: Json = decode_value(&record.value)?;
-            let mut is_removed =
-                NOTIFICATION_FIELDS.iter().any(|field| in_prose.is_match(&encode_value(&notification[field])));
-            let mut is_changed = is_removed;
-            if let Some(Json::Array(instances)) = notification.get_mut("instances")
-                && instances.iter().any(has_mention)
-            {
-                instances.retain(|instance| !has_mention(instance));
-                (is_changed, is_removed) = (true, is_removed || instances.is_empty());
-            }
-            let value = (!is_removed).then(|| encode_value(&notification));
-            ops.extend(is_changed.then(|| Op::PutRecord(records.change(key.clone(), value))));
-        }
-        Ok(ops)
     }
 }
 

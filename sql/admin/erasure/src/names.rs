@@ -39,21 +39,27 @@ impl Rules {
         }
     }
 
-    /// Replaces each table and column that the catalog lacks by the one with its name.
-    pub(crate) fn adapt_to(&mut self, catalog: &TenantCatalog) {
+    /// Replaces each table and column that the catalog lacks by the one with its name. Unless the catalog `is_ancestor` of
+    /// the one that the rules were made for, the two may have given one number to different things, and only names count.
+    pub(crate) fn adapt_to(&mut self, catalog: &TenantCatalog, is_ancestor: bool) {
         let names = std::mem::take(&mut self.names);
         let find_table = |oid: u32| -> Option<&TableDef> {
             let has_name = |def: &&Arc<TableDef>| {
                 def.kind == TableKind::Ordinary
                     && names.get(&oid).is_some_and(|names| names.table == qualify(catalog, def.schema, &def.name))
             };
-            Some(catalog.table(TableId(oid)).or_else(|| catalog.tables.values().find(has_name))?)
+            Some(
+                catalog
+                    .table(TableId(oid))
+                    .filter(|_| is_ancestor)
+                    .or_else(|| catalog.tables.values().find(has_name))?,
+            )
         };
         let tables = BTreeMap::from_iter(names.keys().filter_map(|oid| Some((*oid, find_table(*oid)?))));
         let map_table = |oid: u32| tables.get(&oid).map_or(NO_TABLE, |def| def.id.0);
         let find_column = |oid: u32, id: u16| {
             let def = tables.get(&oid)?;
-            let same = def.column_by_id(ColumnId(id)).filter(|_| def.id.0 == oid);
+            let same = def.column_by_id(ColumnId(id)).filter(|_| is_ancestor && def.id.0 == oid);
             Some(same.or_else(|| def.column(names[&oid].columns.get(&id)?))?.id.0)
         };
         // A missing column stays as a number that no table has, so that a set of them does not become empty.

@@ -6,37 +6,42 @@
 //! - a delete of those that are current;
 //! - for a current row that only loses some columns, a new row with NULL in them. No version is changed in place.
 //!
-//! [`Pass::commit`] proposes these as one command, with the removal of queued messages. If another writer has changed
-//! one of the rows or records, none of it applies and the caller plans again. A row that was inserted after the
-//! snapshot causes no conflict; that is why a sweep follows.
+//! [`Pass::commit`] proposes these as one command, with the changes to [records](crate::records). If another writer has
+//! changed one of the rows, none of it applies and the caller plans again. A row that was inserted after the snapshot
+//! causes no conflict; that is why a sweep follows.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arrow::array::{RecordBatch, new_null_array};
 use datafusion::execution::memory_pool::MemoryReservation;
 use futures::TryStreamExt;
 use sightline_campaigns::erasure::erase_messages;
-use sightline_campaigns::tables::ENROLMENTS;
 use sightline_context::query::QueryContext;
+use sightline_endpoints::idempotency::RESPONSES_TABLE;
+use sightline_endpoints::task::erasure::erase_results;
 use sightline_session::exec::write::{OrphanPartsGuard, TableWriter};
 use sightline_session::statement::table::typed;
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
+use sightline_storage::snapshot::TenantSnapshot;
 use sightline_storage::table::Deletes;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 
-use crate::key::{Key, format_values};
-use crate::mentions::{Mentions, list_text_tables};
+use crate::findings::Findings;
+use crate::key::Key;
+use crate::mentions::Mentions;
 use crate::query::{Versions, find_table};
+use crate::records::search_records;
+use crate::results::{REPORT_RUNS, RESPONSES, TASK_RESULTS, find_files, find_responses, list_affected_runs};
 use crate::rows::{add_rows, subtract_rows};
-use crate::scope::{Columns, Scope, name_columns, qualify};
-use crate::search::Search;
+use crate::scope::{Columns, Scope, name_columns};
+use crate::traces::Trace;
 
 /// How often a pass starts again after others have changed its rows.
 pub(crate) const TRIES_MAX: usize = 20;
-/// How often a commit looks again for rows that maintenance has moved.
+/// How often a commit looks again for rows that maintenance has moved, and for records that have changed.
 const MOVES_MAX: usize = 8;
 
 /// What a pass does to one table.
@@ -74,57 +79,99 @@ pub(crate) struct Pass {
     ctx: Arc<QueryContext>,
     pub(crate) effects: Vec<Effect>,
     pub(crate) ops: Vec<Op>,
+    /// To be stored once the erasure has committed.
+    pub(crate) traces: Vec<Trace>,
+    mentions: Option<Mentions>,
+    removes_task_results: bool,
     written_parts: Vec<OrphanPartsGuard>,
     memory: Vec<MemoryReservation>,
 }
 
 impl Pass {
-    pub(crate) async fn plan(ctx: &Arc<QueryContext>, scope: &Scope, keys: &[Key]) -> Result<Pass> {
-        let mut pass = Pass {
+    /// One that does nothing yet.
+    pub(crate) fn new(ctx: &Arc<QueryContext>) -> Pass {
+        Pass {
             ctx: ctx.clone(),
             effects: Vec::new(),
             ops: Vec::new(),
+            traces: Vec::new(),
+            mentions: None,
+            removes_task_results: false,
             written_parts: Vec::new(),
             memory: Vec::new(),
-        };
-        let (mut search, mut changes) = (Search::run(ctx, scope, keys).await?, BTreeMap::<TableId, Change>::new());
-        let mut nulled = Vec::new();
-        for (table, rows) in &search.found {
+        }
+    }
+
+    pub(crate) async fn plan(ctx: &Arc<QueryContext>, scope: &Scope, keys: &[Key]) -> Result<Pass> {
+        let (mut pass, findings) = (Pass::new(ctx), Box::pin(Findings::collect(ctx, scope, keys)).await?);
+        let (mut changes, mut nulled) = (BTreeMap::<TableId, Change>::new(), Vec::new());
+        for (table, rows) in &findings.reached {
             let change = changes.entry(*table).or_default();
             match scope.nulled.get(table) {
-                Some(columns) => nulled.push((*table, rows.clone(), columns)),
+                Some(columns) => nulled.push((*table, rows, columns)),
                 None => change.deleted = rows.clone(),
             }
         }
-        for link in &scope.links {
-            if let Some(columns) = &link.cleared {
-                nulled.push((link.table, Box::pin(search.follow_link(link)).await?, columns));
-            }
-        }
-        let mentions = Mentions::new(ctx, scope, keys, &search.found[&scope.root.id]).await?;
-        for table in list_text_tables(&ctx.snapshot.catalog) {
-            let rows = mentions.find_rows(ctx, &table).await?;
-            if !rows.is_empty() {
-                add_rows(&mut changes.entry(table.id).or_default().deleted, &rows);
-            }
+        nulled.extend(findings.referring.iter().map(|(table, rows, columns)| (*table, rows, columns)));
+        for (table, rows) in &findings.mentioned {
+            add_rows(&mut changes.entry(*table).or_default().deleted, rows);
         }
         // Last, when all deletions are known: a row that is deleted must not come back as a copy with NULLs.
         for (table, rows, columns) in nulled {
             let change = changes.entry(table).or_default();
             change
-                .add_nulled(select_filled(ctx, table, &subtract_rows(&rows, &change.deleted), columns).await?, columns);
+                .add_nulled(select_filled(ctx, table, &subtract_rows(rows, &change.deleted), columns).await?, columns);
         }
         for (table, change) in &changes {
             Box::pin(pass.change_table(scope, *table, change)).await?;
         }
-        Box::pin(pass.remove_messages(scope, &search.found)).await?;
-        let queued = mentions.clean_outbox(&ctx.snapshot)?;
-        if !queued.is_empty() {
-            let (name, rows) = ("sys.notifications (queued)".to_owned(), queued.len() as u64);
-            pass.effects.push(Effect { name, action: "delete", rows, versions: 0 });
-            pass.ops.extend(queued);
+        for campaign in &scope.objects {
+            let keys = Box::pin(findings.list_enrolled(ctx, campaign)).await?;
+            if !keys.is_empty() {
+                pass.ops.extend(erase_messages(&ctx.snapshot, campaign.id, &keys)?);
+            }
         }
-        Ok(pass)
+        for found in search_records(&ctx.snapshot, &findings.mentions)? {
+            pass.report(found.name, found.action, found.values.len() as u64);
+        }
+        let (responses, replacements) = Box::pin(find_responses(ctx, &findings.mentions)).await?;
+        pass.report(RESPONSES, "set null", responses.rows());
+        pass.delete_rows(RESPONSES_TABLE, responses).await?;
+        pass.ops.extend(replacements);
+        Ok(Pass { traces: findings.traces, mentions: Some(findings.mentions), ..pass })
+    }
+
+    /// Adds the stored results that may have rows of the scope. It needs no key.
+    pub(crate) async fn remove_results(&mut self, scope: &Scope) -> Result<()> {
+        let runs = list_affected_runs(&self.ctx, scope).await?;
+        self.remove_files(&runs).await?;
+        self.report(TASK_RESULTS, "delete", erase_results(&self.ctx.snapshot)?.0);
+        self.removes_task_results = true;
+        Ok(())
+    }
+
+    /// Adds the files of these runs of reports.
+    pub(crate) async fn remove_files(&mut self, runs: &[String]) -> Result<()> {
+        for (table, rows) in find_files(&self.ctx, runs).await? {
+            self.delete_rows(table, rows).await?;
+        }
+        self.report(REPORT_RUNS, "delete", runs.len() as u64);
+        Ok(())
+    }
+
+    fn report(&mut self, name: &str, action: &'static str, rows: u64) {
+        self.effects.extend((rows > 0).then(|| Effect { name: name.to_owned(), action, rows, versions: 0 }));
+    }
+
+    /// Erases current rows of an internal table.
+    async fn delete_rows(&mut self, table: TableId, rows: Deletes) -> Result<()> {
+        if !rows.is_empty() {
+            let (ctx, engine) = (&self.ctx, &self.ctx.database.engine);
+            self.ops
+                .extend(engine.plan_erasure(&ctx.snapshot, find_table(ctx, table)?, &rows).await?.map(|(_, op)| op));
+            self.ops.push(Op::Delete { table, rows });
+        }
+        Ok(())
     }
 
     async fn change_table(&mut self, scope: &Scope, id: TableId, change: &Change) -> Result<()> {
@@ -141,13 +188,12 @@ impl Pass {
         // These two only choose the lines of the result, which names a table even if it has no such row.
         let deletes = !scope.nulled.contains_key(&id) && (scope.tables.contains(&id) || !change.deleted.is_empty());
         let clears = !deletes || scope.links.iter().any(|link| link.table == id && link.cleared.is_some());
-        let label = scope.labels.get(&id);
         for (action, rows, is_listed) in [("delete", &change.deleted, deletes), ("set null", &nulled, clears)] {
             let current = subtract_rows(rows, &deleted_earlier);
             // The count omits what an earlier pass has erased, so a repeated pass reports only what is new.
             let (count, erasure) = ctx.database.engine.plan_erasure(&ctx.snapshot, table, rows).await?.unzip();
-            if is_listed && (label.is_none() || erasure.is_some()) {
-                let name = label.cloned().unwrap_or_else(|| qualify(catalog, table.def.schema, &table.def.name));
+            if is_listed && (!scope.labels.contains_key(&id) || erasure.is_some()) {
+                let name = scope.name_table(catalog, &table.def);
                 let versions = count.unwrap_or_default().saturating_sub(current.rows());
                 self.effects.push(Effect { name, action, rows: current.rows(), versions });
             }
@@ -176,43 +222,53 @@ impl Pass {
         Ok(())
     }
 
-    async fn remove_messages(&mut self, scope: &Scope, found: &BTreeMap<TableId, Deletes>) -> Result<()> {
-        for campaign in &scope.objects {
-            let Some(table) = ENROLMENTS.find(&self.ctx.snapshot.catalog, campaign) else { continue };
-            let Some(rows) = found.get(&table.id).filter(|rows| !rows.is_empty()) else { continue };
-            let versions = Versions::new(&self.ctx, table.id, Some(rows))?;
-            let ((columns, mut rows), mut keys) = (versions.select("DISTINCT t.entity_key", "").await?, HashSet::new());
-            while let Some(batch) = rows.try_next().await? {
-                keys.extend(format_values(batch.column(0), &columns[0].ty)?.into_iter().flatten());
-            }
-            self.ops.extend(erase_messages(&self.ctx.snapshot, campaign.id, &keys)?);
+    /// The changes to records, for the newest state.
+    fn change_records(&self, now: &TenantSnapshot) -> Result<Vec<Op>> {
+        let found = self.mentions.as_ref().map(|mentions| search_records(now, mentions)).transpose()?;
+        let mut ops = Vec::from_iter(found.into_iter().flatten().flat_map(|found| found.ops));
+        if self.removes_task_results {
+            ops.extend(erase_results(now)?.1);
         }
-        Ok(())
+        // A command can write a record only once. The next pass finds what is left.
+        let read_key = |op: &Op| if let Op::PutRecord(change) = op { Some(change.key.clone()) } else { None };
+        let mut written = BTreeSet::from_iter(self.ops.iter().filter_map(read_key));
+        ops.retain(|op| read_key(op).is_none_or(|key| written.insert(key)));
+        Ok(ops)
     }
 
     /// Proposes the operations as one command. Returns false if others have changed its rows or records.
-    pub(crate) async fn commit(self, tenure: &Tenure) -> Result<bool> {
-        let Pass { ctx, mut ops, written_parts, memory: _memory, .. } = self;
+    pub(crate) async fn commit(mut self, tenure: &Tenure) -> Result<bool> {
+        let ctx = self.ctx.clone();
         let (engine, mut before) = (&ctx.database.engine, ctx.snapshot.clone());
         // From here on the command may be in the log, even if this future is dropped.
-        written_parts.into_iter().for_each(OrphanPartsGuard::claim);
+        self.written_parts.drain(..).for_each(OrphanPartsGuard::claim);
         for _ in 0..MOVES_MAX {
-            let command = Command::new(Some(before.tenant), engine.clock().now_us(), ctx.snapshot.index, ops.clone());
+            let now = engine.snapshot(before.tenant)?;
+            let records = self.change_records(&now)?;
+            let (has_records, redefines) =
+                (!records.is_empty(), records.iter().any(|op| matches!(op, Op::PutObject(_))));
+            if self.ops.is_empty() && !has_records {
+                return Ok(true);
+            }
+            let ops = [self.ops.clone(), records].concat();
+            let mut command = Command::new(Some(before.tenant), engine.clock().now_us(), ctx.snapshot.index, ops);
+            command.catalog_version = redefines.then_some(now.catalog.version);
             match engine.propose(command.within(Some(tenure))).await {
                 Ok(Outcome::Applied(_)) => return Ok(true),
+                Ok(Outcome::Stale) if has_records => continue,
                 Ok(Outcome::Conflict | Outcome::Stale) => break,
                 Ok(Outcome::Moved) => {}
                 Err(error) => {
                     // Dropping a guard deletes the new parts. After any error but a refusal the command may still
                     // apply, and then needs them.
-                    drop(error.is_refusal().then(|| OrphanPartsGuard::new(engine, &ops)));
+                    drop(error.is_refusal().then(|| OrphanPartsGuard::new(engine, &self.ops)));
                     return Err(error);
                 }
             }
             let now = engine.snapshot(before.tenant)?;
             // Only deletes name rows by their place. The records of erased rows use `_row` numbers, which a flush or
             // compaction preserves.
-            for op in &mut ops {
+            for op in &mut self.ops {
                 if let Op::Delete { table, rows } = op
                     && let Some(moved) = engine.find_again(&before, &now, *table, rows).await?
                 {
@@ -221,7 +277,7 @@ impl Pass {
             }
             before = now;
         }
-        drop(OrphanPartsGuard::new(engine, &ops));
+        drop(OrphanPartsGuard::new(engine, &self.ops));
         Ok(false)
     }
 }

@@ -64,12 +64,17 @@ impl Terms {
         self.write_groups(boundary, |value, around| format!("{}{value}{}", around.write_start(), around.write_end()))
     }
 
-    /// Matches `"name": 42` of JSON, also inside a string, and `name=42i` of line protocol.
+    /// Matches a value that is a whole cell of CSV, or of a JSON array.
+    pub(crate) fn write_cell(&self) -> Option<String> {
+        self.write_groups(Boundary::Word, |value, _| format!(r#"(?:^|[\[,\n]) ?"?{value}"?(?:$|[\],\r\n])"#))
+    }
+
+    /// Matches `"name": 42` of JSON, also inside a string, `name=42i` of line protocol and `name = '42'` of SQL.
     pub(crate) fn write_pair(&self, names: &BTreeSet<String>) -> Option<String> {
         let name =
             Terms::new(names, |_| false).write_groups(Boundary::Word, |name, before| before.write_start() + name)?;
         let value = self.write_groups(Boundary::Word, |value, after| format!("{value}[iu]?{}", after.write_end()))?;
-        Some(format!(r#"{name}\\?"?\s*[:=]\s*\\?"?{value}"#))
+        Some(format!(r#"{name}\\?"?\s*[:=]\s*\\?["']?{value}"#))
     }
 
     fn write_groups(&self, boundary: Boundary, write: impl Fn(&str, Boundary) -> String) -> Option<String> {
@@ -78,6 +83,13 @@ impl Terms {
             groups.filter_map(|(terms, boundary)| Some(write(&write_choice(terms)?, boundary))),
         ))
     }
+}
+
+/// As [`Terms::write_pair`], for any value. The first group captures one in quotes, and the second any other.
+pub(crate) fn write_named_value(name: &str) -> String {
+    let start = if name.is_ascii() { Boundary::Ascii } else { Boundary::Word }.write_start();
+    let value = r#"(?-u:\\?["']([^"'\\]*)|([^\s,;"'\\}\]]+))"#;
+    format!(r#"{start}{}\\?"? *[:=] *{value}"#, regex::escape(name))
 }
 
 /// Matches a whole JSON string with `\u` escapes, which many encoders write by default.

@@ -77,6 +77,10 @@ pub(crate) async fn purge_tenant(database: &Database, tenure: &Tenure, tenant: T
         // A removal in progress still needs the erased rows, to find those that refer to them.
         let _turn = Activity::of(database).take_turn(tenant).await;
         let snapshot = engine.snapshot(tenant)?;
+        // So does one that a crash has interrupted, and which has not got its turn yet. The next poll tries again.
+        if !list_pending(&snapshot, |progress| progress.stage == Stage::Removing && !progress.is_searched)?.is_empty() {
+            return Ok(());
+        }
         // Both lists come from one snapshot, so the rows of each erasure that is marked as purged below are covered.
         let tables = snapshot.records.objects(RecordKind::Purge).filter(|table| *table != ObjectId(0));
         let erased = tables.flat_map(|table| snapshot.records.of(RecordKind::Purge, table)).map(|(key, _)| key.clone());

@@ -1,5 +1,6 @@
 //! Queries over the stored versions of rows. No privilege, policy or mask applies to them.
 
+use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
 use arrow::array::RecordBatch;
@@ -14,6 +15,7 @@ use sightline_context::resolve::target_name;
 use sightline_context::table_columns::of_columns;
 use sightline_context::transient_relation::TransientRelation;
 use sightline_scan::{Place, Places};
+use sightline_storage::catalog::ColumnDef;
 use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_storage::table::Deletes;
 use sightline_syntax::parser;
@@ -21,7 +23,7 @@ use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::{given_name, ident};
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
-use sightline_types::ids::TableId;
+use sightline_types::ids::{ColumnId, TableId};
 use sightline_types::sql_type::SqlType;
 
 use crate::key::{Key, KeyType, format_values};
@@ -34,9 +36,13 @@ pub(crate) type Values = Arc<TransientRelation>;
 
 /// The tenant's newest state, for a caller who has checked the privileges.
 pub(crate) fn renew_context(ctx: &QueryContext) -> Result<Arc<QueryContext>> {
+    Ok(lift_restrictions(ctx, ctx.database.engine.snapshot(ctx.identity.tenant)?))
+}
+
+/// A context for a state, in which the queries of this crate see everything.
+pub(crate) fn lift_restrictions(ctx: &QueryContext, snapshot: Arc<TenantSnapshot>) -> Arc<QueryContext> {
     let identity = Identity { superuser: true, ..ctx.identity.clone() };
-    let ctx = ctx.with_snapshot(ctx.database.engine.snapshot(identity.tenant)?, None);
-    Ok(Arc::new(QueryContext { identity, ..ctx }))
+    Arc::new(QueryContext { identity, ..ctx.with_snapshot(snapshot, None) })
 }
 
 pub(crate) fn find_table(ctx: &QueryContext, table: TableId) -> Result<&Arc<TableSnapshot>> {
@@ -58,6 +64,11 @@ impl Versions {
         Ok(Versions { ctx: Arc::new(ctx.with_snapshot(Arc::new(snapshot), None)), table })
     }
 
+    /// Those that are not deleted.
+    pub(crate) fn of_current(ctx: &Arc<QueryContext>, table: TableId) -> Result<Versions> {
+        Ok(Versions { ctx: ctx.clone(), table: find_table(ctx, table)?.clone() })
+    }
+
     /// Lets queries read these values. [`name_values`] numbers them in the order of the calls.
     pub(crate) fn with_values(self, values: &Values) -> Versions {
         Versions { ctx: self.ctx.with_given(values.clone()).0, ..self }
@@ -66,6 +77,25 @@ impl Versions {
     /// Runs `SELECT items FROM t rest`.
     pub(crate) async fn select(&self, items: &str, rest: &str) -> Result<(Arc<[Column]>, RowStream)> {
         start_query(&self.ctx, &self.write_query(items, rest)).await
+    }
+
+    /// Returns each row of `SELECT items FROM t` as one `jsonb`.
+    pub(crate) async fn select_objects(&self, items: &str) -> Result<RowStream> {
+        // No column has this name, which it would hide.
+        let row = ident("\u{2}row");
+        let sql = format!("SELECT pg_catalog.to_jsonb({row}) FROM ({}) AS {row}", self.write_query(items, ""));
+        Ok(start_query(&self.ctx, &sql).await?.1)
+    }
+
+    /// The rows of `SELECT items FROM t rest` as texts. There must be few.
+    pub(crate) async fn read_texts(&self, items: &str, rest: &str) -> Result<Vec<Vec<Option<String>>>> {
+        let ((columns, mut rows), mut all) = (self.select(items, rest).await?, Vec::new());
+        while let Some(batch) = rows.try_next().await? {
+            let texts = batch.columns().iter().zip(columns.iter()).map(|(values, c)| format_values(values, &c.ty));
+            let mut texts = texts.collect::<Result<Vec<_>>>()?;
+            all.extend((0..batch.num_rows()).map(|row| texts.iter_mut().map(|texts| texts[row].take()).collect()));
+        }
+        Ok(all)
     }
 
     pub(crate) fn write_query(&self, items: &str, rest: &str) -> String {
@@ -129,14 +159,45 @@ pub(crate) async fn find_matches(
     Versions::new(ctx, table, None)?.with_values(values).find_rows(&rest).await
 }
 
-pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyType]) -> Result<Values> {
-    let columns = Vec::from_iter((0..types.len()).map(|place| (format!("c{place}"), SqlType::Text)));
-    let rows = keys.iter().map(|key| key.iter().map(Value::from).collect()).collect();
+/// Those of the keys that a current row has in these columns.
+pub(crate) async fn select_present(
+    ctx: &Arc<QueryContext>,
+    table: TableId,
+    columns: &[ColumnId],
+    keys: &HashSet<&Key>,
+) -> Result<HashSet<Key>> {
+    let Some(stored) = ctx.snapshot.tables.get(&table).filter(|stored| stored.rows() > 0 && !keys.is_empty()) else {
+        return Ok(HashSet::new());
+    };
+    let compare = |(place, column): (usize, &ColumnDef)| match (ident(&column.name), column.ty.base()) {
+        (name, ty) if let Some(ty) = KeyType::of(ty) => format!("t.{name} = k.c{place}::{}", ty.name()),
+        (name, SqlType::Enum(_) | SqlType::Composite(_)) => format!("t.{name}::text = k.c{place}"),
+        (name, ty) => format!("t.{name} = k.c{place}::{ty}"),
+    };
+    let pairs = Vec::from_iter(columns.iter().filter_map(|id| stored.def.column_by_id(*id)).enumerate().map(compare));
+    let (ctx, name) = ctx.with_given(hold_texts(keys.iter().copied(), columns.len())?);
+    let rest = format!("JOIN {} AS k ON {}", ident(&name), pairs.join(" AND "));
+    let rows = Versions::of_current(&ctx, table)?.read_texts("DISTINCT k.*", &rest).await?;
+    Ok(rows.into_iter().map(|row| row.into_iter().flatten().collect()).collect())
+}
+
+fn hold_texts<'a>(keys: impl Iterator<Item = &'a Key>, width: usize) -> Result<Values> {
+    let columns = Vec::from_iter((0..width).map(|place| (format!("c{place}"), SqlType::Text)));
+    let rows = keys.map(|key| key.iter().map(Value::from).collect()).collect();
     let rows = batch(columns.iter().map(|(name, ty)| (name.as_str(), ty)), rows)?;
-    let texts = TransientRelation::new(of_columns("keys", columns)?, vec![rows], None)?;
+    Ok(Arc::new(TransientRelation::new(of_columns("keys", columns)?, vec![rows], None)?))
+}
+
+pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyType]) -> Result<Values> {
+    let (ctx, name) = ctx.with_given(hold_texts(keys.iter(), types.len())?);
     let items = Vec::from_iter(types.iter().enumerate().map(|(place, ty)| format!("k.c{place}::{}", ty.name())));
-    let sql = format!("SELECT {} FROM {} AS k", number_items(&items), name_values(0));
-    collect_values(&ctx.with_given(Arc::new(texts)).0, &sql).await
+    collect_values(&ctx, &format!("SELECT {} FROM {} AS k", number_items(&items), ident(&name))).await
+}
+
+/// The stored versions of a table's rows that have one of these texts in a column.
+pub(crate) async fn find_texts(ctx: &QueryContext, table: TableId, column: &str, texts: &[String]) -> Result<Deletes> {
+    let keys = Vec::from_iter(BTreeSet::from_iter(texts).into_iter().map(|text| vec![text.clone()]));
+    find_matches(ctx, table, &[format!("t.{}", ident(column))], &hold_texts(keys.iter(), 1)?).await
 }
 
 async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {

@@ -38,7 +38,7 @@ pub(crate) fn import_ledgers(snapshot: &TenantSnapshot, ledgers: &[LedgerCopy]) 
     if let Some((mut header, ledger)) = newest {
         // Rules are only appended, so those beyond the known ones are newer than the state, and may name tables that it
         // lacks.
-        header.rules.iter_mut().skip(known.rules.len()).for_each(|rules| rules.adapt_to(&snapshot.catalog));
+        header.rules.iter_mut().skip(known.rules.len()).for_each(|rules| rules.adapt_to(&snapshot.catalog, true));
         ops.push(header.put(snapshot));
         for (name, entry) in ledger.iter().filter(|(name, _)| !name.is_empty()) {
             let entry: Entry = decode_value(entry.as_bytes())?;
@@ -51,11 +51,40 @@ pub(crate) fn import_ledgers(snapshot: &TenantSnapshot, ledgers: &[LedgerCopy]) 
     }
     // The backup may also have caught an erasure between its first command and the end of its sweep.
     if !ops.is_empty() || !list_pending(snapshot, |progress| progress.stage == Stage::Removing)?.is_empty() {
-        ops.push(Op::PutRecord(
-            snapshot.records.change(RecordKey::of_restored_erasures(), Some(Bytes::from_static(b"{}"))),
-        ));
+        ops.push(close_tenant(snapshot));
     }
     Ok(ops)
+}
+
+/// Adds the entries of a tenant that was restored from the same backup and took the original's place. Its ledger and the
+/// state's have grown apart, so ids mean nothing, and each entry that the state lacks gets a new one.
+pub(crate) fn import_later_ledger(snapshot: &TenantSnapshot, ledger: &LedgerCopy) -> Result<Vec<Op>> {
+    let Some(later) = ledger.get("") else { return Ok(Vec::new()) };
+    let later: Header = decode_value(later.as_bytes())?;
+    let (mut header, mut missing) = (Header::find(snapshot)?.map_or_else(Header::generate, Ok)?, Vec::new());
+    for (name, entry) in ledger.iter().filter(|(name, _)| !name.is_empty()) {
+        let entry: Entry = decode_value(entry.as_bytes())?;
+        if Entry::find(snapshot, name)?.is_none_or(|known| known.requested_at < entry.requested_at) {
+            missing.push((name, entry));
+        }
+    }
+    missing.sort_by_key(|(_, entry)| entry.id);
+    let mut ops = Vec::new();
+    for (name, entry) in missing {
+        let mut rules = later.get_rules(entry.rules)?.clone();
+        rules.adapt_to(&snapshot.catalog, false);
+        let rules = header.adopt_rules(rules, &later);
+        header.last_id += 1;
+        ops.extend(Entry { id: header.last_id, rules, ..entry }.start(snapshot, name));
+    }
+    if !ops.is_empty() {
+        ops.extend([header.put(snapshot), close_tenant(snapshot)]);
+    }
+    Ok(ops)
+}
+
+fn close_tenant(snapshot: &TenantSnapshot) -> Op {
+    Op::PutRecord(snapshot.records.change(RecordKey::of_restored_erasures(), Some(Bytes::from_static(b"{}"))))
 }
 
 /// Returns the number of erasures to repeat, and the names of their entities that do not exist.

@@ -22,6 +22,9 @@ pub(crate) struct Rules {
     pub(crate) key: Vec<u16>,
     /// Stands for `table` and `key` in the HMACs, since a restore can change those.
     pub(crate) domain: usize,
+    /// The key of the HMACs, if the entries came from the ledger of another tenant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) secret: Option<[u8; 32]>,
     /// The columns of `table` whose values identify an entity in free text.
     pub(crate) contacts: BTreeSet<u16>,
     pub(crate) references: Vec<Reference>,

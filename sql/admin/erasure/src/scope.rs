@@ -11,14 +11,16 @@ use sightline_lifecycle::erasure::PersonalData;
 use sightline_lifecycle::hidden_table::HiddenTable;
 use sightline_lifecycle::kind::find_handler;
 use sightline_segments::entity::CONSENT_LOG;
+use sightline_session::session::subscribed::SUBSCRIBED_KIND;
 use sightline_storage::catalog::{ObjectDef, TableDef, TenantCatalog};
 use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
-use sightline_types::error::Result;
+use sightline_types::error::{Error, Result};
 use sightline_types::ids::{ColumnId, ObjectId, SchemaId, TableId};
+use sightline_types::sql_type::SqlType;
 
 use crate::key::KeyType;
-use crate::rules::{Action, Rules, map_to_root};
+use crate::rules::{Action, Reference, Rules, map_to_root};
 
 pub(crate) type Columns = BTreeSet<ColumnId>;
 
@@ -27,10 +29,20 @@ pub(crate) struct Link {
     pub(crate) table: TableId,
     /// SQL expressions over `table`, which is called `t`.
     pub(crate) values: Vec<String>,
+    /// The columns that they are. Empty unless it is a foreign key.
+    pub(crate) columns: Vec<ColumnId>,
     pub(crate) parent: TableId,
     pub(crate) parent_columns: Vec<ColumnId>,
     /// If set, the rows are not erased but lose these columns.
     pub(crate) cleared: Option<Columns>,
+}
+
+impl Link {
+    fn new(catalog: &TenantCatalog, reference: &Reference, cleared: Option<Columns>) -> Option<Link> {
+        let (table, columns) = (catalog.table(TableId(reference.table))?, convert_ids(&reference.columns));
+        let (parent, parent_columns) = (TableId(reference.parent), convert_ids(&reference.parent_columns));
+        Some(Link { table: table.id, values: name_columns(table, &columns), columns, parent, parent_columns, cleared })
+    }
 }
 
 pub(crate) struct Scope {
@@ -47,8 +59,10 @@ pub(crate) struct Scope {
     pub(crate) labels: BTreeMap<TableId, String>,
     /// The segments and campaigns that are keyed by these tables.
     pub(crate) objects: Vec<Arc<ObjectDef>>,
-    /// The pipelines and expectations on these tables, each with its table.
+    /// The pipelines, subscriptions and expectations on these tables, each with its table.
     pub(crate) writers: Vec<(Arc<ObjectDef>, TableId)>,
+    /// The keys of the entities on these tables, by which consent is given.
+    entity_keys: BTreeSet<(TableId, Vec<ColumnId>)>,
 }
 
 impl Scope {
@@ -63,10 +77,37 @@ impl Scope {
                     let target = Some(catalog.find_root(table)).filter(|table| scope.changes(*table));
                     scope.writers.extend(target.map(|table| (def.clone(), table)));
                 }
-                PersonalData::None | PersonalData::Copied | PersonalData::Refreshed { .. } => {}
+                PersonalData::Subscribes => {
+                    let marks = catalog.definitions.list_subject(SUBSCRIBED_KIND, def.id.0);
+                    let tables = marks.filter_map(|mark| Some(catalog.find_root(TableId(mark.name.parse().ok()?))));
+                    let tables = Vec::from_iter(tables.filter(|table| scope.changes(*table)));
+                    scope.writers.extend(tables.into_iter().map(|table| (def.clone(), table)));
+                }
+                PersonalData::None | PersonalData::Copied | PersonalData::Rendered | PersonalData::Refreshed { .. } => {
+                }
             }
         }
         Ok(Some(scope))
+    }
+
+    /// The scope of an export. It also has the rows that an erasure finds and leaves as they are.
+    pub(crate) fn widen(self, catalog: &TenantCatalog) -> Result<Scope> {
+        let (mut rules, mut tables) = (self.rules, Vec::from_iter(self.tables.iter().map(|table| table.0)));
+        while let Some(kept) = rules.references.iter_mut().find(|reference| reference.action == Action::Keep) {
+            // In a table that is reached by another way, such rows are somebody else's.
+            kept.action = match tables.contains(&kept.table) {
+                true => Action::Clear(kept.columns.iter().copied().collect()),
+                false => Action::Follow,
+            };
+            (rules, tables) = rules.complete(catalog)?;
+        }
+        let mut scope = Scope::new(catalog, &rules)?.ok_or_else(|| Error::internal("a scope has lost its entity"))?;
+        scope.links.retain(|link| link.cleared.is_none());
+        for reference in scope.rules.references.iter().filter(|reference| reference.action != Action::Follow) {
+            let columns = Columns::from_iter(convert_ids(&reference.columns));
+            scope.links.extend(Link::new(catalog, reference, Some(columns)));
+        }
+        Ok(scope)
     }
 
     /// As [`new`](Scope::new), without the objects.
@@ -93,6 +134,7 @@ impl Scope {
             labels: BTreeMap::new(),
             objects: Vec::new(),
             writers: Vec::new(),
+            entity_keys: BTreeSet::new(),
             rules,
         };
         scope.links = scope.list_foreign_keys(catalog);
@@ -108,21 +150,15 @@ impl Scope {
                 Action::Keep => return None,
                 Action::Clear(ids) => {
                     // A reference stays valid if its target survives with the referenced columns intact.
-                    let is_lost = self
-                        .nulled
-                        .get(&parent)
-                        .is_none_or(|nulled| parent_columns.iter().any(|id| nulled.contains(id)));
+                    let is_lost = self.loses(parent, &parent_columns);
                     let nullable = table.columns.iter().filter(|c| is_lost && !c.not_null && ids.contains(&c.id.0));
-                    // In a table that is erased by another way, the marked columns of these rows describe somebody
-                    // else.
-                    let marked = self.nulled.get(&table.id).filter(|_| !self.tables.contains(&table.id));
+                    let marked = self.find_marked(table.id);
                     let cleared =
                         Columns::from_iter(nullable.map(|c| c.id).chain(marked.into_iter().flatten().copied()));
                     Some(Some(cleared).filter(|cleared| !cleared.is_empty())?)
                 }
             };
-            let values = name_columns(table, &convert_ids(&reference.columns));
-            Some(Link { table: table.id, values, parent, parent_columns, cleared })
+            Link::new(catalog, reference, cleared)
         });
         links.collect()
     }
@@ -146,7 +182,8 @@ impl Scope {
             (false, [column]) if let Some(ty) = KeyType::of(&column.ty) => {
                 let values = vec![format!("t.entity_key::{}", ty.name())];
                 let find = |table: &HiddenTable| Some((table.find(catalog, def)?.id, Some(table.noun), values.clone()));
-                HiddenTable::list(def).filter_map(find).collect()
+                let is_keyed = |table: &&HiddenTable| table.columns.iter().any(|(name, _)| *name == "entity_key");
+                HiddenTable::list(def).filter(is_keyed).filter_map(find).collect()
             }
             _ => return Ok(()),
         };
@@ -154,9 +191,11 @@ impl Scope {
         for (table, label, values) in keyed {
             self.labels
                 .extend(label.map(|label| (table, format!("{} ({label})", qualify(catalog, def.schema, &def.name)))));
-            self.links.push(Link { table, values, parent, parent_columns: parent_columns.clone(), cleared: None });
+            let (columns, parent_columns) = (Vec::new(), parent_columns.clone());
+            self.links.push(Link { table, values, columns, parent, parent_columns, cleared: None });
             self.tables.push(table);
         }
+        self.entity_keys.extend((!has_members).then_some((parent, parent_columns)));
         // An entry of the consent log only loses its key, since the log's length numbers the next entry.
         match CONSENT_LOG.find(catalog, def) {
             Some(log) => drop(self.nulled.insert(log.id, log.column("entity_key").iter().map(|c| c.id).collect())),
@@ -169,12 +208,56 @@ impl Scope {
         self.tables.contains(&table) || self.links.iter().any(|link| link.table == table)
     }
 
+    /// Whether the erased rows of a table no longer have their values in these columns.
+    pub(crate) fn loses(&self, table: TableId, columns: &[ColumnId]) -> bool {
+        self.nulled.get(&table).is_none_or(|nulled| columns.iter().any(|id| nulled.contains(id)))
+    }
+
+    /// The marked columns that a row loses together with a cleared reference. In a table that is erased by another way,
+    /// they describe somebody else.
+    pub(crate) fn find_marked(&self, table: TableId) -> Option<&Columns> {
+        self.nulled.get(&table).filter(|_| !self.tables.contains(&table))
+    }
+
+    /// Where these columns have the entity's key, if they do.
+    pub(crate) fn locate_key(&self, table: TableId, columns: &[ColumnId]) -> Option<Vec<usize>> {
+        let places = self.key.iter().map(|id| columns.iter().position(|other| other == id));
+        places.collect::<Option<_>>().filter(|_| table == self.root.id)
+    }
+
+    /// The primary key of a table whose erased rows may arrive again without their reference.
+    pub(crate) fn find_identity(&self, table: &TableDef) -> Option<Vec<ColumnId>> {
+        let own = self.key.iter().filter(|_| table.id == self.root.id);
+        let links = self.links.iter().filter(|link| link.table == table.id && link.cleared.is_none());
+        let mut references = links.flat_map(|link| &link.columns).chain(own);
+        let may_lose = self.nulled.contains_key(&table.id)
+            || references.any(|id| table.column_by_id(*id).is_some_and(|column| !column.not_null));
+        let key = table.primary_key()?.key_columns()?;
+        (may_lose && self.changes(table.id) && self.locate_key(table.id, &key).is_none()).then_some(key)
+    }
+
+    /// The columns, other than the entity's key, by which something that comes later can be told to be erased.
+    pub(crate) fn list_traced(&self, catalog: &TenantCatalog) -> BTreeSet<(TableId, Vec<ColumnId>)> {
+        let foreign_keys = || self.links.iter().filter(|link| !link.columns.is_empty());
+        let mut traced = self.entity_keys.clone();
+        traced.extend(foreign_keys().map(|link| (link.parent, link.parent_columns.clone())));
+        traced.retain(|(table, columns)| self.locate_key(*table, columns).is_none());
+        let tables = foreign_keys().map(|link| link.table).chain([self.root.id]).filter_map(|id| catalog.table(id));
+        traced.extend(tables.filter_map(|table| Some((table.id, self.find_identity(table)?))));
+        traced
+    }
+
     /// The links whose values are keys of the entity, each with its values in the order of the key.
     pub(crate) fn list_key_links(&self) -> impl Iterator<Item = (&Link, Vec<String>)> {
         self.links.iter().filter(|link| link.parent == self.root.id).filter_map(|link| {
             let find = |id| link.values.get(link.parent_columns.iter().position(|other| other == id)?).cloned();
             Some((link, self.key.iter().map(find).collect::<Option<_>>()?))
         })
+    }
+
+    /// What results call a table.
+    pub(crate) fn name_table(&self, catalog: &TenantCatalog, table: &TableDef) -> String {
+        self.labels.get(&table.id).cloned().unwrap_or_else(|| qualify(catalog, table.schema, &table.name))
     }
 
     pub(crate) fn has_object(&self, id: ObjectId) -> bool {
@@ -213,6 +296,10 @@ pub(crate) fn name_columns<'a>(table: &TableDef, ids: impl IntoIterator<Item = &
         .filter_map(|id| table.column_by_id(*id))
         .map(|column| format!("t.{}", ident(&column.name)))
         .collect()
+}
+
+pub(crate) fn list_types(table: &TableDef, ids: &[ColumnId]) -> Vec<SqlType> {
+    ids.iter().filter_map(|id| Some(table.column_by_id(*id)?.ty.clone())).collect()
 }
 
 /// `schema.name`, without quotes.

@@ -62,12 +62,18 @@ impl<'a> Search<'a> {
 
     /// The versions of rows that refer to those found in the link's parent.
     pub(crate) async fn follow_link(&mut self, link: &Link) -> Result<Deletes> {
-        let name = (link.parent, link.parent_columns.clone());
+        let values = self.list_owned(link.parent, &link.parent_columns).await?;
+        find_matches(self.ctx, link.table, &link.values, &values).await
+    }
+
+    /// The owned values of these columns in the rows that were found.
+    pub(crate) async fn list_owned(&mut self, table: TableId, columns: &[ColumnId]) -> Result<Values> {
+        let name = (table, columns.to_vec());
         if !self.owned.contains_key(&name) {
-            let values = self.list_referenced(link.parent, &link.parent_columns).await?;
+            let values = self.list_referenced(table, columns).await?;
             self.owned.insert(name.clone(), values);
         }
-        find_matches(self.ctx, link.table, &link.values, &self.owned[&name]).await
+        Ok(self.owned[&name].clone())
     }
 
     async fn list_referenced(&self, table: TableId, columns: &[ColumnId]) -> Result<Values> {
@@ -88,7 +94,12 @@ impl<'a> Search<'a> {
 
     /// The values of these columns in the rows, except those that a current row of somebody else has, such as the
     /// number of an order that was transferred. Also returns all versions with these values.
-    async fn find_owned(&self, table: TableId, columns: &[ColumnId], rows: &Deletes) -> Result<(Values, Deletes)> {
+    pub(crate) async fn find_owned(
+        &self,
+        table: TableId,
+        columns: &[ColumnId],
+        rows: &Deletes,
+    ) -> Result<(Values, Deletes)> {
         let stored = find_table(self.ctx, table)?;
         let items = name_columns(&stored.def, columns);
         let versions = Versions::new(self.ctx, table, Some(rows))?;

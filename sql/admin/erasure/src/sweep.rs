@@ -1,17 +1,18 @@
 //! Completes the removal after its first command, or after a restore or crash without one. The caller holds the
 //! tenant's turn.
 //!
-//! Pipelines, refreshes and campaigns can have read a row before that command and commit after it. So each round does
+//! Loads, refreshes and campaigns can have read a row before that command and commit after it. So each round does
 //! this:
 //!
 //! 1. It rewrites the records that those writers commit by compare-and-swap. One that started earlier now fails, and
 //!    starts again from a newer snapshot.
-//! 2. It cleans the instances of alerts, and runs another pass for what was committed before step 1.
+//! 2. It runs another pass for what was committed before step 1.
 //! 3. It refreshes the materialized views in full.
 //!
 //! One round is enough unless a segment reads one of those views, from which it may have got the key back before the
-//! refresh. Then rounds follow until one finds nothing, up to [`ROUNDS_MAX`]. A last command moves the erasures to
-//! [`Stage::Purging`].
+//! refresh, or the pass has stored [traces](crate::traces) that the writers did not have. Then rounds follow until one finds
+//! nothing, up to [`ROUNDS_MAX`]. Stored results go last, since they may have been made from those views. Then a command
+//! moves the erasures to [`Stage::Purging`].
 //!
 //! The steps commit separately and record no progress, so after a crash or failover the sweep starts over. It does not
 //! stop a user's transaction from inserting the key again.
@@ -36,11 +37,11 @@ use sightline_types::ids::{SUPERUSER, TenantId};
 use crate::derived::{feeds_segments, list_views};
 use crate::key::{Key, read_keys};
 use crate::ledger::{Entry, Header, Pending, Stage, advance_erasures, commit_records, list_pending};
-use crate::mentions::Mentions;
 use crate::pass::{Pass, TRIES_MAX, report_contention};
-use crate::query::{Versions, find_matches, number_items, provide_keys, renew_context};
+use crate::query::{Versions, number_items, renew_context};
 use crate::rules::Rules;
-use crate::scope::{Scope, name_columns};
+use crate::scope::{Scope, list_types, name_columns};
+use crate::traces::store_traces;
 use crate::worker::Activity;
 
 const KEYS_PER_PASS: usize = 1000;
@@ -95,10 +96,10 @@ impl Sweep<'_> {
             drop(snapshot);
             // Before the passes: a writer that commits ahead of this is seen by them, and one that does not fails.
             self.restart_writers(&scope).await?;
-            let mut has_found = false;
+            let (mut has_found, mut has_traced) = (false, false);
             for keys in keys.chunks(KEYS_PER_PASS) {
-                Box::pin(self.clean_alerts(rules, keys)).await?;
-                has_found |= Box::pin(self.remove_rows(rules, keys)).await?;
+                let (has_rows, has_traces) = Box::pin(self.remove_rows(rules, keys)).await?;
+                (has_found, has_traced) = (has_found || has_rows, has_traced || has_traces);
             }
             // The first round refreshes the views even if it finds nothing, since they still have what the first
             // command removed.
@@ -109,16 +110,21 @@ impl Sweep<'_> {
             for view in &views {
                 refreshed = refreshed.and(Box::pin(self.refresh_view(view)).await);
             }
-            refreshed?;
-            if is_last {
+            if refreshed.is_err() {
+                // The view may stay broken for long, and must not hold up the purges of other erasures.
+                advance_erasures(self.database, self.tenure, self.tenant, pending, |p| p.is_searched = true).await?;
+                return refreshed;
+            }
+            if is_last && !has_traced {
                 break;
             }
         }
+        Box::pin(self.remove_results(rules)).await?;
         failpoint::pass("erasure::removed");
         advance_erasures(self.database, self.tenure, self.tenant, pending, |p| p.stage = Stage::Purging).await.map(drop)
     }
 
-    async fn open_session(&self) -> Result<Session> {
+    pub(crate) async fn open_session(&self) -> Result<Session> {
         let settings =
             [("application_name", "erasure"), ("statement_timeout", "0"), ("default_transaction_read_only", "off")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
@@ -128,11 +134,11 @@ impl Sweep<'_> {
 
     /// Raises the versions of the records that each batch, refresh and tick writes by compare-and-swap.
     async fn restart_writers(&self, scope: &Scope) -> Result<()> {
-        let pipelines = scope.writers.iter().filter(|(def, _)| def.kind == ObjectKind::Pipeline);
-        // A pipeline in its first batch has no record yet, so one is created for that batch to conflict with.
-        let pipelines = pipelines.map(|(def, _)| (RecordKey::of_progress(def.id), Some(Bytes::from_static(b"{}"))));
+        let loaders = scope.writers.iter().filter(|(def, _)| def.kind != ObjectKind::Expectation);
+        // A load in its first batch has no record yet, so one is created for that batch to conflict with.
+        let loaders = loaders.map(|(def, _)| (RecordKey::of_progress(def.id), Some(Bytes::from_static(b"{}"))));
         let others = scope.objects.iter().map(|def| (RecordKey::first(RecordKind::State, def.id), None));
-        for (key, initial) in Vec::from_iter(pipelines.chain(others)) {
+        for (key, initial) in BTreeMap::from_iter(loaders.chain(others)) {
             commit_records(self.database, self.tenure, self.tenant, |snapshot| {
                 let value = snapshot.records.get(&key).map(|record| record.value.clone()).or(initial.clone());
                 let value = value.filter(|_| snapshot.catalog.object(key.object).is_some());
@@ -143,31 +149,31 @@ impl Sweep<'_> {
         Ok(())
     }
 
-    /// Kept out of the pass: every evaluation of an alert changes its record, and would make the whole pass start
-    /// again.
-    async fn clean_alerts(&self, rules: &Rules, keys: &[Key]) -> Result<()> {
-        let mut session = self.open_session().await?;
-        let ctx = renew_context(&*session.context()?)?;
-        let has_alerts = ctx.snapshot.catalog.objects.values().any(|def| def.kind == ObjectKind::Alert);
-        let Some(scope) = Scope::new(&ctx.snapshot.catalog, rules)?.filter(|_| has_alerts) else { return Ok(()) };
-        let values = provide_keys(&ctx, keys, &scope.key_types).await?;
-        let rows = find_matches(&ctx, scope.root.id, &name_columns(&scope.root, &scope.key), &values).await?;
-        let mentions = Mentions::new(&ctx, &scope, keys, &rows).await?;
-        commit_records(self.database, self.tenure, self.tenant, |now| mentions.clean_alerts(now)).await.map(drop)
+    /// Returns whether there was something to remove, and whether there were new traces.
+    async fn remove_rows(&self, rules: &Rules, keys: &[Key]) -> Result<(bool, bool)> {
+        let (mut session, mut has_traced) = (self.open_session().await?, false);
+        for _ in 0..TRIES_MAX {
+            let ctx = renew_context(&*session.context()?)?;
+            let Some(scope) = Scope::new(&ctx.snapshot.catalog, rules)? else { return Ok((false, has_traced)) };
+            let pass = Box::pin(Pass::plan(&ctx, &scope, keys)).await?;
+            has_traced |= Box::pin(store_traces(&ctx, self.tenure, &pass.traces)).await?;
+            let has_found = pass.effects.iter().any(|effect| effect.rows + effect.versions > 0);
+            if !has_found || Box::pin(pass.commit(self.tenure)).await? {
+                return Ok((has_found, has_traced));
+            }
+        }
+        Err(report_contention())
     }
 
-    /// Returns whether there was something to remove.
-    async fn remove_rows(&self, rules: &Rules, keys: &[Key]) -> Result<bool> {
+    async fn remove_results(&self, rules: &Rules) -> Result<()> {
         let mut session = self.open_session().await?;
         for _ in 0..TRIES_MAX {
             let ctx = renew_context(&*session.context()?)?;
-            let Some(scope) = Scope::new(&ctx.snapshot.catalog, rules)? else { return Ok(false) };
-            let pass = Box::pin(Pass::plan(&ctx, &scope, keys)).await?;
-            if pass.effects.iter().all(|effect| effect.rows + effect.versions == 0) {
-                return Ok(false);
-            }
+            let Some(scope) = Scope::new(&ctx.snapshot.catalog, rules)? else { return Ok(()) };
+            let mut pass = Pass::new(&ctx);
+            Box::pin(pass.remove_results(&scope)).await?;
             if Box::pin(pass.commit(self.tenure)).await? {
-                return Ok(true);
+                return Ok(());
             }
         }
         Err(report_contention())
@@ -216,12 +222,12 @@ async fn scan_keys(
     is_wanted: &(impl Fn(&Key) -> bool + Sync),
 ) -> Result<Vec<Key>> {
     let (columns, mut rows) = versions.select(&format!("DISTINCT {}", number_items(values)), "").await?;
-    let mut found = Vec::new();
+    let (types, mut found) = (list_types(&scope.root, &scope.key), Vec::new());
     while let Some(batch) = rows.try_next().await? {
         ctx.limits.check()?;
         let columns = Vec::from_iter(batch.columns().iter().zip(columns.iter().map(|column| &column.ty)));
         run_blocking(true, || {
-            read_keys(&columns, &scope.key_types).map(|keys| found.extend(keys.into_iter().flatten().filter(is_wanted)))
+            read_keys(&columns, &types).map(|keys| found.extend(keys.into_iter().flatten().filter(is_wanted)))
         })?;
     }
     Ok(found)

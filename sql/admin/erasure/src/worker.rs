@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use sightline_backup::copy_ledger;
+use sightline_backup::{copy_ledger, copy_to_origins};
 use sightline_context::database::Database;
 use sightline_macros::boxed;
 use sightline_storage::cluster::Tenure;
@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::ledger::{Stage, advance_erasures, list_pending};
 use crate::purge::purge_tenant;
+use crate::results::list_drop_marks;
 use crate::sweep::Sweep;
 
 /// How often the records are checked for work, and the first wait after a failure.
@@ -41,6 +42,7 @@ pub(crate) enum Job {
     Remove,
     Purge,
     CopyLedger,
+    RemoveDroppedReports,
 }
 
 /// The state of erasures on one node.
@@ -126,6 +128,7 @@ fn list_jobs(snapshot: &TenantSnapshot) -> Result<Vec<Job>> {
         (has_stage(Stage::Removing) || is_closed).then_some(Job::Remove),
         (has_stage(Stage::Purging) || has_erased_rows).then_some(Job::Purge),
         pending.iter().any(|(_, progress)| !progress.is_copied).then_some(Job::CopyLedger),
+        (!list_drop_marks(snapshot).is_empty()).then_some(Job::RemoveDroppedReports),
     ];
     Ok(jobs.into_iter().flatten().collect())
 }
@@ -164,10 +167,15 @@ impl Worker {
                 Box::pin(Sweep { database, tenure, tenant: *tenant }.resume_removals()).await
             }
             Job::Purge => Box::pin(purge_tenant(database, tenure, *tenant)).await,
+            Job::RemoveDroppedReports => {
+                Box::pin(Sweep { database, tenure, tenant: *tenant }.remove_dropped_reports()).await
+            }
             Job::CopyLedger => {
                 // Listed before the copy, so that an entry which arrives during it is not marked as copied.
                 let pending = list_pending(&*database.engine.snapshot(*tenant)?, |progress| !progress.is_copied)?;
                 copy_ledger(database, *tenant).await?;
+                // ERASE has reported the locations that fail, unless a crash has interrupted it.
+                drop(copy_to_origins(database, *tenant, false).await?);
                 advance_erasures(database, tenure, *tenant, &pending, |progress| progress.is_copied = true)
                     .await
                     .map(drop)

@@ -95,8 +95,12 @@ pub struct StaticSegmentCommit(pub for<'a> fn(&'a QueryContext, &'a mut Transact
 
 impl ExtensionPoint for StaticSegmentCommit {}
 
-/// Returns operations that record from which columns a query fills a table. It gets the positions of the columns that are filled.
+/// Returns operations that record from which columns a query fills a table. For each column of the query, it gets the position of
+/// the column that is filled, or [`NO_TARGET`].
 pub struct LineageTracer(pub TraceLineage);
+
+/// Stands for a column of an UPDATE's or MERGE's query that fills nothing, such as the place of a row.
+pub const NO_TARGET: usize = usize::MAX;
 
 pub type TraceLineage = fn(&Arc<QueryContext>, &TableDef, &[usize], &ast::Query, &Planned) -> Vec<Op>;
 

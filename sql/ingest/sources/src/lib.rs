@@ -2,7 +2,6 @@
 //! of a source or table, and commits the resulting rows, the dead letters and its position together.
 
 mod files;
-pub mod links;
 mod pipeline;
 mod source;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use arrow::array::{Array, AsArray};
+use arrow::array::{Array, ArrayRef, AsArray, StringArray};
 use arrow::datatypes::{Int64Type, Schema, SchemaRef};
 use futures::TryStreamExt;
 use sightline_connectors::chunk::{Chunk, ChunkBuilder};
@@ -12,10 +12,13 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_foreign::convert::{Converted, build_style, convert_chunk};
+use sightline_lifecycle::erasure::links;
+use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn, hide_error, mark_erased_letters};
 use sightline_lifecycle::runner::{Progress, Task};
 use sightline_session::dead_letters::{self, DeadLetter, Sender};
 use sightline_session::exec::write::{OrphanPartsGuard, TableWriter, Written};
 use sightline_session::session::{PendingWrite, Session};
+use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_types::codec::{Cells, Style};
 use sightline_types::error::{Error, Result, SqlState};
@@ -42,6 +45,7 @@ pub(crate) struct Batch {
 /// Adds rows of text to one table.
 pub(crate) struct Loader {
     writer: TableWriter,
+    table: Arc<TableDef>,
     remote_name: String,
     schema: SchemaRef,
     types: Vec<SqlType>,
@@ -103,6 +107,7 @@ impl Batch {
         let fields = columns.iter().map(|column| column.ty.field(&column.name, true)).collect::<Vec<_>>();
         Ok(Loader {
             writer: TableWriter::new(&ctx, table, subscribed.find_targets(table)?)?,
+            table: table.clone(),
             remote_name: show_remote_name(&subscribed.remote.name),
             schema: Arc::new(Schema::new(fields)),
             types: columns.iter().map(|column| column.ty.clone()).collect(),
@@ -110,8 +115,23 @@ impl Batch {
         })
     }
 
+    async fn find_erased(&mut self, loader: &Loader, columns: &[StringArray]) -> Result<Option<ErasedRows>> {
+        let (fields, ty) = (loader.schema.fields().iter(), &SqlType::Text);
+        let loaded = fields.zip(columns).map(|(field, texts)| LoadedColumn {
+            name: field.name(),
+            values: Arc::new(texts.clone()),
+            ty,
+        });
+        let loaded = Vec::from_iter(loaded);
+        (links::get().erased_rows)(&mut self.session, &loader.table, &loaded).await
+    }
+
     /// Writes the rows that fit the table, and rejects the others.
     pub(crate) async fn load_chunk(&mut self, loader: &mut Loader, mut chunk: Chunk) -> Result<()> {
+        // Before the conversion, so that no dead letter or error has what was erased.
+        if let Some(erased) = self.find_erased(loader, &chunk.columns).await? {
+            chunk = remove_erased(chunk, &erased)?;
+        }
         let Converted { batch, rows, rejects } =
             convert_chunk(&mut chunk, &loader.schema, &loader.types, &loader.style)?;
         let mut rejects = rejects.into_iter().map(|reject| (reject.raw, reject.error)).collect::<Vec<_>>();
@@ -158,7 +178,10 @@ impl Batch {
                 .hint("Add ON ERROR DEAD LETTER INTO and resume, or correct the row at the source and restart."));
         };
         let position = format!("{remote_name} {}", self.origin);
-        let letters = rejects.into_iter().map(|(raw, error)| DeadLetter { position: position.clone(), raw, error });
+        let inputs = Vec::from_iter(rejects.iter().map(|(raw, _)| raw.as_slice()));
+        let erased = mark_erased_letters(&mut self.session, &inputs).await?;
+        let rejects = rejects.into_iter().zip(erased).filter(|(_, is_erased)| !is_erased);
+        let letters = rejects.map(|((raw, error), _)| DeadLetter { position: position.clone(), raw, error });
         let letters = letters.collect::<Vec<_>>();
         let sender = Sender { protocol: "subscription", name: &self.object.def.name, oid: self.object.def.id.0 };
         let stored = dead_letters::store(&mut self.session, TableId(table.oid), &sender, &letters).await?;
@@ -227,14 +250,40 @@ impl Batch {
                 self.load_row(loader, builder, &cells).await?;
             }
         }
-        let mut rejects = Vec::new();
-        for cells in rows.into_iter().flatten() {
+        self.reject_incomplete(loader, Vec::from_iter(rows.into_iter().flatten())).await
+    }
+
+    /// Rejects updates whose stored rows are missing, unless ERASE has removed those.
+    async fn reject_incomplete(&mut self, loader: &Loader, rows: Vec<Vec<Cell>>) -> Result<()> {
+        let read_column = |at: usize| StringArray::from_iter(rows.iter().map(|cells| read_text(&cells[at])));
+        let columns = Vec::from_iter((0..loader.types.len()).map(read_column));
+        let (erased, mut rejects) = (self.find_erased(loader, &columns).await?, Vec::new());
+        for (row, cells) in rows.iter().enumerate() {
             let message = "an update omits a large value, and the table lacks the row that had it";
-            let raw = write_json(&loader.schema, cells.iter().map(read_text));
-            rejects.push((raw, Error::new(SqlState::new("22000"), message)));
+            let error = Error::new(SqlState::new("22000"), message);
+            match &erased {
+                Some(erased) if erased.skipped[row] => {}
+                Some(erased) if erased.has_row(row) => rejects.push((Vec::new(), hide_error(&error))),
+                _ => rejects.push((write_json(&loader.schema, cells.iter().map(read_text)), error)),
+            }
         }
         self.reject(&loader.remote_name, rejects).await
     }
+}
+
+/// The rows of a copy have no raw form, so only their columns can hold what was erased.
+fn remove_erased(chunk: Chunk, erased: &ErasedRows) -> Result<Chunk> {
+    let remove = |(at, texts): (usize, StringArray)| {
+        let texts: ArrayRef = Arc::new(texts);
+        Ok(erased.drop_skipped(&erased.clear_column(at, &texts)?)?.as_string().clone())
+    };
+    Ok(Chunk {
+        columns: chunk.columns.into_iter().enumerate().map(remove).collect::<Result<_>>()?,
+        origins: erased.drop_skipped(&chunk.origins)?.as_string().clone(),
+        raw: erased.drop_skipped(&chunk.raw)?.as_binary().clone(),
+        deleted: erased.drop_skipped(&chunk.deleted)?.as_boolean().clone(),
+        rejects: chunk.rejects,
+    })
 }
 
 fn has_rows(ctx: &QueryContext, subscribed: &Subscribed) -> bool {

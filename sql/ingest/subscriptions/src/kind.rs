@@ -59,7 +59,7 @@ impl ObjectHandler for SubscriptionHandler {
 
     /// Its tables are ordinary ones, which ERASE covers by their foreign keys.
     fn find_personal_data(&self, _: &Arc<ObjectDef>) -> Result<PersonalData> {
-        Ok(PersonalData::None)
+        Ok(PersonalData::Subscribes)
     }
 
     fn list_extra_options(&self, _: &Object) -> Result<Vec<&'static str>> {

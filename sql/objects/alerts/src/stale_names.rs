@@ -63,9 +63,9 @@ impl Words {
         self.all.insert(word);
     }
 
-    /// Outside strings, an object that is no relation is named only in ERASE and in statements with a kind's keyword.
+    /// Outside strings, an object that is no relation is named only in ERASE, EXPORT and statements with a kind's keyword.
     fn may_name(&self, change: &Change<'_>) -> bool {
-        let mut keywords = ObjectKind::ALL.into_iter().map(ObjectKind::noun).chain(["erase"]);
+        let mut keywords = ObjectKind::ALL.into_iter().map(ObjectKind::noun).chain(["erase", "export"]);
         let allows_bare_name = change.is_relation || keywords.any(|keyword| self.all.contains(keyword));
         if allows_bare_name { self.all.contains(change.name) } else { self.in_strings.contains(change.name) }
     }

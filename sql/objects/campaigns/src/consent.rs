@@ -12,6 +12,7 @@ use std::sync::Arc;
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::protect::is_protected;
 use sightline_context::query::QueryContext;
+use sightline_lifecycle::erasure::links;
 use sightline_segments::entity::CONSENT_LOG;
 use sightline_session::session::Session;
 use sightline_storage::catalog::ObjectDef;
@@ -90,6 +91,15 @@ pub(crate) async fn list_permitted(
     let consents = read_consents(ctx, &campaign.entity.object.def, campaign.purpose(), &keys).await?;
     let is_opt_out = campaign.object.says("consent", "opt_out");
     keys.retain(|key| consents.get(key).copied().unwrap_or(is_opt_out));
+    // ERASE removes a withdrawal with all other entries, so it counts as one until there is a new entry.
+    let unasked = Vec::from_iter(keys.iter().filter(|key| !consents.contains_key(*key)).cloned());
+    let Entity { table, key, .. } = &campaign.entity;
+    if let Some(column) = table.column(key).filter(|_| !unasked.is_empty()) {
+        let erased = (links::get().erased_keys)(ctx, table, column.id, &unasked).await?;
+        for (key, _) in unasked.iter().zip(erased).filter(|(_, is_erased)| *is_erased) {
+            keys.remove(key);
+        }
+    }
     Ok(keys)
 }
 

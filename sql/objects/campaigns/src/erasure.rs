@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use serde_json::{Value as Json, json};
 use sightline_context::stored::decode_value;
 use sightline_storage::command::Op;
 use sightline_storage::records::RecordKind;
@@ -26,4 +27,20 @@ pub fn erase_messages(snapshot: &TenantSnapshot, campaign: ObjectId, keys: &Hash
         }
     }
     Ok(ops)
+}
+
+/// The queued messages for these keys.
+///
+/// # Errors
+/// XX001 if a record is damaged.
+pub fn export_messages(snapshot: &TenantSnapshot, campaign: ObjectId, keys: &HashSet<String>) -> Result<Vec<Json>> {
+    let mut messages = Vec::new();
+    for (_, record) in snapshot.records.of(RecordKind::Notification, campaign) {
+        let Message { key, step, content, .. } = decode_value(&record.value)?;
+        if keys.contains(&key) {
+            let (to, subject, body) = (content.to, content.subject, content.body);
+            messages.push(json!({"entity_key": key, "step": step, "to": to, "subject": subject, "body": body}));
+        }
+    }
+    Ok(messages)
 }

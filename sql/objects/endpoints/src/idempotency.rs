@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures::TryStreamExt;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use sightline_context::database::Database;
 use sightline_context::digest::{digest, identity};
 use sightline_context::query::QueryContext;
 use sightline_context::stored::{decode_value, encode_value};
@@ -19,7 +20,7 @@ use sightline_session::session::Session;
 use sightline_storage::cluster::run_blocking;
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
-use sightline_types::ids::{Index, TenantId};
+use sightline_types::ids::{Index, TableId, TenantId};
 use tokio::sync::OwnedMutexGuard;
 
 use crate::identify_client;
@@ -28,6 +29,10 @@ use crate::store::{IDEMPOTENCY_KEYS, LIFETIME_US, Proposer};
 /// The largest body that is stored.
 pub const RESPONSE_BYTES_MAX: usize = 64 << 10;
 pub const KEY_BYTES_MAX: usize = 255;
+/// The table of the responses. Its column `value` is sealed for its column `key`.
+pub const RESPONSES_TABLE: TableId = IDEMPOTENCY_KEYS.id;
+/// Replaces a body that ERASE has removed.
+const ERASED_BODY: &str = r#"{"data":null,"success":true,"erased":true}"#;
 /// A larger body is hashed on a blocking thread.
 const INLINE_BYTES_MAX: usize = 64 << 10;
 
@@ -135,10 +140,9 @@ impl KeyClaim {
         // Expired uses stay until retention removes them.
         let mut uses = IDEMPOTENCY_KEYS.read(ctx, &self.key).await?;
         while let Some(value) = uses.try_next().await? {
-            let end = value.iter().position(|byte| *byte == b'\n').unwrap_or_default();
-            let Head { request, at_us, status, headers } = decode_value(&value[..end])?;
+            let (Head { request, at_us, status, headers }, start) = read_head(&value)?;
             if self.proposer.now_us() < at_us + LIFETIME_US {
-                let response = StoredResponse { status, headers, body: value.slice(end + 1..) };
+                let response = StoredResponse { status, headers, body: value.slice(start..) };
                 return Ok(if request == self.request { KeyUse::Same(response) } else { KeyUse::Different });
             }
         }
@@ -164,4 +168,33 @@ impl KeyClaim {
             IDEMPOTENCY_KEYS.append(&self.proposer, &self.key, at_us, [&head[..], b"\n", &body[..]].concat())?,
         ])
     }
+}
+
+/// Also returns where the body starts.
+fn read_head(value: &[u8]) -> Result<(Head, usize)> {
+    let end = value.iter().position(|byte| *byte == b'\n').unwrap_or_default();
+    Ok((decode_value(&value[..end])?, end + 1))
+}
+
+/// Returns the value that replaces a stored one, if its response is personal. The key stays in use, so that a repeated request
+/// still has no effect.
+///
+/// # Errors
+/// XX001 if the value is damaged.
+pub fn erase_response(
+    database: &Database,
+    key: &str,
+    sealed: &[u8],
+    is_personal: &dyn Fn(&[u8]) -> bool,
+) -> Result<Option<Vec<u8>>> {
+    let (secret_key, purpose) = (&database.options.secret_key, IDEMPOTENCY_KEYS.describe_purpose(key));
+    // What another server has sealed cannot be read here by any client either.
+    let Some(value) = secret_key.opened(&purpose, sealed.to_vec()) else { return Ok(None) };
+    let (head, start) = read_head(&value)?;
+    if !is_personal(&value[start..]) && !head.headers.iter().any(|(_, text)| is_personal(text.as_bytes())) {
+        return Ok(None);
+    }
+    let head =
+        encode_value(&Head { headers: vec![("content-type".to_owned(), "application/json".to_owned())], ..head });
+    secret_key.sealed(&purpose, [&head[..], b"\n", ERASED_BODY.as_bytes()].concat()).map(Some)
 }

@@ -149,7 +149,7 @@ impl ChunkTable {
         Ok(sightline_plan::run(ctx, planned, Vec::new()).await?.map(open_batch).try_flatten().boxed())
     }
 
-    fn describe_purpose(self, key: &str) -> Vec<u8> {
+    pub(crate) fn describe_purpose(self, key: &str) -> Vec<u8> {
         format!("{} {key}", self.name).into()
     }
 

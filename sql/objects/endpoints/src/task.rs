@@ -4,6 +4,8 @@
 //! command that commits the task's writes, and a cancel changes the same record, so exactly one of the two happens. A record that
 //! says `running` while the home runs no such task was interrupted by a restart or a failover.
 
+pub mod erasure;
+
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -78,7 +80,11 @@ pub struct Task {
     pub state: TaskState,
     pub created_us: i64,
     pub finished_us: Option<i64>,
+    /// None unless it has succeeded, and after an erasure.
     pub result: Option<TaskResult>,
+    /// How often erasures had removed the tenant's results when it was admitted.
+    #[serde(default)]
+    removals: u64,
     error: Option<TaskError>,
     #[serde(skip)]
     version: u64,
@@ -144,7 +150,16 @@ fn build_key(id: &str) -> RecordKey {
 
 /// The tasks that run on this node. An entry exists from before a task's record is first written until after its last change.
 #[derive(Debug, Default)]
-pub(crate) struct ActiveTasks(Mutex<HashMap<(TenantId, String), (Holder, CancellationToken)>>);
+pub(crate) struct ActiveTasks(Mutex<HashMap<(TenantId, String), Running>>);
+
+#[derive(Debug)]
+struct Running {
+    holder: Holder,
+    /// Ends its session.
+    cancel: CancellationToken,
+    /// Whether it runs ERASE, whose result has no personal data.
+    is_erasure: bool,
+}
 
 /// How many tasks run on this node.
 pub fn count_running(database: &Database) -> usize {
@@ -160,7 +175,8 @@ pub(crate) fn load_tasks(database: &Database, tenant: TenantId, id: Option<&str>
         (Vec::from_iter(ids), database.engine.snapshot(tenant)?)
     };
     let decode = |record: &Record| {
-        let task = Task { version: record.version, ..decode_value(&record.value)? };
+        let mut task = Task { version: record.version, ..decode_value(&record.value)? };
+        task.result.take_if(|_| task.removals != erasure::count_removals(&snapshot));
         let is_interrupted = is_home && task.state == TaskState::Running && !active.contains(&task.id);
         Ok(if is_interrupted { task.end_with(TaskState::Failed, &report_interruption(), None) } else { task })
     };
@@ -223,8 +239,8 @@ pub async fn cancel_task(session: &mut Session, id: &str) -> Result<Task> {
     proposer
         .propose(vec![task.end_with(TaskState::Cancelled, &report_cancel(), Some(proposer.now_us())).put()])
         .await?;
-    if let Some((_, token)) = proposer.database.extension::<ActiveTasks>().0.lock().get(&(proposer.tenant, id.into())) {
-        token.cancel();
+    if let Some(running) = proposer.database.extension::<ActiveTasks>().0.lock().get(&(proposer.tenant, id.into())) {
+        running.cancel.cancel();
     }
     find_task(session, id).await
 }
@@ -294,16 +310,17 @@ impl ActiveTask {
             created_us,
             finished_us: None,
             result: None,
+            removals: erasure::count_removals(&*proposer.database.engine.snapshot(tenant)?),
             error: None,
             version: RUNNING_VERSION,
         };
         let cancel = session.end_token().clone();
         {
             let mut active = proposer.database.extension::<ActiveTasks>().0.lock();
-            let holders = active.iter().filter(|((of, _), _)| *of == tenant).map(|(_, (holder, _))| holder.clone());
+            let holders = active.iter().filter(|((of, _), _)| *of == tenant).map(|(_, other)| other.holder.clone());
             check_count("running tasks", holders, &holder, RUNNING_MAX)
                 .map_err(|e| e.hint("Wait for a task to end, or cancel one."))?;
-            active.insert((tenant, task.id.clone()), (holder, cancel.clone()));
+            active.insert((tenant, task.id.clone()), Running { holder, cancel: cancel.clone(), is_erasure: false });
         }
         Ok(ActiveTask { proposer, task, cancel })
     }
@@ -333,6 +350,11 @@ impl ActiveTask {
         let is_unchanged = |record: &Record| record.version == RUNNING_VERSION;
         let snapshot = self.proposer.database.engine.snapshot(self.proposer.tenant);
         snapshot.is_ok_and(|snapshot| snapshot.records.get(&build_key(&self.task.id)).is_some_and(is_unchanged))
+    }
+
+    fn is_erasure(&self) -> bool {
+        let active = self.proposer.database.extension::<ActiveTasks>().0.lock();
+        active.get(&(self.proposer.tenant, self.task.id.clone())).is_some_and(|running| running.is_erasure)
     }
 
     /// Begins the response of one attempt.
@@ -412,6 +434,10 @@ impl ResultWriter<'_> {
             return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, message)
                 .hint("Space is freed when results expire, or when all tasks are deleted."));
         }
+        // Nobody will get this result, which may have rows that have been erased since the task began.
+        if !self.active.is_erasure() && self.active.task.removals != erasure::count_removals(&snapshot) {
+            self.buffer.clear();
+        }
         self.chunks += 1;
         TASK_RESULTS.append(proposer, &self.key, self.chunks, std::mem::take(&mut self.buffer))
     }
@@ -424,6 +450,10 @@ impl ResultWriter<'_> {
         let rest = self.take_chunk()?;
         let (result, finished_us) =
             (Some(TaskResult { content_type, bytes: self.bytes, key: self.key }), Some(self.active.proposer.now_us()));
-        Ok(vec![rest, Task { state: TaskState::Succeeded, result, finished_us, ..self.active.task.clone() }.put()])
+        let (proposer, mut task) = (&self.active.proposer, self.active.task.clone());
+        if self.active.is_erasure() {
+            task.removals = erasure::count_removals(&*proposer.database.engine.snapshot(proposer.tenant)?);
+        }
+        Ok(vec![rest, Task { state: TaskState::Succeeded, result, finished_us, ..task }.put()])
     }
 }

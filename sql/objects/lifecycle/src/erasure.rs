@@ -1,6 +1,16 @@
 //! How a kind of object tells ERASE what it stores. `sightline-erasure` acts on this description.
+//!
+//! Kinds that load rows or write to people ask through [`links`] who has been erased, and [`loads`] applies the answer.
+
+pub mod links;
+pub mod loads;
 
 use sightline_types::ids::{ObjectId, TableId};
+
+/// The internal table that describes [rendered](PersonalData::Rendered) files, with `run_id`, `report_id` and `created_at`.
+pub const RUNS_TABLE: TableId = TableId(15730);
+/// The internal table of their bytes, by `run_id`.
+pub const FILES_TABLE: TableId = TableId(15731);
 
 /// What an object retains from the rows that it reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +27,10 @@ pub enum PersonalData {
     KeyedBy(ObjectId),
     /// Nothing itself, but it loads rows into this table.
     Loads(TableId),
+    /// Nothing itself, but it keeps copies of remote tables up to date.
+    Subscribes,
+    /// Files that it has rendered. ERASE removes them.
+    Rendered,
     /// Nothing itself, but it may turn rows of this table into dead letters.
     Screens(TableId),
 }

@@ -17,7 +17,7 @@ use sightline_types::column::Column;
 use sightline_types::error::Result;
 use sightline_types::object_kind::ObjectKind;
 
-use crate::check::check_blocks;
+use crate::check::{check_blocks, list_unread};
 
 const OPTIONS: &[OptionSpec] = &[
     POLICIES,
@@ -58,11 +58,17 @@ impl ObjectHandler for ReportHandler {
     }
 
     fn find_personal_data(&self, _: &Arc<ObjectDef>) -> Result<PersonalData> {
-        Ok(PersonalData::Copied)
+        Ok(PersonalData::Rendered)
     }
 
     fn check_query(&self, ctx: &QueryContext, report: &mut Object) -> Result<Arc<[Column]>> {
         check_blocks(ctx, report).map(|()| Arc::default())
+    }
+
+    fn prepare_definition(&self, session: &mut Session, report: &mut Object, _: Option<&Object>) -> Result<()> {
+        let ctx = session.context()?;
+        list_unread(&ctx, report)?.into_iter().for_each(|name| sightline_dashboards::warn_unread(&ctx, report, name));
+        Ok(())
     }
 
     fn recover_reads(&self, ctx: &QueryContext, report: &mut Object) -> Result<bool> {

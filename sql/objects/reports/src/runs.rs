@@ -11,6 +11,7 @@ use sightline_context::catalog::relation;
 use sightline_context::catalog::rows::{Value, array};
 use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
+use sightline_lifecycle::erasure::{FILES_TABLE, RUNS_TABLE};
 use sightline_plan::{plan_internal, run};
 use sightline_storage::catalog::ObjectDef;
 use sightline_storage::command::Op;
@@ -45,7 +46,7 @@ pub(crate) const SHAPE: &str = "15721\tsys\treport_runs\tv
     attached:bool           Whether the mail has the file as an attachment.";
 
 const RUNS: InternalTable = InternalTable {
-    oid: 15730,
+    oid: RUNS_TABLE.0,
     name: RELATION,
     columns: || {
         let relation = relation::find("sys", RELATION).expect("it is registered");
@@ -55,7 +56,7 @@ const RUNS: InternalTable = InternalTable {
 };
 
 const FILES: InternalTable = InternalTable {
-    oid: 15731,
+    oid: FILES_TABLE.0,
     name: "report_files",
     columns: || {
         use SqlType::{Bytea, Integer, Text, TimestampTz};

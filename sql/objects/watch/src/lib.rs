@@ -58,7 +58,6 @@ pub mod runner {
         Cleanup, Followed, Minute, Progress, Task, describe_state, find_lag, follow_source, prepare_cleanup, read_lag,
         show_trigger,
     };
-    pub use sightline_sources::links::{ErasedRows, FindErased};
 
-    pub use crate::replaced::{AfterDefine, BeforeDefine, Check, ObjectRunner, Run};
+    pub use crate::replaced::{AfterDefine, BeforeDefine, Check, ErasedRows, FindErased, ObjectRunner, Run};
 }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use arrow::array::{BooleanArray, RecordBatch};
 use futures::future::BoxFuture;
 use serde_json::Value as Json;
 use sightline_context::authorize::Allowed;
@@ -14,7 +15,7 @@ use sightline_lifecycle::runner::{Cleanup, Progress, Task};
 use sightline_lifecycle::statement::ExecuteOptions;
 use sightline_models::stored::TrainedModel;
 use sightline_session::session::Session;
-use sightline_storage::catalog::ObjectDef;
+use sightline_storage::catalog::{ObjectDef, TableDef};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::object::Clauses;
 use sightline_types::column::Column;
@@ -29,6 +30,12 @@ pub type AfterDefine =
     for<'a> fn(&'a mut Session, Allowed, &'a Object, Option<&'a Object>) -> BoxFuture<'a, Result<()>>;
 
 pub type Run = for<'a> fn(&'a mut Task) -> BoxFuture<'a, Result<()>>;
+
+pub type FindErased = fn(&QueryContext, &TableDef, &[usize], &RecordBatch) -> Result<Option<BooleanArray>>;
+
+pub struct ErasedRows(pub FindErased);
+
+impl ExtensionPoint for ErasedRows {}
 
 pub struct ObjectRunner {
     pub kind: ObjectKind,

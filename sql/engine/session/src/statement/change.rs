@@ -11,13 +11,14 @@
 mod row_subquery;
 mod target;
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, BooleanArray, RecordBatch, RecordBatchOptions};
 use arrow::compute::filter_record_batch;
 use arrow::datatypes::Schema;
 use datafusion::scalar::ScalarValue;
-use datafusion::sql::sqlparser::ast::SelectItem;
+use datafusion::sql::sqlparser::ast::{Query, SelectItem};
 use futures::TryStreamExt;
 use sightline_analysis::check_change;
 use sightline_context::authorize::{Action, Allowed, authorize};
@@ -31,6 +32,7 @@ use sightline_scan::Places;
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
 use sightline_syntax::parser::change::Change;
+use sightline_syntax::walk;
 use sightline_syntax::words::fold;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
@@ -43,6 +45,7 @@ use super::returning::{Bound, Returned, Returning};
 use super::{insert, lock, query, table};
 use crate::answer::Answer;
 use crate::exec::write::{TableWriter, Written};
+use crate::hooks::{NO_TARGET, trace_lineage};
 use crate::session::row_locks::Attempts;
 use crate::session::{Described, PendingWrite, Prepared, Session};
 
@@ -107,14 +110,29 @@ pub async fn make(ctx: &Arc<QueryContext>, change: &Change, (types, parameters):
     let planned = query::plan(ctx, &query, types)?;
     match change.assignments {
         Some(_) => {
+            let lineage = trace_update(ctx, &target.table, &query, &planned);
             let (written, returning) = update(ctx, &target, planned, parameters).await?;
-            DmlResult::new(ctx, allowed, written, returning).await
+            DmlResult::new(ctx, allowed, insert::add_lineage(written, lineage), returning).await
         }
         None => {
             let (written, returned) = delete(ctx, &target, planned, parameters).await?;
             Ok(DmlResult { allowed, written, returned })
         }
     }
+}
+
+/// Returns the operations that record where the new values come from. Most statements read only their target, and are not traced.
+fn trace_update(ctx: &Arc<QueryContext>, table: &TableDef, query: &Query, planned: &Planned) -> Vec<Op> {
+    let mut relations = 0;
+    let has_others = walk::relations(query, |_| {
+        relations += 1;
+        if relations > 1 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
+    if has_others.is_continue() {
+        return Vec::new();
+    }
+    let targets = Vec::from_iter([NO_TARGET; PLACES].into_iter().chain(0..table.columns.len()));
+    trace_lineage(ctx, table, &targets, query, planned)
 }
 
 /// Asks for the right to change the rows, and to read what the statement names of them.

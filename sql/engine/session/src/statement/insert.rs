@@ -243,7 +243,7 @@ pub(super) async fn make(
 }
 
 /// Adds the operations that record where the columns came from, unless nothing was written.
-fn add_lineage(mut written: Written, lineage: Vec<Op>) -> Written {
+pub(super) fn add_lineage(mut written: Written, lineage: Vec<Op>) -> Written {
     if written.rows > 0 {
         written.arrived.ops.extend(lineage);
     }

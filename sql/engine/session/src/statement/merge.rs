@@ -22,6 +22,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::partition::find_root;
 use sightline_context::query::QueryContext;
 use sightline_plan::{Planned, plan_query, run as run_plan};
+use sightline_storage::command::Op;
 use sightline_syntax::parser::merge::Merge;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
@@ -34,6 +35,7 @@ use super::returning::{Bound, Returning};
 use super::{change, insert, query, reads, table};
 use crate::answer::Answer;
 use crate::exec::write::{Shape, TableWriter, Written};
+use crate::hooks::{NO_TARGET, trace_lineage};
 use crate::session::row_locks::Attempts;
 use crate::session::{Described, Prepared, Session};
 
@@ -77,8 +79,19 @@ pub(super) async fn make(
         let text = "volatile functions in the WHEN conditions of MERGE are not supported";
         return Err(Error::unsupported(text).hint("Make them a column of the source."));
     }
+    let lineage = trace_steps(ctx, &steps, &planned);
     let (written, returning) = merged(ctx, &steps, planned, parameters).await?;
-    DmlResult::new(ctx, allowed, written, returning).await
+    DmlResult::new(ctx, allowed, insert::add_lineage(written, lineage), returning).await
+}
+
+/// Returns the operations that record where the inserted and updated values come from.
+fn trace_steps(ctx: &Arc<QueryContext>, steps: &Steps<'_>, planned: &Planned) -> Vec<Op> {
+    let mut targets = Vec::new();
+    for step in steps.steps.iter().filter(|step| matches!(step.kind, Kind::Insert | Kind::Update)) {
+        targets.resize(step.columns.start, NO_TARGET);
+        targets.extend(step.targets.iter().take(step.columns.len()));
+    }
+    if targets.is_empty() { Vec::new() } else { trace_lineage(ctx, &steps.table, &targets, &steps.query, planned) }
 }
 
 /// The types of its parameters, and of its columns if it returns some.

@@ -1,7 +1,7 @@
 //! Column lineage: which stored columns a column is computed from.
 //!
 //! [`trace`] reads it from an unoptimised plan. Views and objects are planned when `sys.column_lineage` is read ([`view`]).
-//! INSERT … SELECT and CREATE TABLE AS leave no definition, so their lineage is stored with their rows ([`stored`]).
+//! INSERT … SELECT, UPDATE, MERGE and CREATE TABLE AS leave no definition, so their lineage is stored with their rows ([`stored`]).
 
 mod derivation;
 mod stored;

@@ -8,6 +8,7 @@ use sightline_context::dependencies::relations_of;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::is_temporary;
 use sightline_plan::{Planned, plan_for_inspection};
+use sightline_session::hooks::NO_TARGET;
 use sightline_storage::catalog::{TableDef, TenantCatalog};
 use sightline_storage::cluster::SOURCES_LEVEL;
 use sightline_storage::command::Op;
@@ -57,10 +58,17 @@ pub(super) fn record_statement(
     if !ctx.meta.supports(SOURCES_LEVEL) || !is_permanent(catalog, table.id.0) {
         return Vec::new();
     }
-    let Some(lineage) = trace_statement(ctx, query, planned) else { return Vec::new() };
+    let Some(mut lineage) = trace_statement(ctx, query, planned) else { return Vec::new() };
+    let mut remaining = targets.iter();
+    lineage.columns.retain(|_| remaining.next().is_some_and(|at| *at != NO_TARGET));
+    let filled = targets.iter().filter(|at| **at != NO_TARGET).map(|at| table.columns[*at].id.0);
     let mut sources = BTreeMap::<u32, Links>::new();
-    for (own, origin) in lineage.list_edges(targets.iter().map(|at| table.columns[*at].id.0)) {
+    for (own, origin) in lineage.list_edges(filled) {
         sources.entry(origin.table).or_default().insert((own, origin.column, origin.usage));
+    }
+    // An UPDATE or MERGE reads its target for the values that stay.
+    if targets.contains(&NO_TARGET) {
+        sources.remove(&table.id.0);
     }
     let mut ops = Vec::new();
     for (source, links) in sources.into_iter().filter(|(source, _)| is_permanent(catalog, *source)) {

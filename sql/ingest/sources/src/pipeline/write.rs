@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use arrow::array::{Array, AsArray, BooleanArray, RecordBatch};
-use arrow::compute::{concat_batches, filter_record_batch, not};
+use arrow::compute::{concat_batches, filter_record_batch};
 use arrow::row::{RowConverter, SortField};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryReservation};
 use futures::TryStreamExt;
@@ -15,6 +15,8 @@ use sightline_context::object::Object;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_context::settings::Settings;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_lifecycle::erasure::links;
+use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn, hide_error, mark_erased_letters};
 use sightline_plan::{plan_query, run};
 use sightline_session::dead_letters::DeadLetter;
 use sightline_session::exec::write::TableWriter;
@@ -29,6 +31,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::object_kind::ObjectKind;
+use sightline_types::sql_type::SqlType;
 use sqlparser::ast::Query;
 
 use super::batch::Part;
@@ -46,7 +49,7 @@ pub(super) async fn write_rows(
     part: Option<Part>,
     rejects: Vec<DeadLetter>,
 ) -> Result<(u64, Vec<DeadLetter>)> {
-    let mut writer = Writer { session, pipeline, rows: 0, letters: Vec::new() };
+    let mut writer = Writer { session, pipeline, rows: 0, letters: Vec::new(), has_erased_rows: false };
     for mut letter in rejects {
         if pipeline.is_restricted {
             letter.error = Error::new(letter.error.code(), "the input could not be decoded");
@@ -63,7 +66,13 @@ pub(super) async fn write_rows(
         Some(part) => writer.write_halving(part, None).await?,
         None => {}
     }
-    Ok((writer.rows, writer.letters))
+    Ok((writer.rows, drop_erased_letters(writer.session, writer.letters).await?))
+}
+
+async fn drop_erased_letters(session: &mut Session, letters: Vec<DeadLetter>) -> Result<Vec<DeadLetter>> {
+    let inputs = Vec::from_iter(letters.iter().map(|letter| letter.raw.as_slice()));
+    let erased = mark_erased_letters(session, &inputs).await?;
+    Ok(letters.into_iter().zip(erased).filter_map(|(letter, is_erased)| (!is_erased).then_some(letter)).collect())
 }
 
 /// Besides data and constraint errors: a subquery with several rows, and an exception that a function raises.
@@ -83,6 +92,8 @@ struct Writer<'a> {
     pipeline: &'a Pipeline,
     rows: u64,
     letters: Vec<DeadLetter>,
+    /// Whether the last result had a row of an erased person.
+    has_erased_rows: bool,
 }
 
 impl Writer<'_> {
@@ -90,6 +101,7 @@ impl Writer<'_> {
         let mut pending = vec![(part, tombstones.is_none() && self.pipeline.is_row_by_row)];
         while let Some((part, may_screen)) = pending.pop() {
             let count = part.count_rows();
+            self.has_erased_rows = false;
             let written = match tombstones {
                 _ if count == 0 => continue,
                 Some(tombstones) => Box::pin(self.delete(&part.rows, tombstones)).await,
@@ -98,7 +110,7 @@ impl Writer<'_> {
             match written {
                 Ok(rows) => self.rows += rows,
                 Err(error) if !is_caused_by_row(&error) => return Err(error),
-                Err(error) if count == 1 => self.reject(part.reject_first(&self.pipeline.input, error)?)?,
+                Err(error) if count == 1 => self.reject_row(&part, error, self.has_erased_rows)?,
                 Err(_) => {
                     let screened = if may_screen { Box::pin(self.screen(&part)).await? } else { None };
                     match screened {
@@ -119,26 +131,55 @@ impl Writer<'_> {
     /// takes several for each such row. Returns none unless the query has a result for every row.
     async fn screen(&mut self, part: &Part) -> Result<Option<Part>> {
         let pipeline = self.pipeline;
-        let (batches, _memory) = match self.evaluate(&pipeline.query, &part.rows, true).await {
+        let (mut batches, _memory) = match self.evaluate(&pipeline.query, &part.rows, true).await {
             Err(error) if is_caused_by_row(&error) => return Ok(None),
             result => result?,
         };
         if batches.iter().map(RecordBatch::num_rows).sum::<usize>() != part.count_rows() {
             return Ok(None);
         }
-        let ctx = self.session.write_context()?;
-        let mut wanted = Vec::with_capacity(part.count_rows());
-        for batch in &batches {
-            let erased = find_erased(&ctx, pipeline, batch)?;
-            wanted.extend((0..batch.num_rows()).map(|row| erased.as_ref().is_none_or(|erased| !erased.value(row))));
+        let (mut wanted, mut is_erased) = (Vec::new(), Vec::new());
+        for batch in &mut batches {
+            let (erased, rows) = (self.clear_erased(batch).await?, 0..batch.num_rows());
+            wanted.extend(rows.clone().map(|row| erased.as_ref().is_none_or(|erased| !erased.skipped[row])));
+            is_erased.extend(rows.map(|row| erased.as_ref().is_some_and(|erased| erased.has_row(row))));
         }
+        let ctx = self.session.write_context()?;
         for (row, error) in run_blocking(true, || find_misfits(&ctx, pipeline, batches))? {
             if !std::mem::take(&mut wanted[row]) {
                 continue;
             }
-            self.reject(part.slice(row, 1).reject_first(&pipeline.input, error)?)?;
+            self.reject_row(&part.slice(row, 1), error, is_erased[row])?;
         }
         part.filter(&wanted.into()).map(Some)
+    }
+
+    /// Gives rows of the result the NULLs that ERASE would set, and tells which of them it has reached.
+    async fn clear_erased(&mut self, batch: &mut RecordBatch) -> Result<Option<ErasedRows>> {
+        let Pipeline { target, targets, columns, .. } = self.pipeline;
+        *batch = typed(batch.clone(), columns)?;
+        let types = Vec::from_iter(batch.schema_ref().fields().iter().map(|field| SqlType::of_field(field)));
+        let loaded = targets.iter().zip(batch.columns()).zip(&types);
+        let loaded = loaded.map(|((at, values), ty)| LoadedColumn {
+            name: &target.columns[*at].name,
+            values: values.clone(),
+            ty,
+        });
+        let loaded = Vec::from_iter(loaded);
+        let Some(erased) = (links::get().erased_rows)(self.session, target, &loaded).await? else { return Ok(None) };
+        let cleared = batch.columns().iter().enumerate().map(|(at, values)| erased.clear_column(at, values));
+        *batch = RecordBatch::try_new(batch.schema(), cleared.collect::<Result<_>>()?)?;
+        self.has_erased_rows = true;
+        Ok(Some(erased))
+    }
+
+    /// The letter for an erased person's row has neither the input nor the message.
+    fn reject_row(&mut self, part: &Part, error: Error, is_erased: bool) -> Result<()> {
+        let letter = part.reject_first(&self.pipeline.input, error)?;
+        self.reject(match is_erased {
+            true => DeadLetter { raw: Vec::new(), error: hide_error(&letter.error), ..letter },
+            false => letter,
+        })
     }
 
     /// Without a table of dead letters, a bad row fails the batch.
@@ -160,13 +201,12 @@ impl Writer<'_> {
         let pipeline = self.pipeline;
         let (mut batches, _memory) =
             self.evaluate(&pipeline.query, input, pipeline.conflict.is_some() && pipeline.is_ordered).await?;
-        let ctx = self.session.write_context()?;
         for batch in &mut batches {
-            if let Some(erased) = find_erased(&ctx, pipeline, batch)? {
-                *batch = filter_record_batch(batch, &not(&erased)?)?;
+            if let Some(erased) = self.clear_erased(batch).await? {
+                let remaining = batch.columns().iter().map(|values| erased.drop_skipped(values));
+                *batch = RecordBatch::try_new(batch.schema(), remaining.collect::<Result<_>>()?)?;
             }
         }
-        drop(ctx);
         batches.retain(|batch| batch.num_rows() > 0);
         let Some(schema) = batches.first().map(RecordBatch::schema) else { return Ok(0) };
         if let Some(key) = pipeline.conflict.as_ref().filter(|c| c.updates).and_then(|c| c.key.as_deref()) {
@@ -243,15 +283,6 @@ impl Writer<'_> {
         }
         Ok((batches, memory))
     }
-}
-
-fn find_erased(ctx: &QueryContext, pipeline: &Pipeline, rows: &RecordBatch) -> Result<Option<BooleanArray>> {
-    (crate::links::get().erased_rows.0)(
-        ctx,
-        &pipeline.target,
-        &pipeline.targets,
-        &typed(rows.clone(), &pipeline.columns)?,
-    )
 }
 
 fn substitute_input(ctx: &QueryContext, input: &Arc<TableDef>, rows: &RecordBatch) -> Result<Arc<QueryContext>> {

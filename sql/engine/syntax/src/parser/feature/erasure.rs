@@ -1,4 +1,4 @@
-//! `ERASE entity KEY (value, …) [DRY RUN]`.
+//! `ERASE entity KEY (value, …) [DRY RUN]` and `EXPORT entity KEY (value, …)`.
 
 use std::sync::Arc;
 
@@ -18,6 +18,13 @@ pub struct Erase {
     pub entity: ObjectName,
     pub key: Vec<KeyValue>,
     pub is_dry_run: bool,
+}
+
+#[derive(Clone, Debug)]
+pub struct Export {
+    /// An entity, or a table with a primary key.
+    pub entity: ObjectName,
+    pub key: Vec<KeyValue>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,22 +54,48 @@ impl FeatureStatement for Erase {
     }
 
     fn count_parameters(&self) -> usize {
-        self.key
-            .iter()
-            .map(|value| if let KeyValue::Parameter(number) = value { *number } else { 0 })
-            .max()
-            .unwrap_or(0)
+        count_parameters(&self.key)
     }
 
     fn bind_parameters(&self, values: &[Option<String>]) -> Result<Option<Arc<dyn FeatureStatement>>, Error> {
-        let mut statement = self.clone();
-        for value in &mut statement.key {
-            let KeyValue::Parameter(number) = *value else { continue };
-            let missing = || Error::new(SqlState::new("42P02"), format!("there is no parameter ${number}"));
-            *value = convert_text(values.get(number - 1).ok_or_else(missing)?.clone());
-        }
-        Ok(Some(Arc::new(statement)))
+        Ok(Some(Arc::new(Erase { key: bind_key(&self.key, values)?, ..self.clone() })))
     }
+}
+
+impl FeatureStatement for Export {
+    fn command(&self) -> &'static str {
+        "EXPORT"
+    }
+
+    fn audit_event(&self) -> Audit {
+        // It records its event before the first row.
+        Audit::None
+    }
+
+    fn redact(&self) -> Option<String> {
+        Some(format!("EXPORT {} KEY ('…')", self.entity))
+    }
+
+    fn count_parameters(&self) -> usize {
+        count_parameters(&self.key)
+    }
+
+    fn bind_parameters(&self, values: &[Option<String>]) -> Result<Option<Arc<dyn FeatureStatement>>, Error> {
+        Ok(Some(Arc::new(Export { key: bind_key(&self.key, values)?, entity: self.entity.clone() })))
+    }
+}
+
+fn count_parameters(key: &[KeyValue]) -> usize {
+    key.iter().map(|value| if let KeyValue::Parameter(number) = value { *number } else { 0 }).max().unwrap_or(0)
+}
+
+fn bind_key(key: &[KeyValue], values: &[Option<String>]) -> Result<Vec<KeyValue>, Error> {
+    let bind = |value: &KeyValue| {
+        let KeyValue::Parameter(number) = *value else { return Ok(value.clone()) };
+        let missing = || Error::new(SqlState::new("42P02"), format!("there is no parameter ${number}"));
+        Ok(convert_text(values.get(number - 1).ok_or_else(missing)?.clone()))
+    };
+    key.iter().map(bind).collect()
 }
 
 fn convert_text(text: Option<String>) -> KeyValue {
@@ -70,7 +103,8 @@ fn convert_text(text: Option<String>) -> KeyValue {
 }
 
 pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
-    if !words(p, &["ERASE"]) {
+    let is_export = words(p, &["EXPORT"]);
+    if !is_export && !words(p, &["ERASE"]) {
         return Ok(None);
     }
     let entity = object(p)?;
@@ -78,6 +112,9 @@ pub(super) fn parse_statement(p: &mut Parser, _text: &str) -> Parsed {
     p.expect_token(&Token::LParen)?;
     let key = p.parse_comma_separated(parse_value)?;
     p.expect_token(&Token::RParen)?;
+    if is_export {
+        return Ok(Some(Arc::new(Export { entity, key })));
+    }
     Ok(Some(Arc::new(Erase { entity, key, is_dry_run: words(p, &["DRY", "RUN"]) })))
 }
 
