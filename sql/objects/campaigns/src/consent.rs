@@ -22,13 +22,10 @@ use sightline_types::privileges::denied;
 use sightline_types::sql_type::SqlType;
 
 use crate::campaign::{Campaign, Entity};
-use crate::query::{Table, provide_keys, read_rows};
+use crate::query::{Table, commit_entries, provide_keys, read_rows};
 
 /// An aggregate over entries: whether the newest grants consent. Of concurrent entries, a withdrawal wins.
 pub(crate) const IS_GRANTED: &str = "max(seq * 2 + CASE WHEN granted THEN 0 ELSE 1 END) % 2 = 0";
-
-/// Creating the log can lose a race against any other change of the catalog.
-const TRIES_MAX: usize = 20;
 
 #[derive(Debug)]
 pub(crate) struct ConsentEntry {
@@ -110,16 +107,7 @@ pub(crate) async fn append_consents(
     entries: &[ConsentEntry],
     author: Option<&String>,
 ) -> Result<()> {
-    let mut tries = 1;
-    loop {
-        session.begin_implicit(true);
-        let pushed = push_entries(session, entity, entries, author);
-        let ended = session.end_implicit(pushed.is_err()).await;
-        match pushed.and(ended) {
-            Err(e) if tries < TRIES_MAX && e.code() == SqlState::SERIALIZATION_FAILURE => tries += 1,
-            result => return result,
-        }
-    }
+    commit_entries(session, &|session| push_entries(session, entity, entries, author)).await
 }
 
 fn push_entries(
