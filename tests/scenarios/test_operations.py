@@ -77,6 +77,7 @@ class Store:
 
     def __init__(self):
         self.objects, self.requests, self.stalls, self.may_delete = {}, [], 0, True
+        self.outages = 0
         self.http = HttpMock(self.answer)
 
     def settings(self, **more):
@@ -92,6 +93,9 @@ class Store:
 
     def answer(self, request):
         self.requests.append(request)
+        if self.outages:
+            self.outages -= 1
+            return 503, ""
         url = urllib.parse.urlsplit(request.path)
         key, query = urllib.parse.unquote(url.path[1:]), dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True))
         if "delete" in query or "If-None-Match" in request.headers:
@@ -155,6 +159,12 @@ class ObjectStoreTest(OperationsTest):
         ]:
             self.assertEqual(db.run(f"SELECT n FROM read_csv('s3://{name}')"), expected)
         self.assertEqual({request.headers["x-amz-security-token"] for request in self.store.requests}, {"token"})
+
+    def test_a_request_is_repeated_for_all_of_the_timeout(self):
+        self.store.objects["first/a.csv"] = b"n\n1\n"
+        _, db = self.start(**self.store.settings(s3_files="s3://first", s3_timeout="5min"))
+        self.store.outages = 35
+        self.assertEqual((db.run("SELECT n FROM read_csv('s3://first/a.csv')"), self.store.outages), ("1", 0))
 
     def parts(self):
         return [name for name in self.store.objects if name.endswith(".parquet")]
