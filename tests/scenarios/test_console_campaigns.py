@@ -6,6 +6,7 @@ import re
 
 from console import ConsoleTest
 from console_user import User
+from harness import wait_for
 from mocks import SmtpMock
 from playwright.sync_api import expect
 
@@ -85,3 +86,24 @@ class Campaigns(CampaignsTest):
 
     def test_rule_to_mail_in_chinese(self):
         self.walk_from_rule_to_mail("zh", "dark", 390)
+
+    def test_variants_are_compared_and_the_window_has_the_campaigns_zone(self):
+        self.db.run("""INSERT INTO customers (id) SELECT generate_series(5, 300);
+                       CREATE SEGMENT everyone ON customer AS SELECT id FROM customers;
+                       CREATE TABLE bought (id bigint); SET TIME ZONE 'America/New_York'""")
+        self.db.run("""CREATE CAMPAIGN offer FOR SEGMENT everyone MANUAL SEND WINDOW '09:00' TO '20:00'
+                       GOAL id % 2 = 0 AND (id % 10 = 0 OR id IN (SELECT id FROM bought)) WITH (holdout = 0.2)
+                       DO (STEP test SPLIT (50 (STEP a WAIT '1 day'), 50 (STEP b WAIT '2 days')))""")
+        self.db.run("SELECT wait_run(run_campaign('offer'))")
+        wait_for(lambda: self.db.run("SELECT count(*) FROM sys.campaign_enrolments WHERE step = 'b'") != "0")
+        self.db.run("INSERT INTO bought SELECT entity_key::bigint FROM sys.campaign_enrolments WHERE step = 'b'")
+        page = self.open("campaigns/public.offer")
+        split = page.get_by_role("region", name="A/B split: test")
+        expect(split).to_contain_text(re.compile(r"Variant B converts best, .* above Variant A\..*\(p < 0\.001\)"))
+        expect(split.get_by_role("group", name="Variant B")).to_contain_text("Wait 2 days")
+        converted = self.db.run("SELECT converted FROM sys.campaign_results WHERE arm = 'treatment'")
+        expect(page.locator(".stats")).to_contain_text(f"without the holdout{converted}")
+        expect(page.get_by_text("09:00–20:00 (America/New_York)")).to_be_visible()
+        self.check_page(page, "campaigns-results.en.light.1440")
+        page.get_by_role("link", name="Edit", exact=True).click()
+        expect(page.get_by_label("Time zone")).to_have_value("America/New_York")

@@ -200,6 +200,63 @@ class Dashboards(ConsoleTest):
                     WHERE name = '新 "board"'"""
         self.assertEqual(self.db.run(listed), "on change|p_region")
 
+    def test_a_filter_must_reach_a_chart(self):
+        self.db.run("""CREATE CHART "My chart" COMMENT 'Kept' AS SELECT sum(amount) AS revenue FROM orders;
+                       CREATE DASHBOARD "Why?" AS ROW ("My chart", city_total)""")
+        page = self.open("dashboards/public.Why%3F/edit")
+        expect(page.get_by_role("region", name="Preview")).to_contain_text("1,250")
+        page.get_by_role("button", name="Add filter").click()
+        page.get_by_label("Parameter").fill("p_region")
+        page.get_by_role("button", name="Done").click()
+        expect(page.get_by_text("No chart reads “p_region”")).to_be_visible()
+        expect(page.get_by_role("button", name="Save")).to_be_disabled()
+
+        page.goto(self.build_url("dashboards/chart/public.My chart"))
+        page.get_by_role("link", name="Edit", exact=True).click()
+        page.get_by_label("Parameters").fill("p_region text DEFAULT NULL")
+        page.get_by_role("button", name="Save").click()
+        expect(page.get_by_role("alert")).to_contain_text('reads parameter "p_region"')
+        page.get_by_label("Query").fill("SELECT sum(amount) AS revenue FROM orders WHERE region = p_region")
+        page.get_by_role("button", name="Save", exact=True).click()
+        expect(page.get_by_text("Kept")).to_be_visible()
+
+        page.goto(self.build_url("dashboards/public.Why%3F/edit"))
+        page.get_by_role("button", name="Save").click()
+        page.get_by_label("p_region", exact=True).fill("华北")
+        page.keyboard.press("Enter")
+        expect(find_panel(page, "My chart")).to_contain_text("200")
+        expect(page.locator(".board-skipped")).to_have_text(["", "Not filtered by p_region"])
+        page.get_by_role("button", name="Share").click()
+        expect(page.get_by_role("dialog")).to_contain_text("“p_region” does not filter city_total.")
+        page.get_by_role("button", name="Create link").click()
+        link = page.get_by_label("Link", exact=True).input_value()
+        expect(page.get_by_role("row").last).to_contain_text("Fixed: p_region")
+        self.check_page(page, "dashboard-share.en.light.1440")
+        shared = self.open_standalone("/" + link.split("/", 3)[3])
+        expect(shared.locator(".board-skipped")).to_have_text(["", "Not filtered by p_region"])
+        expect(shared.locator(".board-zone")).to_have_text("Asia/Shanghai")
+        self.allow_status(401)
+        page.get_by_role("button", name="Revoke", exact=True).click()
+        expect(page.get_by_text("None are listed.")).to_be_visible()
+        shared.reload()
+        expect(shared.get_by_role("heading")).to_have_text("This link does not work")
+
+    def test_a_chart_of_a_schema_is_replaced_and_granted(self):
+        self.db.run("""CREATE ROLE ann LOGIN; CREATE SCHEMA shop; CREATE TABLE shop.orders AS SELECT 7 AS amount;
+                       SET search_path = shop; CREATE CHART total AS SELECT sum(amount) FROM orders; RESET ALL""")
+        page = self.open("dashboards/chart/shop.total?tab=grants")
+        page.get_by_role("button", name="Grant").click()
+        page.get_by_label("Role", exact=True).select_option("ann")
+        expect(page.get_by_role("dialog")).to_contain_text("GRANT USAGE ON SCHEMA shop TO ann")
+        page.get_by_role("dialog").get_by_role("button", name="Grant").click()
+        expect(page.get_by_role("button", name="Revoke")).to_be_visible()
+        page.get_by_role("tab", name="SQL").click()
+        page.get_by_role("link", name="Open in SQL editor").click()
+        page.get_by_role("button", name="Run all").click()
+        wait_for(lambda: self.db.run("SELECT definition_version FROM sys.objects WHERE name = 'total'") == "2")
+        self.assertEqual(self.db.run("SELECT time_zone FROM sys.objects WHERE name = 'total'"), "UTC")
+        self.assertEqual(self.server.http(f"/charts/{self.tenant}/shop.total.csv", login="ann:")[1].split()[1], b"7")
+
     def test_looks(self):
         self.check_looks("dashboards")
         self.check_looks("dashboards/public.sales?p_region=华东", name="dashboard")

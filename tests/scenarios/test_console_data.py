@@ -63,6 +63,45 @@ class DataTest(ConsoleTest):
             expect(page.get_by_role("alert")).to_contain_text(cancelled)
             self.assertEqual(self.db.run(sleeping), "0")
 
+    def test_a_query_that_acts_runs_once(self):
+        self.db.run("CREATE SEQUENCE s; CREATE VIEW drawn AS SELECT nextval('s') * 100 AS n")
+        page = self.open("sql?view=chart")
+        for count, sql in enumerate(["SELECT 'a' AS k, n FROM drawn", "SELECT 'b' AS k, n FROM drawn VISUALISE"], 1):
+            run(page, sql)
+            expect(page.get_by_role("img", name=re.compile(f"{count}00"))).to_be_visible()
+            page.set_viewport_size({"width": 1440 - 200 * count, "height": 900})
+        run(page, "TABLE drawn")
+        expect(page.get_by_role("img", name=re.compile("300"))).to_be_visible()
+        click(page, "Table", "tab")
+        click(page, "Download")
+        click(page, "All rows as CSV", "menuitem")
+        expect(page.get_by_role("alert")).to_contain_text("not run a second time")
+        self.assertEqual(self.db.run("SELECT last_value FROM s"), "3")
+
+    def test_forms_and_uploads_have_the_editors_time_zone(self):
+        self.db.run("CREATE CHANNEL ops TYPE log; CREATE TABLE events (at timestamptz)")
+        page = self.open("tables/upload?table=public.events")
+        choose_file(page, "events.csv", "at\n2027-01-01 07:30:00\n")
+        click(page, "Load")
+        wait_for(lambda: self.db.run("TABLE events") == "2026-12-31 23:30:00+00")
+        page.goto(self.build_url("sql"))
+        for name, setting, day in ("own", "", "2027-01-01"), ("set", "SET TIME ZONE 'America/New_York';", "2026-12-31"):
+            run(page, f"{setting} SELECT at::date AS day FROM events")
+            expect(page.get_by_role("cell")).to_have_text(day)
+            click(page, "Save as")
+            click(page, "Save as alert", "menuitem")
+            page.get_by_label("Name").fill(name)
+            page.get_by_label("Key column").select_option("day")
+            page.get_by_label("Run every").select_option("1 day")
+            expect(page.get_by_role("dialog")).to_contain_text("nobody is notified")
+            page.get_by_label("Channels", exact=True).select_option("ops")
+            click(page, "Create")
+            days = f"""SELECT labels->>'day' FROM sys.alert_instances JOIN sys.alerts a USING (alert_id)
+                       WHERE a.name = '{name}'"""
+            self.assertEqual(wait_for(lambda days=days: self.db.run(days)), day)
+            click(page, "SQL editor", "link")
+        self.assertEqual(self.db.run("SELECT count(*) FROM sys.notifications"), "2")
+
     def test_long_result(self):
         page = self.open("sql")
         run(page, "SELECT n FROM generate_series(1, 100000000000) n")

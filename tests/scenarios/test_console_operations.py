@@ -83,6 +83,33 @@ class Operations(OperationsTest):
                 self.assertEqual(self.db.run(silenced), "")
                 expect(user.page.locator("main img")).to_have_count(0)
 
+    def test_a_broken_alert_is_no_all_clear(self):
+        self.db.run("CREATE TABLE z AS SELECT 0 AS x; CREATE ALERT ratio MANUAL WHEN y > 1 AS SELECT 1 / x AS y FROM z")
+        self.db.run("SELECT wait_run(run_alert('ratio'))")
+        user = self.start("alerts")
+        expect(user.find_row("ratio")).to_contain_text("division by zero")
+        all_clear = user.page.get_by_text("All alerts are within their conditions")
+        expect(all_clear).to_have_count(0)
+        self.db.run("UPDATE z SET x = 1")
+        self.db.run("SELECT wait_run(run_alert('ratio'))")
+        expect(all_clear).to_be_visible()
+
+    def test_warnings_are_shown_before_and_after_saving(self):
+        user = self.start("alerts/new")
+        user.fill({"Name": "always", "Query": "SELECT count(*) FROM pg_class"})
+        user.click("Dry run")
+        expect(user.dialog).to_contain_text("always fires")
+        user.close_dialog()
+        user.click("Create")
+        expect(user.page.get_by_role("alert")).to_contain_text("always fires")
+        self.assertEqual(self.read_definition("always"), "")
+        user.click("Save anyway")
+        expect(user.page).to_have_url(re.compile("alerts/public.always"))
+        expect(user.page.get_by_role("alert")).to_contain_text("always fires")
+        self.check_page(user.page, "notices.en.light.1440")
+        user.click("Dismiss")
+        expect(user.page.get_by_role("alert")).to_have_count(0)
+
     def test_alert_form(self):
         self.fire_alerts()
         user = self.start("alerts/new")

@@ -8,6 +8,11 @@ export interface ErrorFields {
   position?: number | null;
 }
 
+/** A message that the server sends with a result. */
+export interface ServerNotice extends ErrorFields {
+  severity: string;
+}
+
 export class SqlError extends Error {
   readonly code: string;
   readonly detail?: string;

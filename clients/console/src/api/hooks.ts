@@ -1,6 +1,7 @@
 // Hooks that load data and run actions.
 
 import { useEffect, useState } from "preact/hooks";
+import { getTimeZone, preferences } from "../preferences.ts";
 import { useStore } from "../store.ts";
 import { type SqlError, toSqlError } from "./error.ts";
 import { type Column, type Result, type Row, query, revision } from "./sql.ts";
@@ -19,7 +20,7 @@ export interface LoadOptions {
   refreshMs?: number;
   /** Waits for this long after a change of the inputs. */
   debounceMs?: number;
-  /** Does not load again after an `execute`. */
+  /** Does not load again after an `execute`, or in another time zone. */
   ignoresWrites?: boolean;
 }
 
@@ -31,7 +32,8 @@ export function useLoad<T>(
 ): Loading<T> {
   const [reloads, setReloads] = useState(0);
   const writes = useStore(revision);
-  const key = JSON.stringify([load !== null, inputs, ignoresWrites || writes, reloads]);
+  useStore(preferences);
+  const key = JSON.stringify([load !== null, inputs, ignoresWrites || [writes, getTimeZone()], reloads]);
   const [state, setState] = useState<{ key?: string; data?: T; error?: SqlError }>({});
   useEffect(() => {
     if (!load) return setState({ key });

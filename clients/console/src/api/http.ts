@@ -1,8 +1,10 @@
 // Requests to the server, with the credential of the login.
 
+import { getTimeZone } from "../preferences.ts";
 import { DEFAULT_TENANT, route } from "../router.ts";
 import { Store } from "../store.ts";
 import { SqlError, createConnectionError } from "./error.ts";
+import { type QualifiedName, formatName } from "./quote.ts";
 
 /** A session cookie needs its CSRF token. A browser refuses that cookie without https, so it then gets a bearer token. */
 export const credential: { csrfToken?: string; accessToken?: string } = {};
@@ -19,6 +21,11 @@ export function buildApiPath(...segments: string[]): string {
   return `/api/v1/tenants/${[getTenant(), ...segments].map(encodeURIComponent).join("/")}`;
 }
 
+/** The server's URL of a chart or dashboard. */
+export function buildServerPath(kind: "chart" | "dashboard", name: QualifiedName, extension: string): string {
+  return `/${kind}s/${[getTenant(), formatName(name)].map(encodeURIComponent).join("/")}.${extension}`;
+}
+
 export interface RequestOptions extends RequestInit {
   /** A body to POST. */
   json?: unknown;
@@ -29,6 +36,7 @@ export async function request(path: string, { json, ...init }: RequestOptions = 
   const headers = new Headers(init.headers);
   // With this header, a 401 does not open the browser's own password dialog.
   headers.set("X-Requested-With", "sightline-console");
+  headers.set("X-Sightline-Time-Zone", getTimeZone());
   if (credential.csrfToken) headers.set("X-CSRF-Token", credential.csrfToken);
   if (credential.accessToken) headers.set("Authorization", `Bearer ${credential.accessToken}`);
   if (json !== undefined) {

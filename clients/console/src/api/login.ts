@@ -14,6 +14,9 @@ export interface Abilities {
   canCreateSchema: boolean;
   /** The schemas in which the role may create objects. */
   writableSchemas: string[];
+  /** All schemas, and those of them in which the console's sessions look up names. */
+  schemas: string[];
+  searchPath: string[];
   canReadTables: boolean;
   /** The kinds in `sys.objects` of which the role sees at least one. */
   kinds: string[];
@@ -49,6 +52,7 @@ SELECT r.rolsuper AS "isSuperuser",
        has_database_privilege(current_database(), 'CREATE') AS "canCreateSchema",
        ARRAY(SELECT nspname::text FROM pg_namespace WHERE ${USER_SCHEMAS} AND has_schema_privilege(oid, 'CREATE') ORDER BY 1)
          AS "writableSchemas",
+       ARRAY(SELECT nspname::text FROM pg_namespace) AS schemas, current_schemas(false)::text[] AS "searchPath",
        EXISTS (SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
                WHERE ${USER_SCHEMAS} AND c.relkind IN ('r', 'p', 'v', 'm') AND has_any_column_privilege(c.oid, 'SELECT')
                  AND c.oid NOT IN (SELECT chart_id FROM sys.charts)) AS "canReadTables",

@@ -41,7 +41,7 @@ export function quoteBody(text: string): string {
 
 /** A name as addresses have it, in the console and in the HTTP API: case-sensitive, and quoted only around separators. */
 export function formatName({ schema, name }: QualifiedName): string {
-  return [schema, name].map((part) => (/^[^\s.,:"]+$/.test(part) ? part : `"${part.replaceAll('"', '""')}"`)).join(".");
+  return [schema, name].map((part) => (/^[^\s.,:?"]+$/.test(part) ? part : `"${part.replaceAll('"', '""')}"`)).join(".");
 }
 
 /** The inverse of `formatName`. A name without a schema is in `public`. */

@@ -22,6 +22,8 @@ export interface SocketHandlers {
 const PING_INTERVAL_MS = 30_000;
 
 export class Socket {
+  /** The time zone in which its session began. */
+  readonly timeZone = getTimeZone();
   private readonly socket: WebSocket;
   private readonly pingTimer: number;
   private readonly waiting: string[] = [];
@@ -48,7 +50,7 @@ export class Socket {
       this.isPongDue = true;
       this.send({ type: "ping" });
     }, PING_INTERVAL_MS);
-    const settings = { TimeZone: getTimeZone(), application_name: "Sightline console" };
+    const settings = { TimeZone: this.timeZone, application_name: "Sightline console" };
     this.send({ type: "auth", token: credential.accessToken, settings });
   }
 

@@ -1,7 +1,7 @@
 // SQL over the HTTP API. Each call is one transaction. `bigint` and `numeric` values arrive as strings.
 
 import { Store } from "../store.ts";
-import { type ErrorFields, SqlError, createConnectionError } from "./error.ts";
+import { type ErrorFields, type ServerNotice, SqlError, createConnectionError } from "./error.ts";
 import { buildApiPath, request } from "./http.ts";
 import { parseExactly } from "./json.ts";
 
@@ -17,15 +17,18 @@ export interface Result<R = Row> {
   rows: R[];
   command: string;
   rowCount: number;
-  notices: ErrorFields[];
+  notices: ServerNotice[];
 }
 
 type Envelope<R> =
-  | { success: true; columns?: Column[]; data?: R[]; command: string; row_count?: number; notices?: ErrorFields[] }
+  | { success: true; columns?: Column[]; data?: R[]; command: string; row_count?: number; notices?: ServerNotice[] }
   | { success: false; error: ErrorFields };
 
 /** Increases after each write from this page, which makes every `useQuery` load again. */
 export const revision = new Store(0);
+
+/** What the server said about the last write. The shell shows it, also after the form has closed, until it is dismissed. */
+export const writeNotices = new Store<ServerNotice[]>([]);
 
 export function reloadQueries(): void {
   revision.set(revision.value + 1);
@@ -44,6 +47,7 @@ export async function query<R = Row>(sql: string, params: unknown[] = [], signal
 /** Runs statements that write. Several may be separated by semicolons if there are no parameters. */
 export async function execute<R = Row>(sql: string, params: unknown[] = [], signal?: AbortSignal): Promise<Result<R>> {
   const result = await query<R>(sql, params, signal);
+  writeNotices.set(result.notices);
   reloadQueries();
   return result;
 }

@@ -1,5 +1,6 @@
 // Live results. All subscriptions share one socket, which reconnects and subscribes again by itself.
 
+import { getTimeZone, preferences } from "../preferences.ts";
 import { Store } from "../store.ts";
 import { SqlError } from "./error.ts";
 import { isLoginNeeded } from "./http.ts";
@@ -76,3 +77,9 @@ export function subscribe(target: Target, onMessage: Subscription["onMessage"], 
 }
 
 isLoginNeeded.subscribe(connect);
+preferences.subscribe(() => {
+  if (!socket || socket.timeZone === getTimeZone()) return;
+  socket.close();
+  socket = undefined;
+  connect();
+});

@@ -2,16 +2,18 @@
 
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { useAction, useLoad, useQuery } from "../api/hooks.ts";
+import type { ServerNotice } from "../api/error.ts";
+import { useAction, useLoad } from "../api/hooks.ts";
 import { type QualifiedName, displayName, formatName } from "../api/quote.ts";
 import { execute } from "../api/sql.ts";
 import { common } from "../i18n/index.ts";
+import { type CatalogObject, findObject } from "../object/catalog.ts";
 import { type PageId, buildObjectHref, buildPageHref } from "../registry.ts";
 import { buildHref, navigate } from "../router.ts";
-import { Button, Card, Dialog, EmptyState, ErrorBox, Form, Loaded, PageLayout, SqlCode, showToast } from "../ui/index.ts";
+import { Button, Card, Dialog, EmptyState, ErrorBox, Form, Loaded, PageLayout, ServerNotices, SqlCode, showToast } from "../ui/index.ts";
 import { PrintedDefinition } from "./definition.ts";
 import { words } from "./messages.ts";
-import { rehearse } from "./rehearse.ts";
+import { listWarnings, rehearse } from "./rehearse.ts";
 
 export interface Draft<D> {
   draft: D;
@@ -33,12 +35,16 @@ export function buildEditHref(page: PageId, name: QualifiedName): string {
   return buildHref([page, "edit", formatName(name)]);
 }
 
-const DEFINITION = "SELECT definition FROM sys.objects WHERE kind = $1 AND schema_name = $2 AND name = $3";
+export interface DefinitionLoaderProps {
+  kind: string;
+  name: QualifiedName;
+  children: (printed: PrintedDefinition, object: CatalogObject) => JSX.Element;
+}
 
-export function DefinitionLoader({ kind, name, children }: { kind: string; name: QualifiedName; children: (printed: PrintedDefinition) => JSX.Element }): JSX.Element {
+export function DefinitionLoader({ kind, name, children }: DefinitionLoaderProps): JSX.Element {
   return (
-    <Loaded state={useQuery<{ definition: string }>(DEFINITION, [kind, name.schema, name.name])}>
-      {({ rows: [found] }) => found ? children(new PrintedDefinition(found.definition)) : (
+    <Loaded state={useLoad((signal) => findObject(kind, name, signal), [kind, name])}>
+      {(found) => found?.definition ? children(new PrintedDefinition(found.definition, found.timeZone), found) : (
         <EmptyState icon="search" title={common.objectNotFound(displayName(name))} text={common.objectNotFoundText} />
       )}
     </Loaded>
@@ -49,13 +55,15 @@ interface DryRun<R> {
   label?: string;
   /** A query that runs after the statement, in a transaction that is rolled back. */
   sql: string;
+  /** The query has warnings of its own, so it also runs before saving. */
+  warns?: boolean;
   render: (rows: R[]) => ComponentChildren;
 }
 
 /** Closing its dialog cancels it. */
 function Trial<R>({ statement, sql, render }: DryRun<R> & { statement: string }): JSX.Element {
   const state = useLoad((signal) => rehearse<R>(statement, sql, signal), [statement, sql]);
-  return <><p class="muted">{words.dryRunNote}</p><Loaded state={state}>{render}</Loaded></>;
+  return <><p class="muted">{words.dryRunNote}</p><Loaded state={state}>{({ rows }) => render(rows)}</Loaded></>;
 }
 
 export interface EditorProps<R> {
@@ -80,18 +88,24 @@ function ignoreEnter(event: KeyboardEvent): void {
 export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, onLeave, children }: EditorProps<R>): JSX.Element {
   const saving = useAction();
   const [isTrying, setTrying] = useState(false);
+  const [warned, setWarned] = useState<{ statement: string; warnings: ServerNotice[] }>();
+  const warnings = warned?.statement === statement ? warned.warnings : [];
   const frame = useRef<HTMLDivElement>(null);
   // The buttons stay enabled while the form is incomplete, so that the browser points to the missing field.
   const tryOut = (): void => setTrying(frame.current!.closest("form")!.reportValidity() && statement !== null);
   const save = (): void => {
     if (!statement || saving.isBusy) return;
     void saving.run(async () => {
+      // The object may act as soon as it exists, so its warnings must be seen before.
+      const found = dryRun && warnings.length === 0 ? await listWarnings(statement, dryRun.warns ? dryRun.sql : "") : [];
+      if (found.length > 0) return setWarned({ statement, warnings: found });
       await execute(statement);
       onLeave?.();
       showToast(newTitle ? words.created(displayName(name)) : words.saved);
       navigate(buildObjectHref(kind, name));
     });
   };
+  const saveLabel = warnings.length > 0 ? words.saveAnyway : newTitle ? common.create : common.save;
   const dryRunLabel = dryRun?.label ?? words.dryRun;
   return (
     <PageLayout title={newTitle ?? words.editTitle(displayName(name))} parent={page}>
@@ -101,11 +115,12 @@ export function Editor<R>({ page, kind, name, newTitle, statement, dryRun, onLea
           <aside aria-label={common.statement}>
             <Card title={common.statementToRun}>
               {statement === null ? <p class="sql-code muted">{common.incomplete}</p> : <SqlCode sql={statement || words.unchanged} />}
+              {warnings.length > 0 && <div class="stack tight" role="alert"><strong>{words.notSavedYet}</strong><ServerNotices notices={warnings} /></div>}
               <ErrorBox error={saving.error} />
               <div class="form-actions">
                 <Button href={newTitle ? buildPageHref(page) : buildObjectHref(kind, name)} onClick={onLeave}>{common.cancel}</Button>
                 {dryRun && <Button icon="play" onClick={tryOut}>{dryRunLabel}</Button>}
-                <Button type="submit" variant="primary" disabled={statement === ""} isBusy={saving.isBusy}>{newTitle ? common.create : common.save}</Button>
+                <Button type="submit" variant="primary" disabled={statement === ""} isBusy={saving.isBusy}>{saveLabel}</Button>
               </div>
             </Card>
           </aside>

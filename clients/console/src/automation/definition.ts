@@ -2,6 +2,7 @@
 
 import { type QualifiedName, quoteIdentifier, quoteName } from "../api/quote.ts";
 import { tokenize } from "../api/tokens.ts";
+import { getTimeZone } from "../preferences.ts";
 
 /** A definition as a form holds it. */
 export interface Definition {
@@ -62,7 +63,8 @@ export class PrintedDefinition {
   readonly command: string;
   readonly options: Record<string, string>;
 
-  constructor(sql: string) {
+  /** `timeZone` is the object's own, which applies wherever the text names none. */
+  constructor(sql: string, readonly timeZone = getTimeZone()) {
     const [head, ...tail] = splitOutside(sql, (text, rest) => text.endsWith("\n") && /^(AS|DO) /.test(rest));
     const queryAt = tail.findIndex((part) => part.startsWith("AS "));
     this.query = queryAt < 0 ? "" : tail.splice(queryAt).join("\n").slice(3);

@@ -34,6 +34,10 @@ export const en = {
   confirm: (action: string, name: string) => `${action}: ${name}`,
   editTitle: (name: string) => `Edit ${name}`,
   unchanged: "-- Nothing has changed",
+  notSavedYet: "Not saved yet: the server has a warning.", saveAnyway: "Save anyway",
+  channels: "Channels", notifiesNobody: "Without a channel, nobody is notified.", createChannel: "Create a channel",
+  parameters: "Parameters",
+  parametersHint: "A dashboard's filter reaches only a chart whose query uses it, as in WHERE p_region IS NULL OR region = p_region.",
   dryRun: "Dry run", dryRunNote: "Nothing is saved or sent.", query: "Query", optional: "Optional", none: "None", add: "Add…",
   removeItem: (name: string) => `Remove ${name}`, notify: "Notify", advanced: "More options",
 };

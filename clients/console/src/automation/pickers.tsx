@@ -4,7 +4,8 @@ import type { JSX } from "preact";
 import { useQuery } from "../api/hooks.ts";
 import { type QualifiedName, displayName } from "../api/quote.ts";
 import { common } from "../i18n/index.ts";
-import { Field, type FieldProps, Icon, SelectField } from "../ui/index.ts";
+import { buildHref } from "../router.ts";
+import { Field, type FieldProps, Icon, Notice, SelectField } from "../ui/index.ts";
 import { readName, writeName } from "./definition.ts";
 import { words } from "./messages.ts";
 
@@ -63,5 +64,17 @@ export function ListField({ choices, value, onChange, ...field }: FieldProps<str
         </>
       )}
     </Field>
+  );
+}
+
+/** The channels that an alert notifies. It warns while there is none. */
+export function ChannelsField(field: Pick<FieldProps<string[]>, "value" | "onChange">): JSX.Element {
+  const choices = useObjectChoices("channel");
+  const link = <a href={buildHref(["alerts"], { tab: "channels" })} target="_blank" rel="noreferrer">{words.createChannel}</a>;
+  return (
+    <div class="stack tight">
+      <ListField label={words.channels} choices={choices} {...field} />
+      {field.value.length === 0 && <Notice tone="warning">{words.notifiesNobody} {choices.length === 0 && link}</Notice>}
+    </div>
   );
 }

@@ -36,6 +36,10 @@ export const zh: typeof en = {
   confirm: (action, name) => `${action}：${name}`,
   editTitle: (name) => `编辑 ${name}`,
   unchanged: "-- 没有任何更改",
+  notSavedYet: "尚未保存：服务器发出了警告。", saveAnyway: "仍然保存",
+  channels: "通知渠道", notifiesNobody: "未选择通知渠道，不会通知任何人。", createChannel: "创建通知渠道",
+  parameters: "参数",
+  parametersHint: "仪表板的筛选条件只作用于在查询中使用了该参数的图表，例如 WHERE p_region IS NULL OR region = p_region。",
   dryRun: "试运行", dryRunNote: "不会保存或发送任何内容。", query: "查询", optional: "可选", none: "无", add: "添加…",
   removeItem: (name) => `移除 ${name}`, notify: "通知", advanced: "更多选项",
 };

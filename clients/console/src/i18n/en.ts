@@ -20,6 +20,7 @@ export const en = {
   noRows: "Nothing here yet", noMatches: "Nothing matches",
   showMore: (count: number) => `Show more (${count.toLocaleString("en")} left)`,
   statement: "Statement", statementToRun: "This statement will run", incomplete: "Fill in the form to see the statement.",
+  serverSaid: "Done, with a message from the server", dismiss: "Dismiss",
   openInEditor: "Open in SQL editor", hint: "Hint", chart: "Chart", breadcrumb: "Breadcrumb",
 
   navigation: "Main navigation", openMenu: "Open menu", skipToContent: "Skip to content",
@@ -39,6 +40,8 @@ export const en = {
   objectNotFoundText: "It may have been dropped or renamed, or your role may not see it.",
   version: (number: string) => `Version ${number}`, currentVersion: "Current", noHistory: "No changes are recorded",
   role: "Role", privilege: "Privilege", grantedBy: "Granted by", grant: "Grant", revoke: "Revoke", everyone: "Everyone (PUBLIC)",
+  alsoUsage: (schema: string) => `Also grant USAGE on the schema ${schema}, which the role needs to reach it`,
+  needsUsage: (schema: string) => `The role will have no access until the owner of the schema ${schema} grants it USAGE.`,
   withGrantOption: "May grant it to others", noGrants: "Only the owner has access", chooseOne: "Choose…",
   drop: "Drop", dropTitle: (name: string) => `Drop ${name}?`, dropWarning: "This cannot be undone.",
   dependents: "These objects depend on it:", dropDependents: "Also drop what depends on it",

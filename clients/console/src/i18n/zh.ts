@@ -22,6 +22,7 @@ export const zh: typeof en = {
   noRows: "暂无数据", noMatches: "没有匹配的结果",
   showMore: (count) => `显示更多（还有 ${count.toLocaleString("zh")} 条）`,
   statement: "语句", statementToRun: "将执行以下语句", incomplete: "填写表单后，这里会显示语句。",
+  serverSaid: "已完成，服务器有以下提示", dismiss: "知道了",
   openInEditor: "在 SQL 编辑器中打开", hint: "提示", chart: "图表", breadcrumb: "当前位置",
 
   navigation: "主导航", openMenu: "打开菜单", skipToContent: "跳到正文",
@@ -41,6 +42,8 @@ export const zh: typeof en = {
   objectNotFoundText: "它可能已被删除或重命名，也可能是你的角色无权查看。",
   version: (number) => `版本 ${number}`, currentVersion: "当前", noHistory: "暂无变更记录",
   role: "角色", privilege: "权限", grantedBy: "授权者", grant: "授权", revoke: "撤销", everyone: "所有人（PUBLIC）",
+  alsoUsage: (schema) => `同时授予模式 ${schema} 的 USAGE 权限（访问该对象需要此权限）`,
+  needsUsage: (schema) => `在模式 ${schema} 的所有者授予 USAGE 权限之前，该角色仍无法访问。`,
   withGrantOption: "可转授他人", noGrants: "仅所有者可以访问", chooseOne: "请选择…",
   drop: "删除", dropTitle: (name) => `删除 ${name}？`, dropWarning: "此操作无法撤销。",
   dependents: "以下对象依赖于它：", dropDependents: "同时删除依赖它的对象",

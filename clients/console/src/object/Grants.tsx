@@ -5,6 +5,7 @@ import { quoteIdentifier, quoteName } from "../api/quote.ts";
 import { common } from "../i18n/index.ts";
 import { Badge, Button, CheckboxField, DataTable, EmptyState, ErrorBox, SelectField, StatementDialog } from "../ui/index.ts";
 import { type CatalogObject, isRelation } from "./catalog.ts";
+import { useUsageGrant } from "./usage.tsx";
 
 interface Grant {
   /** Empty for PUBLIC. */
@@ -49,9 +50,10 @@ function GrantDialog({ object, onClose }: { object: CatalogObject; onClose: () =
   const [isGrantable, setGrantable] = useState(false);
   // No role can be named public.
   const grantee = writeRole(role === "public" ? "" : role);
-  const statement = `GRANT ${privilege} ON ${writeTarget(object)} TO ${grantee}${isGrantable ? " WITH GRANT OPTION" : ""}`;
+  const usage = useUsageGrant(role, object.schema);
+  const statement = `${usage.statement}GRANT ${privilege} ON ${writeTarget(object)} TO ${grantee}${isGrantable ? " WITH GRANT OPTION" : ""}`;
   return (
-    <StatementDialog title={common.grant} submitLabel={common.grant} statement={role ? statement : null} onClose={onClose}>
+    <StatementDialog title={common.grant} submitLabel={common.grant} statement={role ? statement : null} disabled={usage.isLoading} onClose={onClose}>
       <ErrorBox error={roles.error} />
       <div class="field-row">
         <SelectField label={common.role} value={role} onChange={setRole}
@@ -59,6 +61,7 @@ function GrantDialog({ object, onClose }: { object: CatalogObject; onClose: () =
         <SelectField label={common.privilege} value={privilege} onChange={setPrivilege} options={privileges} />
       </div>
       <CheckboxField label={common.withGrantOption} value={isGrantable} onChange={setGrantable} />
+      {usage.field}
     </StatementDialog>
   );
 }

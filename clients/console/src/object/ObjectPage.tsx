@@ -4,12 +4,13 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { useLoad, useQuery } from "../api/hooks.ts";
 import { type QualifiedName, displayName, quoteName } from "../api/quote.ts";
+import { tokenize } from "../api/tokens.ts";
 import { formatTime } from "../i18n/format.ts";
 import { common, translateValue } from "../i18n/index.ts";
 import { type PageId, buildEditorHref, buildPageHref } from "../registry.ts";
 import { navigate } from "../router.ts";
 import { Badge, Button, Card, EmptyState, Loaded, Menu, type MenuItem, PageLayout, SqlCode, type Tab, Tabs } from "../ui/index.ts";
-import { type CatalogObject, findObject } from "./catalog.ts";
+import { type CatalogObject, findObject, writeSettings } from "./catalog.ts";
 import { DropDialog } from "./DropDialog.tsx";
 import { Grants } from "./Grants.tsx";
 import { recordVisit } from "./visits.ts";
@@ -34,13 +35,25 @@ export interface ObjectPageProps {
   history?: (object: CatalogObject) => ComponentChildren;
 }
 
+/** The definition as statements that change the object when they run. A table cannot be replaced. */
+function writeReplacement(object: CatalogObject, sql: string): string {
+  if (object.kind === "table") return sql;
+  const head = `CREATE ${object.kind.toUpperCase()} `;
+  const [first, ...tokens] = tokenize(sql.slice(head.length));
+  // The server leaves out a schema that the console's search path finds, but the object's own path may not.
+  const rest = (tokens[0]?.text === "." ? tokens.slice(2) : tokens).map(({ text }) => text).join("");
+  if (!sql.startsWith(head) || !first) return sql;
+  return `${writeSettings(object, "SET")}CREATE OR REPLACE ${object.kind.toUpperCase()} ${quoteName(object)}${rest}`;
+}
+
 function Definition({ object }: { object: CatalogObject }): JSX.Element {
   const state = useQuery(`SHOW CREATE ${object.kind.toUpperCase()} ${quoteName(object)}`);
   return (
     <Loaded state={state}>
       {({ columns, rows }) => {
-        const sql = rows.map((row) => String(row[columns[columns.length - 1].name])).join(";\n\n");
-        return <><SqlCode sql={sql} /><div class="row"><Button icon="sql" href={buildEditorHref(sql)}>{common.openInEditor}</Button></div></>;
+        const statements = rows.map((row) => String(row[columns[columns.length - 1].name]));
+        const [sql, replacement] = [statements, statements.map((text) => writeReplacement(object, text))].map((texts) => texts.join(";\n\n"));
+        return <><SqlCode sql={sql} /><div class="row"><Button icon="sql" href={buildEditorHref(replacement)}>{common.openInEditor}</Button></div></>;
       }}
     </Loaded>
   );

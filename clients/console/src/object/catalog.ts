@@ -1,8 +1,9 @@
 // What the catalog says about an object of any kind.
 
-import { USER_SCHEMAS } from "../api/login.ts";
-import type { QualifiedName } from "../api/quote.ts";
+import { USER_SCHEMAS, getCaller } from "../api/login.ts";
+import { type QualifiedName, quoteIdentifier, quoteLiteral } from "../api/quote.ts";
 import { query } from "../api/sql.ts";
+import { getTimeZone } from "../preferences.ts";
 
 export interface CatalogObject extends QualifiedName {
   id: number;
@@ -13,6 +14,10 @@ export interface CatalogObject extends QualifiedName {
   /** Items such as `ann=r/bob`. */
   privileges: string[] | null;
   isOwner: boolean;
+  /** As in `sys.objects`; a table or view has none of these three. */
+  definition?: string;
+  timeZone?: string;
+  searchPath?: string[];
 }
 
 export type ListedObject = Pick<CatalogObject, "kind" | "schema" | "name" | "comment">;
@@ -35,7 +40,8 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 WHERE c.relkind IN ('r', 'p', 'v', 'm') AND n.nspname = $1 AND c.relname = $2`;
 
 const OBJECTS = `
-SELECT object_id::int8 AS id, kind, schema_name AS schema, name, owner, comment, privileges, pg_has_role(owner, 'USAGE') AS "isOwner"
+SELECT object_id::int8 AS id, kind, schema_name AS schema, name, owner, comment, privileges, pg_has_role(owner, 'USAGE') AS "isOwner",
+       definition, time_zone AS "timeZone", search_path AS "searchPath"
 FROM sys.objects WHERE schema_name = $1 AND name = $2 AND kind = $3`;
 
 export function isRelation(kind: string): boolean {
@@ -47,6 +53,14 @@ export async function findObject(kind: string, { schema, name }: QualifiedName, 
   const [sql, params] = isRelation(kind) ? [RELATIONS, [schema, name]] : [OBJECTS, [schema, name, kind]];
   const [found] = (await query<CatalogObject>(sql, params, signal)).rows;
   return found ? { ...found, id: Number(found.id) } : null;
+}
+
+/** CREATE stores the session's time zone and search path. These statements give it others, if they differ from the console's. */
+export function writeSettings({ timeZone, searchPath }: Pick<CatalogObject, "timeZone" | "searchPath">, scope: "SET" | "SET LOCAL"): string {
+  const zone = timeZone && timeZone !== getTimeZone() ? `${scope} TIME ZONE ${quoteLiteral(timeZone)};\n` : "";
+  const { schemas, searchPath: usual } = getCaller();
+  const path = searchPath?.filter((schema) => schemas.includes(schema)) ?? usual;
+  return zone + (String(path) === String(usual) ? "" : `${scope} search_path = ${path.map(quoteIdentifier).join(", ") || "''"};\n`);
 }
 
 export interface Dependent extends QualifiedName {

@@ -13,7 +13,7 @@ import { PAGES, type Page, type PageProps } from "../registry.ts";
 import { useRoute } from "../router.ts";
 import { useStore } from "../store.ts";
 import { Button } from "../ui/Button.tsx";
-import { EmptyState, ErrorBox, Spinner, Toasts } from "../ui/feedback.tsx";
+import { EmptyState, ErrorBox, Spinner, Toasts, WriteNotices } from "../ui/feedback.tsx";
 import { PageLayout } from "../ui/layout.tsx";
 import { LoginDialog, LoginPage } from "./Login.tsx";
 import { Navigation } from "./Navigation.tsx";
@@ -53,6 +53,7 @@ function Workspace(): JSX.Element {
         {page ? <LazyPage key={page.id} page={page} /> : <PageLayout title={common.pageNotFound} description={common.pageNotFoundText} parent="home" />}
       </main>
       {isLost && <p class="connection-lost badge tone-warning" role="status">{common.reconnecting}</p>}
+      <WriteNotices />
       <Toasts />
     </div>
   );

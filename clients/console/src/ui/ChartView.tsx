@@ -3,8 +3,8 @@
 import type { JSX, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useLoad } from "../api/hooks.ts";
-import { buildApiPath, getTenant, request } from "../api/http.ts";
-import { type QualifiedName, formatName } from "../api/quote.ts";
+import { buildApiPath, buildServerPath, request } from "../api/http.ts";
+import type { QualifiedName } from "../api/quote.ts";
 import { getLanguage, getTheme, getTimeZone } from "../preferences.ts";
 import { ErrorBox, Spinner } from "./feedback.tsx";
 
@@ -53,8 +53,7 @@ export function ChartView({ source, options, height = 300, refreshMs }: ChartVie
   const all = { ...getChartOptions(), width: String(Math.max(width, 200)), height: String(height), ...options };
   const draw = async (signal: AbortSignal): Promise<string> => {
     if ("sql" in source) return (await request(buildApiPath("charts"), { json: { ...source, format: "svg", options: all }, signal })).text();
-    const path = [getTenant(), formatName(source.chart)].map(encodeURIComponent).join("/");
-    return (await request(`/charts/${path}.svg?${new URLSearchParams(all)}`, { signal })).text();
+    return (await request(`${buildServerPath("chart", source.chart, "svg")}?${new URLSearchParams(all)}`, { signal })).text();
   };
   const { data, error, isLoading, reload } = useLoad(width ? draw : null, [source, all], { refreshMs });
   return (

@@ -1,8 +1,9 @@
 // What tells the user about a state: badges, notices, errors, loading, empty views and toasts.
 
 import type { ComponentChildren, JSX } from "preact";
-import type { SqlError } from "../api/error.ts";
+import type { ServerNotice, SqlError } from "../api/error.ts";
 import type { Loading } from "../api/hooks.ts";
+import { writeNotices } from "../api/sql.ts";
 import { common } from "../i18n/index.ts";
 import { buildEditorHref } from "../registry.ts";
 import { Store, useStore } from "../store.ts";
@@ -21,6 +22,31 @@ export function Notice({ tone = "info", children }: { tone?: Tone; children: Com
     <div class={`notice tone-${tone}`}>
       <Icon name={tone === "success" ? "check" : tone === "warning" || tone === "danger" ? "warning" : "info"} />
       <div>{children}</div>
+    </div>
+  );
+}
+
+export function ServerNotices({ notices }: { notices: ServerNotice[] }): JSX.Element {
+  return (
+    <>
+      {notices.map(({ severity, message, detail, hint }) => (
+        <Notice tone={severity === "WARNING" ? "warning" : "info"}><p lang="en" class="server-text">{[message, detail, hint].filter(Boolean).join("\n")}</p></Notice>
+      ))}
+    </>
+  );
+}
+
+/** The notices of the last `execute`, whichever form or page ran it. */
+export function WriteNotices(): JSX.Element | null {
+  const notices = useStore(writeNotices);
+  if (notices.length === 0) return null;
+  return (
+    <div class="write-notices stack tight" role="alert" aria-label={common.serverSaid}>
+      <div class="row spread">
+        <strong>{common.serverSaid}</strong>
+        <Button variant="quiet" isSmall icon="close" label={common.dismiss} onClick={() => writeNotices.set([])} />
+      </div>
+      <ServerNotices notices={notices} />
     </div>
   );
 }
@@ -50,10 +76,12 @@ export function Spinner(): JSX.Element {
   return <div class="loading" role="status" aria-busy="true"><span class="spinner" />{common.loading}</div>;
 }
 
-/** Shows the spinner, the error or the data of a hook. */
+/** Shows the spinner, the error or the data of a hook, with the notices that the data came with. */
 export function Loaded<T>({ state, children }: { state: Loading<T>; children: (data: T) => ComponentChildren }): JSX.Element {
   if (state.error) return <ErrorBox error={state.error} onRetry={state.reload} />;
-  return state.data === undefined ? <Spinner /> : <>{children(state.data)}</>;
+  if (state.data === undefined) return <Spinner />;
+  const notices = (state.data as { notices?: ServerNotice[] } | null)?.notices ?? [];
+  return <><ServerNotices notices={notices} />{children(state.data)}</>;
 }
 
 export interface EmptyStateProps {

@@ -2,10 +2,8 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import type { ErrorFields } from "../../api/error.ts";
 import { useQuery } from "../../api/hooks.ts";
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
-import type { Result } from "../../api/sql.ts";
 import { splitList, unquote } from "../../automation/definition.ts";
 import { type Dialogs, useDialogs } from "../../automation/dialogs.tsx";
 import { words } from "../../automation/messages.ts";
@@ -40,7 +38,7 @@ function addUnit(value: string | null, unit: string | null): string {
   return (value ?? "") + (Number(value) > 0 && unit && !/^\d/.test(unit) ? unit : "");
 }
 
-function SettingDialog({ setting, onDone, onClose }: { setting: Setting; onDone: (result: Result) => void; onClose: () => void }): JSX.Element {
+function SettingDialog({ setting, onDone, onClose }: { setting: Setting; onDone: () => void; onClose: () => void }): JSX.Element {
   const { name, unit, vartype, enumvals } = setting;
   const isSecret = setting.setting === HIDDEN || /authorization|secret_key$|access_key$/.test(name);
   const [value, setValue] = useState(isSecret ? "" : addUnit(setting.setting, unit));
@@ -70,7 +68,7 @@ interface Change {
   new_value: string | null;
 }
 
-function Versions({ dialogs, onDone }: { dialogs: Dialogs; onDone: (result: Result) => void }): JSX.Element {
+function Versions({ dialogs, onDone }: { dialogs: Dialogs; onDone: () => void }): JSX.Element {
   const state = useQuery<Change>("SELECT * FROM sys.config_history ORDER BY version DESC, name");
   const restore = (version: string): void => dialogs.open((close) => (
     <StatementDialog title={words.confirm(t.restore, common.version(version))} submitLabel={t.restore} statement={`ALTER SYSTEM RESTORE VERSION ${version}`} onDone={onDone} onClose={close}>
@@ -98,15 +96,10 @@ export function Settings(): JSX.Element {
   const dialogs = useDialogs();
   const [changed, setChanged] = useQueryParam("changed");
   const [view, setView] = useQueryParam("view");
-  const [notices, setNotices] = useState<ErrorFields[]>([]);
-  const finish = (result: Result): void => {
-    setNotices(result.notices);
-    showToast(words.saved);
-  };
+  const finish = (): void => showToast(words.saved);
   const edit = (setting: Setting): void => dialogs.open((close) => <SettingDialog setting={setting} onDone={finish} onClose={close} />);
   return (
     <>
-      {notices.map(({ message, detail }) => <Notice tone="warning"><p lang="en">{message} {detail}</p></Notice>)}
       {view ? (
         <>
           <div class="row"><Button icon="left" onClick={() => setView("")}>{t.settings}</Button></div>

@@ -7,7 +7,6 @@ export const en = {
   noPrivileges: "No privilege was granted to this role directly.", noMemberships: "It is a member of no role.",
   addToRole: "Add to a role", grantPrivilege: "Grant a privilege", revokeItem: (item: string) => `Revoke ${item}`,
   granted: "Granted", revoked: "Revoked", allTables: "All tables of a schema",
-  alsoUsage: (schema: string) => `Also grant USAGE on the schema ${schema}, which the role needs to reach it`,
   predefined: {
     pg_read_all_data: "Reads all tables", pg_write_all_data: "Writes all tables", pg_monitor: "Monitors the server",
     pg_signal_backend: "Cancels queries", sl_view_charts: "Views all dashboards", sl_manage_tenant: "Manages the tenant",

@@ -4,13 +4,13 @@ import type { JSX } from "preact";
 import { useQuery } from "../../api/hooks.ts";
 import { USER_SCHEMAS } from "../../api/login.ts";
 import { type QualifiedName, displayName, quoteIdentifier, quoteName } from "../../api/quote.ts";
-import { joinStatements } from "../../automation/definition.ts";
 import type { Dialogs } from "../../automation/dialogs.tsx";
 import { useDraft } from "../../automation/Editor.tsx";
 import { ObjectName } from "../../automation/parts.tsx";
 import { Chip, type Choice, ChoiceField } from "../../automation/pickers.tsx";
 import { common, translateValue } from "../../i18n/index.ts";
 import { isRelation } from "../../object/catalog.ts";
+import { useUsageGrant } from "../../object/usage.tsx";
 import { Button, Card, CheckboxField, DataTable, Loaded, SelectField, StatementDialog, showToast } from "../../ui/index.ts";
 import { t } from "./messages.ts";
 
@@ -65,16 +65,13 @@ function GrantDialog({ role, targets, onClose }: { role: string; targets: Target
   const kinds = [...new Set([...targets.map(({ kind }) => kind), ALL_TABLES])];
   const listGrantable = (kind: string): string[] => [...(GRANTABLE[kind] ?? "r")].map((letter) => PRIVILEGES[letter]);
   const start = (kind: string): { kind: string; object: string; chosen: string[] } => ({ kind, object: "", chosen: listGrantable(kind).slice(0, 1) });
-  const { draft, update, bind } = useDraft({ ...start(kinds.includes("table") ? "table" : kinds[0]), grantsUsage: true });
+  const { draft, update, bind } = useDraft(start(kinds.includes("table") ? "table" : kinds[0]));
   const candidates = targets.filter(({ kind }) => kind === (draft.kind === ALL_TABLES ? "schema" : draft.kind));
   const target = candidates.find((candidate) => quoteName(candidate) === draft.object);
-  const usage = useQuery<{ ok: boolean }>(target && draft.kind !== "schema" ? "SELECT has_schema_privilege($1::name, $2::text, 'USAGE') AS ok" : null, [role, target?.schema]);
-  const lacksUsage = usage.data?.rows[0].ok === false;
-  const grantee = quoteIdentifier(role);
-  const statement = target && draft.chosen.length > 0 ? joinStatements([
-    lacksUsage && draft.grantsUsage ? `GRANT USAGE ON SCHEMA ${quoteIdentifier(target.schema)} TO ${grantee}` : "",
-    `GRANT ${draft.chosen.join(", ")} ON ${writeTarget(draft.kind, target)} TO ${grantee}`,
-  ]) : null;
+  const usage = useUsageGrant(role, draft.kind === "schema" ? undefined : target?.schema);
+  const statement = target && draft.chosen.length > 0
+    ? `${usage.statement}GRANT ${draft.chosen.join(", ")} ON ${writeTarget(draft.kind, target)} TO ${quoteIdentifier(role)}`
+    : null;
   const toggle = (privilege: string, isOn: boolean): void => update(
     { chosen: listGrantable(draft.kind).filter((other) => (other === privilege ? isOn : draft.chosen.includes(other))) },
   );
@@ -89,7 +86,7 @@ function GrantDialog({ role, targets, onClose }: { role: string; targets: Target
           <CheckboxField key={privilege} label={privilege} value={draft.chosen.includes(privilege)} onChange={(isOn) => toggle(privilege, isOn)} />
         ))}
       </div>
-      {target && lacksUsage && <CheckboxField label={t.alsoUsage(target.schema)} {...bind("grantsUsage")} />}
+      {usage.field}
     </StatementDialog>
   );
 }

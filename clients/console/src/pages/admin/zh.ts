@@ -9,7 +9,6 @@ export const zh: typeof en = {
   noPrivileges: "没有直接授予此角色的权限。", noMemberships: "不属于任何角色。",
   addToRole: "加入角色", grantPrivilege: "授予权限", revokeItem: (item) => `撤销 ${item}`,
   granted: "已授权", revoked: "已撤销", allTables: "模式中的所有表",
-  alsoUsage: (schema) => `同时授予模式 ${schema} 的 USAGE 权限（访问该对象需要此权限）`,
   predefined: {
     pg_read_all_data: "读取所有表", pg_write_all_data: "写入所有表", pg_monitor: "监控服务器",
     pg_signal_backend: "取消查询", sl_view_charts: "查看所有仪表板", sl_manage_tenant: "管理租户",

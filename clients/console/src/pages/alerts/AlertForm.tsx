@@ -1,12 +1,12 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type QualifiedName, quoteLiteral } from "../../api/quote.ts";
-import { type Definition, PrintedDefinition, closeExpression, splitList, trimQuery, unquote, writeAlter, writeClause, writeCreate, writeName } from "../../automation/definition.ts";
+import { type Definition, PrintedDefinition, closeExpression, joinStatements, splitList, trimQuery, unquote, writeAlter, writeClause, writeCreate, writeName } from "../../automation/definition.ts";
 import { DurationField } from "../../automation/duration.tsx";
 import { Editor, useDraft } from "../../automation/Editor.tsx";
 import { words } from "../../automation/messages.ts";
 import { MoreOptions, Status, listStatuses } from "../../automation/parts.tsx";
-import { ListField, ObjectField, useObjectChoices } from "../../automation/pickers.tsx";
+import { ChannelsField, ObjectField } from "../../automation/pickers.tsx";
 import { type Trigger, TriggerField, readTrigger, writeTrigger } from "../../automation/trigger.tsx";
 import { common, translateValue } from "../../i18n/index.ts";
 import { Button, Card, DataTable, NameField, SelectField, TextAreaField, TextField, proposeName } from "../../ui/index.ts";
@@ -130,7 +130,9 @@ export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName,
   const { draft, bind } = useDraft(initial);
   const definition = define(draft);
   const isComplete = name.name && definition.clauses.trigger && draft.query.trim();
-  const statement = existing ? writeAlter("alert", name, define(initial), definition) : writeCreate("alert", name, definition);
+  // An interval would first fire at its next multiple. A time of day was chosen on purpose.
+  const evaluation = draft.trigger.kind === "every" ? `EXECUTE ALERT ${writeName(name)}` : "";
+  const statement = existing ? writeAlter("alert", name, define(initial), definition) : joinStatements([writeCreate("alert", name, definition), evaluation]);
   return (
     <Editor<DryRunRow> page="alerts" kind="alert" name={name} newTitle={existing ? undefined : t.newAlert} statement={isComplete ? statement : null}
       dryRun={{ sql: writeDryRun(name), render: (rows) => <DryRunTable rows={rows} /> }}>
@@ -159,7 +161,7 @@ export function AlertForm({ existing, query = "" }: { existing?: [QualifiedName,
       </Card>
       <Card title={t.whomToNotify}>
         <div class="field-row">
-          <ListField label={t.channels} choices={useObjectChoices("channel")} {...bind("routes")} />
+          <ChannelsField {...bind("routes")} />
           <DurationField label={t.repeat} hint={t.repeatHint} defaultUnit="hour" {...bind("repeat")} />
         </div>
         <TextField label={common.comment} {...bind("comment")} />

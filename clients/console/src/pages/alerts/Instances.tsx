@@ -8,11 +8,14 @@ import { writeClause, writeName } from "../../automation/definition.ts";
 import { type Dialogs, useDialogs } from "../../automation/dialogs.tsx";
 import { DurationField } from "../../automation/duration.tsx";
 import { useDraft } from "../../automation/Editor.tsx";
-import { FilterField, FilteredTable, ObjectName, POLL, Status, describeStatus, listStatuses } from "../../automation/parts.tsx";
+import { FilterField, FilteredTable, ObjectName, POLL, ServerMessage, Status, describeStatus, listStatuses } from "../../automation/parts.tsx";
 import { formatNumber } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
 import { useQueryParam } from "../../router.ts";
-import { Badge, Button, EmptyState, Menu, type MenuItem, RelativeTime, Stat, StatementDialog, type TableColumn, TextField, showToast } from "../../ui/index.ts";
+import {
+  Badge, Button, Card, DataTable, EmptyState, ErrorBox, Menu, type MenuItem, RelativeTime, Stat, StatementDialog, type TableColumn, TextField, showToast,
+} from "../../ui/index.ts";
+import type { Alert } from "./AlertPage.tsx";
 import { Labels, writeMatcher } from "./labels.tsx";
 import { t } from "./messages.ts";
 import { SilenceDialog } from "./Silences.tsx";
@@ -96,7 +99,22 @@ export function listInstanceColumns(dialogs: Dialogs, showsAlert: boolean): Tabl
   ];
 }
 
-export function ActiveAlerts(): JSX.Element {
+/** The alerts that would stay silent even if their conditions held. */
+function BlindAlerts({ alerts }: { alerts: Alert[] }): JSX.Element {
+  return (
+    <Card title={t.notWatching} isFlush>
+      <DataTable label={t.notWatching} rows={alerts} columns={[
+        { title: t.alert, render: (row) => <ObjectName kind="alert" object={row} note={<ServerMessage text={row.last_error} />} /> },
+        { title: t.health, render: (row) => <Status value={row.health} /> },
+        { title: t.lastEvaluation, isOptional: true, render: (row) => <RelativeTime time={row.last_eval_at} /> },
+      ]} />
+    </Card>
+  );
+}
+
+export function ActiveAlerts({ alerts }: { alerts: Loading<Result<Alert>> }): JSX.Element {
+  const blind = alerts.data?.rows.filter(({ health }) => health !== "ok") ?? [];
+  const isAllClear = alerts.data !== undefined && blind.length === 0;
   const state = useInstances();
   const dialogs = useDialogs();
   const [severity] = useQueryParam("severity");
@@ -104,6 +122,8 @@ export function ActiveAlerts(): JSX.Element {
   const firing = rows.filter((row) => row.state !== "pending");
   return (
     <>
+      <ErrorBox error={alerts.error} onRetry={alerts.reload} />
+      {blind.length > 0 && <BlindAlerts alerts={blind} />}
       {rows.length > 0 && (
         <div class="stats">
           <Stat label={describeStatus("firing")} value={formatNumber(firing.length)} />
@@ -115,7 +135,7 @@ export function ActiveAlerts(): JSX.Element {
       <FilteredTable label={t.active} state={state} columns={listInstanceColumns(dialogs, true)}
         searchIn={(row) => [displayName(row), row.labels]} matches={(row) => !severity || row.severity === severity}
         filters={<FilterField param="severity" label={t.severity} choices={listStatuses("p0", "critical", "warning", "info")} />}
-        empty={<EmptyState icon="check" title={t.allClear} text={t.allClearText} />} />
+        empty={isAllClear ? <EmptyState icon="check" title={t.allClear} text={t.allClearText} /> : <p class="table-empty">{t.noOtherFiring}</p>} />
       {dialogs.element}
     </>
   );

@@ -3,6 +3,7 @@ export const en = {
   active: "Active", rules: "Rules", silences: "Silences", channels: "Channels", notifications: "Notifications",
   newAlert: "New alert", newSilence: "New silence", newChannel: "New channel",
   noAlerts: "No alerts yet", noAlertsText: "An alert watches a query and notifies a channel when a condition holds.",
+  notWatching: "Alerts without a current result", noOtherFiring: "No alert with a current result is firing.",
   allClear: "Nothing is firing", allClearText: "All alerts are within their conditions.",
   alert: "Alert", severity: "Severity", labels: "Labels", values: "Values", since: "Since", instances: "Instances",
   unacknowledged: "Not acknowledged", silenced: "Silenced", acknowledged: "Acknowledged", health: "Health",

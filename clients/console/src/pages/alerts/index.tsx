@@ -51,7 +51,7 @@ function AlertList(): JSX.Element {
     <PageLayout title={common.pages.alerts} description={t.description}
       actions={canCreate() && <Button variant="primary" icon="plus" href={buildHref(["alerts", "new"])}>{t.newAlert}</Button>}>
       <Tabs tabs={[
-        { id: "active", label: t.active, render: () => (state.data?.rows.length === 0 ? <Rules state={state} /> : <ActiveAlerts />) },
+        { id: "active", label: t.active, render: () => (state.data?.rows.length === 0 ? <Rules state={state} /> : <ActiveAlerts alerts={state} />) },
         { id: "rules", label: t.rules, render: () => <Rules state={state} /> },
         { id: "silences", label: t.silences, render: () => <Silences /> },
         { id: "channels", label: t.channels, render: () => <Channels /> },

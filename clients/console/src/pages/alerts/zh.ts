@@ -5,6 +5,7 @@ export const zh: typeof en = {
   active: "当前告警", rules: "告警规则", silences: "静默", channels: "通知渠道", notifications: "通知记录",
   newAlert: "新建告警", newSilence: "新建静默", newChannel: "新建通知渠道",
   noAlerts: "还没有告警", noAlertsText: "告警会持续检查一个查询，并在满足条件时通知指定的渠道。",
+  notWatching: "没有最新结果的告警", noOtherFiring: "有最新结果的告警均未触发。",
   allClear: "当前没有告警", allClearText: "所有告警规则均未触发。",
   alert: "告警", severity: "级别", labels: "标签", values: "数值", since: "开始于", instances: "实例",
   unacknowledged: "未确认", silenced: "已静默", acknowledged: "已确认", health: "运行状况",

@@ -115,7 +115,8 @@ export function CampaignForm({ existing, segment = "" }: { existing?: [Qualified
   return (
     <>
       <Editor<PreviewRow> page="campaigns" kind="campaign" name={name} newTitle={existing ? undefined : t.newCampaign} onLeave={unsaved.forget}
-        statement={name.name && isDraftComplete(draft) ? statement : null} dryRun={{ label: t.preview, sql: writePreview(name), render: (rows) => <Preview rows={rows} /> }}>
+        statement={name.name && isDraftComplete(draft) ? statement : null}
+        dryRun={{ label: t.preview, sql: writePreview(name), warns: true, render: (rows) => <Preview rows={rows} /> }}>
         {unsaved.notice}
         {segmentRows?.length === 0 && !existing && <Notice><p>{t.needsSegment} <a href={buildPageHref("segments")}>{t.openSegments}</a></p></Notice>}
         <Card>

@@ -26,21 +26,25 @@ export interface Campaign extends QualifiedName {
   pending: number;
   enrolled: number;
   active: number;
+  /** First enrolments outside the holdout, and those of them that have converted. */
+  treated: number;
   converted: number;
   sent: number;
   dead_letters: number;
   last_error: string | null;
   comment: string | null;
   definition: string;
+  time_zone: string;
 }
 
 export const CAMPAIGNS = `
-SELECT campaign_id::int8::float8 AS id, c.schema_name AS schema, c.name, state, pending::float8, enrolled::float8, active::float8,
-       converted::float8, sent::float8, dead_letters::float8, last_error, c.comment, definition
-FROM sys.campaigns c JOIN sys.objects o ON o.object_id = c.campaign_id`;
+SELECT c.campaign_id::int8::float8 AS id, c.schema_name AS schema, c.name, state, pending::float8, c.enrolled::float8, active::float8,
+       r.enrolled::float8 AS treated, r.converted::float8, c.sent::float8, dead_letters::float8, last_error, c.comment, definition, o.time_zone
+FROM sys.campaigns c JOIN sys.objects o ON o.object_id = c.campaign_id
+LEFT JOIN sys.campaign_results r ON r.campaign_id = c.campaign_id AND r.arm = 'treatment'`;
 
-export function readCampaign({ definition }: Campaign): CampaignDraft {
-  return readDraft(new PrintedDefinition(definition));
+export function readCampaign({ definition, time_zone: timeZone }: Campaign): CampaignDraft {
+  return readDraft(new PrintedDefinition(definition, timeZone));
 }
 
 export function describeEntry({ entry, segment }: CampaignDraft): string {
@@ -57,7 +61,7 @@ function Rules({ draft }: { draft: CampaignDraft }): JSX.Element {
         [t.goal, describeCondition(goal)], [t.within, goal.kind && describeDuration(draft.within)], [t.holdout, draft.holdout],
         [t.reentry, reentry === "AFTER" ? describeDuration(draft.reentryAfter) : translateValue(t.reentries, reentry)],
         [t.exclude, draft.excluded.map(displayWrittenName).join(", ")], [t.stopWhen, describeCondition(draft.stop)],
-        [t.sendWindow, draft.from && `${draft.from}–${draft.to}`],
+        [t.sendWindow, draft.from && `${draft.from}–${draft.to} (${draft.zone})`],
         [t.cap, draft.cap && t.perPeriod(formatNumber(draft.cap), describeDuration(draft.capPeriod))],
         [t.rate, draft.rate && t.perPeriod(formatNumber(draft.rate), describeDuration(draft.ratePeriod))],
       ]} />
@@ -81,13 +85,16 @@ function Overview({ campaign, dialogs }: { campaign: Campaign; dialogs: Dialogs 
         <Stat label={t.enrolled} value={formatNumber(campaign.enrolled)} />
         <Stat label={t.inProgress} value={formatNumber(campaign.active)} />
         <Stat label={t.sent} value={formatNumber(campaign.sent)} />
-        {draft.goal.kind && <Stat label={t.converted} value={formatNumber(campaign.converted)} note={campaign.enrolled > 0 && formatPercent(campaign.converted / campaign.enrolled)} />}
+        {draft.goal.kind && (
+          <Stat label={draft.holdout ? t.convertedWithoutHoldout : t.converted} value={formatNumber(campaign.converted)}
+            note={campaign.treated > 0 && formatPercent(campaign.converted / campaign.treated)} />
+        )}
       </div>
       <div class="auto-editor">
         <Card title={t.steps}>
           <StepList id={campaign.id} entry={describeEntry(draft)} note={draft.entry === "ALL" ? describeTrigger(writeTrigger(draft.trigger)) : undefined} steps={draft.steps} />
         </Card>
-        <div class="stack">{draft.goal.kind && <Results id={campaign.id} />}<Rules draft={draft} /></div>
+        <div class="stack">{draft.goal.kind && <Results id={campaign.id} steps={draft.steps} />}<Rules draft={draft} /></div>
       </div>
     </>
   );

@@ -3,7 +3,6 @@
 import { quoteLiteral } from "../../api/quote.ts";
 import { type Definition, type PrintedDefinition, splitList, splitOutside, unquote, writeClause } from "../../automation/definition.ts";
 import { type Trigger, readTrigger, writeTrigger } from "../../automation/trigger.tsx";
-import { getTimeZone } from "../../preferences.ts";
 import { type Condition, isIncomplete, readCondition, writeCondition } from "./condition.ts";
 import type { t } from "./messages.ts";
 import { type Step, flattenSteps, isComplete, readSteps, writeSteps } from "./steps.ts";
@@ -44,7 +43,7 @@ export function readDraft(printed: PrintedDefinition): CampaignDraft {
   const [, segment = printed.find("FOR SEGMENT"), entry = segment ? "ALL" : "ENTER"] = /^(.*) (ENTER|EXIT)$/s.exec(printed.find("ON SEGMENT")) ?? [];
   const [, reentry = "NEVER", after = "30 days"] = /^(\w+)(?: '(.*)')?$/.exec(printed.find("REENTRY")) ?? [];
   const [goal = "", within = ""] = splitOutside(printed.find("GOAL"), (text, rest) => text === "WITHIN" && rest.startsWith(" '"));
-  const [, from = "", to = "", zone = getTimeZone()] = /^'(.*?)' TO '(.*?)'(?: TIME ZONE '(.*)')?$/.exec(printed.find("SEND WINDOW")) ?? [];
+  const [, from = "", to = "", zone = printed.timeZone] = /^'(.*?)' TO '(.*?)'(?: TIME ZONE '(.*)')?$/.exec(printed.find("SEND WINDOW")) ?? [];
   const [, cap = "", capPeriod = "7 days"] = /^(\d+) PER '(.*)'$/.exec(printed.find("CAP")) ?? [];
   const [, rate = "", ratePeriod = "1 minute"] = /^(\d+) PER '(.*)'$/.exec(printed.find("RATE LIMIT")) ?? [];
   return {

@@ -45,7 +45,8 @@ export const en = {
   outcome: "Outcome", people: "People", step: "Step", recipient: "To", noSamples: "Nobody would get a message.",
   outcomes: {
     enrolled: "Enrolled", holdout: "Holdout", reentry: "Enrolled before", converted: "Converted", sent: "Sent", done: "Done", dead: "Failed",
-    consent: "No consent", contact: "No valid address", cap: "Over the personal limit", template: "Template failed", condition: "Condition not met",
+    consent: "No consent", contact: "No valid address", suppressed: "Address suppressed",
+    cap: "Over the personal limit", template: "Template failed", condition: "Condition not met",
     excluded: "Left out", exit_when: "Stop condition met", deleted: "Deleted", error: "Error", segment: "No longer qualifies",
   },
 
@@ -53,7 +54,13 @@ export const en = {
   points: (points: string) => `${points} points`, noResults: "Nobody is enrolled yet.", noHoldout: "Without a holdout, the effect of the campaign cannot be measured.",
   significant: (points: string, p: string) => `The campaign changes conversion by ${points} points. This is unlikely to be chance (p ${p}).`,
   notSignificant: (p: string) => `The difference from the holdout could still be chance (p ${p}).`,
-  pendingText: (count: string) => `${count} people are about to be enrolled. Nothing is sent until you confirm.`, confirm: "Confirm", enrolNow: "Enrol now",
+  convertedWithoutHoldout: "Converted, without the holdout", variant: (letter: string) => `Variant ${letter}`,
+  variantLeads: (best: string, second: string, points: string, p: string) => (
+    `${best} converts best, ${points} points above ${second}. This is unlikely to be chance (p ${p}).`
+  ),
+  variantsAlike: (best: string, second: string, p: string) => `The difference between ${best} and ${second} could still be chance (p ${p}).`,
+  tooFewToCompare: "There are too few people or conversions to compare the variants yet.",
+  pendingText: (count: string) => `${count} people wait to be enrolled. They get nothing until you confirm.`, confirm: "Confirm", enrolNow: "Enrol now",
   person: "Person", enrolledAt: "Enrolled at", nextStep: "Next step", findPerson: "Find by key", newest: (count: number) => `Only the newest ${count} are listed.`,
   noDeadLetters: "No dead letters", noDeadLettersText: "Messages and steps that have failed for good appear here.", attempts: "Attempts",
   retry: "Retry", retryAll: "Retry all failed", retryQueued: "The retry is queued", mayHaveArrived: "May have arrived",

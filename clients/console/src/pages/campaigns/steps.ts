@@ -142,7 +142,12 @@ export function describeStep({ kind, target, channel, duration, condition }: Ste
   }
 }
 
+/** A, B, C and so on. */
+export function nameVariant(index: number): string {
+  return index < 26 ? String.fromCharCode(65 + index) : String(index + 1);
+}
+
 export function describeBranch({ kind, branches }: Step, index: number): string {
   if (kind === "if") return index === 0 ? t.yes : t.no;
-  return t.branch(index + 1) + (kind === "split" ? ` · ${branches[index].share}%` : "");
+  return kind === "split" ? `${t.variant(nameVariant(index))} · ${branches[index].share}%` : t.branch(index + 1);
 }

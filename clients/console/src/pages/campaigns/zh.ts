@@ -47,7 +47,8 @@ export const zh: typeof en = {
   outcome: "结果", people: "人数", step: "步骤", recipient: "收件人", noSamples: "没有人会收到消息。",
   outcomes: {
     enrolled: "参与", holdout: "对照组", reentry: "此前已参与", converted: "已转化", sent: "发送", done: "完成", dead: "失败",
-    consent: "未同意接收", contact: "没有有效地址", cap: "超出每人上限", template: "模板出错", condition: "不满足条件",
+    consent: "未同意接收", contact: "没有有效地址", suppressed: "已列入屏蔽名单",
+    cap: "超出每人上限", template: "模板出错", condition: "不满足条件",
     excluded: "已排除", exit_when: "满足结束条件", deleted: "已删除", error: "出错", segment: "不再符合条件",
   },
 
@@ -55,7 +56,11 @@ export const zh: typeof en = {
   points: (points) => `${points} 个百分点`, noResults: "还没有用户参与。", noHoldout: "没有对照组，无法衡量活动的效果。",
   significant: (points, p) => `活动使转化率变化了 ${points} 个百分点，差异显著（p ${p}）。`,
   notSignificant: (p) => `与对照组的差异尚不显著（p ${p}）。`,
-  pendingText: (count) => `即将纳入 ${count} 人。确认之前不会发送任何消息。`, confirm: "确认", enrolNow: "立即纳入",
+  convertedWithoutHoldout: "已转化（不含对照组）", variant: (letter) => `方案 ${letter}`,
+  variantLeads: (best, second, points, p) => `${best} 的转化率最高，比${second} 高 ${points} 个百分点，差异显著（p ${p}）。`,
+  variantsAlike: (best, second, p) => `${best} 与${second} 的差异尚不显著（p ${p}）。`,
+  tooFewToCompare: "人数或转化数还太少，暂时无法比较各方案。",
+  pendingText: (count) => `${count} 人等待纳入。确认之前不会向他们发送任何消息。`, confirm: "确认", enrolNow: "立即纳入",
   person: "用户", enrolledAt: "参与时间", nextStep: "下一步", findPerson: "按用户主键查找", newest: (count) => `仅列出最近的 ${count} 条。`,
   noDeadLetters: "没有失败记录", noDeadLettersText: "最终失败的消息和步骤会显示在这里。", attempts: "尝试次数",
   retry: "重试", retryAll: "重试所有失败项", retryQueued: "已加入重试队列", mayHaveArrived: "可能已送达",

@@ -5,16 +5,17 @@ import { useEffect, useRef } from "preact/hooks";
 import { fetchHtml } from "../../../../../server/api/src/dashboard/board.js";
 import { Panel } from "../../../../../server/api/src/dashboard/panel.js";
 import { useAction } from "../../api/hooks.ts";
-import { download } from "../../api/http.ts";
+import { buildServerPath, download } from "../../api/http.ts";
 import { type QualifiedName, displayName, formatName } from "../../api/quote.ts";
+import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
 import { preferences } from "../../preferences.ts";
 import { buildObjectHref } from "../../registry.ts";
-import { useQueryParam, useRoute } from "../../router.ts";
+import { buildHref, useQueryParam, useRoute } from "../../router.ts";
 import { useStore } from "../../store.ts";
-import { ErrorBox, Facts, type MenuItem, TextField, getChartOptions } from "../../ui/index.ts";
+import { Button, ErrorBox, Facts, type MenuItem, TextField, getChartOptions } from "../../ui/index.ts";
 import { type Parameter, isSameName, useCharts, useDashboards } from "./catalog.ts";
-import { buildServerPath, createHost, readAddress } from "./host.ts";
+import { createHost, readAddress } from "./host.ts";
 import { t } from "./messages.ts";
 
 const HEIGHT = 440;
@@ -39,7 +40,7 @@ function Picture({ name }: { name: QualifiedName }): JSX.Element {
     };
     const ignore = (): void => {};
     const created = new Panel({ writeRequest, fetchPage: (request) => fetchHtml(host, request), handleClick: ignore, leaveDrill: ignore, handleLoad: ignore }, 0, HEIGHT);
-    created.setState({ chart: name.name, click: null, selection: null, trail: [] });
+    created.setState({ chart: name.name, click: null, selection: null, trail: [], skipped: [] });
     root.current!.replaceChildren(created.card);
     created.loadIfChanged();
     panel.current = created;
@@ -74,5 +75,10 @@ export function ChartPage({ name }: { name: QualifiedName }): JSX.Element {
   const menuItems = ["png", "svg", "pdf", "csv"].map((extension): MenuItem => (
     { label: t.downloadAs(extension.toUpperCase()), icon: "download", onSelect: () => void saving.run(() => save(extension)) }
   ));
-  return <ObjectPage page="dashboards" kind="chart" name={name} menuItems={menuItems} overview={() => <><ErrorBox error={saving.error} /><ChartOverview name={name} /></>} />;
+  const isOwner = useCharts().data?.find((chart) => isSameName(chart, name))?.isOwner;
+  return (
+    <ObjectPage page="dashboards" kind="chart" name={name} menuItems={menuItems}
+      actions={isOwner && <Button icon="edit" href={buildHref(["dashboards", "chart", formatName(name), "edit"])}>{common.edit}</Button>}
+      overview={() => <><ErrorBox error={saving.error} /><ChartOverview name={name} /></>} />
+  );
 }

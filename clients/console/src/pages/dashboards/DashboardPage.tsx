@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { Board, fetchDescription } from "../../../../../server/api/src/dashboard/board.js";
 import { createConnectionError } from "../../api/error.ts";
 import { useAction, useLoad } from "../../api/hooks.ts";
-import { download } from "../../api/http.ts";
+import { buildServerPath, download } from "../../api/http.ts";
 import { type QualifiedName, formatName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
 import { ObjectPage } from "../../object/ObjectPage.tsx";
@@ -15,7 +15,7 @@ import { buildHref, route, useRoute } from "../../router.ts";
 import { useStore } from "../../store.ts";
 import { Button, ErrorBox, type MenuItem, Spinner, getChartOptions } from "../../ui/index.ts";
 import { useDashboards } from "./catalog.ts";
-import { buildServerPath, createHost, readAddress } from "./host.ts";
+import { createHost, readAddress } from "./host.ts";
 import { t } from "./messages.ts";
 import { ShareDialog } from "./ShareDialog.tsx";
 

@@ -7,7 +7,7 @@ import { type QualifiedName, displayName, formatName } from "../../api/quote.ts"
 import { common } from "../../i18n/index.ts";
 import { buildObjectHref, buildPageHref } from "../../registry.ts";
 import { navigate } from "../../router.ts";
-import { Card, EmptyState, Loaded, NameField, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
+import { Card, EmptyState, Loaded, NameField, Notice, PageLayout, SelectField, StatementForm, TextField, showToast } from "../../ui/index.ts";
 import { useUnsaved } from "../../ui/unsaved.tsx";
 import { useCharts, useDashboards } from "./catalog.ts";
 import { type Draft, createDraft, writeStatement } from "./draft.ts";
@@ -15,6 +15,7 @@ import { FilterList } from "./FilterList.tsx";
 import { Layout } from "./Layout.tsx";
 import { t } from "./messages.ts";
 import { Preview } from "./Preview.tsx";
+import { isRead } from "./reach.ts";
 
 function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; onChange: (changes: Partial<Draft>) => void }): JSX.Element {
   const refresh = draft.refresh ?? "10 seconds";
@@ -31,6 +32,7 @@ function Settings({ draft, isNew, onChange }: { draft: Draft; isNew: boolean; on
 function Editor({ saved }: { saved: Draft | null }): JSX.Element {
   const { draft, update: change, forget, notice } = useUnsaved(`dashboard ${saved ? formatName(saved) : ""}`, saved, createDraft);
   const charts = useCharts().data;
+  const hasUnread = draft.rows.length > 0 && draft.parameters.some(({ name }) => !isRead(name, draft, charts ?? []));
   const leave = (target: QualifiedName | null): void => {
     forget();
     navigate(target ? buildObjectHref("dashboard", target) : buildPageHref("dashboards"));
@@ -51,7 +53,9 @@ function Editor({ saved }: { saved: Draft | null }): JSX.Element {
         <div class="stack">
           <Preview draft={draft} saved={saved} charts={charts} />
           <div class="dashboards-save">
-            <StatementForm statement={writeStatement(draft, !saved)} submitLabel={common.save} onDone={finish} onCancel={() => leave(saved)} />
+            <StatementForm statement={writeStatement(draft, !saved)} submitLabel={common.save} disabled={hasUnread} onDone={finish} onCancel={() => leave(saved)}>
+              {hasUnread && <Notice tone="danger">{t.cannotSaveUnread}</Notice>}
+            </StatementForm>
           </div>
         </div>
       </div>

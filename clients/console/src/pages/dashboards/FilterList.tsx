@@ -2,11 +2,13 @@
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { displayName } from "../../api/quote.ts";
 import { common } from "../../i18n/index.ts";
-import { Button, Card, Dialog, Form, TextAreaField, TextField } from "../../ui/index.ts";
-import { type ChartInfo, type Parameter, isSameName } from "./catalog.ts";
+import { Button, Card, Dialog, Form, Notice, TextAreaField, TextField } from "../../ui/index.ts";
+import type { ChartInfo, Parameter } from "./catalog.ts";
 import type { Draft } from "./draft.ts";
 import { t } from "./messages.ts";
+import { isRead, listPlaced } from "./reach.ts";
 
 const TYPES = ["text", "date", "timestamptz", "integer", "numeric", "boolean"];
 const BLANK: Parameter = { name: "", type: "text", default: "NULL", options: "", label: "" };
@@ -48,8 +50,14 @@ function FilterDialog({ initial, candidates, onDone, onClose }: FilterDialogProp
 export function FilterList({ draft, charts, onChange }: { draft: Draft; charts: ChartInfo[]; onChange: (parameters: Parameter[]) => void }): JSX.Element {
   const { parameters } = draft;
   const [editing, setEditing] = useState<number>();
-  const placed = charts.filter((chart) => draft.rows.some(({ panels }) => panels.some((panel) => isSameName(panel.chart, chart))));
-  const candidates = placed.flatMap((chart) => chart.parameters).filter(({ name }) => parameters.every((other) => other.name !== name));
+  const placed = listPlaced(draft, charts);
+  const candidates = placed.flatMap((chart) => chart.parameters.filter(({ name }) => chart.reads.includes(name)))
+    .filter(({ name }) => parameters.every((other) => other.name !== name));
+  const describeReach = ({ name, label }: Parameter): JSX.Element | false => {
+    if (!isRead(name, draft, charts)) return <Notice key={name} tone="danger">{t.unreadFilter(label || name, name)}</Notice>;
+    const skipped = placed.filter(({ reads }) => !reads.includes(name)).map(displayName);
+    return skipped.length > 0 && <Notice key={name}>{t.skipsCharts(label || name, skipped)}</Notice>;
+  };
   const proposal = { ...BLANK, ...candidates[0], default: candidates[0]?.default || BLANK.default };
   const finish = (index: number, parameter: Parameter): void => {
     const tidied = { ...parameter, name: parameter.name.trim(), default: parameter.default.trim(), options: parameter.options.trim().replace(/;$/, "") };
@@ -69,6 +77,7 @@ export function FilterList({ draft, charts, onChange }: { draft: Draft; charts: 
           ))}
         </div>
       )}
+      {parameters.map(describeReach)}
       <Button icon="plus" onClick={() => setEditing(parameters.length)}>{t.addFilter}</Button>
       {editing !== undefined && (
         <FilterDialog initial={parameters[editing] ?? proposal} candidates={candidates} onDone={(parameter) => finish(editing, parameter)} onClose={() => setEditing(undefined)} />

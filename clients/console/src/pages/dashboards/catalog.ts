@@ -15,7 +15,12 @@ export interface Parameter {
 
 export interface ChartInfo extends QualifiedName {
   parameters: Parameter[];
+  /** The list as SQL. */
+  parameterText: string;
+  /** The names of the parameters that its query uses. */
+  reads: string[];
   owner: string;
+  isOwner: boolean;
   comment: string | null;
 }
 
@@ -115,11 +120,14 @@ function parseParameters(text: string): Parameter[] {
   });
 }
 
+const CHARTS = `
+SELECT schema_name AS schema, name, parameters AS "parameterText", read_parameters AS reads, owner, pg_has_role(owner, 'USAGE') AS "isOwner", comment
+FROM sys.charts ORDER BY 1, 2`;
+
 export function useCharts(): Loading<ChartInfo[]> {
-  const sql = "SELECT schema_name AS schema, name, parameters, owner, comment FROM sys.charts ORDER BY 1, 2";
   const load = async (signal: AbortSignal): Promise<ChartInfo[]> => {
-    const { rows } = await query<Omit<ChartInfo, "parameters"> & { parameters: string }>(sql, [], signal);
-    return rows.map((chart) => ({ ...chart, parameters: parseParameters(chart.parameters) }));
+    const { rows } = await query<Omit<ChartInfo, "parameters">>(CHARTS, [], signal);
+    return rows.map((chart) => ({ ...chart, parameters: parseParameters(chart.parameterText) }));
   };
   return useLoad(load, []);
 }

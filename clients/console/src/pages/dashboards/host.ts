@@ -2,7 +2,7 @@
 
 import type { Host } from "../../../../../server/api/src/dashboard/board.js";
 import { SqlError } from "../../api/error.ts";
-import { credential, getTenant, request } from "../../api/http.ts";
+import { buildServerPath, credential, getTenant, request } from "../../api/http.ts";
 import { type QualifiedName, parseName } from "../../api/quote.ts";
 import { buildObjectHref } from "../../registry.ts";
 import { navigate, route } from "../../router.ts";
@@ -19,11 +19,6 @@ export function readAddress(): URLSearchParams {
 /** Unlike `buildHref`, it keeps an empty value, which means NULL. */
 function appendAddress(href: string, address: URLSearchParams): string {
   return String(address) ? `${href}${href.includes("?") ? "&" : "?"}${address}` : href;
-}
-
-/** The server's URL of a chart or dashboard. */
-export function buildServerPath(kind: "chart" | "dashboard", { schema, name }: QualifiedName, extension: string): string {
-  return `/${kind}s/${[getTenant(), `${schema}.${name}`].map(encodeURIComponent).join("/")}.${extension}`;
 }
 
 async function fetchPage(url: string): Promise<Response> {

@@ -9,10 +9,13 @@ export const zh: typeof en = {
 
   share: "分享", fullScreen: "全屏", downloadAs: (format) => `下载 ${format}`, resetFilters: "重置筛选",
   shareTitle: "分享此仪表板", validFor: "有效期",
-  shareText: "获得链接的人无需登录，即可看到与你相同的内容。链接过期或你修改密码后即失效。",
+  shareText: "获得链接的人无需登录，即可看到与你相同的内容。链接过期、被撤销或你修改密码后即失效。",
   durations: { "1 hour": "1 小时", "1 day": "1 天", "7 days": "7 天", "30 days": "30 天", "365 days": "1 年" },
   freeFilters: "允许查看者修改的筛选条件", freeFiltersHint: "其余条件固定为当前值。",
   createLink: "生成链接", link: "链接", embedCode: "嵌入代码", copyLink: "复制链接", grantInstead: "改为授权给角色",
+  activeLinks: "有效的链接", noLinks: "暂无记录。", created: "创建", expires: "到期时间", revoked: "链接已失效",
+  fixedTo: (filters) => `已固定：${filters.join("、")}`,
+  revokePasted: "按地址撤销", revokePastedHint: "粘贴完整的链接，未列出的链接也可以撤销。", revokeThis: "撤销此地址",
 
   editTitle: (name) => `编辑 ${name}`, settings: "设置", title: "标题", updates: "更新方式",
   refreshes: {
@@ -27,6 +30,9 @@ export const zh: typeof en = {
   filters: "筛选条件", noFilters: "筛选条件会传给图表的同名参数。", addFilter: "添加筛选条件", filter: "筛选条件",
   parameter: "参数", label: "显示名称", defaultValue: "默认值", defaultHint: "SQL 表达式，NULL 表示全部。",
   options: "可选项", optionsHint: "返回可选值的查询，第二列可作为显示名称。",
+  skipsCharts: (filter, charts) => `“${filter}”不作用于 ${charts.join("、")}。`,
+  unreadFilter: (filter, name) => `没有图表使用“${filter}”。请编辑图表以使用参数 ${name}，或移除此筛选条件。`,
+  cannotSaveUnread: "没有图表使用的筛选条件看似生效，实则无效，因此无法保存此仪表板。",
 
   onClick: "点击行为", source: "取值来源", target: "目标", clause: "子句",
   sourceHint: "x、y、color、facet 或图表中的列名。",

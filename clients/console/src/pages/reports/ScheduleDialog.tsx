@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { useQuery } from "../../api/hooks.ts";
-import { type QualifiedName, displayName, quoteLiteral, quoteName } from "../../api/quote.ts";
+import { type QualifiedName, displayName, formatName, quoteLiteral, quoteName } from "../../api/quote.ts";
 import { getTimeZone } from "../../preferences.ts";
 import {
   CheckboxField, Dialog, EmptyState, Loaded, NameField, SelectField, StatementForm, TextAreaField, TextField, proposeName, showToast,
@@ -47,7 +47,7 @@ function ScheduleForm({ report, values, channels, onClose }: Props & { channels:
   const [message, setMessage] = useState("");
 
   const [hour, minute] = time.split(":").map(Number);
-  const stem = `${report.schema}.${report.name}`.replace(/[%,?]/g, encodeURIComponent);
+  const stem = formatName(report).replace(/[%,?]/g, encodeURIComponent);
   const files = formats.map((format) => appendQuery(`${stem}.${format}`, values)).join(", ");
   const options = [`report = ${quoteLiteral(files)}`, ...(message.trim() ? [`message = ${quoteLiteral(message)}`] : [])];
   const statement = `CREATE SCHEDULE ${quoteName(name)}

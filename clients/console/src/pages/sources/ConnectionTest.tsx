@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useLoad } from "../../api/hooks.ts";
 import { query } from "../../api/sql.ts";
-import { rehearse } from "../../automation/rehearse.ts";
+import { type Rehearsal, rehearse } from "../../automation/rehearse.ts";
 import { formatNumber } from "../../i18n/format.ts";
 import { Button, Loaded, Notice } from "../../ui/index.ts";
 import { t } from "./messages.ts";
@@ -45,14 +45,14 @@ function renderReport(row: ServerReport | SourceReport): JSX.Element {
 /** `statements` define the target, in a transaction that is rolled back. */
 export function ConnectionTest({ kind, name, statements }: Target & { statements?: string }): JSX.Element {
   const sql = `EXECUTE ${kind} ${name}`;
-  const test = async (signal: AbortSignal): Promise<(ServerReport | SourceReport)[]> => (
-    statements ? rehearse(statements, sql, signal) : (await query<ServerReport | SourceReport>(sql, [], signal)).rows
+  const test = (signal: AbortSignal): Promise<Rehearsal<ServerReport | SourceReport>> => (
+    statements ? rehearse(statements, sql, signal) : query(sql, [], signal)
   );
   const state = useLoad(test, [sql, statements], { ignoresWrites: true });
   const frame = useRef<HTMLDivElement>(null);
   // The button of a long form stays in view, but this place may not.
   useLayoutEffect(() => void frame.current!.scrollIntoView({ block: "center" }), [state.isLoading]);
-  return <div role="status" ref={frame}><Loaded state={state}>{([row]) => renderReport(row)}</Loaded></div>;
+  return <div role="status" ref={frame}><Loaded state={state}>{({ rows: [row] }) => renderReport(row)}</Loaded></div>;
 }
 
 /** The button and the result for a form. Only a click connects, so that no password goes to a half-typed host. */

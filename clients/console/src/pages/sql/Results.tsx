@@ -7,7 +7,7 @@ import { getCaller } from "../../api/login.ts";
 import { formatDuration } from "../../i18n/format.ts";
 import { common } from "../../i18n/index.ts";
 import { useQueryParam } from "../../router.ts";
-import { Button, ErrorBox, Menu, type MenuItem, Notice, SelectField, TabList, copyText, showToast } from "../../ui/index.ts";
+import { Button, ErrorBox, Menu, type MenuItem, Notice, SelectField, ServerNotices, TabList, copyText, showToast } from "../../ui/index.ts";
 import { FORMATS, downloadRows, formatForClipboard } from "./export.ts";
 import { Grid } from "./Grid.tsx";
 import { t } from "./messages.ts";
@@ -20,9 +20,7 @@ function Messages({ outcome: { notices, error, columns, tag } }: { outcome: Outc
   if (columns && !error && notices.length === 0) return null;
   return (
     <div class={columns && !error ? "stack tight sql-pane sql-messages" : "stack tight sql-pane"} tabIndex={0}>
-      {notices.map(({ severity, message, detail, hint }) => (
-        <Notice tone={severity === "WARNING" ? "warning" : "info"}><p lang="en" class="server-text">{[message, detail, hint].filter(Boolean).join("\n")}</p></Notice>
-      ))}
+      <ServerNotices notices={notices} />
       <ErrorBox error={error} />
       {!columns && !error && <Notice tone="success"><code>{tag}</code></Notice>}
     </div>
@@ -44,20 +42,20 @@ export function Results({ session, outcomes }: { session: EditorSession; outcome
   const [saved, setSaved] = useState<SavedKind>();
   const exporting = useAction();
 
-  const canRepeat = !error && isQuery(text);
+  const isRead = !error && isQuery(text);
   const views = [
     { id: "table", label: columns && !error ? t.table : t.result },
-    ...(canRepeat ? [{ id: "chart", label: common.chart }] : []),
+    ...(isRead ? [{ id: "chart", label: common.chart }] : []),
     ...(!error && hasPlan(text) ? [{ id: "plan", label: t.plan }] : []),
   ];
   const view = views.some(({ id }) => id === chosenView) ? chosenView : "table";
   // It comes from the address, and goes into a statement.
   const mark = Object.hasOwn(t.marks, chosenMark) ? chosenMark : "auto";
   const chartSql = isChart || mark === "auto" ? text : `${text}\nVISUALISE DRAW ${mark}`;
-  const canSave = canRepeat && getCaller().writableSchemas.length > 0;
+  const canSave = isRead && getCaller().writableSchemas.length > 0;
   const saveItems = Object.entries(t.saveTitles).map(([kind, label]): MenuItem => ({ label, onSelect: () => setSaved(kind as SavedKind) }));
   // Another session would not see the changes of an open transaction.
-  const formats = canRepeat && session.state.value.transaction === "idle" ? Object.entries(FORMATS) : [];
+  const formats = isRead && session.state.value.transaction === "idle" ? Object.entries(FORMATS) : [];
   const exportItems: MenuItem[] = [
     ...formats.map(([format, name]): MenuItem => (
       { label: t.downloadAs(name), icon: "download", onSelect: () => void exporting.run(() => downloadRows(session, text, format)) }
@@ -84,10 +82,12 @@ export function Results({ session, outcomes }: { session: EditorSession; outcome
       {exporting.error && <div class="sql-pane sql-messages"><ErrorBox error={exporting.error} /></div>}
       <div key={`${index} ${view}`} class="sql-result" role="tabpanel">
         {view === "table" && <><Messages outcome={outcome} />{columns && !error && <Grid columns={columns} rows={rows} />}</>}
-        {view === "chart" && <div class="sql-pane" tabIndex={0}><ChartPane session={session} sql={text} mark={mark} /></div>}
+        {view === "chart" && (
+          <div class="stack tight sql-pane" tabIndex={0}><ServerNotices notices={outcome.notices} /><ChartPane session={session} outcome={outcome} mark={mark} /></div>
+        )}
         {view === "plan" && <div class="sql-pane" tabIndex={0}><PlanPane session={session} sql={text} /></div>}
       </div>
-      {saved && <SaveDialog kind={saved} sql={saved === "chart" ? chartSql : text} columns={columns ?? []} onClose={() => setSaved(undefined)} />}
+      {saved && <SaveDialog session={session} kind={saved} sql={saved === "chart" ? chartSql : text} columns={columns ?? []} onClose={() => setSaved(undefined)} />}
     </>
   );
 }

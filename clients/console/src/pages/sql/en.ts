@@ -17,6 +17,7 @@ export const en = {
   firstRows: (count: number) => `First ${count.toLocaleString("en")} rows`,
   noRows: "The query returned no rows",
   copyRows: "Copy the rows shown", downloadAs: (format: string) => `All rows as ${format}`,
+  notRepeated: "This query changes something, so it is not run a second time. Copy the rows from the table instead.",
   chartType: "Chart type",
   marks: { auto: "Automatic", bar: "Bar", line: "Line", area: "Area", scatter: "Scatter", pie: "Pie", histogram: "Histogram", heatmap: "Heatmap", kpi: "Big number" },
   saveAs: "Save as", saveTitles: { chart: "Save as chart", view: "Save as view", alert: "Save as alert", segment: "Save as segment" },

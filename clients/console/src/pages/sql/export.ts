@@ -1,11 +1,13 @@
 // Takes the rows of a result out of the page.
 
-import { createConnectionError } from "../../api/error.ts";
+import { SqlError, createConnectionError } from "../../api/error.ts";
 import { buildApiPath, request, saveFile } from "../../api/http.ts";
 import { getCaller } from "../../api/login.ts";
 import { quoteIdentifier, quoteLiteral } from "../../api/quote.ts";
 import type { Column } from "../../api/sql.ts";
 import { formatValue } from "./Grid.tsx";
+import { t } from "./messages.ts";
+import { canRepeat } from "./repeat.ts";
 import type { EditorSession } from "./session.ts";
 
 export const FORMATS = { csv: "CSV", ndjson: "NDJSON", parquet: "Parquet" };
@@ -14,6 +16,7 @@ const SETTINGS = "SELECT current_user, current_schemas(false)::text[], current_s
 
 /** Runs the query again over HTTP, which has no limit on rows, with the settings that decide what it reads. */
 export async function downloadRows(session: EditorSession, sql: string, format: string): Promise<void> {
+  if (!(await canRepeat(session, sql))) throw new SqlError({ code: "0A000", message: t.notRepeated });
   const [role, schemas, zone] = (await session.inspect(SETTINGS)).rows[0] as [string, string[], string];
   const statements = [
     ...(role === getCaller().user ? [] : [`SET ROLE ${quoteIdentifier(role)}`]),

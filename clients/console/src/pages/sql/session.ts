@@ -1,8 +1,10 @@
 // The session of one tab. It has a WebSocket of its own, so transactions, settings and temporary tables last as in psql.
 
-import { type ErrorFields, SqlError } from "../../api/error.ts";
+import { type ServerNotice, SqlError } from "../../api/error.ts";
+import { quoteLiteral } from "../../api/quote.ts";
 import { type Message, Socket } from "../../api/socket.ts";
 import { type Column, reloadQueries } from "../../api/sql.ts";
+import { getTimeZone } from "../../preferences.ts";
 import { Store } from "../../store.ts";
 import { type Statement, isQuery } from "./statements.ts";
 import { addToHistory } from "./storage.ts";
@@ -18,7 +20,7 @@ export interface Outcome {
   /** There were more than `ROWS_MAX`. */
   isCut: boolean;
   tag?: string;
-  notices: (ErrorFields & { severity: string })[];
+  notices: ServerNotice[];
   error?: SqlError;
   milliseconds: number;
 }
@@ -45,6 +47,8 @@ export class EditorSession {
   private socket?: Socket;
   private readonly requests = new Map<number, Request>();
   private lastId = 0;
+  /** The preference that the session has followed last. A SET of the user lasts until the preference changes. */
+  private timeZone = getTimeZone();
   private isCancelled = false;
   /** Runs and inspections take turns, so that none comes between a savepoint and its release. */
   private queue: Promise<unknown> = Promise.resolve();
@@ -59,6 +63,7 @@ export class EditorSession {
     this.update({ startedAt: Date.now(), lost: undefined });
     const outcomes: Outcome[] = [];
     await this.enqueue(async () => {
+      await this.followTimeZone();
       for (const statement of statements) {
         const outcome = this.isCancelled ? createOutcome(statement, createCancelError()) : await this.send(statement);
         outcomes.push(outcome);
@@ -95,6 +100,13 @@ export class EditorSession {
   close(): void {
     this.isCancelled = true;
     this.socket?.close();
+  }
+
+  /** A rollback would undo the SET, so it waits for the end of a transaction. */
+  private async followTimeZone(): Promise<void> {
+    if (this.timeZone === getTimeZone() || this.state.value.transaction !== "idle") return;
+    this.timeZone = getTimeZone();
+    await this.send({ text: `SET TIME ZONE ${quoteLiteral(this.timeZone)}`, start: 0 });
   }
 
   private cancelRequests(): void {
@@ -134,7 +146,7 @@ export class EditorSession {
     if (message.type === "columns") outcome.columns = message.columns as Column[];
     else if (message.type === "rows") this.addRows(message, request);
     else if (message.type === "complete") outcome.tag = message.tag as string;
-    else if (message.type === "notice") outcome.notices.push(message.notice as Outcome["notices"][0]);
+    else if (message.type === "notice") outcome.notices.push(message.notice as ServerNotice);
     else if (message.error && !(request.isStopped && message.error.code === "57014")) outcome.error = new SqlError(message.error);
     else if (message.type === "ready") {
       this.update({ transaction: message.transaction as SessionState["transaction"] });

@@ -53,7 +53,7 @@ export function findStatementAt(sql: string, cursor: number): Statement | undefi
 const QUERY_WORDS = ["select", "with", "table", "values", "from", "pivot", "unpivot", "visualise", "visualize"];
 const WRITE_WORDS = ["insert", "update", "delete", "merge"];
 
-/** Whether it only reads, so that it may run again for a chart or a download. */
+/** Whether it has the form of a query. It may still call a function that acts: see `canRepeat`. */
 export function isQuery(sql: string): boolean {
   const words = listWords(sql);
   return QUERY_WORDS.includes(words[0]) && !words.some((word) => WRITE_WORDS.includes(word) || word === "into");

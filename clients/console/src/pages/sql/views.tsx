@@ -5,15 +5,11 @@ import { useRef, useState } from "preact/hooks";
 import { useLoad } from "../../api/hooks.ts";
 import { quoteLiteral } from "../../api/quote.ts";
 import { formatCell } from "../../i18n/format.ts";
-import { CheckboxField, Loaded, Notice, getChartOptions, useWidth } from "../../ui/index.ts";
+import { CheckboxField, Loaded, Notice, getChartOptions } from "../../ui/index.ts";
 import { t } from "./messages.ts";
+import { canRepeat, writeValues } from "./repeat.ts";
 import type { EditorSession, Outcome } from "./session.ts";
 import { hasChartClause, hasThemeClause, isQuery } from "./statements.ts";
-
-interface ViewProps {
-  session: EditorSession;
-  sql: string;
-}
 
 /** A query that returns the picture, its description and its warnings. */
 function writeDrawing(sql: string, mark: string, { theme, ...options }: Record<string, string | number>): string {
@@ -25,23 +21,39 @@ function writeDrawing(sql: string, mark: string, { theme, ...options }: Record<s
   return `SELECT svg, alt_text, warnings FROM ${source}`;
 }
 
-export function ChartPane({ session, sql, mark }: ViewProps & { mark: string }): JSX.Element {
+interface Drawing {
+  svg: unknown;
+  description: unknown;
+  warnings: string[];
+}
+
+function readDrawing({ columns = [], rows: [row] }: Outcome): Drawing | null {
+  const [svg, description, warnings] = ["svg", "alt_text", "warnings"].map((wanted) => row?.[columns.findIndex(({ name }) => name === wanted)]);
+  return svg ? { svg, description, warnings: (warnings as string[] | undefined) ?? [] } : null;
+}
+
+/** A query that acts is drawn from the rows of its only run. Any other runs again, since a chart needs all rows and their origins. */
+export function ChartPane({ session, outcome, mark }: { session: EditorSession; outcome: Outcome; mark: string }): JSX.Element {
   const frame = useRef<HTMLDivElement>(null);
-  const width = useWidth(frame);
-  const options = { ...getChartOptions(), width: Math.min(Math.max(width, 200), 1600) };
-  const draw = (signal: AbortSignal): Promise<Outcome> => {
+  const [sql, options] = [outcome.statement.text, getChartOptions()];
+  // The size is no input: a resize scales the picture, and runs nothing.
+  const draw = async (signal: AbortSignal): Promise<Drawing | null> => {
+    const width = Math.min(Math.max(frame.current?.clientWidth ?? 0, 200), 1600);
     const height = Math.max((frame.current?.parentElement?.clientHeight ?? 0) - 32, 260);
-    return session.inspect(writeDrawing(sql, mark, { ...options, height }), signal);
+    const drawQuery = (text: string): Promise<Drawing | null> => session.inspect(writeDrawing(text, mark, { ...options, width, height }), signal).then(readDrawing);
+    if (await canRepeat(session, sql, signal)) return drawQuery(sql);
+    if (hasChartClause(sql)) return readDrawing(outcome);
+    return outcome.isCut ? null : drawQuery(writeValues(outcome));
   };
-  const state = useLoad(width ? draw : null, [sql, mark, options], { ignoresWrites: true });
+  const state = useLoad(draw, [sql, mark, options], { ignoresWrites: true });
   return (
     <div ref={frame} class="stack tight sql-chart" aria-busy={state.isLoading}>
       <Loaded state={state}>
-        {({ rows: [[svg, description, warnings]] }) => (
+        {(drawing) => !drawing ? <Notice>{t.notRepeated}</Notice> : (
           <>
             {/* As an image it can run nothing, even if a user's function or query has replaced the result. */}
-            <img src={`data:image/svg+xml,${encodeURIComponent(String(svg))}`} alt={String(description)} />
-            {(warnings as string[]).map((text) => <Notice>{text}</Notice>)}
+            <img src={`data:image/svg+xml,${encodeURIComponent(String(drawing.svg))}`} alt={String(drawing.description)} />
+            {drawing.warnings.map((text) => <Notice>{text}</Notice>)}
           </>
         )}
       </Loaded>
@@ -49,7 +61,7 @@ export function ChartPane({ session, sql, mark }: ViewProps & { mark: string }):
   );
 }
 
-export function PlanPane({ session, sql }: ViewProps): JSX.Element {
+export function PlanPane({ session, sql }: { session: EditorSession; sql: string }): JSX.Element {
   const [analyzes, setAnalyzes] = useState(false);
   const explain = `EXPLAIN ${analyzes && isQuery(sql) ? "ANALYZE " : ""}${sql}`;
   const state = useLoad((signal) => session.inspect(explain, signal), [explain], { ignoresWrites: true });

@@ -19,6 +19,7 @@ export const zh: typeof en = {
   firstRows: (count) => `前 ${count.toLocaleString("zh")} 行`,
   noRows: "查询没有返回任何行",
   copyRows: "复制显示的行", downloadAs: (format) => `全部行（${format}）`,
+  notRepeated: "此查询会产生修改，因此不会再次运行。请改为从表格中复制结果。",
   chartType: "图表类型",
   marks: { auto: "自动", bar: "柱状图", line: "折线图", area: "面积图", scatter: "散点图", pie: "饼图", histogram: "直方图", heatmap: "热力图", kpi: "指标卡" },
   saveAs: "另存为", saveTitles: { chart: "保存为图表", view: "保存为视图", alert: "保存为告警", segment: "保存为分群" },

@@ -1,0 +1,26 @@
+// The fields of a named chart, in the SQL editor's dialog and on the chart's own form.
+
+import type { JSX } from "preact";
+import { closeExpression } from "../automation/definition.ts";
+import { words } from "../automation/messages.ts";
+import { TextAreaField, TextField } from "../ui/index.ts";
+
+export interface ChartDraft {
+  /** The list as SQL, without its parentheses. */
+  parameters: string;
+  query: string;
+}
+
+export function writeParameters({ parameters }: ChartDraft): string {
+  return parameters.trim() && `(${closeExpression(parameters)})`;
+}
+
+export function ChartFields({ value, onChange, showsQuery }: { value: ChartDraft; onChange: (draft: ChartDraft) => void; showsQuery: boolean }): JSX.Element {
+  return (
+    <>
+      <TextField label={words.parameters} hint={words.parametersHint} placeholder="p_region text DEFAULT NULL" value={value.parameters}
+        onChange={(parameters) => onChange({ ...value, parameters })} />
+      {showsQuery && <TextAreaField label={words.query} isCode required rows={8} value={value.query} onChange={(query) => onChange({ ...value, query })} />}
+    </>
+  );
+}
