@@ -9,6 +9,7 @@ use sightline_connectors::chunk::{Chunk, Reject};
 use sightline_connectors::failure::{is_row_error, report_bad_response};
 use sightline_context::query::QueryContext;
 use sightline_types::codec::Style;
+use sightline_types::codec::array::has_shifted_bounds;
 use sightline_types::codec::build::ColumnBuilder;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -73,11 +74,20 @@ fn convert_column(
     for row in rows {
         match texts.is_valid(row).then(|| texts.value(row)) {
             Some(text) if may_have_zero && text.contains('\0') => return Err(refuse_zero()),
-            Some(text) => builder.append_text(text, style)?,
+            Some(text) => append_value(&mut builder, ty, text, style)?,
             None => builder.append_null(),
         }
     }
     builder.finish()
+}
+
+/// Refuses an array that does not start at 1. Without its bounds, each subscript would find another element.
+fn append_value(builder: &mut ColumnBuilder, ty: &SqlType, text: &str, style: &Style) -> Result<()> {
+    if matches!(ty.base(), SqlType::Array(_)) && has_shifted_bounds(text) {
+        return Err(Error::new(SqlState::new("2202E"), "an array's lower bound is not 1")
+            .hint("Let the array start at 1 at its source, or declare a foreign table's column as text."));
+    }
+    builder.append_text(text, style)
 }
 
 fn find_failures(
@@ -89,7 +99,8 @@ fn find_failures(
 ) -> Result<()> {
     let mut scratch = ColumnBuilder::with_capacity(ty, 0);
     for (row, text) in texts.iter().enumerate().filter_map(|(row, text)| Some((row, text?))) {
-        let outcome = if text.contains('\0') { Err(refuse_zero()) } else { scratch.append_text(text, style) };
+        let outcome =
+            if text.contains('\0') { Err(refuse_zero()) } else { append_value(&mut scratch, ty, text, style) };
         let Err(error) = outcome else { continue };
         // Input functions also report syntax errors and limits, such as a JSON value that is too deep.
         let error = match &error.code().as_str()[..2] {

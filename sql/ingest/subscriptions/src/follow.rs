@@ -5,8 +5,10 @@ use std::time::Duration;
 use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event};
 use sightline_connectors::failure::report_bad_response;
 use sightline_connectors::memory::Reservation;
+use sightline_context::derived::record_dropped_senders;
 use sightline_foreign::server::{Remote, Server};
 use sightline_lifecycle::runner::Task;
+use sightline_storage::command::Op;
 use sightline_types::error::Result;
 use tokio::time::{Instant, timeout};
 
@@ -78,7 +80,13 @@ async fn adapt_tables(task: &mut Task, server: &Server, remote: &Remote, spec: &
     if !tables::adapt_tables(&mut batch.session, &task.object, remote_tables, &dumped).await? {
         return Ok(false);
     }
-    let def = tables::note_dependencies(&batch.session.context()?.snapshot.catalog, &task.object, server)?;
+    let ctx = batch.session.context()?;
+    let def = tables::note_dependencies(&ctx.snapshot.catalog, &task.object, server)?;
+    if task.object.def.named.iter().any(|oid| !def.named.contains(oid)) {
+        // The dead letters of a released table keep its protection, as if the subscription had been dropped.
+        batch.session.transaction().push(record_dropped_senders(&ctx, &[Op::DropObject(def.id)]), 0, None)?;
+    }
+    drop(ctx);
     task.redefine(&mut batch.session, progress, def).await.map(|()| true)
 }
 

@@ -10,6 +10,7 @@ mod define;
 mod follow;
 mod kind;
 mod lookup;
+mod protection;
 mod subscription;
 mod tables;
 mod views;

@@ -23,6 +23,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId};
 use sightline_types::sql_type::SqlType;
 
+use crate::protection::{check_successor, find_renames};
 use crate::subscription::{SCHEMA_OPTION, show_remote_name};
 
 /// The stored description of a remote table. Its subject is the subscription, and its name the local table's OID.
@@ -139,6 +140,19 @@ impl Subscribed {
         self.store(session, subscription)
     }
 
+    /// Renames the columns whose attributes a drop would lose. Returns `old` with their new names.
+    async fn follow_renames(&self, session: &mut Session, old: &Subscribed) -> Result<Subscribed> {
+        let (ctx, mut renamed) = (session.context()?, old.clone());
+        let catalog = &ctx.snapshot.catalog;
+        for (from, to) in find_renames(catalog, self.find_table(catalog)?, &old.remote, &self.remote)? {
+            self.alter(session, &format!("RENAME COLUMN {} TO {}", ident(from), ident(to))).await?;
+            for column in renamed.remote.columns.iter_mut().filter(|column| column.name == from) {
+                column.name = to.to_string();
+            }
+        }
+        Ok(renamed)
+    }
+
     /// Gives an existing table the remote columns and key. It loses its rows if they may not fit, and those columns of `old` that
     /// the source no longer has.
     async fn reshape(&self, session: &mut Session, old: Option<&Subscribed>) -> Result<()> {
@@ -201,11 +215,10 @@ pub(crate) async fn adapt_tables(
 ) -> Result<bool> {
     let (ctx, subscription) = (session.context()?, object.def.id);
     let known = Subscribed::list(&ctx.snapshot.catalog, subscription)?;
-    let mut has_changed = false;
-    for old in known.iter().filter(|old| remote_tables.iter().all(|remote| remote.name != old.remote.name)) {
-        old.release(session, subscription)?;
-        has_changed = true;
-    }
+    let is_gone = |old: &&Subscribed| remote_tables.iter().all(|remote| remote.name != old.remote.name);
+    let released = Vec::from_iter(known.iter().filter(is_gone));
+    released.iter().try_for_each(|old| old.release(session, subscription))?;
+    let mut has_changed = !released.is_empty();
     for remote in remote_tables {
         let old = known.iter().find(|old| old.remote.name == remote.name);
         if old.is_some_and(|old| old.remote == remote) {
@@ -213,10 +226,15 @@ pub(crate) async fn adapt_tables(
         }
         let id = match old {
             Some(old) => old.release(session, subscription).map(|()| old.id)?,
-            None => claim_table(session, object, &remote, dumped).await?,
+            None => claim_table(session, object, &remote, dumped, &released).await?,
         };
         let new = Subscribed { id, remote };
-        new.reshape(session, old).await?;
+        // The copy of a table that the source has renamed is taken over under the new name.
+        let old = match old.or_else(|| released.iter().copied().find(|old| old.id == id)) {
+            Some(old) => Some(new.follow_renames(session, old).await?),
+            None => None,
+        };
+        new.reshape(session, old.as_ref()).await?;
         new.check_table(new.find_table(&session.context()?.snapshot.catalog)?)?;
         new.store(session, subscription)?;
         has_changed = true;
@@ -224,12 +242,13 @@ pub(crate) async fn adapt_tables(
     Ok(has_changed)
 }
 
-/// Creates the table for a remote one, or takes over an empty one.
+/// Creates the table for a remote one, or takes over an empty one or one of those that were just `released`.
 async fn claim_table(
     session: &mut Session,
     object: &Object,
     remote: &RemoteTable,
     dumped: &[(String, String)],
+    released: &[&Subscribed],
 ) -> Result<TableId> {
     let ctx = session.context()?;
     let schema = object.option(SCHEMA_OPTION).or(schema_name(&ctx, object.def.schema.0)).unwrap_or_default();
@@ -239,8 +258,17 @@ async fn claim_table(
     let (ctx, parts) = (session.context()?, (schema.to_string(), remote.name.name.clone()));
     let name = object_name(&[parts.0.clone(), parts.1.clone()]);
     match names::table(&ctx, &name) {
-        Ok(table) => check_available(&ctx, &table, dumped.contains(&parts)).map(|()| table.id),
+        Ok(table) => {
+            // A copy that was renamed along with its source has only rows of that.
+            let is_renamed = |old: &&Subscribed| old.id == table.id && old.remote.name.name != table.name;
+            let may_have_rows = dumped.contains(&parts) || released.iter().any(is_renamed);
+            check_available(&ctx, &table, may_have_rows).map(|()| table.id)
+        }
         Err(error) if error.code() == SqlState::UNDEFINED_TABLE => {
+            let catalog = &ctx.snapshot.catalog;
+            for old in released {
+                check_successor(catalog, old.find_table(catalog)?, &old.remote, remote)?;
+            }
             let columns = remote.columns.iter().map(write_column).collect::<Vec<_>>().join(", ");
             let (table, key) = (qualified_ident(&parts.0, &parts.1), write_key(remote));
             run_statement(session, format!("CREATE TABLE {table} ({columns}, PRIMARY KEY ({key}))")).await?;
