@@ -2,12 +2,13 @@
 //!
 //! An update is read from its post-image. Looking the document up would return later states, and so split transactions.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use bson::{Document, RawDocument, Timestamp, doc};
+use bson::{Bson, Document, RawDocument, RawDocumentBuf, Timestamp, doc};
 use serde::{Deserialize, Serialize};
 use sightline_connectors::database::{Capture, CaptureSpec, Cell, Event, RemoteColumn, RemoteName, RemoteTable};
 use sightline_connectors::failure::{POSITION_LOST, SCHEMA_CHANGED, report_bad_response, report_lost_connection};
@@ -203,7 +204,8 @@ impl StreamCapture {
             }
             let batch = cursor.read_batch(&mut self.connection, Some(wait_ms)).await?;
             let batch = batch.ok_or_else(|| report_lost_connection("the server ended the change stream"))?;
-            if let Err(error) = self.apply_batch(&batch, &mut events) {
+            let moved = self.find_moved(&batch).await?;
+            if let Err(error) = self.apply_batch(&batch, &moved, &mut events) {
                 let Some(last) = events.iter().rposition(|event| matches!(event, Event::Commit { .. })) else {
                     return Err(error);
                 };
@@ -218,14 +220,41 @@ impl StreamCapture {
         Ok(events)
     }
 
-    fn apply_batch(&mut self, batch: &Batch, events: &mut Vec<Event>) -> Result<()> {
+    /// Returns the documents that a batch deletes from one shard, but that exist, by the position of the change.
+    ///
+    /// A change of the shard key is a delete on one shard and an insert on another, and these arrive in any order.
+    async fn find_moved(&mut self, batch: &Batch) -> Result<HashMap<usize, RawDocumentBuf>> {
+        let mut moved = HashMap::new();
+        for (at, change) in batch.list_documents()?.into_iter().enumerate() {
+            let is_delete = change.get_str("operationType").is_ok_and(|operation| operation == "delete");
+            let key = change.get_document("documentKey").ok().filter(|key| is_delete && key.iter().count() > 1);
+            let Some(id) = key.and_then(|key| key.get("_id").ok().flatten()) else { continue };
+            let (id, (database, name)) = (Bson::try_from(id).map_err(report_bad_bson)?, read_names(change));
+            let command = doc! {
+                "find": name, "filter": { "_id": { "$eq": id } }, "limit": 1, "singleBatch": true,
+                "readConcern": { "level": "majority" },
+            };
+            let reply = self.connection.run(database, command).await?;
+            let found = reply.get_document("cursor").and_then(|cursor| cursor.get_array("firstBatch"));
+            moved
+                .extend(found.map_err(report_bad_bson)?.get_document(0).ok().map(|document| (at, document.to_owned())));
+        }
+        Ok(moved)
+    }
+
+    fn apply_batch(
+        &mut self,
+        batch: &Batch,
+        moved: &HashMap<usize, RawDocumentBuf>,
+        events: &mut Vec<Event>,
+    ) -> Result<()> {
         let changes = batch.list_documents()?;
-        for change in &changes {
+        for (at, change) in changes.iter().enumerate() {
             let time = change.get_timestamp("clusterTime").map_err(report_bad_bson)?;
             if self.uncommitted.is_some_and(|uncommitted| uncommitted != time) {
                 events.push(self.commit());
             }
-            events.push(self.read_change(change)?);
+            events.push(self.read_change(change, moved.get(&at))?);
             self.position = Position::parse_token(change.get_document("_id").map_err(report_bad_bson)?)?;
             self.uncommitted = Some(time);
         }
@@ -247,10 +276,9 @@ impl StreamCapture {
         Event::Commit { position, time: self.uncommitted.take().map(|at| i64::from(at.time) * 1_000_000) }
     }
 
-    fn read_change(&self, change: &RawDocument) -> Result<Event> {
+    fn read_change(&self, change: &RawDocument, moved: Option<&RawDocumentBuf>) -> Result<Event> {
         let operation = change.get_str("operationType").map_err(report_bad_bson)?;
-        let read_name = |key: &str| change.get_document("ns").and_then(|names| names.get_str(key)).unwrap_or_default();
-        let (database, name) = (read_name("db"), read_name("coll"));
+        let (database, name) = read_names(change);
         if !matches!(operation, "insert" | "update" | "replace" | "delete") {
             return Err(Error::new(
                 SCHEMA_CHANGED,
@@ -265,7 +293,9 @@ impl StreamCapture {
         };
         let document_key = change.get_document("documentKey").map_err(report_bad_bson)?;
         let read_key = || key.iter().map(|index| read_column(document_key, &columns[*index])).collect::<Result<_>>();
-        let event = if operation == "delete" {
+        let event = if let Some(document) = moved {
+            read_row(document, columns).map(|row| Event::Upsert { table, old_key: None, row: to_cells(row) })
+        } else if operation == "delete" {
             read_key().map(|values| Event::Delete { table, key: to_cells(values) })
         } else {
             let document = change.get_document("fullDocument").map_err(|_| report_missing_image(database, name))?;
@@ -277,6 +307,12 @@ impl StreamCapture {
         };
         Ok(event.unwrap_or_else(|error| Event::Reject { table, raw: change.as_bytes().to_vec(), error }))
     }
+}
+
+/// The database and the collection of a change.
+fn read_names(change: &RawDocument) -> (&str, &str) {
+    let read = |key: &str| change.get_document("ns").and_then(|names| names.get_str(key)).unwrap_or_default();
+    (read("db"), read("coll"))
 }
 
 #[async_trait]

@@ -240,7 +240,9 @@ impl NewColumn {
                 | SqlType::Real
                 | SqlType::Double
         );
-        let literal = match self.definition.iter().position(|token| token.is("DEFAULT")) {
+        let default = self.definition.iter().position(|token| token.is("DEFAULT"));
+        let is_bare = default.is_some_and(|index| !matches!(self.definition.get(index + 1), Some(Token::Text(_))));
+        let literal = match default {
             Some(index) if self.definition.get(index + 1)?.is("NULL") => return Some(Cell::Null),
             Some(index) => read_literal(&self.definition[index + 1..])?,
             None if column.is_nullable => return Some(Cell::Null),
@@ -253,6 +255,8 @@ impl NewColumn {
             ("year", _) => literal.len() == 4 && is_decimal(&literal),
             // A string is stored as its bytes.
             ("bit", _) => matches!(&*literal, "0" | "1") && !self.definition.contains(&Token::Text(literal.clone())),
+            // Versions disagree on whether a number is a label or its position.
+            ("enum" | "set", _) if is_bare => false,
             ("enum", _) => column.labels.contains(&literal),
             ("set", _) => literal.is_empty() || column.labels.contains(&literal),
             // `float(5,1)` rounds.

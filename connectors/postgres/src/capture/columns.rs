@@ -37,7 +37,7 @@ pub(super) fn check_key(table: &RemoteTable, actual: &[usize]) -> Result<()> {
 /// Returns the value that a new column has in the rows that existed when it was added. The log does not contain it.
 ///
 /// PostgreSQL stores a constant default in the catalog. A volatile default rewrites the table instead, and a column
-/// that joins a column list may have had values all along. In these two cases the older rows must all be NULL.
+/// that is generated or joins a column list may have had values all along. In these cases the older rows must all be NULL.
 pub(super) async fn find_default(
     connection: &mut Connection,
     published: &Published,
@@ -49,7 +49,8 @@ pub(super) async fn find_default(
         "SELECT count(*) > 0,
                 min(array_to_string(a.attmissingval, '')) FILTER (WHERE a.atthasmissing),
                 bool_or(c.relfilenode NOT IN (0, c.oid) AND NOT a.atthasmissing),
-                bool_or(EXISTS (SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
+                bool_or(a.attgenerated <> '' OR
+                        EXISTS (SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
                                 WHERE r.prrelid = a.attrelid AND p.pubname = ANY ({publications})
                                 AND age(r.xmin) < age(a.xmin))),
                 min(a.xmin::text) FILTER (WHERE c.oid = {oid})

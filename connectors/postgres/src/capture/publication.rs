@@ -22,6 +22,8 @@ pub(crate) struct Published {
 struct Entry {
     columns: Option<Vec<String>>,
     row_filter: Option<String>,
+    /// Whether the generated ones of `columns` are sent. Before version 18 none is, though the list may have them.
+    sends_generated: bool,
 }
 
 impl Published {
@@ -66,7 +68,8 @@ async fn load_entries(connection: &mut Connection, names: &str) -> Result<HashMa
              JOIN pg_namespace n ON n.nspname = t.schemaname
              JOIN pg_class c ON c.relnamespace = n.oid AND c.relname = t.tablename
              WHERE t.pubname = ANY ({names}))
-         SELECT oid, entry ->> 'attnames', entry ->> 'rowfilter' FROM published p
+         SELECT oid, entry ->> 'attnames', entry ->> 'rowfilter', current_setting('server_version_num')::int >= 180000
+         FROM published p
          WHERE NOT EXISTS (SELECT FROM pg_partition_ancestors(p.oid) a
                            WHERE a.relid <> p.oid AND a.relid IN (SELECT oid FROM published))
          ORDER BY pubname"
@@ -74,7 +77,8 @@ async fn load_entries(connection: &mut Connection, names: &str) -> Result<HashMa
     let mut entries: HashMap<u32, Vec<Entry>> = HashMap::new();
     for row in connection.query(&sql).await? {
         let columns = row.get(1).map(serde_json::from_str::<Vec<String>>).transpose().map_err(report_bad_response)?;
-        entries.entry(row.parse(0)?).or_default().push(Entry { columns, row_filter: row.get(2).map(str::to_string) });
+        let entry = Entry { columns, row_filter: row.get(2).map(str::to_string), sends_generated: row.is_true(3) };
+        entries.entry(row.parse(0)?).or_default().push(entry);
     }
     Ok(entries)
 }
@@ -85,8 +89,10 @@ fn apply_entries(mut table: Table, entries: &[Entry]) -> Result<Published> {
         let name = quote_table(&table.name);
         return Err(Error::unsupported(format!("the publications have different column lists for table {name}")));
     }
-    let is_sent =
-        |attribute: &Attribute| !attribute.is_generated && columns.is_none_or(|names| names.contains(&attribute.name));
+    let sends_generated = entries.iter().any(|entry| entry.sends_generated);
+    let is_sent = |attribute: &Attribute| {
+        (sends_generated || !attribute.is_generated) && columns.is_none_or(|names| names.contains(&attribute.name))
+    };
     let has_whole_key = table.attributes.iter().all(|attribute| !attribute.is_key || is_sent(attribute));
     table.attributes.retain(is_sent);
     let mut described = table.describe();
