@@ -2,7 +2,9 @@
 
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
-use sightline_context::derived::{is_published, list_bypassed_tables, list_inputs, replaces_row_policies};
+use sightline_context::derived::{
+    is_published, list_bypassed_tables, list_inputs, list_possible_inputs, replaces_row_policies,
+};
 use sightline_context::masking::has_masks;
 use sightline_context::query::QueryContext;
 use sightline_session::session::Session;
@@ -39,8 +41,8 @@ fn name_readers(ctx: &QueryContext, table: &TableDef, is_unbound: impl Fn(&Objec
     let catalog = &ctx.snapshot.catalog;
     // A dashboard names its charts.
     let reads = |def: &ObjectDef| {
-        let oids = [&def.reads[..], &def.named].concat();
-        list_inputs(catalog, &oids, |_| false).iter().any(|input| input.id == table.id)
+        let inputs = [list_possible_inputs(catalog, def), list_inputs(catalog, &def.named, |_| false)].concat();
+        def.table() != table.id && inputs.iter().any(|input| input.id == table.id)
     };
     let name = |def: &ObjectDef| match authorize(&ctx.identity, Action::SeeObject(def)) {
         Ok(_) => format!("{} {}", def.kind.noun(), quote_ident(&def.name)),

@@ -22,10 +22,10 @@ pub(super) fn list_quoted(catalog: &TenantCatalog, def: &ObjectDef) -> Vec<u32> 
             Some(statements) => statements.iter().flat_map(|text| list_used(text)).collect(),
             None => list_all_tables(catalog),
         },
-        // A receiver's refusal may repeat the address or the message.
+        // A receiver's refusal may repeat an alert's message. That of a campaign's is not stored with the channel.
         Channel => {
             let senders = catalog.objects.values().filter(|sender| sender.named.contains(&def.id.0));
-            senders.filter(|sender| matches!(sender.kind, Alert | Campaign)).map(|sender| sender.id.0).collect()
+            senders.filter(|sender| sender.kind == Alert).map(|sender| sender.id.0).collect()
         }
         // Their errors come from their own query, and are hidden with its result.
         Segment | MaterializedView | Model => Vec::new(),

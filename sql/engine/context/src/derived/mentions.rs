@@ -49,6 +49,12 @@ fn normalise_text(text: &str) -> String {
     words.fold(" ".to_string(), |all, word| all + word.to_lowercase().as_str() + " ")
 }
 
+/// What follows the comment that a text begins with, if it does.
+fn skip_comment(text: &str) -> Option<&str> {
+    let end = if text.starts_with("--") { "\n" } else { text.starts_with("/*").then_some("*/")? };
+    Some(text.split_once(end)?.1.trim_start())
+}
+
 /// The words and signs of a text in lower case, also those within strings, without the quotes of identifiers.
 pub(super) struct Tokens<'a>(Vec<&'a str>);
 
@@ -56,6 +62,13 @@ impl<'a> Tokens<'a> {
     pub(super) fn split(text: &'a str) -> Tokens<'a> {
         let (mut rest, mut tokens) = (text, Vec::new());
         while let Some(first) = rest.chars().next() {
+            // A comment within a qualified name must not split it.
+            if let Some(after) = skip_comment(rest)
+                && (tokens.last() == Some(&".") || after.starts_with('.'))
+            {
+                rest = after;
+                continue;
+            }
             let length = rest.find(|c| !is_in_word(c)).unwrap_or(rest.len()).max(first.len_utf8());
             if !first.is_whitespace() && first != '"' {
                 tokens.push(&rest[..length]);
@@ -75,7 +88,8 @@ impl<'a> Tokens<'a> {
     }
 
     pub(super) fn is_call(&self, at: usize) -> bool {
-        self.peek(at, 1) == "("
+        // The other two may begin a comment.
+        matches!(self.peek(at, 1), "(" | "/" | "-")
     }
 
     /// Whether the word at a position may be a relation of this system schema.
@@ -103,10 +117,13 @@ impl<'a> Tokens<'a> {
         })
     }
 
-    /// False for `count(*)` and for a product.
+    /// False only for `count(*)` and for a product.
     fn is_wildcard(&self, at: usize) -> bool {
-        matches!(self.peek(at, -1), "select" | "distinct" | "all" | "," | ".")
-            || matches!(self.peek(at, 1), "from" | ",")
+        let is_operand = |token: &str, bracket: &str| {
+            token == bracket || token.starts_with(is_in_word) && !["select", "distinct", "all", "from"].contains(&token)
+        };
+        let (before, after) = (self.peek(at, -1), self.peek(at, 1));
+        !(before == "(" || is_operand(before, ")") && is_operand(after, "("))
     }
 
     /// The words of each argument of the call at a position; none unless all are plain string literals.
