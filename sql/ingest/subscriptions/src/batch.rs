@@ -189,6 +189,22 @@ impl Batch {
         Ok(())
     }
 
+    /// Takes the changes of each table. Referenced tables come first, so that a new row of an erased person is known as such
+    /// before the rows that refer to it.
+    pub(crate) async fn apply_all(&mut self, tables: &[Subscribed], changes: &mut [Changes]) -> Result<()> {
+        let catalog = self.session.write_context()?.snapshot.catalog.clone();
+        let mut pending = Vec::from_iter((0..tables.len()).filter(|at| !changes[*at].is_empty()));
+        while !pending.is_empty() {
+            let is_ready = |at: &usize| {
+                let mut keys = catalog.table(tables[*at].id).into_iter().flat_map(|table| &table.foreign_keys);
+                !keys.any(|key| pending.iter().any(|other| other != at && tables[*other].id == key.references))
+            };
+            let next = pending.remove(pending.iter().position(is_ready).unwrap_or(0));
+            Box::pin(self.apply_changes(&tables[next], std::mem::take(&mut changes[next]))).await?;
+        }
+        Ok(())
+    }
+
     /// Deletes the stored rows of all changed keys, and inserts their last versions.
     pub(crate) async fn apply_changes(&mut self, subscribed: &Subscribed, changes: Changes) -> Result<()> {
         if changes.is_truncated {
