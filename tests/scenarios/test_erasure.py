@@ -103,8 +103,8 @@ class Results(OwnServerTest):
         self.assertEqual(
             db.run("ERASE customers KEY (42)"), "public.customers|1|delete|0|1\nsys.report_runs|2|delete|0|1"
         )
-        self.assertRegex(db.error(f"SELECT report('listed', run => '{runs['listed']}')"), "^42704")
-        self.assertIn(KEPT.encode().hex(), db.run(f"SELECT report('other', run => '{runs['other']}')"))
+        self.assertRegex(db.error(f"SELECT * FROM report('listed', run => '{runs['listed']}')"), "^42704")
+        self.assertIn(KEPT.encode().hex(), db.run(f"SELECT * FROM report('other', run => '{runs['other']}')"))
         wait_done(db)
         self.assertEqual(find_in_folder(server.data), [])
 
@@ -464,9 +464,9 @@ class Objects(ServerTest):
         self.assertRegex(self.db.notices[0], 'subscription "s" .* its source may still have')
         rows = """SELECT id, NULL::int, NULL, seen FROM customers UNION ALL TABLE orders
             UNION ALL SELECT id, order_id, NULL, seen FROM items ORDER BY 1"""
-        expected = "1|||{0}\n2|43|Side St|{0}\n20|2||{0}\n43|||{0}"
+        expected = "1|||{0}\n2|43|Side St|{0}\n3|||{0}\n20|2||{0}\n43|||{0}"
         update = "UPDATE customers SET seen = {0}; UPDATE orders SET seen = {0}; UPDATE items SET seen = {0}"
-        remote.run(update.format(1))
+        remote.run(f"INSERT INTO orders VALUES (3, 42, 'New St'); INSERT INTO items VALUES (30, 3); {update.format(1)}")
         wait_for(lambda: self.db.run(rows) == expected.format(1))
         self.db.run("PAUSE SUBSCRIPTION s")
         remote.run(update.format(2))

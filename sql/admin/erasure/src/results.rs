@@ -153,7 +153,8 @@ pub(crate) fn list_drop_marks(snapshot: &TenantSnapshot) -> Vec<RecordKey> {
 impl Sweep<'_> {
     /// Removes the files of all reports that no longer exist, except those that a queued mail will attach.
     pub(crate) async fn remove_dropped_reports(&self) -> Result<()> {
-        let ctx = renew_context(&*self.open_session().await?.context()?)?;
+        let mut session = self.open_session().await?;
+        let ctx = renew_context(&*session.context()?)?;
         let (marks, mut runs) = (list_drop_marks(&ctx.snapshot), list_runs(&ctx).await?);
         runs.retain(|run| ctx.snapshot.catalog.object(run.report).is_none());
         let is_queued = |id: &String| {
@@ -167,6 +168,7 @@ impl Sweep<'_> {
         if !Box::pin(pass.commit(self.tenure)).await? {
             return Err(report_contention());
         }
+        drop(session);
         if !queued.is_empty() {
             tokio::time::sleep(DELIVERY_WAIT).await;
             return Ok(());
