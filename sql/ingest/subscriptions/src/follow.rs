@@ -257,11 +257,7 @@ impl Follower<'_> {
     /// Returns the batch with the merged changes written to it.
     async fn write_merged(&mut self) -> Result<Batch> {
         let mut batch = self.take_batch().await?;
-        for (table, changes) in self.tables.iter().zip(&mut self.changes) {
-            if !changes.is_empty() {
-                Box::pin(batch.apply_changes(table, std::mem::take(changes))).await?;
-            }
-        }
+        Box::pin(batch.apply_all(&self.tables, &mut self.changes)).await?;
         batch.rows += std::mem::take(&mut self.merged_count);
         self.merged_bytes = 0;
         Ok(batch)
