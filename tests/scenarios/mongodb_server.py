@@ -19,43 +19,18 @@ class Mongodb:
     password = "mongo-marker-8e24"
 
     def __init__(self, pem=None, authority=None, is_replica_set=True):
-        self.options = [
-            find_program("mongod"),
-            "--bind_ip",
-            self.host,
-            "--nounixsocket",
-            "--auth",
-        ]
+        self.options = [find_program("mongod"), "--bind_ip", self.host, "--nounixsocket", "--auth"]
         self.folder = tempfile.TemporaryDirectory(prefix="sightline-mongodb-")
         self.log = Path(self.folder.name, "log")
         with socket.socket() as probe:
             probe.bind((self.host, 0))
             self.port = probe.getsockname()[1]
-        self.options += [
-            "--port",
-            str(self.port),
-            "--dbpath",
-            self.folder.name,
-            "--wiredTigerCacheSizeGB",
-            "0.25",
-        ]
+        self.options += ["--port", str(self.port), "--dbpath", self.folder.name, "--wiredTigerCacheSizeGB", "0.25"]
         self.options += ["--setParameter", "diagnosticDataCollectionEnabled=false"]
         if is_replica_set:
-            self.options += [
-                "--replSet",
-                "source",
-                "--oplogSize",
-                "64",
-                "--keyFile",
-                self.write("key", "memberkey"),
-            ]
+            self.options += ["--replSet", "source", "--oplogSize", "64", "--keyFile", self.write("key", "memberkey")]
         if pem:
-            self.options += [
-                "--tlsMode",
-                "allowTLS",
-                "--tlsCertificateKeyFile",
-                self.write("server.pem", pem),
-            ]
+            self.options += ["--tlsMode", "allowTLS", "--tlsCertificateKeyFile", self.write("server.pem", pem)]
             self.options += ["--tlsCAFile", self.write("ca.pem", authority)]
             self.options.append("--tlsAllowConnectionsWithoutCertificates")
         self.launch()
@@ -63,17 +38,11 @@ class Mongodb:
         with self.connect() as client:
             if is_replica_set:
                 members = [{"_id": 0, "host": f"{self.host}:{self.port}"}]
-                client.admin.command(
-                    "replSetInitiate", {"_id": "source", "members": members}
-                )
+                client.admin.command("replSetInitiate", {"_id": "source", "members": members})
             self.wait_for_primary()
-            client.admin.command(
-                "createUser", "root", pwd=self.password, roles=["root"]
-            )
+            client.admin.command("createUser", "root", pwd=self.password, roles=["root"])
         self.client = self.connect(username="root", password=self.password)
-        self.client.admin.command(
-            "createUser", self.user, pwd=self.password, roles=["readAnyDatabase"]
-        )
+        self.client.admin.command("createUser", self.user, pwd=self.password, roles=["readAnyDatabase"])
 
     def write(self, name, text):
         path = Path(self.folder.name, name)
@@ -82,9 +51,7 @@ class Mongodb:
         return path
 
     def connect(self, **options):
-        return pymongo.MongoClient(
-            self.host, self.port, directConnection=True, **options
-        )
+        return pymongo.MongoClient(self.host, self.port, directConnection=True, **options)
 
     def launch(self):
         with self.log.open("a") as log:
@@ -128,31 +95,13 @@ def start_sharded_cluster():
                 port = probe.getsockname()[1]
             options = ["--bind_ip", Mongodb.host, "--port", str(port), "--nounixsocket"]
             options += ["--setParameter", "diagnosticDataCollectionEnabled=false"]
-            stack.callback(
-                stack.enter_context(
-                    subprocess.Popen([*command, *options], stdout=subprocess.DEVNULL)
-                ).kill
-            )
-            client = pymongo.MongoClient(
-                Mongodb.host,
-                port,
-                directConnection=True,
-                serverSelectionTimeoutMS=120_000,
-            )
+            stack.callback(stack.enter_context(subprocess.Popen([*command, *options], stdout=subprocess.DEVNULL)).kill)
+            client = pymongo.MongoClient(Mongodb.host, port, directConnection=True, serverSelectionTimeoutMS=120_000)
             return port, stack.enter_context(client)
 
         def start_set(name, role):
-            folder = stack.enter_context(
-                tempfile.TemporaryDirectory(prefix="sightline-mongodb-")
-            )
-            options = [
-                "--dbpath",
-                folder,
-                "--wiredTigerCacheSizeGB",
-                "0.25",
-                "--oplogSize",
-                "64",
-            ]
+            folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="sightline-mongodb-"))
+            options = ["--dbpath", folder, "--wiredTigerCacheSizeGB", "0.25", "--oplogSize", "64"]
             # A change stream advances only as fast as its idlest shard.
             options += ["--setParameter", "periodicNoopIntervalSecs=1"]
             port, member = launch(mongod, role, "--replSet", name, *options)
@@ -160,9 +109,7 @@ def start_sharded_cluster():
             member.admin.command("replSetInitiate", {"_id": name, "members": members})
             return f"{name}/{Mongodb.host}:{port}"
 
-        port, client = launch(
-            mongod.with_name("mongos"), "--configdb", start_set("config", "--configsvr")
-        )
+        port, client = launch(mongod.with_name("mongos"), "--configdb", start_set("config", "--configsvr"))
         for name in "first", "second":
             client.admin.command("addShard", start_set(name, "--shardsvr"))
         yield port, client

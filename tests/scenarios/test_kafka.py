@@ -34,25 +34,12 @@ ORDER = {
     "name": "Order",
     "fields": [
         {"name": "id", "type": "long"},
-        {
-            "name": "price",
-            "type": {
-                "type": "bytes",
-                "logicalType": "decimal",
-                "precision": 8,
-                "scale": 2,
-            },
-        },
+        {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 8, "scale": 2}},
         {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
     ],
 }
-NEW_ORDER = ORDER | {
-    "fields": [{"name": "note", "type": ["null", "string"]}, *ORDER["fields"]]
-}
-ORDER_FIELDS = {
-    "price": decimal.Decimal("-12.50"),
-    "at": datetime.datetime(2024, 2, 3, 4, 5, tzinfo=datetime.UTC),
-}
+NEW_ORDER = ORDER | {"fields": [{"name": "note", "type": ["null", "string"]}, *ORDER["fields"]]}
+ORDER_FIELDS = {"price": decimal.Decimal("-12.50"), "at": datetime.datetime(2024, 2, 3, 4, 5, tzinfo=datetime.UTC)}
 
 
 def encode_ids(*ids):
@@ -62,35 +49,24 @@ def encode_ids(*ids):
 def encode_avro(schema, value, schema_id=None):
     output = io.BytesIO()
     fastavro.schemaless_writer(output, schema, value)
-    return (
-        b"" if schema_id is None else struct.pack("!bI", 0, schema_id)
-    ) + output.getvalue()
+    return (b"" if schema_id is None else struct.pack("!bI", 0, schema_id)) + output.getvalue()
 
 
 class Topics(StreamTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.kafka, cls.registry = (
-            KafkaCluster(),
-            HttpMock(lambda _: (404, '{"error_code": 40403}')),
-        )
+        cls.kafka, cls.registry = KafkaCluster(), HttpMock(lambda _: (404, '{"error_code": 40403}'))
         cls.addClassCleanup(cls.kafka.close)
         cls.addClassCleanup(cls.registry.close)
 
     # librdkafka's mock cluster.
 
-    def create_topic(
-        self, columns="id bigint", encoding="json", partitions=4, **options
-    ):
+    def create_topic(self, columns="id bigint", encoding="json", partitions=4, **options):
         """Creates a topic, and the source for it."""
         self.topic = self.kafka.create_topic(partitions)
-        options = format_options(
-            {"brokers": self.kafka.brokers, "topic": self.topic} | options
-        )
-        self.db.run(
-            f"CREATE OR REPLACE SOURCE s ({columns}) TYPE kafka FORMAT {encoding} WITH ({options})"
-        )
+        options = format_options({"brokers": self.kafka.brokers, "topic": self.topic} | options)
+        self.db.run(f"CREATE OR REPLACE SOURCE s ({columns}) TYPE kafka FORMAT {encoding} WITH ({options})")
 
     def produce(self, messages, **fields):
         self.kafka.produce(self.topic, messages, **fields)
@@ -98,70 +74,45 @@ class Topics(StreamTest):
     def test_select_reads_paths_and_hidden_columns(self):
         self.create_topic("id bigint, city text FROM '$.address.city'")
         self.assertEqual(self.db.run("SELECT count(*) FROM s"), "0")
-        messages = [
-            ("k", '{"id": 1, "address": {"city": "上海"}}'),
-            (b"\xff\0", '{"id": 2}'),
-            '{"id": 3}',
-        ]
+        messages = [("k", '{"id": 1, "address": {"city": "上海"}}'), (b"\xff\0", '{"id": 2}'), '{"id": 3}']
         self.produce(messages, partition=2, timestamp=1_700_000_000_123)
         self.assertEqual(self.db.run("SELECT * FROM s ORDER BY id"), "1|上海\n2|\n3|")
         self.assertEqual(
             self.db.rows("SELECT _partition, _offset, _key FROM s ORDER BY id"),
             [("2", "0", "k"), ("2", "1", "\\xff00"), ("2", "2", None)],
         )
-        self.assertEqual(
-            self.db.run("SELECT DISTINCT _timestamp FROM s"),
-            "2023-11-14 22:13:20.123+00",
-        )
+        self.assertEqual(self.db.run("SELECT DISTINCT _timestamp FROM s"), "2023-11-14 22:13:20.123+00")
         self.assertEqual(self.db.rows("EXECUTE SOURCE s")[0][:3], ("3", "0", "0"))
 
     def test_every_compression(self):
         self.create_topic()
         for number, codec in enumerate(["none", "gzip", "snappy", "lz4", "zstd"]):
             self.produce(
-                encode_ids(*range(number * 2000, number * 2000 + 2000)),
-                compression=codec,
-                partition=number % 2,
+                encode_ids(*range(number * 2000, number * 2000 + 2000)), compression=codec, partition=number % 2
             )
-        self.assertEqual(
-            self.db.run("SELECT count(*), sum(id) FROM s"), f"10000|{sum(range(10000))}"
-        )
+        self.assertEqual(self.db.run("SELECT count(*), sum(id) FROM s"), f"10000|{sum(range(10000))}")
 
     def test_csv(self):
         self.create_topic("id bigint, name text", "csv (delimiter = ';')")
         self.produce(['1;"a;""b"""', "2;\n"])
-        self.assertEqual(
-            self.db.rows("SELECT * FROM s ORDER BY id"), [("1", 'a;"b"'), ("2", None)]
-        )
+        self.assertEqual(self.db.rows("SELECT * FROM s ORDER BY id"), [("1", 'a;"b"'), ("2", None)])
 
     def test_bad_messages_become_dead_letters(self):
         self.create_topic(group_id="monitor")
-        self.produce(
-            ['{"id": 1}', b"\xff{", '{"id": "x"}', ("k", None), '{"id": 2}'],
-            partition=1,
-        )
+        self.produce(['{"id": 1}', b"\xff{", '{"id": "x"}', ("k", None), '{"id": 2}'], partition=1)
         self.assert_fails(SELECT, "^2[23]")
         self.db.run(PIPELINE)
         self.wait_result(LOADED, "1,2")
         self.assertEqual(
-            self.db.run(
-                "SELECT position, encode(raw, 'escape'), code FROM bad ORDER BY 1"
-            ).splitlines(),
+            self.db.run("SELECT position, encode(raw, 'escape'), code FROM bad ORDER BY 1").splitlines(),
             [
                 "partition 1, offset 1|\\377{|22021",
                 'partition 1, offset 2|{"id": "x"}|22P02',
                 "partition 1, offset 3|k|23502",
             ],
         )
-        self.wait_result(
-            "SELECT lag, dead_letters, position -> 'offsets' ->> '1' FROM sys.pipelines",
-            "0|3|5",
-        )
-        wait_for(
-            lambda: (
-                self.kafka.read_group_offsets("monitor", self.topic, 4) == [0, 5, 0, 0]
-            )
-        )
+        self.wait_result("SELECT lag, dead_letters, position -> 'offsets' ->> '1' FROM sys.pipelines", "0|3|5")
+        wait_for(lambda: self.kafka.read_group_offsets("monitor", self.topic, 4) == [0, 5, 0, 0])
 
     def test_each_message_is_loaded_once_across_a_kill_and_changes_of_brokers(self):
         self.create_topic()
@@ -200,9 +151,7 @@ class Topics(StreamTest):
             for broker in range(1, self.kafka.size + 1):
                 self.kafka.stop_broker(broker)
                 outage.callback(self.kafka.start_broker, broker)
-            self.wait_result(
-                "SELECT state, reason LIKE '%connect%' FROM sys.pipelines", "retrying|t"
-            )
+            self.wait_result("SELECT state, reason LIKE '%connect%' FROM sys.pipelines", "retrying|t")
         self.produce(encode_ids(2))
         self.wait_result(LOADED, "1,2")
         self.wait_result("SELECT state, reason FROM sys.pipelines", "running|")
@@ -218,53 +167,28 @@ class Topics(StreamTest):
         self.wait_result(LOADED, "3")
 
     def test_tombstones_delete_rows(self):
-        self.create_topic(
-            "id bigint, name text", partitions=1, on_null="delete", key_column="id"
-        )
+        self.create_topic("id bigint, name text", partitions=1, on_null="delete", key_column="id")
         self.db.run("""
             CREATE TABLE t (id bigint PRIMARY KEY, name text NOT NULL);
             CREATE PIPELINE p ON CHANGE INTO t ON CONFLICT (id) DO UPDATE WITH (batch_wait = '50 ms') AS SELECT * FROM s
         """)
-        self.produce(
-            [(str(n), json.dumps({"id": n, "name": "old"})) for n in (1, 2, 3)]
-        )
+        self.produce([(str(n), json.dumps({"id": n, "name": "old"})) for n in (1, 2, 3)])
         self.wait_result(LOADED, "1,2,3")
-        self.produce(
-            [
-                ("1", None),
-                ('{"id": 2}', None),
-                ("3", None),
-                ("3", '{"id": 3, "name": "new"}'),
-                ("9", None),
-            ]
-        )
+        self.produce([("1", None), ('{"id": 2}', None), ("3", None), ("3", '{"id": 3, "name": "new"}'), ("9", None)])
         self.wait_result("SELECT * FROM t", "3|new")
-        self.db.run(
-            "DROP PIPELINE p; ALTER SOURCE s RESET (key_column); ALTER SOURCE s SET (on_null = 'skip')"
-        )
+        self.db.run("DROP PIPELINE p; ALTER SOURCE s RESET (key_column); ALTER SOURCE s SET (on_null = 'skip')")
         self.assertEqual(self.db.run(SELECT), "1,2,3,3")
 
     def test_avro_with_an_inline_schema(self):
-        self.create_topic(
-            "id bigint, price numeric, at timestamptz",
-            f"avro (schema = '{json.dumps(ORDER)}')",
-        )
+        self.create_topic("id bigint, price numeric, at timestamptz", f"avro (schema = '{json.dumps(ORDER)}')")
         self.produce([encode_avro(ORDER, {"id": 1} | ORDER_FIELDS)])
-        self.assertEqual(
-            self.db.run("SELECT * FROM s"), "1|-12.50|2024-02-03 04:05:00+00"
-        )
+        self.assertEqual(self.db.run("SELECT * FROM s"), "1|-12.50|2024-02-03 04:05:00+00")
 
     def test_a_registry_that_lags_costs_no_message(self):
         misses = [(404, '{"error_code": 40403}')] * 2
         found = (200, json.dumps({"schema": json.dumps(ORDER)}))
-        self.registry.answers["schemas/ids/5"] = lambda _: (
-            misses.pop() if misses else found
-        )
-        self.create_topic(
-            "id bigint",
-            f"avro (registry_url = '{self.registry.url('')}')",
-            partitions=1,
-        )
+        self.registry.answers["schemas/ids/5"] = lambda _: misses.pop() if misses else found
+        self.create_topic("id bigint", f"avro (registry_url = '{self.registry.url('')}')", partitions=1)
         self.produce([encode_avro(ORDER, {"id": n} | ORDER_FIELDS, 5) for n in (1, 2)])
         self.assertEqual(self.db.run(SELECT), "1,2")
 
@@ -272,30 +196,15 @@ class Topics(StreamTest):
         def serve(schema):
             login = "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()
             body = json.dumps({"schema": json.dumps(schema)})
-            return lambda request: (
-                (200, body) if request.headers["Authorization"] == login else (401, "")
-            )
+            return lambda request: (200, body) if request.headers["Authorization"] == login else (401, "")
 
-        self.registry.answers |= {
-            "schemas/ids/1": serve(ORDER),
-            "schemas/ids/2": serve(NEW_ORDER),
-        }
+        self.registry.answers |= {"schemas/ids/1": serve(ORDER), "schemas/ids/2": serve(NEW_ORDER)}
         self.db.run("CREATE SECRET pw AS 'wrong'")
-        registry = {
-            "registry_url": self.registry.url(""),
-            "registry_user": "ann",
-            "registry_password": "SECRET pw",
-        }
-        self.create_topic(
-            "id bigint, note text, price numeric",
-            f"avro ({format_options(registry)})",
-            partitions=1,
-        )
+        registry = {"registry_url": self.registry.url(""), "registry_user": "ann", "registry_password": "SECRET pw"}
+        self.create_topic("id bigint, note text, price numeric", f"avro ({format_options(registry)})", partitions=1)
         old = [encode_avro(ORDER, {"id": n} | ORDER_FIELDS, 1) for n in (1, 3)]
         new = encode_avro(NEW_ORDER, {"id": 2, "note": "n"} | ORDER_FIELDS, 2)
-        self.produce(
-            [old[0], new, encode_avro("long", 1, 77), b"unframed", new[:-2], old[1]]
-        )
+        self.produce([old[0], new, encode_avro("long", 1, 77), b"unframed", new[:-2], old[1]])
         self.db.run("""
             CREATE TABLE t (id bigint, note text, price numeric);
             CREATE PIPELINE p ON CHANGE INTO t ON ERROR DEAD LETTER INTO bad AS SELECT * FROM s
@@ -303,13 +212,9 @@ class Topics(StreamTest):
         self.assertIn("the schema registry returned HTTP 401", self.wait_paused())
         self.registry.requests.clear()
         self.db.run(f"ALTER SECRET pw AS '{PASSWORD}'; ALTER PIPELINE p RESUME")
-        self.wait_result(
-            "SELECT * FROM t ORDER BY id", "1||-12.50\n2|n|-12.50\n3||-12.50"
-        )
+        self.wait_result("SELECT * FROM t ORDER BY id", "1||-12.50\n2|n|-12.50\n3||-12.50")
         reasons = self.db.run("SELECT reason FROM bad ORDER BY position").splitlines()
-        for reason, expected in zip(
-            reasons, ["with id 77", "zero byte", "invalid Avro data"], strict=True
-        ):
+        for reason, expected in zip(reasons, ["with id 77", "zero byte", "invalid Avro data"], strict=True):
             self.assertIn(expected, reason)
         self.assertEqual(len(self.registry.requests["schemas/ids/1"]), 1)
         self.assert_not_disclosed(PASSWORD)
@@ -323,9 +228,7 @@ class Topics(StreamTest):
         self.log.append(encode_ids(1, 2), time=1000)
 
     def define_source(self, **options):
-        options = format_options(
-            {"brokers": self.broker.brokers, "topic": "events"} | options
-        )
+        options = format_options({"brokers": self.broker.brokers, "topic": "events"} | options)
         return f"CREATE OR REPLACE SOURCE s (id bigint) TYPE kafka FORMAT json WITH ({options})"
 
     def test_invalid_options(self):
@@ -365,14 +268,9 @@ class Topics(StreamTest):
         login = {"user": "a,b=c", "password": "SECRET pw", "sslrootcert": authority}
         for mechanism in ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]:
             with self.subTest(mechanism):
-                self.db.run(
-                    self.define_source(sasl_mechanism=mechanism.lower(), **login)
-                )
+                self.db.run(self.define_source(sasl_mechanism=mechanism.lower(), **login))
                 self.broker.login = (mechanism, "a,b=c", "another")
-                self.assertEqual(
-                    self.db.error(SELECT),
-                    "28P01 the broker refused the user name or password",
-                )
+                self.assertEqual(self.db.error(SELECT), "28P01 the broker refused the user name or password")
                 self.broker.login = (mechanism, "a,b=c", PASSWORD)
                 self.assertEqual(self.db.run(SELECT), "1,2")
         self.broker.signs_wrongly = True
@@ -383,9 +281,7 @@ class Topics(StreamTest):
     def test_a_refused_login_pauses_and_a_password_needs_tls_by_default(self):
         self.start_broker(login=("PLAIN", "ann", "another"))
         self.db.run(f"CREATE SECRET pw AS '{PASSWORD}'")
-        self.db.run(
-            self.define_source(sasl_mechanism="PLAIN", user="ann", password="SECRET pw")
-        )
+        self.db.run(self.define_source(sasl_mechanism="PLAIN", user="ann", password="SECRET pw"))
         self.assert_fails(SELECT, "^08001 TLS with")
         self.db.run(f"ALTER SOURCE s SET (sslmode = 'disable'); {PIPELINE}")
         self.assertIn("refused the user name or password", self.wait_paused())
@@ -414,42 +310,23 @@ class Topics(StreamTest):
 
     def test_compacted_batches_and_snappy_blocks_of_java_clients(self):
         def compress(data):
-            blocks = (
-                pyarrow.compress(part, "snappy", asbytes=True)
-                for part in (data[:9], data[9:])
-            )
-            return (
-                b"\x82SNAPPY\0"
-                + struct.pack("!ii", 1, 1)
-                + b"".join(map(encode_bytes, blocks))
-            )
+            blocks = (pyarrow.compress(part, "snappy", asbytes=True) for part in (data[:9], data[9:]))
+            return b"\x82SNAPPY\0" + struct.pack("!ii", 1, 1) + b"".join(map(encode_bytes, blocks))
 
         self.start_broker()
-        self.log.append(
-            [..., *encode_ids(3), ..., *encode_ids(4), ...],
-            attributes=2,
-            compress=compress,
-        )
+        self.log.append([..., *encode_ids(3), ..., *encode_ids(4), ...], attributes=2, compress=compress)
         self.log.append([..., ...])
         self.db.run(self.define_source())
-        self.assertEqual(
-            self.db.run("SELECT id, _offset FROM s ORDER BY id"), "1|0\n2|1\n3|3\n4|5"
-        )
+        self.assertEqual(self.db.run("SELECT id, _offset FROM s ORDER BY id"), "1|0\n2|1\n3|3\n4|5")
 
     def test_damaged_and_oversized_batches_are_errors(self):
         self.start_broker()
         self.db.run(self.define_source())
         intact = self.log.batches[0]
-        self.log.batches[0] = intact._replace(
-            data=intact.data.replace(b'"id": 2', b'"id": 3')
-        )
+        self.log.batches[0] = intact._replace(data=intact.data.replace(b'"id": 2', b'"id": 3'))
         self.assert_fails(SELECT, "^08P01 .*wrong checksum.*partition 0, offset 0")
         self.log.batches[0] = intact
-        self.log.append(
-            [b""],
-            attributes=1,
-            compress=lambda _: zlib.compress(bytes(1 << 20), wbits=31) * 65,
-        )
+        self.log.append([b""], attributes=1, compress=lambda _: zlib.compress(bytes(1 << 20), wbits=31) * 65)
         self.assert_fails(SELECT, "^54000 a record batch exceeds 64 MiB")
 
     def test_a_missing_or_forbidden_topic(self):
@@ -467,9 +344,7 @@ class Topics(StreamTest):
         self.log.start = 3
         for number in (3, 4, 5):
             self.log.append(encode_ids(number), time=number * 1000)
-        self.assertIn(
-            'partition 0 of topic "events" no longer has offset 2', self.wait_paused()
-        )
+        self.assertIn('partition 0 of topic "events" no longer has offset 2', self.wait_paused())
         self.db.run("ALTER PIPELINE p RESUME")
         self.assertIn("no longer has offset 2", self.wait_paused())
         self.db.run("ALTER PIPELINE p RESTART AT '1970-01-01 00:00:04.5+00'")
@@ -510,9 +385,7 @@ class Topics(StreamTest):
     def test_a_scheduled_run_reads_new_partitions_from_their_beginning(self):
         self.start_broker()
         self.db.run(self.define_source(start="latest"))
-        self.db.run(
-            "CREATE TABLE t (id bigint); CREATE PIPELINE p MANUAL INTO t AS SELECT id FROM s"
-        )
+        self.db.run("CREATE TABLE t (id bigint); CREATE PIPELINE p MANUAL INTO t AS SELECT id FROM s")
         self.assertEqual(self.run_pipeline(), "")
         self.add_partition(3, 4)
         self.assertEqual(self.run_pipeline(), "")
@@ -546,9 +419,7 @@ class Failover(ClusterTest):
         if number % self.BAD_EVERY:
             return f'{{"id":{number}}}'
         # The first fails in the decoder, and the second in the conversion.
-        return (
-            f"{{{number}" if number // self.BAD_EVERY % 2 else f'{{"id":"x{number}"}}'
-        )
+        return f"{{{number}" if number // self.BAD_EVERY % 2 else f'{{"id":"x{number}"}}'
 
     def test_a_million_messages_arrive_once_under_kills_and_changes_of_leaders(self):
         kafka = KafkaCluster()
@@ -557,18 +428,10 @@ class Failover(ClusterTest):
         cluster = self.enterContext(Cluster(optimised=True, outbound_allow="127.0.0.1"))
         tenant = cluster.create_tenant("streams")
         options = format_options({"brokers": kafka.brokers, "topic": topic})
-        cluster.run_once(
-            f"CREATE SOURCE s (id bigint) TYPE kafka FORMAT json WITH ({options}); {PIPELINE}",
-            tenant,
-        )
+        cluster.run_once(f"CREATE SOURCE s (id bigint) TYPE kafka FORMAT json WITH ({options}); {PIPELINE}", tenant)
 
         def count_loaded():
-            return int(
-                cluster.run(
-                    "SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM bad)",
-                    tenant,
-                )
-            )
+            return int(cluster.run("SELECT (SELECT count(*) FROM t) + (SELECT count(*) FROM bad)", tenant))
 
         step = self.TOTAL // self.ROUNDS
         pool = self.enterContext(ThreadPoolExecutor(1))
@@ -576,16 +439,12 @@ class Failover(ClusterTest):
             home = cluster.home(tenant)
             # The second half is sent during the fault, however fast the server loads the first.
             messages = map(self.encode_message, range(first, first + step))
-            kafka.produce(
-                topic, itertools.islice(messages, step // 2), compression="zstd"
-            )
+            kafka.produce(topic, itertools.islice(messages, step // 2), compression="zstd")
             wait_until(lambda first=first: count_loaded() > first, "new rows", 300)
             producing = pool.submit(kafka.produce, topic, messages, compression="zstd")
             if turn % 4 == 3:
                 cluster.run(f"ALTER CLUSTER DRAIN NODE {home.id}")
-                wait_until(
-                    lambda home=home: cluster.home(tenant) is not home, "a handover"
-                )
+                wait_until(lambda home=home: cluster.home(tenant) is not home, "a handover")
                 cluster.run(f"ALTER CLUSTER RESUME NODE {home.id}")
             else:
                 home.kill()
@@ -597,11 +456,7 @@ class Failover(ClusterTest):
             cluster.wait_settled()
 
         offsets = "SELECT sum(value::bigint) FROM sys.pipelines, jsonb_each_text(position -> 'offsets')"
-        wait_until(
-            lambda: cluster.run(offsets, tenant) == str(self.TOTAL),
-            "the last message",
-            600,
-        )
+        wait_until(lambda: cluster.run(offsets, tenant) == str(self.TOTAL), "the last message", 600)
         bad = range(0, self.TOTAL, self.BAD_EVERY)
         good = self.TOTAL - len(bad)
         self.assertEqual(
@@ -610,7 +465,4 @@ class Failover(ClusterTest):
         )
         letters = cluster.run("SELECT line FROM bad", tenant).splitlines()
         self.assertEqual(sorted(letters), sorted(map(self.encode_message, bad)))
-        self.assertEqual(
-            cluster.run("SELECT dead_letters, lag FROM sys.pipelines", tenant),
-            f"{len(bad)}|0",
-        )
+        self.assertEqual(cluster.run("SELECT dead_letters, lag FROM sys.pipelines", tenant), f"{len(bad)}|0")

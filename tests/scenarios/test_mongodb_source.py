@@ -62,132 +62,56 @@ class MongodbSource(RemoteSourceTest):
         self.remote = self.source.client[self.tenant]
 
     def create_captured(self, name):
-        return self.remote.create_collection(
-            name, changeStreamPreAndPostImages={"enabled": True}
-        )
+        return self.remote.create_collection(name, changeStreamPreAndPostImages={"enabled": True})
 
     def wait_until_equal(self, name):
         """For integer keys, and a field `v` of integers."""
-        expected = [
-            (str(found["_id"]), str(found["v"]))
-            for found in self.remote[name].find().sort("_id")
-        ]
-        self.wait_for_rows(
-            f"SELECT _id, doc ->> 'v' FROM {name} ORDER BY _id::int", expected
-        )
+        expected = [(str(found["_id"]), str(found["v"])) for found in self.remote[name].find().sort("_id")]
+        self.wait_for_rows(f"SELECT _id, doc ->> 'v' FROM {name} ORDER BY _id::int", expected)
 
     def test_values_are_the_same_in_scans_copies_and_changes(self):
         document = {f"c{n:02}": value for n, (value, *_) in enumerate(VALUES)}
-        text = (
-            "{"
-            + ", ".join(f'"c{n:02}": {text}' for n, (_, text, *_) in enumerate(VALUES))
-            + "}"
-        )
+        text = "{" + ", ".join(f'"c{n:02}": {text}' for n, (_, text, *_) in enumerate(VALUES)) + "}"
         self.create_captured("t").insert_one({"_id": ObjectId(KEY), **document})
         columns = ", ".join(f"c{n:02} {ty}" for n, (_, _, ty, _) in enumerate(VALUES))
         self.db.run(f"""CREATE FOREIGN TABLE typed ({columns}, deep int OPTIONS (column_name 'c12.a.0.b'), absent text)
                         SERVER r OPTIONS (collection 't')""")
-        self.assertEqual(
-            self.db.rows("SELECT * FROM typed"),
-            [(*(value for *_, value in VALUES), "1", None)],
-        )
-        self.db.run(
-            f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f'
-        )
-        self.assertEqual(
-            self.db.rows("SELECT _id, doc - '_id' FROM f.t"), [(KEY, text)]
-        )
+        self.assertEqual(self.db.rows("SELECT * FROM typed"), [(*(value for *_, value in VALUES), "1", None)])
+        self.db.run(f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f')
+        self.assertEqual(self.db.rows("SELECT _id, doc - '_id' FROM f.t"), [(KEY, text)])
         self.subscribe("t")
         self.remote.t.insert_one({"_id": "new", **document})
-        self.wait_for_rows(
-            "SELECT _id, doc - '_id' FROM t ORDER BY 1", [(KEY, text), ("new", text)]
-        )
+        self.wait_for_rows("SELECT _id, doc - '_id' FROM t ORDER BY 1", [(KEY, text), ("new", text)])
 
     def test_conditions_return_the_rows_of_a_local_copy(self):
-        self.remote.create_collection(
-            "t", collation={"locale": "en", "strength": 1}
-        ).insert_many(
+        self.remote.create_collection("t", collation={"locale": "en", "strength": 1}).insert_many(
             [
                 {"_id": 1, "word": "a", "n": 1, "f": 0.5, "at": NOON, "in": {"x": 1}},
-                {
-                    "_id": "2",
-                    "word": "B",
-                    "n": "7",
-                    "f": float("nan"),
-                    "at": "2024-01-01 12:00:00.0005Z",
-                },
-                {
-                    "_id": ObjectId(KEY),
-                    "word": 10,
-                    "n": 7.0,
-                    "f": 2,
-                    "at": None,
-                    "in": [{"x": 1}],
-                },
-                {
-                    "_id": 4.5,
-                    "word": ["a"],
-                    "n": Int64(2**53 + 1),
-                    "f": "1.5",
-                    "in": {"x": None},
-                },
-                {
-                    "_id": 5,
-                    "word": "a.%",
-                    "n": Decimal128("3"),
-                    "f": Int64(2**53 + 1),
-                    "in": 1,
-                },
-                {
-                    "_id": 6,
-                    "word": True,
-                    "n": None,
-                    "at": NOON.replace(year=1960),
-                    "in": {"x": "2"},
-                },
+                {"_id": "2", "word": "B", "n": "7", "f": float("nan"), "at": "2024-01-01 12:00:00.0005Z"},
+                {"_id": ObjectId(KEY), "word": 10, "n": 7.0, "f": 2, "at": None, "in": [{"x": 1}]},
+                {"_id": 4.5, "word": ["a"], "n": Int64(2**53 + 1), "f": "1.5", "in": {"x": None}},
+                {"_id": 5, "word": "a.%", "n": Decimal128("3"), "f": Int64(2**53 + 1), "in": 1},
+                {"_id": 6, "word": True, "n": None, "at": NOON.replace(year=1960), "in": {"x": "2"}},
                 {"_id": 7},
             ]
         )
-        self.remote.command(
-            "create",
-            "v",
-            viewOn="t",
-            pipeline=[],
-            collation={"locale": "en", "strength": 1},
-        )
+        self.remote.command("create", "v", viewOn="t", pipeline=[], collation={"locale": "en", "strength": 1})
         columns = "_id text, word text, n bigint, f float8, at timestamptz, x int OPTIONS (column_name 'in.x')"
-        self.db.run(
-            f"CREATE FOREIGN TABLE t ({columns}) SERVER r; CREATE FOREIGN TABLE v ({columns}) SERVER r"
-        )
+        self.db.run(f"CREATE FOREIGN TABLE t ({columns}) SERVER r; CREATE FOREIGN TABLE v ({columns}) SERVER r")
         self.db.run("CREATE TABLE l AS SELECT * FROM t")
         literals = {
             "_id": ["'1'", "'2'", f"'{KEY}'", "'4.5'"],
             "word": ["'a'", "'A'", "'B'", "'10'", "'true'", "'a.'"],
             "n": ["1", "3", "7", "9007199254740992"],
             "f": ["0.5::float8", "1.5::float8", "9007199254740992::float8"],
-            "at": [
-                "TIMESTAMPTZ '2024-01-01 12:00Z'",
-                "TIMESTAMPTZ '2024-01-01 12:00:00.0005Z'",
-            ],
+            "at": ["TIMESTAMPTZ '2024-01-01 12:00Z'", "TIMESTAMPTZ '2024-01-01 12:00:00.0005Z'"],
             "x": ["1", "2"],
         }
-        conditions = [
-            "word <> 'A'",
-            "word < 'a'",
-            "word LIKE 'a.%'",
-            "n = 7",
-            "f > 3",
-            "x IS NULL",
-            "_id = '4.5'",
-        ]
-        self.assertEqual(
-            find_mismatches(self.db.rows, "v", "l", "_id", conditions[:2]), []
-        )
+        conditions = ["word <> 'A'", "word < 'a'", "word LIKE 'a.%'", "n = 7", "f > 3", "x IS NULL", "_id = '4.5'"]
+        self.assertEqual(find_mismatches(self.db.rows, "v", "l", "_id", conditions[:2]), [])
         conditions += generate_conditions(1, literals, 500 if SOAK else 20)
         self.assertEqual(find_mismatches(self.db.rows, "t", "l", "_id", conditions), [])
-        self.assertEqual(
-            self.db.run("SELECT _id FROM t WHERE word = 'true' LIMIT 1"), "6"
-        )
+        self.assertEqual(self.db.run("SELECT _id FROM t WHERE word = 'true' LIMIT 1"), "6")
 
     def test_a_lookup_by_key_examines_one_document(self):
         self.remote.t.insert_many([{"_id": ObjectId(KEY)}, *({} for _ in range(9000))])
@@ -195,82 +119,49 @@ class MongodbSource(RemoteSourceTest):
         self.assertEqual(self.db.run("SELECT count(DISTINCT _id) FROM t"), "9001")
         self.remote.command("profile", 2)
         self.assertEqual(self.db.run(f"SELECT _id FROM t WHERE _id = '{KEY}'"), KEY)
-        self.assertLessEqual(
-            self.remote["system.profile"].find_one({"command.find": "t"})[
-                "docsExamined"
-            ],
-            1,
-        )
+        self.assertLessEqual(self.remote["system.profile"].find_one({"command.find": "t"})["docsExamined"], 1)
 
     def test_time_series_and_capped_collections_can_be_read(self):
         for name, options in {
             "series": {"timeseries": {"timeField": "at"}},
             "capped": {"capped": True, "size": 4096},
         }.items():
-            self.remote.create_collection(name, **options).insert_many(
-                {"at": NOON, "v": v} for v in "aAb"
-            )
-            self.db.run(
-                f"CREATE FOREIGN TABLE {name} (at timestamptz, v text) SERVER r"
-            )
+            self.remote.create_collection(name, **options).insert_many({"at": NOON, "v": v} for v in "aAb")
+            self.db.run(f"CREATE FOREIGN TABLE {name} (at timestamptz, v text) SERVER r")
             self.assertEqual(
-                self.db.run(
-                    f"SELECT v FROM {name} WHERE v < 'b' AND at > '2020-01-01' ORDER BY v"
-                ),
-                "A\na",
+                self.db.run(f"SELECT v FROM {name} WHERE v < 'b' AND at > '2020-01-01' ORDER BY v"), "A\na"
             )
 
     def test_a_missing_collection_is_an_error(self):
         self.db.run("CREATE FOREIGN TABLE t (_id text) SERVER r")
         self.assertRegex(self.db.error("SELECT * FROM t"), "^42P01")
-        self.assertRegex(
-            self.db.error("IMPORT FOREIGN SCHEMA missing FROM SERVER r INTO public"),
-            "^3F000",
-        )
+        self.assertRegex(self.db.error("IMPORT FOREIGN SCHEMA missing FROM SERVER r INTO public"), "^3F000")
 
     def test_a_remote_query_aggregates_and_cannot_write(self):
         def build_query(*stages):
             query = json.dumps({"aggregate": "t", "pipeline": stages})
             return f"SELECT _id, doc ->> 'total' FROM remote_query('r', {quote(query)}) ORDER BY 1"
 
-        self.remote.t.insert_many(
-            [{"k": k, "v": 2, "at": NOON} for k in "aab"] + [{"k": "a", "v": 9}]
-        )
+        self.remote.t.insert_many([{"k": k, "v": 2, "at": NOON} for k in "aab"] + [{"k": "a", "v": 9}])
         recent = {"$match": {"at": {"$gte": {"$date": "2024-01-01T00:00:00Z"}}}}
         self.assertEqual(
-            self.db.run(
-                build_query(recent, {"$group": {"_id": "$k", "total": {"$sum": "$v"}}})
-            ),
-            "a|4\nb|2",
+            self.db.run(build_query(recent, {"$group": {"_id": "$k", "total": {"$sum": "$v"}}})), "a|4\nb|2"
         )
         self.assertRegex(self.db.error(build_query({"$out": "copy"})), "^25006")
         self.assertRegex(self.db.error(build_query({"$unknown": 1})), "^22023")
-        self.assertRegex(
-            self.db.error("""SELECT * FROM remote_query('r', '{"drop": "t"}')"""),
-            "^42601",
-        )
+        self.assertRegex(self.db.error("""SELECT * FROM remote_query('r', '{"drop": "t"}')"""), "^42601")
 
     def test_cancel_stops_the_remote_command(self):
         self.remote.t.insert_one({})
-        stages = [{"$set": {"n": {"$range": [0, 1000]}}}, {"$unwind": "$n"}] * 4 + [
-            {"$count": "n"}
-        ]
+        stages = [{"$set": {"n": {"$range": [0, 1000]}}}, {"$unwind": "$n"}] * 4 + [{"$count": "n"}]
         running = {"command.aggregate": "t", "ns": f"{self.tenant}.t"}
         self.check_cancel(
             json.dumps({"aggregate": "t", "pipeline": stages}),
-            lambda: self.source.client.admin.command({"currentOp": 1, **running})[
-                "inprog"
-            ],
+            lambda: self.source.client.admin.command({"currentOp": 1, **running})["inprog"],
         )
 
     def test_logins_and_tls(self):
-        self.remote.command(
-            "createUser",
-            "a,b=c",
-            pwd=self.source.password,
-            roles=["read"],
-            mechanisms=["SCRAM-SHA-1"],
-        )
+        self.remote.command("createUser", "a,b=c", pwd=self.source.password, roles=["read"], mechanisms=["SCRAM-SHA-1"])
         self.db.run("CREATE SECRET wrong AS 'wrong-marker'")
         for n, (options, error) in enumerate(
             [
@@ -288,33 +179,20 @@ class MongodbSource(RemoteSourceTest):
                 if error:
                     self.assertRegex(self.db.error(f"EXECUTE SERVER s{n}"), error)
                 else:
-                    self.assertRegex(
-                        self.db.run(f"EXECUTE SERVER s{n}"), r"^MongoDB \d.*\|\{\}$"
-                    )
+                    self.assertRegex(self.db.run(f"EXECUTE SERVER s{n}"), r"^MongoDB \d.*\|\{\}$")
         self.create_server("anonymous", user=None, password=None)
-        self.assertRegex(
-            self.db.error(
-                "IMPORT FOREIGN SCHEMA admin FROM SERVER anonymous INTO public"
-            ),
-            "^42501",
-        )
+        self.assertRegex(self.db.error("IMPORT FOREIGN SCHEMA admin FROM SERVER anonymous INTO public"), "^42501")
         self.assertNotIn("marker", self.server.log.read_text())
 
     def test_a_secondary_leads_only_to_allowed_hosts(self):
         def name_primary(address):
-            return frame(
-                {"ok": 1.0, "ismaster": False, "setName": "source", "primary": address}
-            )
+            return frame({"ok": 1.0, "ismaster": False, "setName": "source", "primary": address})
 
-        with self.serve_response(
-            name_primary(f"{self.source.host}:{self.source.port}")
-        ) as port:
+        with self.serve_response(name_primary(f"{self.source.host}:{self.source.port}")) as port:
             self.create_server("allowed", port=port)
             self.assertIn("MongoDB", self.db.run("EXECUTE SERVER allowed"))
         with socket.create_server(("127.0.0.2", 0)) as listener:
-            with self.serve_response(
-                name_primary(f"127.0.0.2:{listener.getsockname()[1]}")
-            ) as port:
+            with self.serve_response(name_primary(f"127.0.0.2:{listener.getsockname()[1]}")) as port:
                 self.create_server("refused", port=port)
                 self.assertRegex(self.db.error("EXECUTE SERVER refused"), "^42501")
             listener.setblocking(False)
@@ -327,10 +205,7 @@ class MongodbSource(RemoteSourceTest):
                 (struct.pack("<5iB", 2**31 - 1, 1, 1, 2013, 0, 0), "^08P01"),
                 (frame({"ok": 1.0})[:-1] + b"x", "^08P01"),
                 (frame({"ok": 1.0, "ismaster": False}), "^08001 .*no primary"),
-                (
-                    frame({"ok": 0.0, "errmsg": f"not {self.source.password}"}),
-                    r"^HV000 .*not \*\*\*",
-                ),
+                (frame({"ok": 0.0, "errmsg": f"not {self.source.password}"}), r"^HV000 .*not \*\*\*"),
             ]
         ):
             with self.subTest(response), self.serve_response(response) as port:
@@ -339,9 +214,7 @@ class MongodbSource(RemoteSourceTest):
 
     def test_a_pipeline_finds_updates_and_late_documents(self):
         minute = datetime.timedelta(minutes=1)
-        self.remote.t.insert_many(
-            [{"_id": 1, "v": 1, "at": NOON}, {"_id": 2, "v": "many", "at": NOON}]
-        )
+        self.remote.t.insert_many([{"_id": 1, "v": 1, "at": NOON}, {"_id": 2, "v": "many", "at": NOON}])
         self.db.run("""CREATE FOREIGN TABLE t (_id int, v int, at timestamptz) SERVER r;
                        CREATE TABLE l (id int PRIMARY KEY, v int, at timestamptz)""")
         self.assertRegex(self.db.error("SELECT * FROM t"), "^22P02.*many")
@@ -349,38 +222,25 @@ class MongodbSource(RemoteSourceTest):
                        WITH (cursor = 'at', lookback = '5 minutes') AS SELECT * FROM t""")
         self.run_pipeline()
         self.remote.t.update_one({"_id": 1}, {"$set": {"v": 5, "at": NOON + minute}})
-        self.remote.t.insert_many(
-            [{"_id": 3, "at": NOON - minute}, {"_id": 4, "at": NOON - 60 * minute}]
-        )
+        self.remote.t.insert_many([{"_id": 3, "at": NOON - minute}, {"_id": 4, "at": NOON - 60 * minute}])
         self.run_pipeline()
         self.assertEqual(self.db.run("SELECT id, v FROM l ORDER BY id"), "1|5\n3|")
         self.assertEqual(self.db.run("SELECT count(*) FROM bad"), "1")
 
     def test_transfers_never_change_the_total(self):
         for name in ("checking", "savings"):
-            self.create_captured(name).insert_many(
-                {"_id": n, "v": 100} for n in range(3)
-            )
+            self.create_captured(name).insert_many({"_id": n, "v": 100} for n in range(3))
 
         def transfer(n):
             def update(session):
-                self.remote.checking.update_one(
-                    {"_id": n % 3}, {"$inc": {"v": -1}}, session=session
-                )
-                self.remote.savings.update_one(
-                    {"_id": n % 2}, {"$inc": {"v": 1}}, session=session
-                )
+                self.remote.checking.update_one({"_id": n % 3}, {"$inc": {"v": -1}}, session=session)
+                self.remote.savings.update_one({"_id": n % 2}, {"$inc": {"v": 1}}, session=session)
 
             with self.source.client.start_session() as session:
                 session.with_transaction(update)
 
         total = "(SELECT sum((doc ->> 'v')::int) FROM {})".format
-        self.check_transfers(
-            transfer,
-            f"SELECT {total('checking')}, {total('savings')}",
-            600,
-            20 if SOAK else 2,
-        )
+        self.check_transfers(transfer, f"SELECT {total('checking')}, {total('savings')}", 600, 20 if SOAK else 2)
         self.wait_until_equal("checking")
         self.wait_until_equal("savings")
 
@@ -400,17 +260,13 @@ class MongodbSource(RemoteSourceTest):
         self.create_captured("t").insert_one({"_id": 1, "v": 1})
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.wait_until_equal("t")
-        self.remote.command(
-            "collMod", "t", changeStreamPreAndPostImages={"enabled": False}
-        )
+        self.remote.command("collMod", "t", changeStreamPreAndPostImages={"enabled": False})
         collection.update_many({}, {"$inc": {"v": 1}})
         self.wait_for_pause("post-images")
 
     def test_keys_with_the_same_text_have_separate_rows(self):
         collection = self.create_captured("t")
-        collection.insert_many(
-            [{"_id": 1}, {"_id": "1"}, {"_id": KEY}, {"_id": {"a": KEY}}]
-        )
+        collection.insert_many([{"_id": 1}, {"_id": "1"}, {"_id": KEY}, {"_id": {"a": KEY}}])
         self.subscribe("t")
         collection.insert_many([{"_id": ObjectId(KEY)}, {"_id": {"a": ObjectId(KEY)}}])
         collection.replace_one({"_id": 1}, {"_id": 1.0})
@@ -418,9 +274,7 @@ class MongodbSource(RemoteSourceTest):
         nested = f'{{"a":"{KEY}"}}'
         expected = [("1", "string"), (KEY, "objectId"), (KEY, "string")]
         expected += [(nested, "object(objectId)"), (nested, "object(string)")]
-        self.wait_for_rows(
-            "SELECT _id, _id_type FROM t ORDER BY 1, 2", sorted(expected)
-        )
+        self.wait_for_rows("SELECT _id, _id_type FROM t ORDER BY 1, 2", sorted(expected))
 
     def test_collections_that_cannot_be_captured_are_refused(self):
         self.remote.create_collection("plain")
@@ -432,24 +286,16 @@ class MongodbSource(RemoteSourceTest):
             ("PUBLICATION p", "^22023"),
         ]:
             with self.subTest(clause):
-                self.assertRegex(
-                    self.db.error(f"CREATE SUBSCRIPTION s SERVER r {clause}"), error
-                )
+                self.assertRegex(self.db.error(f"CREATE SUBSCRIPTION s SERVER r {clause}"), error)
 
     @unittest.skipUnless(SOAK, "restarts the source")
     def test_two_databases_follow_a_crash_of_the_source(self):
         self.create_captured("t").insert_many({"_id": n, "v": n} for n in range(10_000))
-        other = self.source.client.other.create_collection(
-            "u", changeStreamPreAndPostImages={"enabled": True}
-        )
+        other = self.source.client.other.create_collection("u", changeStreamPreAndPostImages={"enabled": True})
         self.subscribe("t, other.u")
         self.source.restart()
         with self.source.client.start_session() as session:
-            session.with_transaction(
-                lambda _: self.remote.t.update_many(
-                    {}, {"$inc": {"v": 1}}, session=session
-                )
-            )
+            session.with_transaction(lambda _: self.remote.t.update_many({}, {"$inc": {"v": 1}}, session=session))
         other.insert_one({"_id": 1})
         self.wait_for_rows("SELECT _id FROM u", [("1",)])
         self.wait_until_equal("t")
@@ -465,12 +311,8 @@ class MongodbSource(RemoteSourceTest):
         self.subscribe("t", server="sharded")
         for n in range(40):
             with client.start_session() as session, session.start_transaction():
-                t.update_one(
-                    {"_id": 40, "v": 40}, {"$inc": {"moves": 1}}, session=session
-                )
-                t.update_one(
-                    {"_id": n, "v": n}, {"$set": {"v": n + 1000}}, session=session
-                )
+                t.update_one({"_id": 40, "v": 40}, {"$inc": {"moves": 1}}, session=session)
+                t.update_one({"_id": n, "v": n}, {"$set": {"v": n + 1000}}, session=session)
         t.delete_one({"_id": 3, "v": 1003})
         self.wait_until_equal("t")
 
@@ -480,12 +322,7 @@ class MongodbSource(RemoteSourceTest):
         self.addCleanup(standalone.close)
         standalone.client[self.tenant].t.insert_one({"_id": 1})
         self.create_server("alone", port=standalone.port)
-        self.db.run(
-            "CREATE FOREIGN TABLE f (_id int) SERVER alone OPTIONS (collection 't')"
-        )
+        self.db.run("CREATE FOREIGN TABLE f (_id int) SERVER alone OPTIONS (collection 't')")
         self.assertEqual(self.db.run("SELECT * FROM f"), "1")
         self.assertIn("replica set", self.db.run("EXECUTE SERVER alone"))
-        self.assertRegex(
-            self.db.error("CREATE SUBSCRIPTION s SERVER alone TABLES (t)"),
-            "^55000 .*replica set",
-        )
+        self.assertRegex(self.db.error("CREATE SUBSCRIPTION s SERVER alone TABLES (t)"), "^55000 .*replica set")

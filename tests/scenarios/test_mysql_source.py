@@ -26,18 +26,8 @@ TYPES = [
     ("mediumint", "-8388608", "integer", "-8388608"),
     ("int unsigned", "4294967295", "bigint", "4294967295"),
     ("bigint", "-9223372036854775808", "bigint", "-9223372036854775808"),
-    (
-        "bigint unsigned",
-        "18446744073709551615",
-        "numeric(20,0)",
-        "18446744073709551615",
-    ),
-    (
-        "decimal(30,11)",
-        "-1000000000000000002.00000000034",
-        "numeric(30,11)",
-        "-1000000000000000002.00000000034",
-    ),
+    ("bigint unsigned", "18446744073709551615", "numeric(20,0)", "18446744073709551615"),
+    ("decimal(30,11)", "-1000000000000000002.00000000034", "numeric(30,11)", "-1000000000000000002.00000000034"),
     ("decimal(4,4)", "0.005", "numeric(4,4)", "0.0050"),
     ("float", "1.2345678", "real", "1.2345678"),
     ("double", "0.30000000000000004e0", "double precision", "0.30000000000000004"),
@@ -45,24 +35,9 @@ TYPES = [
     ("bit(12)", "2049", "smallint", "2049"),
     ("year", "2155", "smallint", "2155"),
     ("date", "'1000-01-31'", "date", "1000-01-31"),
-    (
-        "datetime",
-        "'9999-12-31 23:59:59'",
-        "timestamp without time zone",
-        "9999-12-31 23:59:59",
-    ),
-    (
-        "datetime(3)",
-        "'2024-02-29 00:00:00.012'",
-        "timestamp without time zone",
-        "2024-02-29 00:00:00.012",
-    ),
-    (
-        "timestamp(6) NULL",
-        "'2024-02-03 04:05:06.000007'",
-        "timestamp with time zone",
-        "2024-02-03 04:05:06.000007+00",
-    ),
+    ("datetime", "'9999-12-31 23:59:59'", "timestamp without time zone", "9999-12-31 23:59:59"),
+    ("datetime(3)", "'2024-02-29 00:00:00.012'", "timestamp without time zone", "2024-02-29 00:00:00.012"),
+    ("timestamp(6) NULL", "'2024-02-03 04:05:06.000007'", "timestamp with time zone", "2024-02-03 04:05:06.000007+00"),
     ("time", "'838:59:59'", "interval", "838:59:59"),
     ("time(2)", "'-01:02:03.04'", "interval", "-01:02:03.04"),
     ("time(6)", "'-00:00:00.000001'", "interval", "-00:00:00.000001"),
@@ -71,10 +46,7 @@ TYPES = [
     ("varchar(9) CHARACTER SET latin1", "'é€'", "text", "é€"),
     ("char(3) CHARACTER SET latin2", "'ř'", "text", "ř"),
     ("char(3) CHARACTER SET cp1250", "'š'", "text", "š"),
-    *(
-        (f"tinytext CHARACTER SET {name}", "'Жя'", "text", "Жя")
-        for name in ("cp1251", "koi8r")
-    ),
+    *((f"tinytext CHARACTER SET {name}", "'Жя'", "text", "Жя") for name in ("cp1251", "koi8r")),
     *(
         (f"char(4) CHARACTER SET {name}", "'上海'", "text", "上海")
         for name in ("gbk", "euckr", "cp932", "ucs2", "utf16")
@@ -93,12 +65,7 @@ class MysqlSource(RemoteSourceTest):
     product = Mariadb
     own_types = (
         ("json", """'{"a":1}'""", "text", '{"a":1}'),
-        (
-            "uuid",
-            "'123e4567-e89b-12d3-a456-426655440000'",
-            "uuid",
-            "123e4567-e89b-12d3-a456-426655440000",
-        ),
+        ("uuid", "'123e4567-e89b-12d3-a456-426655440000'", "uuid", "123e4567-e89b-12d3-a456-426655440000"),
     )
 
     @classmethod
@@ -116,9 +83,7 @@ class MysqlSource(RemoteSourceTest):
         return self.source.run(sql, self.tenant)
 
     def import_tables(self):
-        self.db.run(
-            f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f'
-        )
+        self.db.run(f'CREATE SCHEMA f; IMPORT FOREIGN SCHEMA "{self.tenant}" FROM SERVER r INTO f')
 
     def wait_until_equal(self, query):
         self.wait_for_rows(query, self.run_remote(query))
@@ -129,13 +94,8 @@ class MysqlSource(RemoteSourceTest):
         literals = ", ".join(literal for _, literal, _, _ in types)
 
         def insert(key):
-            self.run_remote(
-                f"INSERT INTO t VALUES ({key}, {literals}); INSERT INTO t (id) VALUES ({key + 1})"
-            )
-            return [
-                (str(key), *(value for *_, value in types)),
-                (str(key + 1), *[None] * len(types)),
-            ]
+            self.run_remote(f"INSERT INTO t VALUES ({key}, {literals}); INSERT INTO t (id) VALUES ({key + 1})")
+            return [(str(key), *(value for *_, value in types)), (str(key + 1), *[None] * len(types))]
 
         self.run_remote(f"CREATE TABLE t (id int PRIMARY KEY, {columns})")
         expected = insert(1)
@@ -144,12 +104,7 @@ class MysqlSource(RemoteSourceTest):
                                     WHERE attrelid = 'f.t'::regclass AND attnum > 1 ORDER BY attnum""")
         self.assertEqual(described, [(local,) for _, _, local, _ in types])
         self.assertEqual(self.db.rows("SELECT * FROM f.t ORDER BY id"), expected)
-        self.assertEqual(
-            self.db.rows(
-                "SELECT * FROM remote_query('r', 'SELECT * FROM t') ORDER BY id"
-            ),
-            expected,
-        )
+        self.assertEqual(self.db.rows("SELECT * FROM remote_query('r', 'SELECT * FROM t') ORDER BY id"), expected)
         self.subscribe("t")
         self.wait_for_rows("SELECT * FROM t ORDER BY id", expected + insert(3))
 
@@ -182,11 +137,7 @@ class MysqlSource(RemoteSourceTest):
             "f": ["0.1::real", "1.5::real", "0.1"],
             "y": ["5", "2005"],
             "day": ["DATE '2024-01-01'", "DATE '0500-01-01'"],
-            "at": [
-                "TIMESTAMPTZ '2024-01-01 05:30+05:30'",
-                "TIMESTAMPTZ '1960-01-01Z'",
-                "TIMESTAMPTZ '2200-01-01Z'",
-            ],
+            "at": ["TIMESTAMPTZ '2024-01-01 05:30+05:30'", "TIMESTAMPTZ '1960-01-01Z'", "TIMESTAMPTZ '2200-01-01Z'"],
         }
         conditions = generate_conditions(1, literals, 500 if SOAK else 50)
         conditions += [
@@ -201,10 +152,7 @@ class MysqlSource(RemoteSourceTest):
         self.assertEqual(find_mismatches(self.db.rows, "f", "l", "id", conditions), [])
         self.assertEqual(self.db.run("SELECT id FROM f WHERE word = 'A' LIMIT 1"), "2")
         self.assertEqual(self.db.run("SELECT count(*) FROM f"), "7")
-        self.assertRegex(
-            self.db.run("EXPLAIN SELECT id FROM f WHERE n > 3"),
-            "SELECT `id`, `n` FROM .* WHERE `n` > 3",
-        )
+        self.assertRegex(self.db.run("EXPLAIN SELECT id FROM f WHERE n > 3"), "SELECT `id`, `n` FROM .* WHERE `n` > 3")
 
     def test_a_remote_query_cannot_write(self):
         self.run_remote(f"""CREATE TABLE t (n int); CREATE USER writer IDENTIFIED BY '{self.source.password}';
@@ -222,12 +170,7 @@ class MysqlSource(RemoteSourceTest):
             ("SELECT * FROM missing", "42P01"),
         ]:
             with self.subTest(query):
-                self.assertRegex(
-                    self.db.error(f"SELECT * FROM remote_query('w', {quote(query)})")[
-                        :5
-                    ],
-                    code,
-                )
+                self.assertRegex(self.db.error(f"SELECT * FROM remote_query('w', {quote(query)})")[:5], code)
         self.assertEqual(self.run_remote("SELECT count(*) FROM t"), [("0",)])
         self.assertFalse(file.exists())
 
@@ -255,22 +198,16 @@ class MysqlSource(RemoteSourceTest):
                 if error:
                     self.assertRegex(self.db.error(f"EXECUTE SERVER s{n}"), error)
                 else:
-                    self.assertIn(
-                        "Grant REPLICATION SLAVE", self.db.run(f"EXECUTE SERVER s{n}")
-                    )
+                    self.assertIn("Grant REPLICATION SLAVE", self.db.run(f"EXECUTE SERVER s{n}"))
         self.assertNotIn("marker", self.server.log.read_text())
 
     def test_cancel_stops_the_remote_statement(self):
-        sleeping = (
-            "SELECT 1 FROM information_schema.processlist WHERE state = 'User sleep'"
-        )
+        sleeping = "SELECT 1 FROM information_schema.processlist WHERE state = 'User sleep'"
         self.check_cancel("SELECT sleep(600) AS n", lambda: self.run_remote(sleeping))
 
     def test_the_guard_refuses_an_address(self):
         with socket.create_server(("127.0.0.2", 0)) as listener:
-            self.create_server(
-                "refused", host="127.0.0.2", port=listener.getsockname()[1]
-            )
+            self.create_server("refused", host="127.0.0.2", port=listener.getsockname()[1])
             self.assertRegex(self.db.error("EXECUTE SERVER refused"), "^42501")
             listener.setblocking(False)
             self.assertRaises(BlockingIOError, listener.accept)
@@ -285,17 +222,8 @@ class MysqlSource(RemoteSourceTest):
                 ("require", greeting, "^08001 .*does not support TLS"),
                 ("disable", frame(b"hello"), "^08P01 .*not a MySQL server"),
                 ("disable", frame(b"\x0a9.0\0"), "^08P01 .*too short"),
-                (
-                    "disable",
-                    greeting,
-                    frame(b"\xfemysql_clear_password\0"),
-                    "^28000 .*not supported",
-                ),
-                (
-                    "disable",
-                    frame(b"\xff\0\0not " + self.source.password.encode()),
-                    r"^HV000 .*not \*\*\*",
-                ),
+                ("disable", greeting, frame(b"\xfemysql_clear_password\0"), "^28000 .*not supported"),
+                ("disable", frame(b"\xff\0\0not " + self.source.password.encode()), r"^HV000 .*not \*\*\*"),
             ]
         ):
             with self.subTest(error), self.serve_response(*responses) as port:
@@ -314,9 +242,7 @@ class MysqlSource(RemoteSourceTest):
         self.run_remote("""UPDATE t SET day = '2025-01-01', at = '2024-01-01 12:01' WHERE id = 1;
             INSERT INTO t VALUES (3, NULL, '2024-01-01 11:59'), (4, NULL, '2024-01-01 11:00')""")
         self.run_pipeline()
-        self.assertEqual(
-            self.db.run("SELECT id, day FROM l ORDER BY id"), "1|2025-01-01\n3|"
-        )
+        self.assertEqual(self.db.run("SELECT id, day FROM l ORDER BY id"), "1|2025-01-01\n3|")
         self.assertEqual(self.db.run("SELECT count(*) FROM bad"), "1")
 
     def test_transfers_never_change_the_total(self):
@@ -330,9 +256,7 @@ class MysqlSource(RemoteSourceTest):
 
         totals = "SELECT (SELECT sum(amount) FROM checking), (SELECT sum(amount) FROM savings)"
         self.check_transfers(transfer, totals, 600, 20 if SOAK else 2)
-        self.wait_until_equal(
-            "SELECT * FROM checking UNION ALL SELECT * FROM savings ORDER BY 1, 2"
-        )
+        self.wait_until_equal("SELECT * FROM checking UNION ALL SELECT * FROM savings ORDER BY 1, 2")
 
     def test_keys_deletes_truncation_and_bad_rows(self):
         self.run_remote("""CREATE TABLE t (day date, a varchar(9), b int, PRIMARY KEY (b, a));
@@ -344,25 +268,16 @@ class MysqlSource(RemoteSourceTest):
             INSERT INTO t VALUES ('2024-00-00', 'changed', 9); UPDATE t SET day = '2024-01-01' WHERE b = 9;
             REPLACE INTO t VALUES ('2024-02-02', 'B', 1); DELETE FROM t WHERE b = 2""")
         self.wait_until_equal("SELECT * FROM t ORDER BY b, a")
-        self.assertEqual(
-            self.db.run("SELECT count(*) FROM bad WHERE line LIKE '%copied%'"), "1"
-        )
+        self.assertEqual(self.db.run("SELECT count(*) FROM bad WHERE line LIKE '%copied%'"), "1")
 
     def test_new_columns_are_added_and_other_changes_pause(self):
-        self.run_remote(
-            "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)"
-        )
+        self.run_remote("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
         self.subscribe("t")
         self.run_remote("""INSERT INTO t VALUES (2, 2);
             ALTER TABLE t ADD note varchar(9) DEFAULT 'it''s' AFTER id, ADD n int NOT NULL;
             ALTER TABLE t ALTER note DROP DEFAULT; INSERT INTO t VALUES (3, 'new', 3, 3)""")
-        self.wait_for_rows(
-            "SELECT * FROM t ORDER BY id",
-            self.run_remote("SELECT id, v, note, n FROM t ORDER BY id"),
-        )
-        self.run_remote(
-            "ALTER TABLE t MODIFY v int unsigned; INSERT INTO t VALUES (4, 'big', 4000000000, 4)"
-        )
+        self.wait_for_rows("SELECT * FROM t ORDER BY id", self.run_remote("SELECT id, v, note, n FROM t ORDER BY id"))
+        self.run_remote("ALTER TABLE t MODIFY v int unsigned; INSERT INTO t VALUES (4, 'big', 4000000000, 4)")
         self.wait_for_pause("MODIFY v")
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.wait_until_equal("SELECT id, note, n FROM t ORDER BY id")
@@ -374,11 +289,7 @@ class MysqlSource(RemoteSourceTest):
         self.subscribe("t")
         # MySQL cannot alter a column in the statement that adds it.
         for clauses, reason in [
-            *(
-                [("ADD e int NOT NULL, ALTER e SET DEFAULT 7", "ALTER e")]
-                if self.product is Mariadb
-                else []
-            ),
+            *([("ADD e int NOT NULL, ALTER e SET DEFAULT 7", "ALTER e")] if self.product is Mariadb else []),
             ("ADD f float(5, 1) DEFAULT 1.26", "new column `f`"),
             ("ADD v varchar(5) DEFAULT 007", "new column `v`"),
             ("ADD x enum('0', '1') NOT NULL DEFAULT 1", "new column `x`"),
@@ -387,26 +298,16 @@ class MysqlSource(RemoteSourceTest):
             self.wait_for_pause(reason)
             self.db.run("ALTER SUBSCRIPTION s RESTART")
             self.wait_until_equal("SELECT * FROM t")
-        self.run_remote(
-            "ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE"
-        )
+        self.run_remote("ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE")
         self.wait_for_pause("cascading")
 
     def test_a_log_that_lacks_changes_pauses(self):
-        self.run_remote(
-            "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)"
-        )
+        self.run_remote("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
         self.subscribe("t")
         for statement, reason in [
             ("SET binlog_format = STATEMENT; UPDATE t SET v = v + 1", "binlog_format"),
-            (
-                "SET binlog_row_image = MINIMAL; UPDATE t SET v = v + 1",
-                "binlog_row_image",
-            ),
-            (
-                "XA START 'x'; UPDATE t SET v = v + 1; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'",
-                "XA transaction",
-            ),
+            ("SET binlog_row_image = MINIMAL; UPDATE t SET v = v + 1", "binlog_row_image"),
+            ("XA START 'x'; UPDATE t SET v = v + 1; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'", "XA transaction"),
         ]:
             self.run_remote(statement)
             self.wait_for_pause(reason)
@@ -443,24 +344,16 @@ class MysqlSource(RemoteSourceTest):
             ("PUBLICATION p", "^22023"),
         ]:
             with self.subTest(clause):
-                self.assertRegex(
-                    self.db.error(f"CREATE SUBSCRIPTION s SERVER r {clause}"), error
-                )
+                self.assertRegex(self.db.error(f"CREATE SUBSCRIPTION s SERVER r {clause}"), error)
         self.create_server("lenient", ignore_cascades="true")
         self.subscribe("child", server="lenient")
 
     @unittest.skipUnless(SOAK, "restarts the source, and moves large rows")
     def test_large_changes_follow_a_restart_of_the_source(self):
-        self.run_remote(
-            "CREATE TABLE t (id int PRIMARY KEY, v longtext); INSERT INTO t VALUES (0, repeat('a', 17e6))"
-        )
+        self.run_remote("CREATE TABLE t (id int PRIMARY KEY, v longtext); INSERT INTO t VALUES (0, repeat('a', 17e6))")
         self.subscribe("t")
         self.source.stop()
         self.source.start()
-        doublings = "".join(
-            f"INSERT INTO t SELECT id + {1 << n}, 'small' FROM t;" for n in range(16)
-        )
-        self.run_remote(
-            f"BEGIN; {doublings} UPDATE t SET v = concat(v, 'b') WHERE id < 9; COMMIT"
-        )
+        doublings = "".join(f"INSERT INTO t SELECT id + {1 << n}, 'small' FROM t;" for n in range(16))
+        self.run_remote(f"BEGIN; {doublings} UPDATE t SET v = concat(v, 'b') WHERE id < 9; COMMIT")
         self.wait_until_equal("SELECT count(*), sum(id), sum(length(v)) FROM t")

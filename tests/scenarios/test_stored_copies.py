@@ -1,4 +1,4 @@
-"""Whatever stores a copy of a row keeps its protection: dead letters, queries over system views, static segments and errors.
+"""A stored copy of a row keeps its protection: dead letters, queries over system views, static segments and errors.
 
 Each test creates its objects first, so the protection is newer than their rows.
 """
@@ -20,22 +20,13 @@ PEOPLE = f"""
     CREATE ROLE ann LOGIN IN ROLE pg_read_all_data"""
 # How each is set, and how it is removed.
 PROTECTIONS = [
-    (
-        "ALTER TABLE people ENABLE ROW LEVEL SECURITY",
-        "ALTER TABLE people DISABLE ROW LEVEL SECURITY",
-    ),
-    (
-        "ALTER TABLE people ALTER email SET MASKING POLICY stars",
-        "ALTER TABLE people ALTER email UNSET MASKING POLICY",
-    ),
+    ("ALTER TABLE people ENABLE ROW LEVEL SECURITY", "ALTER TABLE people DISABLE ROW LEVEL SECURITY"),
+    ("ALTER TABLE people ALTER email SET MASKING POLICY stars", "ALTER TABLE people ALTER email UNSET MASKING POLICY"),
     (
         "ALTER TABLE people ALTER email SET (pii = 'email', class = 'confidential')",
         "ALTER TABLE people ALTER email RESET (pii, class)",
     ),
-    (
-        "CREATE PRIVACY POLICY dp ON people UNIT (id) TO ann",
-        "DROP PRIVACY POLICY dp ON people",
-    ),
+    ("CREATE PRIVACY POLICY dp ON people UNIT (id) TO ann", "DROP PRIVACY POLICY dp ON people"),
 ]
 CLASSIFY = PROTECTIONS[2][0]
 PIPELINE = """
@@ -76,13 +67,8 @@ class CopyTest(ServerTest):
                 self.db.run(protect)
                 try:
                     self.assertEqual(self.list_revealing(queries, value), [])
-                    self.assertEqual(
-                        [query for query in queries if value not in self.db.run(query)],
-                        [],
-                    )
-                    self.assertEqual(
-                        [query for query in unaffected if not self.ann.run(query)], []
-                    )
+                    self.assertEqual([query for query in queries if value not in self.db.run(query)], [])
+                    self.assertEqual([query for query in unaffected if not self.ann.run(query)], [])
                 finally:
                     self.db.run(unprotect)
         self.assertEqual(self.list_revealing(queries, value), queries)
@@ -98,19 +84,13 @@ class DeadLetters(CopyTest):
         self.db.run(f"""{PIPELINE}; CREATE TABLE numbers (n int); CREATE TABLE again (n int);
             CREATE PIPELINE other MANUAL INTO numbers ON ERROR DEAD LETTER INTO harmless
               AS SELECT word::int AS n FROM open;
-            CREATE PIPELINE retry MANUAL INTO again ON ERROR DEAD LETTER INTO worse AS SELECT line::int AS n FROM bad""")
+            CREATE PIPELINE retry MANUAL INTO again ON ERROR DEAD LETTER INTO worse
+              AS SELECT line::int AS n FROM bad""")
         for name in "p", "other", "retry":
             self.execute(f"PIPELINE {name}")
         digest = self.db.run("SELECT digest FROM bad")
-        queries = [
-            "SELECT line FROM bad",
-            f"SELECT line FROM bad WHERE digest = '{digest}'",
-            "SELECT line FROM worse",
-        ]
-        self.check_hidden(
-            queries + self.materialize(["SELECT line FROM bad"], "m"),
-            ["SELECT line FROM harmless"],
-        )
+        queries = ["SELECT line FROM bad", f"SELECT line FROM bad WHERE digest = '{digest}'", "SELECT line FROM worse"]
+        self.check_hidden(queries + self.materialize(["SELECT line FROM bad"], "m"), ["SELECT line FROM harmless"])
 
     def test_those_of_a_target_and_of_an_expectation(self):
         self.db.run(f"""CREATE TABLE arrivals (id text, email text); INSERT INTO arrivals VALUES ('x', '{EMAIL}');
@@ -137,33 +117,23 @@ class DeadLetters(CopyTest):
     def test_row_security_of_their_own_decides(self):
         self.db.run(f"{PIPELINE}; {CLASSIFY}")
         self.execute("PIPELINE p")
-        self.assertRegex(
-            self.ann.error("TABLE bad"), "^42501 .*hidden values of .people."
-        )
+        self.assertRegex(self.ann.error("TABLE bad"), "^42501 .*hidden values of .people.")
         self.db.run("ALTER TABLE bad ENABLE ROW LEVEL SECURITY")
         self.assertEqual(self.ann.run("SELECT count(*) FROM bad"), "0")
         self.db.run("CREATE POLICY repair ON bad TO ann USING (true)")
         self.assertIn(EMAIL, self.ann.run("SELECT line FROM bad"))
 
     def test_those_of_pushed_lines(self):
-        write_lines(
-            self.server,
-            self.tenant,
-            f'logins,email={EMAIL} n=1 1\nlogins,email={EMAIL} n="x" 2',
-        )
+        write_lines(self.server, self.tenant, f'logins,email={EMAIL} n=1 1\nlogins,email={EMAIL} n="x" 2')
         self.db.run(CLASSIFY)
         self.assertIn(EMAIL, self.ann.run("SELECT line FROM _dead_letters"))
         self.db.run("ALTER TABLE logins ALTER email SET (class = 'secret')")
         self.assertRegex(self.ann.error("SELECT line FROM _dead_letters"), "^42501")
 
     def test_an_owner_without_clearance_cannot_divert_rows(self):
-        self.db.run(
-            f"ALTER TABLE people OWNER TO ann; GRANT CREATE ON SCHEMA public TO ann; {CLASSIFY}"
-        )
+        self.db.run(f"ALTER TABLE people OWNER TO ann; GRANT CREATE ON SCHEMA public TO ann; {CLASSIFY}")
         divert = "CREATE EXPECTATION e ON people CHECK (false) ON VIOLATION DEAD LETTER INTO mine"
-        self.assertRegex(
-            self.ann.error(divert), '^42501 permission denied to alter table "people"'
-        )
+        self.assertRegex(self.ann.error(divert), '^42501 permission denied to alter table "people"')
 
 
 class SystemSources(CopyTest):
@@ -199,26 +169,16 @@ class SystemSources(CopyTest):
             "SELECT sum(bytes) FROM sys.parts",
             "SELECT name FROM sys.entities",
         ]
-        self.db.run(
-            "CREATE MATERIALIZED VIEW published WITH (policies = 'owner') AS TABLE keys"
-        )
+        self.db.run("CREATE MATERIALIZED VIEW published WITH (policies = 'owner') AS TABLE keys")
         self.check_hidden(
-            [
-                "TABLE opted",
-                "SELECT labels FROM sys.alert_instances",
-                *self.materialize(revealing, "m"),
-            ],
+            ["TABLE opted", "SELECT labels FROM sys.alert_instances", *self.materialize(revealing, "m")],
             ["TABLE published", *self.materialize(harmless, "h")],
         )
 
     def test_a_new_protection_warns_of_a_published_query(self):
-        self.db.run(
-            "CREATE MATERIALIZED VIEW shown WITH (policies = 'owner') AS SELECT entity_key FROM sys.consents"
-        )
+        self.db.run("CREATE MATERIALIZED VIEW shown WITH (policies = 'owner') AS SELECT entity_key FROM sys.consents")
         self.db.run(CLASSIFY)
-        self.assertRegex(
-            "".join(self.db.notices), "^01000 .*readers of materialized view shown"
-        )
+        self.assertRegex("".join(self.db.notices), "^01000 .*readers of materialized view shown")
 
     def test_the_history_of_an_alert_outlives_its_query(self):
         alert = "CREATE OR REPLACE ALERT a MANUAL KEYED BY (email) AS SELECT {}".format
@@ -241,21 +201,15 @@ class SystemSources(CopyTest):
             "SELECT to_json(r)::text FROM cron.job_run_details r",
         ]
         stored = self.materialize(queries, "m")
-        self.check_hidden(
-            stored + self.materialize(["SELECT return_message FROM convert"], "v")
-        )
+        self.check_hidden(stored + self.materialize(["SELECT return_message FROM convert"], "v"))
         self.db.run("DROP SCHEDULE convert CASCADE")
         self.check_hidden(stored)
 
 
 class StaticSegments(CopyTest):
     def test_keys_keep_their_protection(self):
-        self.db.run(
-            f"CREATE SEGMENT st ON who STATIC; INSERT INTO st VALUES ('{EMAIL}')"
-        )
-        self.db.run(
-            "CREATE SEGMENT shown ON who WITH (policies = 'owner') STATIC; INSERT INTO shown TABLE st"
-        )
+        self.db.run(f"CREATE SEGMENT st ON who STATIC; INSERT INTO st VALUES ('{EMAIL}')")
+        self.db.run("CREATE SEGMENT shown ON who WITH (policies = 'owner') STATIC; INSERT INTO shown TABLE st")
         queries = [
             "TABLE st",
             f"SELECT email FROM st WHERE email = '{EMAIL}'",
@@ -265,14 +219,10 @@ class StaticSegments(CopyTest):
         self.check_hidden(queries, ["TABLE shown"])
 
     def test_a_mask_on_another_column_changes_nothing(self):
-        self.db.run(
-            f"CREATE SEGMENT ids ON people STATIC; GRANT ALL ON ids TO ann; {CLASSIFY}"
-        )
+        self.db.run(f"CREATE SEGMENT ids ON people STATIC; GRANT ALL ON ids TO ann; {CLASSIFY}")
         self.ann.run("INSERT INTO ids VALUES (1), (2)")
         self.ann.run("DELETE FROM ids WHERE id = 2")
-        self.assertEqual(
-            self.ann.run("SELECT id FROM ids WHERE in_segment('ids', id)"), "1"
-        )
+        self.assertEqual(self.ann.run("SELECT id FROM ids WHERE in_segment('ids', id)"), "1")
         self.assertEqual(self.ann.run("SELECT id FROM segment_changes('ids')"), "1")
 
     def test_a_role_can_add_keys_that_it_cannot_read(self):
@@ -303,9 +253,7 @@ class Errors(CopyTest):
             "SELECT return_message FROM sys.job_runs",
         ]
         wait_for(lambda: self.list_revealing(queries, EMAIL) == queries)
-        self.check_hidden(
-            queries, ["SELECT last_error FROM sys.alerts WHERE name = 'fine'"]
-        )
+        self.check_hidden(queries, ["SELECT last_error FROM sys.alerts WHERE name = 'fine'"])
 
     def test_a_cursor(self):
         api = HttpMock(lambda _: (200, json.dumps([{"id": 1, "email": EMAIL}])))
@@ -316,17 +264,10 @@ class Errors(CopyTest):
             GRANT SELECT ON PIPELINE p TO ann""")
         self.execute("PIPELINE p")
         queries = ["SELECT cursor FROM sys.pipelines"]
-        self.check_hidden(
-            queries + self.materialize(queries, "m"), ["SELECT name FROM sys.pipelines"]
-        )
+        self.check_hidden(queries + self.materialize(queries, "m"), ["SELECT name FROM sys.pipelines"])
 
     def test_the_refusal_of_a_receiver(self):
-        hook = HttpMock(
-            lambda request: (
-                400,
-                f"no user {EMAIL}" if EMAIL.encode() in request.body else "",
-            )
-        )
+        hook = HttpMock(lambda request: (400, f"no user {EMAIL}" if EMAIL.encode() in request.body else ""))
         self.addCleanup(hook.close)
         self.db.run(f"""CREATE CHANNEL hook TYPE webhook WITH (url = '{hook.url("in")}');
             CREATE ALERT a MANUAL KEYED BY (email) NOTIFY hook AS SELECT email FROM people;
@@ -345,18 +286,9 @@ class Errors(CopyTest):
             "MERGE INTO people p USING open o ON p.id = o.id WHEN MATCHED THEN UPDATE SET region = 'x'",
         ]
         for create, drop in [
-            (
-                f"ALTER TABLE people ADD CONSTRAINT c CHECK ({failing} > 0)",
-                "ALTER TABLE people DROP CONSTRAINT c",
-            ),
-            (
-                f"CREATE EXPECTATION e ON people CHECK ({failing} > 0) ON VIOLATION FAIL",
-                "DROP EXPECTATION e",
-            ),
-            (
-                f"ALTER TABLE people ADD g int GENERATED ALWAYS AS ({failing}) STORED",
-                "ALTER TABLE people DROP g",
-            ),
+            (f"ALTER TABLE people ADD CONSTRAINT c CHECK ({failing} > 0)", "ALTER TABLE people DROP CONSTRAINT c"),
+            (f"CREATE EXPECTATION e ON people CHECK ({failing} > 0) ON VIOLATION FAIL", "DROP EXPECTATION e"),
+            (f"ALTER TABLE people ADD g int GENERATED ALWAYS AS ({failing}) STORED", "ALTER TABLE people DROP g"),
             (f"CREATE UNIQUE INDEX i ON people (({failing}))", "DROP INDEX i"),
             (
                 f"""ALTER TABLE people ENABLE ROW LEVEL SECURITY;
@@ -371,9 +303,7 @@ class Errors(CopyTest):
                 for write in writes:
                     with self.subTest(create=create, protect=protect, write=write):
                         error = self.ann.error(write)
-                        self.assertRegex(
-                            error, '^22P02 an expression of table "people" failed'
-                        )
+                        self.assertRegex(error, '^22P02 an expression of table "people" failed')
                         self.assertNotIn(EMAIL, error)
                 self.db.run(unprotect)
             self.db.run(drop)

@@ -89,10 +89,7 @@ class Subscriptions(ServerTest):
         self.addCleanup(db.close)
         return db
 
-    def subscribe(
-        self,
-        tables="CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a')",
-    ):
+    def subscribe(self, tables="CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a')"):
         self.remote.run(f"{tables}; CREATE PUBLICATION p FOR ALL TABLES")
         self.db.run("CREATE SUBSCRIPTION s SERVER pg PUBLICATION p")
         self.wait_for_result("SELECT state FROM sys.subscriptions", "running")
@@ -102,38 +99,24 @@ class Subscriptions(ServerTest):
         db = db or self.db
 
         def is_settled():
-            self.assertEqual(
-                db.run("SELECT reason FROM sys.subscriptions WHERE state = 'paused'"),
-                "",
-            )
-            return (
-                db.run("SELECT state FROM sys.subscriptions") == "running"
-                and db.run(query) == expected
-            )
+            self.assertEqual(db.run("SELECT reason FROM sys.subscriptions WHERE state = 'paused'"), "")
+            return db.run("SELECT state FROM sys.subscriptions") == "running" and db.run(query) == expected
 
         try:
             wait_for(is_settled, 90)
         except AssertionError:
-            self.assertEqual(
-                db.run(query),
-                expected,
-                db.run("SELECT state, reason FROM sys.subscriptions"),
-            )
+            self.assertEqual(db.run(query), expected, db.run("SELECT state, reason FROM sys.subscriptions"))
             raise
 
     def wait_until_equal(self, query="SELECT * FROM t ORDER BY id", db=None):
         self.wait_for_result(query, self.remote.run(query), db)
 
     def wait_for_pause(self, reason):
-        wait_for(
-            lambda: self.db.run("SELECT state FROM sys.subscriptions") == "paused", 90
-        )
+        wait_for(lambda: self.db.run("SELECT state FROM sys.subscriptions") == "paused", 90)
         self.assertRegex(self.db.run("SELECT reason FROM sys.subscriptions"), reason)
 
     def test_an_erased_row_does_not_stop_it(self):
-        self.subscribe(
-            "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b')"
-        )
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
         self.wait_until_equal()
         self.assertEqual(self.db.run("ERASE t KEY (1)"), "public.t|1|delete|0|1")
         self.assertEqual(self.db.run("TABLE t"), "2|b")
@@ -153,15 +136,11 @@ class Subscriptions(ServerTest):
             INSERT INTO t VALUES (7, '', 7, {LARGE % 7}); UPDATE t SET n = 70 WHERE id = 7;
             DELETE FROM t WHERE id = 4; INSERT INTO t VALUES (4, 'it''s', 40, NULL);
             INSERT INTO t VALUES (8, 'x', 8, 'short'); DELETE FROM t WHERE id IN (5, 8)""")
-        self.wait_for_result(
-            "SELECT rows_loaded, dead_letters FROM sys.subscriptions", "17|0"
-        )
+        self.wait_for_result("SELECT rows_loaded, dead_letters FROM sys.subscriptions", "17|0")
         self.db.run("""ALTER TABLE t ALTER COLUMN big DROP MASKING POLICY;
             ALTER TABLE t ALTER COLUMN "Kind" DROP MASKING POLICY""")
         self.wait_until_equal()
-        self.remote.run(
-            "INSERT INTO t VALUES (9, 'a'); TRUNCATE t; INSERT INTO t VALUES (1, 'it''s')"
-        )
+        self.remote.run("INSERT INTO t VALUES (9, 'a'); TRUNCATE t; INSERT INTO t VALUES (1, 'it''s')")
         self.wait_until_equal()
         tables = "SELECT table_name, remote_schema, remote_table, cardinality(key) FROM sys.subscription_tables"
         self.assertEqual(self.db.run(tables), "public.t|public|t|2")
@@ -182,9 +161,7 @@ class Subscriptions(ServerTest):
             INSERT INTO t VALUES (1, 'a'); CREATE SCHEMA other; CREATE TABLE other.t (id int PRIMARY KEY);
             CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE keyless; CREATE PUBLICATION empty;
             CREATE PUBLICATION o FOR TABLE other.t""")
-        self.db.run(
-            "CREATE TABLE t (own int DEFAULT 7, v text); INSERT INTO t VALUES (1)"
-        )
+        self.db.run("CREATE TABLE t (own int DEFAULT 7, v text); INSERT INTO t VALUES (1)")
         for clauses, error in {
             "SERVER nowhere PUBLICATION p": "^42704",
             "SERVER pg": "^42601",
@@ -198,21 +175,13 @@ class Subscriptions(ServerTest):
             "SERVER pg PUBLICATION p ON ERROR DEAD LETTER INTO t": "^42804",
         }.items():
             with self.subTest(clauses):
-                self.assertRegex(
-                    self.db.error(f"CREATE SUBSCRIPTION s {clauses}"), error
-                )
+                self.assertRegex(self.db.error(f"CREATE SUBSCRIPTION s {clauses}"), error)
         self.assertEqual(self.remote.run(f"SELECT count(*) {SLOTS}"), "0")
-        self.db.run(
-            "TRUNCATE t; CREATE SUBSCRIPTION s SERVER pg PUBLICATION p; ALTER SERVER pg RENAME TO crm"
-        )
+        self.db.run("TRUNCATE t; CREATE SUBSCRIPTION s SERVER pg PUBLICATION p; ALTER SERVER pg RENAME TO crm")
         self.wait_for_result("SELECT * FROM t", "7|a|1")
-        self.assertRegex(
-            self.db.run("SHOW CREATE SUBSCRIPTION s"), r"SERVER crm\s+PUBLICATION p"
-        )
+        self.assertRegex(self.db.run("SHOW CREATE SUBSCRIPTION s"), r"SERVER crm\s+PUBLICATION p")
         self.assertRegex(self.db.run("SHOW SUBSCRIPTIONS"), r"s\|crm\|running")
-        self.db.run(
-            "CREATE SERVER second FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', user 'u')"
-        )
+        self.db.run("CREATE SERVER second FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '127.0.0.1', user 'u')")
         for statement, error in {
             "INSERT INTO t VALUES (1, 'b', 2)": "^42809",
             "UPDATE t SET v = 'b'": "^42809",
@@ -232,12 +201,8 @@ class Subscriptions(ServerTest):
         self.db.run("ALTER TABLE t RENAME TO renamed")
         self.remote.run("UPDATE t SET v = 'b'")
         self.wait_for_result("SELECT v FROM renamed", "b")
-        self.db.run(
-            "CREATE OR REPLACE SUBSCRIPTION s SERVER crm PUBLICATION o WITH (schema = 'New')"
-        )
-        self.wait_for_result(
-            "SELECT table_name FROM sys.subscription_tables", '"New".t'
-        )
+        self.db.run("CREATE OR REPLACE SUBSCRIPTION s SERVER crm PUBLICATION o WITH (schema = 'New')")
+        self.wait_for_result("SELECT table_name FROM sys.subscription_tables", '"New".t')
         self.db.run("INSERT INTO renamed VALUES (1, 'c', 2)")
 
     def test_drop_removes_the_slot_and_leaves_the_tables(self):
@@ -263,32 +228,19 @@ class Subscriptions(ServerTest):
     def test_a_bad_row_pauses_or_becomes_a_dead_letter(self):
         self.subscribe()
         self.db.run("ALTER TABLE t ADD CHECK (v <> 'bad')")
-        self.remote.run(
-            "INSERT INTO t VALUES (2, 'b'), (3, 'bad'), (4, 'd'); UPDATE t SET v = 'bad' WHERE id = 1"
-        )
+        self.remote.run("INSERT INTO t VALUES (2, 'b'), (3, 'bad'), (4, 'd'); UPDATE t SET v = 'bad' WHERE id = 1")
         self.wait_for_pause('^23514: a row of remote table "public.t" cannot be stored')
         self.assertEqual(self.db.run("SELECT * FROM t"), "1|a")
-        self.db.run(
-            "ALTER SUBSCRIPTION s SET ON ERROR DEAD LETTER INTO bad; RESUME SUBSCRIPTION s"
-        )
+        self.db.run("ALTER SUBSCRIPTION s SET ON ERROR DEAD LETTER INTO bad; RESUME SUBSCRIPTION s")
         self.wait_for_result("SELECT * FROM t ORDER BY id", "2|b\n4|d")
         letters = "SELECT protocol, source, code, convert_from(raw, 'UTF8')::jsonb ->> 'id' FROM bad ORDER BY 4"
-        self.assertEqual(
-            self.db.run(letters), "subscription|s|23514|1\nsubscription|s|23514|3"
-        )
-        self.assertEqual(
-            self.db.run(
-                "SELECT dead_letters, dead_letter_table FROM sys.subscriptions"
-            ),
-            "2|public.bad",
-        )
+        self.assertEqual(self.db.run(letters), "subscription|s|23514|1\nsubscription|s|23514|3")
+        self.assertEqual(self.db.run("SELECT dead_letters, dead_letter_table FROM sys.subscriptions"), "2|public.bad")
         self.remote.run("UPDATE t SET v = 'good' WHERE v = 'bad'")
         self.wait_until_equal()
 
     def test_new_columns_are_added_and_other_changes_need_a_restart(self):
-        self.subscribe(
-            "CREATE TABLE t (id int PRIMARY KEY, v text, gone int); INSERT INTO t VALUES (1, '5', 1)"
-        )
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, v text, gone int); INSERT INTO t VALUES (1, '5', 1)")
         self.db.run("CREATE VIEW ids AS SELECT id FROM t")
         self.remote.run("""INSERT INTO t VALUES (2, '6', 2); ALTER TABLE t ADD COLUMN w text DEFAULT 'it''s';
             INSERT INTO t VALUES (3, '7', 3, 'c')""")
@@ -301,14 +253,10 @@ class Subscriptions(ServerTest):
         self.assertEqual(self.db.run("SELECT count(*) FROM t"), "4")
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.wait_until_equal("SELECT *, pg_typeof(v) FROM t ORDER BY v")
-        self.assertEqual(
-            self.db.run("SELECT (SELECT count(*) FROM ids), id FROM u"), "5|1"
-        )
+        self.assertEqual(self.db.run("SELECT (SELECT count(*) FROM ids), id FROM u"), "5|1")
 
     def subscribe_to_masked_phones(self):
-        self.subscribe(
-            "CREATE TABLE t (id int PRIMARY KEY, phone text); INSERT INTO t VALUES (1, '13800001111')"
-        )
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, phone text); INSERT INTO t VALUES (1, '13800001111')")
         self.db.run("""ALTER TABLE t ALTER phone SET (pii = 'phone', class = 'confidential');
             CREATE ROLE ann IN ROLE pg_read_all_data""")
 
@@ -329,15 +277,9 @@ class Subscriptions(ServerTest):
 
     def test_a_masked_column_that_may_have_moved_needs_a_decision(self):
         self.subscribe_to_masked_phones()
-        self.restart_after(
-            "ALTER TABLE t RENAME phone TO fax; ALTER TABLE t ADD phone text; UPDATE t SET id = 1"
-        )
-        self.wait_for_pause(
-            '^2BP01: protected column "phone" of table "t" may be "fax"'
-        )
-        self.db.run(
-            "ALTER TABLE t ADD fax text; ALTER TABLE t ALTER fax SET (pii = 'phone', class = 'secret')"
-        )
+        self.restart_after("ALTER TABLE t RENAME phone TO fax; ALTER TABLE t ADD phone text; UPDATE t SET id = 1")
+        self.wait_for_pause('^2BP01: protected column "phone" of table "t" may be "fax"')
+        self.db.run("ALTER TABLE t ADD fax text; ALTER TABLE t ALTER fax SET (pii = 'phone', class = 'secret')")
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.assert_masked("SELECT fax FROM t")
 
@@ -351,25 +293,15 @@ class Subscriptions(ServerTest):
 
     def test_the_dead_letters_of_a_released_table_stay_protected(self):
         self.subscribe_to_masked_phones()
-        self.db.run(
-            "ALTER SUBSCRIPTION s SET ON ERROR DEAD LETTER INTO bad; ALTER TABLE t ADD CHECK (id < 2)"
-        )
+        self.db.run("ALTER SUBSCRIPTION s SET ON ERROR DEAD LETTER INTO bad; ALTER TABLE t ADD CHECK (id < 2)")
         self.remote.run("INSERT INTO t VALUES (2, '13800002222')")
         self.wait_for_result("SELECT line ~ '13800002222' FROM bad", "t")
-        self.restart_after(
-            "DROP TABLE t; CREATE TABLE other (n int PRIMARY KEY); INSERT INTO other VALUES (1)"
-        )
-        self.wait_for_result(
-            "SELECT table_name FROM sys.subscription_tables", "public.other"
-        )
-        self.assertRegex(
-            self.db.error("SET ROLE ann; TABLE bad"), "^42501 .*hidden values"
-        )
+        self.restart_after("DROP TABLE t; CREATE TABLE other (n int PRIMARY KEY); INSERT INTO other VALUES (1)")
+        self.wait_for_result("SELECT table_name FROM sys.subscription_tables", "public.other")
+        self.assertRegex(self.db.error("SET ROLE ann; TABLE bad"), "^42501 .*hidden values")
 
     def test_an_array_with_another_lower_bound_is_a_bad_row(self):
-        self.subscribe(
-            "CREATE TABLE t (id int PRIMARY KEY, a int[]); INSERT INTO t VALUES (1, '[1:2]={1,2}')"
-        )
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, a int[]); INSERT INTO t VALUES (1, '[1:2]={1,2}')")
         self.wait_until_equal()
         self.remote.run("INSERT INTO t VALUES (2, '[0:1]={1,2}')")
         self.wait_for_pause("lower bound is not 1")
@@ -395,38 +327,25 @@ class Subscriptions(ServerTest):
         self.remote.run("INSERT INTO t VALUES (2, 'b')")
         self.db.run("ALTER SUBSCRIPTION s RESTART; RESUME SUBSCRIPTION s")
         self.wait_for_result("SELECT count(*) FROM merged", "2")
-        self.wait_for_result(
-            "SELECT name FROM sys.pipelines WHERE reason ~ 'position in the table'",
-            "appender",
-        )
+        self.wait_for_result("SELECT name FROM sys.pipelines WHERE reason ~ 'position in the table'", "appender")
         self.assertEqual(self.db.run("TABLE appended"), "1|a")
 
     def test_the_owner_needs_the_server(self):
-        self.remote.run(
-            "CREATE TABLE t (id int PRIMARY KEY, v text); CREATE PUBLICATION p FOR TABLE t"
-        )
-        self.db.run(
-            "CREATE ROLE ann; CREATE ROLE bob; GRANT CREATE ON SCHEMA public TO ann"
-        )
+        self.remote.run("CREATE TABLE t (id int PRIMARY KEY, v text); CREATE PUBLICATION p FOR TABLE t")
+        self.db.run("CREATE ROLE ann; CREATE ROLE bob; GRANT CREATE ON SCHEMA public TO ann")
         ann, bob = self.connect(self.tenant), self.connect(self.tenant)
         ann.run("SET ROLE ann")
         bob.run("SET ROLE bob")
         create = "CREATE SUBSCRIPTION s SERVER pg PUBLICATION p"
         self.assertRegex(ann.error(create), "^42501 .*foreign server")
-        self.db.run(
-            "GRANT USAGE ON FOREIGN SERVER pg TO ann; CREATE TABLE t (id int); GRANT ALL ON t TO ann"
-        )
+        self.db.run("GRANT USAGE ON FOREIGN SERVER pg TO ann; CREATE TABLE t (id int); GRANT ALL ON t TO ann")
         self.assertRegex(ann.error(create), "^42501 must be owner")
         self.db.run("DROP TABLE t")
         ann.run(create)
         self.wait_until_equal()
         for view in ("subscriptions", "subscription_tables"):
             self.assertEqual(bob.run(f"SELECT name FROM sys.{view}"), "")
-        for statement in (
-            "SELECT * FROM t",
-            "PAUSE SUBSCRIPTION s",
-            "ALTER SUBSCRIPTION s RESTART",
-        ):
+        for statement in ("SELECT * FROM t", "PAUSE SUBSCRIPTION s", "ALTER SUBSCRIPTION s RESTART"):
             self.assertRegex(bob.error(statement), "^42501")
         self.db.run("REVOKE USAGE ON FOREIGN SERVER pg FROM ann")
         self.remote.run("INSERT INTO t VALUES (1, 'a')")
@@ -435,9 +354,7 @@ class Subscriptions(ServerTest):
 
     def test_a_change_fires_an_alert(self):
         self.subscribe()
-        self.db.run(
-            "CREATE ALERT urgent ON CHANGE KEYED BY (id) AS SELECT id FROM t WHERE v = 'urgent'"
-        )
+        self.db.run("CREATE ALERT urgent ON CHANGE KEYED BY (id) AS SELECT id FROM t WHERE v = 'urgent'")
         self.remote.run("INSERT INTO t VALUES (2, 'urgent')")
         self.wait_for_result("SELECT firing FROM sys.alerts", "1")
 
@@ -447,16 +364,9 @@ class Subscriptions(ServerTest):
         saved, name = save(), f"{self.tenant[-50:]}_copy"
         restore(saved, name)
         copy = self.connect(name)
-        self.assertEqual(
-            copy.run(
-                "SELECT state, position, (SELECT v FROM t) FROM sys.subscriptions"
-            ),
-            "paused||a",
-        )
+        self.assertEqual(copy.run("SELECT state, position, (SELECT v FROM t) FROM sys.subscriptions"), "paused||a")
         self.remote.run("UPDATE t SET v = 'b'")
-        copy.run(
-            f"CREATE OR REPLACE SECRET pw AS '{self.pg.password}'; RESUME SUBSCRIPTION s"
-        )
+        copy.run(f"CREATE OR REPLACE SECRET pw AS '{self.pg.password}'; RESUME SUBSCRIPTION s")
         self.wait_until_equal(db=copy)
         self.assertRegex(copy.error("DROP SERVER pg"), "^2BP01")
         self.assertEqual(self.remote.run(f"SELECT count(*) {SLOTS}"), "2")
@@ -469,9 +379,7 @@ class Subscriptions(ServerTest):
     def test_restore_of_a_backup(self):
         self.check_restore(
             lambda: self.db.run(f"BACKUP TENANT {self.tenant} TO 'subscriptions'"),
-            lambda _, name: self.db.run(
-                f"RESTORE TENANT {self.tenant} FROM 'subscriptions' INTO {name}"
-            ),
+            lambda _, name: self.db.run(f"RESTORE TENANT {self.tenant} FROM 'subscriptions' INTO {name}"),
         )
 
     def test_restore_of_a_dump(self):
@@ -479,9 +387,7 @@ class Subscriptions(ServerTest):
             self.db.run(f"CREATE DATABASE {name}")
             restore_script(self.server, name, dump)
 
-        self.check_restore(
-            lambda: run_program(self.server, "pg_dump", self.tenant).stdout, restore
-        )
+        self.check_restore(lambda: run_program(self.server, "pg_dump", self.tenant).stdout, restore)
 
     def test_totals_hold_across_crashes_of_both_sides(self):
         def crash_at(place):
@@ -494,30 +400,19 @@ class Subscriptions(ServerTest):
             self.wait_for_result("SELECT count(*) FROM savings", "20")
             watch_totals(self.db.run, 4)
             # Before a commit, between a commit and its acknowledgement, and anywhere.
-            for place in ("runner::batch 1", "runner::committed 1", None) * (
-                10 if SOAK else 1
-            ):
+            for place in ("runner::batch 1", "runner::committed 1", None) * (10 if SOAK else 1):
                 if place:
                     crash_at(place)
                 self.server.restart()
                 self.db = self.connect(self.tenant)
                 watch_totals(self.db.run, 3)
         self.pg.stop()
-        wait_for(
-            lambda: self.db.run("SELECT state FROM sys.subscriptions") == "retrying"
-        )
-        wait_for(
-            lambda: self.db.run("SELECT reason FROM sys.subscriptions").startswith(
-                "08001"
-            )
-        )
+        wait_for(lambda: self.db.run("SELECT state FROM sys.subscriptions") == "retrying")
+        wait_for(lambda: self.db.run("SELECT reason FROM sys.subscriptions").startswith("08001"))
         # The retries of the subscription do not open the breaker, but failed statements do.
         self.assertEqual(self.db.run("SELECT failures FROM sys.servers"), "0")
         for _ in range(5):
-            self.assertRegex(
-                self.db.error("SELECT * FROM remote_query('pg', 'SELECT 1')"),
-                "^08001 could not connect",
-            )
+            self.assertRegex(self.db.error("SELECT * FROM remote_query('pg', 'SELECT 1')"), "^08001 could not connect")
         self.assertEqual(self.db.run("SELECT state FROM sys.servers"), "open")
         self.pg.start()
         self.remote.close()
