@@ -4,6 +4,7 @@ import email
 import email.policy
 import hashlib
 import json
+import time
 
 from campaigns import wait_for
 from mocks import SmtpMock
@@ -24,6 +25,7 @@ class Templates(CampaignTest):
             "{{ 'y' if 10 > entity.spent and 0 < entity.spent < 5 else 'n' }}": ("y", "n"),
             "{{ 'y' if not (entity.name | upper >= 'C' or [entity.spent][0] < 9) else 'n' }}": ("n", "y"),
             "{{ 'y' if entity.spent is none else 'n' }}{{ 'y' if entity.name != none else 'n' }}": ("ny", "yn"),
+            "{{ [entity.spent] | select('gt', 0) | list | length }}{{ entity.spent | int }}": ("11", "00"),
             "{{ entity.name | default('friend') }}": ("c1", "friend"),
             "[{{ entity.spent | round(1) }}{{ entity.spent | abs }}]": ("[11]", "[]"),
             "{{ 'Hi ' ~ entity.name | upper }}{{ entity.name[:1] }} <b>": ("Hi C1c <b>", "Hi  <b>"),
@@ -42,6 +44,7 @@ class Templates(CampaignTest):
         self.create_shop(12)
         mistakes = {
             "{{ entity.spent | number(2) }}": 'uses the filter "number", which does not exist',
+            "{{ entity.name.upper() }}": 'uses the method "upper", which does not exist',
             "{{ customer.name }}": "uses customer, which does not exist",
             "{{ entity.name + 1 }}": "cannot write any of 12 messages",
         }
@@ -142,6 +145,7 @@ class Receivers(CampaignTest):
 class CatchingUp(CampaignTest):
     def test_those_who_entered_since_the_backup_wait_for_a_confirmation(self):
         self.create_shop(5)
+        self.db.run("ALTER SEGMENT everybody SET REFRESH EVERY '1 day'")
         self.db.run(f"""CREATE CAMPAIGN c ON SEGMENT picked ENTER DO ({SEND});
                         CREATE CAMPAIGN safe ON SEGMENT picked ENTER DO (STEP s SEND TEMPLATE hello VIA safe)""")
         self.db.run("INSERT INTO picked (id) VALUES (1)")
@@ -151,6 +155,9 @@ class CatchingUp(CampaignTest):
         self.finish(3)
         self.db.run(f"RESTORE TENANT {self.tenant} FROM 'catching-up' INTO caught_up")
         copy = self.connect("caught_up")
+        # Too early to end the wait: the segment everybody is still paused.
+        copy.run("RESUME CAMPAIGN c; EXECUTE CAMPAIGN c WITH (confirm = true)")
+        time.sleep(1)
         copy.run("RESUME ALL RESTORED")
         for count, key in enumerate((2, 3), 1):
             copy.run(f"INSERT INTO picked (id) VALUES ({key})")

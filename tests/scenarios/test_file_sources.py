@@ -460,7 +460,8 @@ class FileSources(ServerTest):
         self.assertEqual(self.db.run("TABLE s"), "2026-01-05 10:00:00+00")
         self.db.run("ALTER SOURCE s SET (time_zone = 'America/New_York')")
         self.assertEqual(self.db.run("TABLE s"), "2026-01-05 15:00:00+00")
-        self.assertRegex(self.db.error("ALTER SOURCE s SET (time_zone = 'Mars')"), "^22023")
+        for wrong in ("Mars", "+08:00"):
+            self.assertRegex(self.db.error(f"ALTER SOURCE s SET (time_zone = '{wrong}')"), "^22023")
 
         instant, local = ({"type": "long", "logicalType": f"{kind}timestamp-millis"} for kind in ("", "local-"))
         evening = 20 * 3600 * 1000

@@ -210,6 +210,9 @@ class Rules(ServerTest):
         names = "SELECT rule #>> '{all,0,column}', rule #>> '{all,1,did}', is_current FROM sys.segment_rules"
         self.assertEqual(self.db.run(names + " WHERE name = 's'"), 'town|other."Sales"|t')
         self.assertEqual(read_ids(self.db, "TABLE s"), [2, 3])
+        self.db.run("ALTER TABLE people RENAME id TO person_no")
+        self.assertEqual(self.db.run(state), "t|")
+        self.db.run(f"ALTER SEGMENT s SET (rule = {quote(SHANGHAI).replace('city', 'town')})")
         self.db.run("ALTER SEGMENT s RESET (rule)")
         self.assertEqual((self.db.run(state), read_ids(self.db, "TABLE s")), ("", [2, 3]))
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use futures::TryStreamExt;
 use serde_json::json;
-use sightline_context::object::Object;
+use sightline_context::object::{Object, RESTORE_PAUSE_REASON};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::segment_name;
 use sightline_context::stored::decode_value;
@@ -29,6 +29,7 @@ use sightline_syntax::parser::object::literal;
 use sightline_syntax::words::ident;
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
+use sightline_types::object_kind::ObjectKind;
 
 use crate::campaign::{Campaign, parse_length, qualify_table};
 use crate::flow::{Flow, StoredFlow, name_arm};
@@ -73,8 +74,9 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
         sources = backdate_sources(&ctx, campaign, &sources, restored_at)?;
     }
     state.is_confirmed |= records.has(CONFIRM);
+    let is_recent = ctx.now_us < campaign.def().since + CATCH_UP_US;
     state.is_catching_up &=
-        !records.has(CONFIRM) && (state.pending > 0 || ctx.now_us < campaign.def().since + CATCH_UP_US);
+        if records.has(CONFIRM) { is_recent && has_paused_inputs(&ctx) } else { is_recent || state.pending > 0 };
 
     // Enrolments keep the steps with which they began, so an altered definition gets a new version.
     let stored = StoredFlow { clauses: campaign.def().clauses.clone(), named: campaign.def().named.clone() };
@@ -85,7 +87,7 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     let groups = if sources.is_empty() { Vec::new() } else { count_groups(&ctx, &sql, &flow).await? };
     let count = groups.iter().map(|(_, count)| count).sum::<i64>();
     let is_large = !state.is_confirmed && campaign.object.number("confirm_above").is_some_and(|most: i64| count > most);
-    if is_large || state.is_catching_up && count > 0 && may_send_twice(&ctx, &flow) {
+    if is_large || state.is_catching_up && !records.has(CONFIRM) && count > 0 && may_send_twice(&ctx, &flow) {
         // `ops` is dropped, so that the request to enrol is still there after the confirmation.
         let state = State { pending: count, pending_version: version, ..state };
         return session.transaction().push(vec![records.put_state(&state)], 0, None);
@@ -102,8 +104,16 @@ pub(crate) async fn enrol_entities(session: &mut Session, campaign: &Campaign) -
     session.transaction().push(ops, 0, None)
 }
 
+/// Whether something that could change the segment has not been resumed since the restore.
+fn has_paused_inputs(ctx: &QueryContext) -> bool {
+    use ObjectKind::{MaterializedView, Pipeline, Segment, Subscription};
+    let inputs = ctx.snapshot.catalog.objects.values();
+    let inputs = inputs.filter(|def| matches!(def.kind, Segment | MaterializedView | Pipeline | Subscription));
+    inputs.filter_map(|def| def.paused.as_ref()).any(|paused| paused.reason.as_deref() == Some(RESTORE_PAUSE_REASON))
+}
+
 /// Whether a step sends to a receiver that would not recognise a repeated message.
-pub(crate) fn may_send_twice(ctx: &QueryContext, flow: &Flow) -> bool {
+fn may_send_twice(ctx: &QueryContext, flow: &Flow) -> bool {
     flow.nodes.iter().any(|node| match &node.step.action {
         StepAction::Send { channel, .. } => {
             Object::by_oid(&ctx.snapshot.catalog, channel.oid).is_ok_and(|channel| !channel.says("idempotent", "true"))

@@ -164,6 +164,9 @@ impl Function {
             let [Some(name), Some(address), Some(suppressed)] = call.as_slice() else {
                 return Err(Error::new(SqlState::new("22004"), "the arguments of set_suppression cannot be NULL"));
             };
+            if !address.chars().any(char::is_alphanumeric) {
+                return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "the address of set_suppression is empty"));
+            }
             let (digest, is_suppressed) = (digest_address(address), parse_boolean(suppressed)?);
             by_entity.entry(name).or_default().push(Suppression { digest, purpose: None, is_suppressed, source: SQL });
             results.push(is_suppressed);

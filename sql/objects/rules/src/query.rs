@@ -5,6 +5,7 @@
 use sightline_context::object::Object;
 use sightline_context::query::QueryContext;
 use sightline_types::error::Result;
+use sightline_types::keywords::quote_ident;
 
 use crate::entity::{Entity, write_column};
 use crate::resolve::{Leaf, resolve_rule};
@@ -12,17 +13,30 @@ use crate::tree::{Node, parse_rule};
 
 /// Returns the query of a segment with this rule. The context is that of the owner.
 pub fn compile_segment(ctx: &QueryContext, segment: &Object, rule: &str) -> Result<String> {
-    compile_rule(ctx, &Entity::of_object(ctx, segment)?, rule)
+    // The key of an existing segment keeps its names when the entity's columns are renamed.
+    let table = ctx.snapshot.catalog.table(segment.def.table());
+    let is_stored = table.is_some_and(|table| segment.key().iter().all(|name| table.column(name).is_some()));
+    write_query(ctx, &Entity::of_object(ctx, segment)?, rule, if is_stored { segment.key() } else { &[] })
 }
 
 pub(crate) fn compile_rule(ctx: &QueryContext, entity: &Entity, rule: &str) -> Result<String> {
+    write_query(ctx, entity, rule, &[])
+}
+
+fn write_query(ctx: &QueryContext, entity: &Entity, rule: &str, key_names: &[String]) -> Result<String> {
     let tree = resolve_rule(ctx, entity, &parse_rule(rule)?)?;
     let mut conditions = entity.write_key_checks();
     match &tree.node {
         Node::All(trees) => conditions.extend(trees.iter().map(|tree| tree.write(false, &write_leaf))),
         _ => conditions.push(tree.write(false, &write_leaf)),
     }
-    let select = format!("SELECT {} FROM {} AS e", entity.write_key().join(", "), entity.table.name);
+    let mut key = entity.write_key();
+    for ((sql, own), name) in key.iter_mut().zip(&entity.key).zip(key_names) {
+        if own != name {
+            *sql += &format!(" AS {}", quote_ident(name));
+        }
+    }
+    let select = format!("SELECT {} FROM {} AS e", key.join(", "), entity.table.name);
     Ok(if conditions.is_empty() { select } else { format!("{select}\nWHERE {}", conditions.join("\n  AND ")) })
 }
 

@@ -23,12 +23,14 @@ impl Source {
     pub(crate) fn build_style(&self, ctx: &QueryContext) -> Result<Style> {
         let zone = match self.options.get(OPTION.name) {
             None => Some(ctx.settings.style().zone),
+            // SET TIME ZONE would take +08:00 as west of Greenwich.
+            Some(Setting::Text(name)) if name.starts_with(['+', '-']) && name.contains(':') => None,
             Some(Setting::Text(name)) => Zone::of_setting(name),
             Some(Setting::Secret(_)) => None,
         };
         let zone = zone.ok_or_else(|| {
             Error::new(SqlState::INVALID_PARAMETER_VALUE, "invalid value for option \"time_zone\"")
-                .hint("It takes a time zone, such as Asia/Shanghai.")
+                .hint("It takes a time zone, such as Asia/Shanghai, or hours east of Greenwich, such as 8.")
         })?;
         Ok(Style { zone, ..build_style(ctx) })
     }

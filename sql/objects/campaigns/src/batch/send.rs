@@ -32,6 +32,8 @@ use crate::window::{Opening, Window};
 const RENDERED_AT_ONCE: usize = 16;
 /// If a template fails for so many recipients of a batch and works for none, the fault is not in their data.
 const TEMPLATE_FAILURES_MAX: usize = 10;
+/// The same for a step that has never sent anything.
+const FIRST_FAILURES_MAX: usize = 3;
 /// The fields of a template.
 const FIELDS: [&str; 10] =
     ["entity", "traits", "unsubscribe_url", "id", "kind", "database", "campaign", "step", "entity_key", "to"];
@@ -243,8 +245,10 @@ impl Batch<'_> {
                 self.finish_step(recipient.enrolment, step, refusal, &[])?;
             }
         }
+        let most =
+            if self.state.counts.steps.sum(step, &[SENT]) > 0 { TEMPLATE_FAILURES_MAX } else { FIRST_FAILURES_MAX };
         match failures.first() {
-            Some((_, error)) if !has_rendered && failures.len() >= TEMPLATE_FAILURES_MAX => {
+            Some((_, error)) if !has_rendered && failures.len() >= most => {
                 let message = format!("step \"{step}\" cannot write any of {} messages: {error}", failures.len());
                 Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
             }

@@ -7,7 +7,7 @@ use sightline_types::error::Result;
 
 use super::{create_environment, with_deep_stack};
 
-/// Describes the first filter or test that does not exist, such as `filter "money"`.
+/// Describes the first filter, test or method that does not exist, such as `filter "money"`.
 pub fn find_unknown_operation(source: &str) -> Option<String> {
     let tokens = tokenize(source, false, SyntaxConfig::default()).map_while(|token| Some(token.ok()?.0));
     let (tokens, environment) = (tokens.collect::<Vec<_>>(), create_environment());
@@ -15,6 +15,10 @@ pub fn find_unknown_operation(source: &str) -> Option<String> {
     (0..tokens.len()).find_map(|place| match &tokens[place..] {
         [Token::Pipe, Token::Ident(name), ..] | [Token::BlockStart, Token::Ident("filter"), Token::Ident(name), ..] => {
             (!is_filter(&state, name)).then(|| format!("filter \"{name}\""))
+        }
+        // Only a loop has methods.
+        [object, Token::Dot, Token::Ident(name), Token::ParenOpen, ..] if !matches!(object, Token::Ident("loop")) => {
+            Some(format!("method \"{name}\""))
         }
         _ if place > 0 && matches!(tokens[place - 1], Token::Dot) => None,
         [Token::Ident("is"), Token::Ident("not"), Token::Ident(name), ..]

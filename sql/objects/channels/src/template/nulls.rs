@@ -4,6 +4,7 @@
 //! through a filter that turns NULL into the value which makes the comparison false.
 
 use std::borrow::Cow;
+use std::cmp::Ordering;
 
 use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
@@ -13,6 +14,16 @@ use serde_json::Value as Json;
 
 const LOWEST: &str = "_null_lowest";
 const HIGHEST: &str = "_null_highest";
+
+type OrderTest = (&'static [&'static str], fn(Ordering) -> bool);
+
+/// For `is` and `select`.
+const ORDER_TESTS: [OrderTest; 4] = [
+    (&["lt", "lessthan", "<"], Ordering::is_lt),
+    (&["le", "<="], Ordering::is_le),
+    (&["gt", "greaterthan", ">"], Ordering::is_gt),
+    (&["ge", ">="], Ordering::is_ge),
+];
 
 /// Sorts after strings, numbers, lists and maps.
 #[derive(Debug)]
@@ -41,9 +52,24 @@ fn is_null(value: &Value) -> bool {
 
 pub(super) fn add_null_rules(environment: &mut Environment<'_>) {
     environment.add_test("none", is_null);
-    environment.add_filter(LOWEST, |value: &Value| if is_null(value) { Value::from(()) } else { value.clone() });
     environment
         .add_filter(HIGHEST, |value: &Value| if is_null(value) { Value::from_object(Highest) } else { value.clone() });
+    for (names, holds) in ORDER_TESTS {
+        for name in names {
+            environment.add_test(*name, move |a: &Value, b: &Value| !is_null(a) && !is_null(b) && holds(a.cmp(b)));
+        }
+    }
+    let unblank = |value: &Value| if is_null(value) { Value::from(()) } else { value.clone() };
+    environment.add_filter(
+        "int",
+        move |state: &State, value: &Value, or: Option<Value>, base: Option<u32>, named: Kwargs| {
+            filters::int(state, &unblank(value), or, base, named)
+        },
+    );
+    environment.add_filter("float", move |state: &State, value: &Value, or: Option<Value>, named: Kwargs| {
+        filters::float(state, &unblank(value), or, named)
+    });
+    environment.add_filter(LOWEST, unblank);
     for name in ["default", "d"] {
         environment.add_filter(name, |state: &State, value: &Value, arguments: Rest<Value>| {
             filters::default(state, if is_null(value) { &Value::UNDEFINED } else { value }, arguments)
