@@ -102,6 +102,18 @@ class DataTest(ConsoleTest):
             click(page, "SQL editor", "link")
         self.assertEqual(self.db.run("SELECT count(*) FROM sys.notifications"), "2")
 
+    def test_a_saved_chart_can_declare_parameters(self):
+        self.db.run(SALES)
+        page = self.open("sql?view=chart")
+        run(page, "SELECT count(*) AS n FROM sales")
+        click(page, "Save as chart")
+        page.get_by_label("Name").fill("total")
+        page.get_by_label("Parameters", exact=True).fill("p_region text DEFAULT NULL")
+        page.get_by_label("Query", exact=True).fill("SELECT count(*) AS n FROM sales WHERE region = p_region")
+        click(page, "Create")
+        page.get_by_label("p_region").fill("华东")
+        expect(page.get_by_role("group", name="total")).to_contain_text("60")
+
     def test_long_result(self):
         page = self.open("sql")
         run(page, "SELECT n FROM generate_series(1, 100000000000) n")

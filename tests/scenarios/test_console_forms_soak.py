@@ -152,7 +152,9 @@ class CampaignForms(CampaignsTest):
 
         self.db.run("INSERT INTO orders SELECT id, now(), 20 FROM customers WHERE id % 2 = 0")
         user.click("Overview", role="tab")
-        expect(user.find("group", "Converted")).to_contain_text("50%")
+        buyers = "SELECT count(*) FROM sys.campaign_enrolments WHERE arm = 'treatment' AND entity_key::int % 2 = 0"
+        rate = f"{100 * int(self.db.run(buyers)) / count:.3g}%"
+        expect(user.find("group", "Converted, without the holdout")).to_contain_text(rate)
         converted = self.db.run("SELECT converted || ' / ' || enrolled FROM sys.campaign_results WHERE arm = 'holdout'")
         expect(user.find("group", "Holdout")).to_contain_text(converted)
 

@@ -110,6 +110,23 @@ class Operations(OperationsTest):
         user.click("Dismiss")
         expect(user.page.get_by_role("alert")).to_have_count(0)
 
+    def test_mail_without_a_way_to_unsubscribe_is_not_one_click_away(self):
+        self.db.run("""CREATE TABLE people (id int PRIMARY KEY, email text);
+                       CREATE ENTITY person ON people CONTACT (email = email);
+                       CREATE SEGMENT everyone ON person AS SELECT id FROM people;
+                       CREATE TEMPLATE offer FOR CAMPAIGN BODY 'Sale';
+                       CREATE CHANNEL mail TYPE email WITH (host = '127.0.0.1', sender = 'shop@example.com')""")
+        user = self.start("campaigns/new", "zh", 390)
+        user.fill({"Name": "sale", "Segment": "everyone", "Template": "offer", "Channel": "mail"})
+        user.click("Create")
+        expect(user.page.get_by_role("alert")).to_contain_text("unsubscribe link")
+        self.assertEqual(self.read_definition("sale"), "")
+        self.check_page(user.page, "campaigns-warned.zh.light.390")
+        user.click("Save anyway")
+        user.click("Dismiss")
+        user.click("Preview", role="tab")
+        expect(user.page.get_by_role("tabpanel")).to_contain_text("unsubscribe link")
+
     def test_alert_form(self):
         self.fire_alerts()
         user = self.start("alerts/new")
