@@ -177,7 +177,9 @@ class Filters(DashboardTest):
             ['nothing in report "r" reads parameter "p_region"'],
         )
         for call in ("dashboard_url('d.txt", "chart_url('deaf.csv", "report_url('r"):
-            self.assertRegex(self.db.error(f"SELECT {call}?p_region=华北')"), '^22023 nothing in .* reads parameter "p_region"')
+            self.assertRegex(
+                self.db.error(f"SELECT {call}?p_region=华北')"), '^22023 nothing in .* reads parameter "p_region"'
+            )
         self.assertEqual(self.list_warnings("SELECT dashboard_url('d?p_region=华北', free => '{p_region}')"), [])
         self.db.run("SELECT dashboard_url('sales?p_from=2020-01-01')")
         self.assertRegex(self.db.notices[0], "shown unfiltered: by_region, orders_of_day, by_province, by_city")
