@@ -46,6 +46,7 @@ pub(crate) fn request_reset(directory: &Path) -> Result<String> {
     fs::rename(&new, &path)?;
     let started = Instant::now();
     while path.exists() && started.elapsed() < WAIT {
+        #[expect(clippy::disallowed_methods, reason = "the command has no async runtime")]
         std::thread::sleep(POLL / 10);
     }
     let status = match path.exists() {

@@ -16,6 +16,7 @@
 //! | `damaged/` | copies of parts that were replaced (`integrity/quarantine.rs`) |
 //! | `CLUSTER` | in a cluster: its id and this node's (`cluster/identity.rs`) |
 //! | `snapshots/` | in a cluster: snapshots that are being received or installed |
+//! | `RESET_PASSWORD` | a request of `sightline reset-password`, until the server has stored it |
 //! | `tls/` | the certificate that the server made for itself, if it was given none |
 
 use std::collections::HashSet;

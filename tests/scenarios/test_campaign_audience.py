@@ -161,7 +161,9 @@ class CatchingUp(CampaignTest):
         copy.run("RESUME ALL RESTORED")
         for count, key in enumerate((2, 3), 1):
             copy.run(f"INSERT INTO picked (id) VALUES ({key})")
-            self.expect("SELECT state, pending FROM sys.campaigns WHERE name = 'c'", f"pending_confirmation|{count}", copy)
+            self.expect(
+                "SELECT state, pending FROM sys.campaigns WHERE name = 'c'", f"pending_confirmation|{count}", copy
+            )
         self.finish(3, "safe", copy)
         copy.run("EXECUTE CAMPAIGN c WITH (confirm = 'unknown')")
         self.finish(3, db=copy)

@@ -206,7 +206,9 @@ class Rules(ServerTest):
 
         self.db.run("ALTER TABLE people RENAME city TO town; REFRESH SEGMENT s FULL")
         self.assertEqual(self.db.run(state), "t|")
-        self.db.run("""CREATE SCHEMA other; ALTER TABLE orders RENAME TO "Sales"; ALTER TABLE "Sales" SET SCHEMA other""")
+        self.db.run(
+            """CREATE SCHEMA other; ALTER TABLE orders RENAME TO "Sales"; ALTER TABLE "Sales" SET SCHEMA other"""
+        )
         names = "SELECT rule #>> '{all,0,column}', rule #>> '{all,1,did}', is_current FROM sys.segment_rules"
         self.assertEqual(self.db.run(names + " WHERE name = 's'"), 'town|other."Sales"|t')
         self.assertEqual(read_ids(self.db, "TABLE s"), [2, 3])

@@ -182,6 +182,7 @@ impl Ownership {
     }
 
     /// Answers challenges until the task is aborted, or another directory has taken over.
+    #[boxed]
     pub async fn defend(self: Arc<Self>) {
         while !self.is_lost.load(Ordering::Acquire) {
             tokio::time::sleep(POLL).await;

@@ -44,6 +44,9 @@ pub(crate) struct Mentions {
     /// The senders of those, and whether each also sends the letters of other tables.
     own_sources: Vec<(String, bool)>,
     own_table: String,
+    /// The senders in whose letters the name of a reference means another table, and what counts there.
+    unrelated_sources: HashSet<String>,
+    in_unrelated_letters: Option<Regex>,
     /// A response may have the key as a cell of a row, without a name.
     in_cells: Option<Regex>,
     references: Vec<Reference>,
@@ -125,6 +128,8 @@ impl Mentions {
         let keys = BTreeSet::from_iter(keys.iter().filter(|key| key.len() == 1).map(|key| key[0].clone()));
         // A bare integer could be any number, so such a key counts only after the name of a column.
         identifiers.extend(keys.iter().filter(|_| scope.key_types != [KeyType::Integer]).cloned());
+        let uuids = keys.iter().filter(|_| scope.key_types == [KeyType::Uuid]);
+        identifiers.extend(uuids.map(|key| key.replace('-', "")));
         // A contact needs a digit or an `@`, or a placeholder such as `unknown` would match the texts of others.
         identifiers.retain(|text| {
             text.len() >= IDENTIFIER_BYTES_MIN
@@ -144,6 +149,8 @@ impl Mentions {
             in_own_letters: compile_patterns([values.write_pair(&own_name)])?,
             own_sources: own_writers.map(|(def, _)| (def.name.clone(), def.kind == ObjectKind::Subscription)).collect(),
             own_table: scope.root.name.clone(),
+            unrelated_sources: list_unrelated_senders(&ctx.snapshot.catalog, scope),
+            in_unrelated_letters: compile_patterns([identifiers.write_alone(Boundary::Word)])?,
             in_cells: compile_patterns([values
                 .write_cell()
                 .filter(|_| ctx.snapshot.tables.contains_key(&RESPONSES_TABLE))])?,
@@ -221,7 +228,10 @@ impl Mentions {
         references: &[Reference],
     ) -> Result<BooleanArray> {
         let [senders, positions] = [2, 3].map(|at| format_values(batch.column(at), &SqlType::Text));
-        let origins = senders?.into_iter().zip(positions?);
+        let senders = senders?;
+        let is_unrelated =
+            Vec::from_iter(senders.iter().map(|s| s.as_ref().is_some_and(|s| self.unrelated_sources.contains(s))));
+        let origins = senders.into_iter().zip(positions?);
         let is_own =
             Vec::from_iter(origins.map(|(s, p)| self.is_own_letter(&s.unwrap_or_default(), &p.unwrap_or_default())));
         let mut found = vec![false; batch.num_rows()];
@@ -229,6 +239,10 @@ impl Mentions {
             let texts = cast(column, &DataType::BinaryView)?;
             for row in (0..texts.len()).filter(|row| texts.is_valid(*row)) {
                 let text = texts.as_binary_view().value(row);
+                if is_unrelated[row] {
+                    found[row] |= self.in_unrelated_letters.as_ref().is_some_and(|pattern| pattern.is_match(text));
+                    continue;
+                }
                 let mut patterns = pattern.into_iter().chain(self.in_own_letters.iter().filter(|_| is_own[row]));
                 found[row] |=
                     patterns.any(|pattern| pattern.is_match(text)) || references.iter().any(|r| r.is_in(text));
@@ -245,6 +259,21 @@ pub(crate) fn list_text_tables(catalog: &TenantCatalog) -> Vec<Arc<TableDef>> {
     };
     let histories = [ALERTS, NOTIFICATIONS, LOADS].into_iter().filter_map(|history| catalog.hidden_table(history.name));
     catalog.tables.values().filter(has_letters).chain(histories).cloned().collect()
+}
+
+/// The senders whose target has a column with the name of one of the entity's references, but with a foreign key to something else.
+fn list_unrelated_senders(catalog: &TenantCatalog, scope: &Scope) -> HashSet<String> {
+    let find_name = |table, column| Some(&catalog.table(table)?.column_by_id(column)?.name);
+    let columns = scope.links.iter().flat_map(|link| link.columns.iter().filter_map(|id| find_name(link.table, *id)));
+    let names = HashSet::<_>::from_iter(columns);
+    let is_unrelated = |table: TableId| {
+        let mut columns = catalog.table(table).into_iter().flat_map(|t| &t.foreign_keys).flat_map(|key| &key.columns);
+        columns.any(|id| find_name(table, *id).is_some_and(|name| names.contains(name)))
+    };
+    // A letter names its sender without the schema.
+    let is_unique = |name: &String| scope.writers.iter().all(|(def, _)| def.name != *name);
+    let unrelated = scope.other_writers.iter().filter(|(def, table)| is_unrelated(*table) && is_unique(&def.name));
+    unrelated.map(|(def, _)| def.name.clone()).collect()
 }
 
 /// The names of the columns that refer to the entity's key, and whose rows are erased with it.

@@ -71,8 +71,9 @@ impl Terms {
 
     /// Matches `"name": 42` of JSON, also inside a string, `name=42i` of line protocol and `name = '42'` of SQL.
     pub(crate) fn write_pair(&self, names: &BTreeSet<String>) -> Option<String> {
-        let name =
-            Terms::new(names, |_| false).write_groups(Boundary::Word, |name, before| before.write_start() + name)?;
+        let mut terms = Terms::new(&names.iter().filter(|name| !name.is_ascii()).cloned().collect(), |_| false);
+        terms.ascii.extend(names.iter().filter(|name| name.is_ascii()).map(|name| write_name(name)));
+        let name = terms.write_groups(Boundary::Word, |name, before| before.write_start() + name)?;
         let value = self.write_groups(Boundary::Word, |value, after| format!("{value}[iu]?{}", after.write_end()))?;
         Some(format!(r#"{name}\\?"?\s*[:=]\s*\\?["']?{value}"#))
     }
@@ -89,7 +90,12 @@ impl Terms {
 pub(crate) fn write_named_value(name: &str) -> String {
     let start = if name.is_ascii() { Boundary::Ascii } else { Boundary::Word }.write_start();
     let value = r#"(?-u:\\?["']([^"'\\]*)|([^\s,;"'\\}\]]+))"#;
-    format!(r#"{start}{}\\?"? *[:=] *{value}"#, regex::escape(name))
+    format!(r#"{start}{}\\?"? *[:=] *{value}"#, write_name(name))
+}
+
+/// Matches a column's name as a source does: `user_id` is also `userId` and `User-ID`.
+fn write_name(name: &str) -> String {
+    format!("(?i-u:{})", Vec::from_iter(name.split('_').map(regex::escape)).join("[-_]?"))
 }
 
 /// Matches a whole JSON string with `\u` escapes, which many encoders write by default.

@@ -61,6 +61,8 @@ pub(crate) struct Scope {
     pub(crate) objects: Vec<Arc<ObjectDef>>,
     /// The pipelines, subscriptions and expectations on these tables, each with its table.
     pub(crate) writers: Vec<(Arc<ObjectDef>, TableId)>,
+    /// Those on other tables.
+    pub(crate) other_writers: Vec<(Arc<ObjectDef>, TableId)>,
     /// The keys of the entities on these tables, by which consent is given.
     entity_keys: BTreeSet<(TableId, Vec<ColumnId>)>,
 }
@@ -74,8 +76,9 @@ impl Scope {
                 PersonalData::Members => scope.add_object(catalog, def, def.id, true)?,
                 PersonalData::KeyedBy(keyed) => scope.add_object(catalog, def, keyed, false)?,
                 PersonalData::Loads(table) | PersonalData::Screens(table) => {
-                    let target = Some(catalog.find_root(table)).filter(|table| scope.changes(*table));
-                    scope.writers.extend(target.map(|table| (def.clone(), table)));
+                    let target = catalog.find_root(table);
+                    let writers = if scope.changes(target) { &mut scope.writers } else { &mut scope.other_writers };
+                    writers.push((def.clone(), target));
                 }
                 PersonalData::Subscribes => {
                     let marks = catalog.definitions.list_subject(SUBSCRIBED_KIND, def.id.0);
@@ -134,6 +137,7 @@ impl Scope {
             labels: BTreeMap::new(),
             objects: Vec::new(),
             writers: Vec::new(),
+            other_writers: Vec::new(),
             entity_keys: BTreeSet::new(),
             rules,
         };
