@@ -24,6 +24,6 @@ DROP EXPECTATION known;
 ALTER TABLE people ENABLE ROW LEVEL SECURITY;
 
 CREATE CHART total AS SELECT * FROM chart((SELECT count(*) AS n FROM tickets), mark => 'kpi');
-CREATE TABLE links AS SELECT chart_url('total', '1 year') AS url FROM generate_series(1, 2);
+CREATE TABLE links AS SELECT chart_url('total', '365 days') AS url FROM generate_series(1, 2);
 SELECT min(url) AS url FROM links \gset
 CALL sys.revoke_link(:'url');
