@@ -38,6 +38,7 @@ fn choose_arguments(name: &str) -> &'static str {
         "pg_notify" => "'channel', 'text'",
         "set_config" => "'application_name', 'test', false",
         "set_consent" => "'person', 1, 'marketing', true",
+        "set_suppression" => "'person', 'a@example.com', true",
         "setval" => "'s', 1",
         _ => "NULL",
     }
