@@ -1,4 +1,4 @@
-"""A private PostgreSQL 15 that serves as a source: logical WAL, no fsync, on a free loopback port."""
+"""A private PostgreSQL that serves as a source: logical WAL, no fsync, on a free loopback port."""
 
 import os
 import shutil
@@ -10,6 +10,7 @@ from pathlib import Path
 
 import psycopg
 from harness import Connection, wait_for
+from programs import install_package
 
 BIN = Path("/usr/lib/postgresql/15/bin")
 SETTINGS = {
@@ -35,6 +36,7 @@ class Postgres:
     The superuser `postgres` is trusted. All other roles need a password, such as the superuser `user`.
     """
 
+    bin = BIN
     host = "127.0.0.1"
     user = "reader"
     password = "pg-marker-7f3a"
@@ -45,7 +47,8 @@ class Postgres:
         self.settings = SETTINGS | settings
         self.give(self.folder.name)
         options = ["-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "--no-sync"]
-        subprocess.run([BIN / "initdb", "-D", self.data, *options], check=True, capture_output=True, cwd="/", **ACCOUNT)
+        command = [self.bin / "initdb", "-D", self.data, *options]
+        subprocess.run(command, check=True, capture_output=True, cwd="/", **ACCOUNT)
         rules = [*rules, "host all postgres 127.0.0.1/32 trust", "host all all 127.0.0.1/32 scram-sha-256", ""]
         for name, text in {"pg_hba.conf": "\n".join(rules), **(files or {})}.items():
             (self.data / name).write_text(text)
@@ -66,7 +69,7 @@ class Postgres:
         """Starts the server, after `stop` on the same port."""
         settings = [f"--{name}={value}" for name, value in self.settings.items()]
         with self.log.open("a") as log:
-            command = [BIN / "postgres", "-D", self.data, "-p", str(self.port), *settings]
+            command = [self.bin / "postgres", "-D", self.data, "-p", str(self.port), *settings]
             self.process = subprocess.Popen(command, stdout=log, stderr=log, cwd="/", **ACCOUNT)
         wait_for(self.is_ready, 120)
 
@@ -108,3 +111,17 @@ class Postgres:
         return (
             f"host '{self.host}', port '{self.port}', dbname '{database}', user '{self.user}', password SECRET {secret}"
         )
+
+
+class Postgres18(Postgres):
+    def __init__(self):
+        # Not in the cache, which its account may be unable to read.
+        self.programs = tempfile.TemporaryDirectory(prefix="sightline-postgres-18-")
+        self.give(self.programs.name)
+        self.bin = Path(self.programs.name) / "prefix/bin"
+        install_package("postgresql=18.6", self.bin.parent)
+        super().__init__()
+
+    def close(self):
+        super().close()
+        self.programs.cleanup()

@@ -13,6 +13,7 @@ import unittest
 from pathlib import Path
 
 CACHE = Path(os.environ.get("SIGHTLINE_CACHE") or Path.home() / ".cache/sightline")
+CLIENT = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
 PACKAGES = {
     "docker-compose": "docker-compose=5.5.1",
     "etcd": "etcd=3.4.16",
@@ -33,6 +34,19 @@ def run(*command, **options):
     return result.stdout
 
 
+def report_missing(problem):
+    return AssertionError(problem) if os.environ.get("CI") else unittest.SkipTest(problem)
+
+
+def install_package(package, prefix, needs_libraries=True):
+    if not CLIENT:
+        raise report_missing(f"{package} needs micromamba")
+    options = ["--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]
+    if not needs_libraries:
+        options.append("--no-deps")
+    run(CLIENT, "create", *options, "--prefix", prefix, package, timeout=900)
+
+
 @functools.cache
 def find_program(name):
     """The pinned version if a conda client can install it, else the one on PATH. Without either, only CI fails."""
@@ -41,17 +55,12 @@ def find_program(name):
     prefix.parent.mkdir(parents=True, exist_ok=True)
     with (CACHE / "conda.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        client = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
-        if client and not program.exists():
+        if CLIENT and not program.exists():
             shutil.rmtree(prefix, ignore_errors=True)
-            options = ["--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]
-            if name not in NEED_LIBRARIES:
-                options.append("--no-deps")
-            run(client, "create", *options, "--prefix", prefix, PACKAGES[name], timeout=900)
+            install_package(PACKAGES[name], prefix, name in NEED_LIBRARIES)
     if found := shutil.which(program) or shutil.which(name):
         return found
-    problem = f"{name} is missing; install it, or micromamba"
-    raise AssertionError(problem) if os.environ.get("CI") else unittest.SkipTest(problem)
+    raise report_missing(f"{name} is missing; install it, or micromamba")
 
 
 if __name__ == "__main__":

@@ -84,6 +84,32 @@ class Receivers(CampaignTest):
         self.assertEqual(self.db.run("SELECT state, sent, dead_letters FROM sys.campaigns"), "active|60|0")
         self.assertEqual(len(smtp.mails), 60)
 
+    def test_one_recipient_who_blocks_the_sender_holds_up_nobody(self):
+        self.create_shop(3)
+        smtp = self.create_mail(replies={"c1@x.example": ["550 5.7.1 Sender blocked by the recipient"] * 1000})
+        self.db.run("""CREATE CAMPAIGN c ON SEGMENT picked ENTER WITH (retry_backoff = '10 minutes')
+                         DO (STEP a SEND TEMPLATE hello VIA mail)""")
+        self.db.run("INSERT INTO picked (id) VALUES (1)")
+        self.expect("SELECT last_error IS NOT NULL FROM sys.channels WHERE name = 'mail'", "t")
+        self.db.run("INSERT INTO picked (id) VALUES (2), (3)")
+        self.expect("SELECT state, sent FROM sys.campaigns", "active|2")
+
+        self.start("STEP b SEND TEMPLATE hello VIA mail", FAST, name="other")
+        self.finish(3, "other")
+        self.assertEqual(self.list_actions("step = 'b'"), ["1|b|dead", "2|b|sent", "3|b|sent"])
+        self.assertEqual(len(smtp.mails), 4)
+
+    def test_a_server_that_relays_for_nobody_uses_up_nobody(self):
+        self.create_shop(12)
+        replies = {f"c{key}@x.example": ["554 5.7.1 Relay access denied"] * 10 for key in range(1, 13)}
+        self.create_mail(replies=replies)
+        self.start("STEP a SEND TEMPLATE hello VIA mail", "WITH (retry_backoff = '500 ms')")
+        wait_for(lambda: "Relay access denied" in self.db.run(STATUS))
+        self.assertEqual(self.db.run("SELECT state, active, dead_letters FROM sys.campaigns"), "failing|12|0")
+        replies.clear()
+        self.finish(12)
+        self.assertEqual(self.db.run("SELECT state, sent, dead_letters FROM sys.campaigns"), "active|12|0")
+
     def test_a_wrong_key_is_tried_again_after_a_backoff(self):
         self.create_shop(3)
         self.receiver.answer = lambda _: (401, "wrong key")

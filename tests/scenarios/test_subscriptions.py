@@ -4,7 +4,7 @@ import contextlib
 import random
 import threading
 
-from databases import Postgres
+from databases import Postgres, Postgres18
 from harness import SOAK, ServerTest, wait_for
 from test_dumps import restore_script, run_program
 
@@ -61,7 +61,9 @@ def watch_totals(run, batches):
     wait_for(has_seen_enough, 90 + 5 * batches)
 
 
-class Subscriptions(ServerTest):
+class SubscriptionTest(ServerTest):
+    source = Postgres
+
     @classmethod
     def settings(cls):
         return {"outbound_allow": "127.0.0.1"}
@@ -69,7 +71,7 @@ class Subscriptions(ServerTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.pg = Postgres()
+        cls.pg = cls.source()
         cls.addClassCleanup(cls.pg.close)
 
     def setUp(self):
@@ -115,6 +117,27 @@ class Subscriptions(ServerTest):
         wait_for(lambda: self.db.run("SELECT state FROM sys.subscriptions") == "paused", 90)
         self.assertRegex(self.db.run("SELECT reason FROM sys.subscriptions"), reason)
 
+
+class Version18(SubscriptionTest):
+    source = Postgres18
+
+    def test_generated_columns_are_copied_if_they_are_published(self):
+        published = {"listed": "id, g, n", "stored": "id, g, n", "plain": "id, n"}
+        for table in published:
+            self.remote.run(f"""CREATE TABLE {table} (id int PRIMARY KEY, g int GENERATED ALWAYS AS (2 * n) STORED,
+                                                      v int GENERATED ALWAYS AS (3 * n) VIRTUAL, n int);
+                INSERT INTO {table} (id, n) VALUES (1, 1), (2, 2)""")
+        self.remote.run("""CREATE PUBLICATION p FOR TABLE listed (id, g, n), plain;
+            CREATE PUBLICATION q FOR TABLE stored WITH (publish_generated_columns = stored)""")
+        self.db.run("CREATE SUBSCRIPTION s SERVER pg PUBLICATION p, q")
+        self.wait_for_result("SELECT state FROM sys.subscriptions", "running")
+        for table, columns in published.items():
+            self.remote.run(f"UPDATE {table} SET n = 5 WHERE id = 2; INSERT INTO {table} (id, n) VALUES (3, 3)")
+            expected = self.remote.run(f"SELECT {columns} FROM {table} ORDER BY id")
+            self.wait_for_result(f"SELECT * FROM {table} ORDER BY id", expected)
+
+
+class Subscriptions(SubscriptionTest):
     def test_an_erased_row_does_not_stop_it(self):
         self.subscribe("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
         self.wait_until_equal()

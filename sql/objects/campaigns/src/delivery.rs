@@ -203,7 +203,7 @@ impl Sender {
                         at,
                         status: failure.status,
                         error: failure.error.clone(),
-                        is_permanent: failure.permanent,
+                        is_permanent: failure.permanent && failure.blame != Blame::ChannelOrMessage,
                         may_have_arrived: failure.unsure,
                         is_interrupted: false,
                         retry_after_us: failure.retry_after_us.unwrap_or_default(),
@@ -241,7 +241,9 @@ impl Sender {
                 (records.get::<Hold>(&name)?.unwrap_or_default(), records.load_state()?.counts.steps);
             for (lease, failure) in own.filter_map(|(lease, result)| Some((lease, result.as_ref().err()?))) {
                 let has_sent = steps.sum(&lease.message.step, &[SENT]) > 0;
-                hold.add(failure, lease.redact(&failure.error), has_sent, at, snapshot.catalog.version);
+                if hold.count_failure(failure, lease.message.attempts, has_sent) {
+                    hold.extend(lease.redact(&failure.error), at, snapshot.catalog.version);
+                }
             }
             ops.extend((!hold.is_empty()).then(|| records.put(&name, &hold)));
         }

@@ -16,6 +16,8 @@ use crate::state::{HOLD, Records, State};
 
 /// A step that has never sent anything is held after so many rejections, even if they do not say whose fault they are.
 const REJECTIONS_MAX: u32 = 20;
+/// A refusal that may concern one recipient is blamed on the channel once so many messages in a row have had it.
+const REFUSED_MESSAGES_MAX: u32 = 3;
 
 /// The failures of a channel since its last success.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -24,6 +26,8 @@ pub(crate) struct Hold {
     error: String,
     /// Rejections that may be about their messages.
     rejections: u32,
+    /// The messages whose first attempt was blamed on the channel or the message.
+    refused_messages: u32,
     /// The bursts that have failed since the hold began; 0 before that.
     failures: u32,
     failed_at: i64,
@@ -42,18 +46,30 @@ impl Hold {
         Some(usize::from(due <= now_us || self.catalog_version != snapshot.catalog.version))
     }
 
-    /// Counts a failure. `error` must not name the recipient.
-    pub(crate) fn add(&mut self, failure: &Failure, error: String, has_sent: bool, at: i64, catalog_version: u64) {
-        let is_suspect = failure.permanent && failure.blame == Blame::Message && !has_sent;
-        self.rejections = self.rejections.saturating_add(is_suspect.into());
-        if failure.blame == Blame::Channel || is_suspect && self.rejections >= REJECTIONS_MAX {
-            self.failures = self.failures.saturating_add((at != self.failed_at).into());
-            (self.error, self.failed_at, self.catalog_version) = (error, at, catalog_version);
+    /// Counts a failure of a message with so many earlier attempts. Returns whether the channel is to be held.
+    pub(crate) fn count_failure(&mut self, failure: &Failure, attempts: u32, has_sent: bool) -> bool {
+        match failure.blame {
+            Blame::Channel => true,
+            Blame::ChannelOrMessage => {
+                self.refused_messages = self.refused_messages.saturating_add((attempts == 0).into());
+                self.refused_messages >= REFUSED_MESSAGES_MAX
+            }
+            Blame::Message if failure.permanent && !has_sent => {
+                self.rejections = self.rejections.saturating_add(1);
+                self.rejections >= REJECTIONS_MAX
+            }
+            Blame::Message | Blame::Address => false,
         }
     }
 
+    /// Holds the channel for another backoff. `error` must not name the recipient.
+    pub(crate) fn extend(&mut self, error: String, at: i64, catalog_version: u64) {
+        self.failures = self.failures.saturating_add((at != self.failed_at).into());
+        (self.error, self.failed_at, self.catalog_version) = (error, at, catalog_version);
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
-        self.rejections == 0 && self.failures == 0
+        self.rejections == 0 && self.refused_messages == 0 && self.failures == 0
     }
 }
 

@@ -200,6 +200,8 @@ pub enum Blame {
     Address,
     /// Every message would fail, as with a wrong password.
     Channel,
+    /// Either: a mail server may refuse to relay for anybody, or one recipient may have blocked the sender.
+    ChannelOrMessage,
 }
 
 impl Failure {
