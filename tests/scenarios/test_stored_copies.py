@@ -90,7 +90,8 @@ class DeadLetters(CopyTest):
             self.execute(f"PIPELINE {name}")
         digest = self.db.run("SELECT digest FROM bad")
         queries = ["SELECT line FROM bad", f"SELECT line FROM bad WHERE digest = '{digest}'", "SELECT line FROM worse"]
-        self.check_hidden(queries + self.materialize(["SELECT line FROM bad"], "m"), ["SELECT line FROM harmless"])
+        stored = self.materialize(["SELECT line FROM bad", "SELECT line, region FROM bad, people"], "m")
+        self.check_hidden(queries + stored, ["SELECT line FROM harmless"])
 
     def test_those_of_a_target_and_of_an_expectation(self):
         self.db.run(f"""CREATE TABLE arrivals (id text, email text); INSERT INTO arrivals VALUES ('x', '{EMAIL}');
@@ -105,6 +106,7 @@ class DeadLetters(CopyTest):
         for number, end in enumerate(
             [
                 "DROP PIPELINE p",
+                "DROP PIPELINE p; ALTER TABLE bad DROP digest",
                 "DROP TABLE copy CASCADE",
                 "CREATE OR REPLACE PIPELINE p MANUAL INTO copy (id) AS SELECT id FROM open",
             ]
@@ -112,7 +114,14 @@ class DeadLetters(CopyTest):
             self.db.run(f"DROP TABLE IF EXISTS copy CASCADE; {PIPELINE}")
             self.execute("PIPELINE p")
             self.db.run(f"{end}; ALTER TABLE bad RENAME TO bad{number}")
-        self.check_hidden([f"SELECT line FROM bad{number}" for number in range(3)])
+        self.check_hidden([f"SELECT line FROM bad{number}" for number in range(4)])
+
+    def test_those_in_a_partition(self):
+        self.db.run(f"""{PIPELINE}; CREATE TABLE split (LIKE bad INCLUDING ALL) PARTITION BY HASH (digest);
+            CREATE TABLE piece PARTITION OF split FOR VALUES WITH (MODULUS 1, REMAINDER 0);
+            ALTER PIPELINE p SET ON ERROR DEAD LETTER INTO split""")
+        self.execute("PIPELINE p")
+        self.check_hidden(["SELECT line FROM split", "SELECT line FROM piece"])
 
     def test_row_security_of_their_own_decides(self):
         self.db.run(f"{PIPELINE}; {CLASSIFY}")
@@ -165,6 +174,7 @@ class SystemSources(CopyTest):
         harmless = [
             "SELECT sys.segment_values('open', 'word')",
             "SELECT name, health FROM sys.alerts",
+            "SELECT count(*) AS alerts FROM sys.alerts",
             "SELECT count(*) FROM sys.job_runs r WHERE r.status <> 'failed'",
             "SELECT sum(bytes) FROM sys.parts",
             "SELECT name FROM sys.entities",
@@ -199,6 +209,7 @@ class SystemSources(CopyTest):
             "SELECT return_message FROM sys.job_runs",
             "SELECT * FROM sys.schedules",
             "SELECT to_json(r)::text FROM cron.job_run_details r",
+            "SELECT to_json(job_runs)::text FROM sys.job_runs RIGHT JOIN open ON true",
         ]
         stored = self.materialize(queries, "m")
         self.check_hidden(stored + self.materialize(["SELECT return_message FROM convert"], "v"))
@@ -254,6 +265,18 @@ class Errors(CopyTest):
         ]
         wait_for(lambda: self.list_revealing(queries, EMAIL) == queries)
         self.check_hidden(queries, ["SELECT last_error FROM sys.alerts WHERE name = 'fine'"])
+
+    def test_they_outlive_their_statement(self):
+        for job, definition, view in [
+            ("SCHEDULE s", "MANUAL DO {}", "last_error FROM sys.schedules"),
+            ("ALERT a", "MANUAL KEYED BY (id) DO {} AS SELECT id FROM open", "message FROM sys.alert_evaluations"),
+        ]:
+            create = f"CREATE OR REPLACE {job} {definition}".format
+            self.db.run(create("'SELECT email::int FROM people'"))
+            self.db.run(f"GRANT ALL ON {job} TO ann")
+            self.execute(job)
+            self.db.run(create("'SELECT 1'"))
+            self.check_hidden([f"SELECT {view}", "SELECT return_message FROM sys.job_runs"])
 
     def test_a_cursor(self):
         api = HttpMock(lambda _: (200, json.dumps([{"id": 1, "email": EMAIL}])))

@@ -274,8 +274,14 @@ fn find_quotable_table<'a>(ctx: &'a QueryContext, def: &ObjectDef) -> Option<&'a
     if !may_protect(ctx) || policy::is_owner(&ctx.identity, def.owner) {
         return None;
     }
-    let quoted = job_errors::list_quoted(&ctx.snapshot.catalog, def);
-    list_tables_behind(ctx, &quoted, |_, _| false).into_iter().find(|table| is_protected(ctx, table))
+    let catalog = &ctx.snapshot.catalog;
+    let mut tables = list_tables_behind(ctx, &job_errors::list_quoted(catalog, def), |_, _| false);
+    // For the others, these are the inputs of an earlier query, which the check of their rows covers or waives.
+    if !def.kind.is_relation() && !is_published(catalog, def) {
+        let former = former::list_former_tables(ctx, def).into_iter();
+        tables.extend(former.filter_map(|oid| catalog.table(TableId(oid))).map(|table| &**table));
+    }
+    tables.into_iter().find(|table| is_protected(ctx, table))
 }
 
 /// Returns an object's error, or the reason for its pause, unless it may quote a row that is hidden from the session's role.

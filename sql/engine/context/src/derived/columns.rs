@@ -10,6 +10,7 @@ use sightline_passes::inline_udf::Kernel;
 use sightline_storage::catalog::{ColumnDef, ObjectDef, TableDef, TenantCatalog};
 use sightline_types::ids::{ColumnId, ObjectId, TableId, ViewId};
 
+use super::dead_letters::list_origins;
 use super::exposure::list_indirect_reads;
 use super::former::load_former;
 use super::{is_published, list_inputs, list_tables_behind, refuse};
@@ -70,7 +71,7 @@ impl<'a> Inspector<'a> {
             return Hidden::default();
         }
         let mut hidden = self.inspect_query(def);
-        hidden.rows = hidden.rows.or_else(|| self.find_indirect_cause(def));
+        hidden.rows = hidden.rows.or_else(|| self.find_indirect_cause(def.table(), &list_indirect_reads(catalog, def)));
         let former = match load_former(ctx, def) {
             Ok(former) => self.inspect_derivation(def, &former),
             Err(_) => Hidden { rows: Some("an unknown column".to_string()), ..Hidden::default() },
@@ -83,10 +84,10 @@ impl<'a> Inspector<'a> {
         hidden
     }
 
-    /// The columns behind a system relation or function cannot be followed, so any masked one counts.
-    fn find_indirect_cause(&self, def: &ObjectDef) -> Option<String> {
-        let tables = list_tables_behind(self.ctx, &list_indirect_reads(&self.ctx.snapshot.catalog, def), is_published);
-        tables.into_iter().filter(|table| table.id != def.table()).find_map(|table| {
+    /// The columns behind a system relation, a function or a dead letter cannot be followed, so any masked one counts.
+    fn find_indirect_cause(&self, own: TableId, sources: &[u32]) -> Option<String> {
+        let tables = list_tables_behind(self.ctx, sources, is_published);
+        tables.into_iter().filter(|table| table.id != own).find_map(|table| {
             let column = table.column_by_id(*list_own_masked(self.ctx, table, self.reader).first()?)?;
             Some(name_column(table, column))
         })
@@ -138,6 +139,8 @@ impl<'a> Inspector<'a> {
         self.known.insert(table.id, Hidden { rows: Some(format!("\"{}\"", table.name)), ..Hidden::default() });
         let object = self.ctx.snapshot.catalog.object(ObjectId(table.id.0));
         let mut hidden = object.map(|def| self.inspect_object(def)).unwrap_or_default();
+        let origins = list_origins(&self.ctx.snapshot.catalog, table, |_| true);
+        hidden.rows = hidden.rows.or_else(|| self.find_indirect_cause(table.id, &origins));
         let masked = list_own_masked(self.ctx, table, self.reader).into_iter().filter_map(|id| table.column_by_id(id));
         hidden.columns.extend(masked.map(|c| (c.id, name_column(table, c))));
         self.known.insert(table.id, hidden.clone());

@@ -15,6 +15,7 @@ use super::find_hidden_source;
 use super::mentions::list_all_tables;
 use crate::identity::Identity;
 use crate::object::Object;
+use crate::partition::list_ancestors;
 use crate::protect::policy::{RowSecurity, is_owner};
 use crate::query::QueryContext;
 use crate::stored::Stored;
@@ -33,9 +34,11 @@ impl Stored for FormerOrigins {
     const IS_RESTORED: bool = true;
 }
 
-/// A cheap test that rules out nearly all other tables. No letter can be stored without this column.
-fn may_hold_letters(table: &TableDef) -> bool {
-    table.kind == TableKind::Ordinary && table.column("digest").is_some()
+/// A cheap test that rules out nearly all other tables. Every sender needs these columns, but old letters can lose them.
+fn may_hold_letters(catalog: &TenantCatalog, table: &TableDef) -> bool {
+    table.kind == TableKind::Ordinary
+        && (["digest", "line"].into_iter().any(|name| table.column(name).is_some())
+            || catalog.definitions.get(FormerOrigins::KIND, table.id.0, "").is_some())
 }
 
 fn list_senders<'a>(catalog: &'a TenantCatalog, table: &TableDef) -> impl Iterator<Item = &'a ObjectDef> + use<'a> {
@@ -59,7 +62,7 @@ fn load_former(catalog: &TenantCatalog, table: &TableDef) -> BTreeSet<u32> {
 
 /// The OIDs of what a table's letters come from, by the senders that `counts`. Empty for other tables.
 fn collect_origins(catalog: &TenantCatalog, table: &TableDef, counts: impl Fn(&ObjectDef) -> bool) -> BTreeSet<u32> {
-    if !may_hold_letters(table) {
+    if !may_hold_letters(catalog, table) {
         return BTreeSet::new();
     }
     let mut origins = load_former(catalog, table);
@@ -72,7 +75,7 @@ fn collect_origins(catalog: &TenantCatalog, table: &TableDef, counts: impl Fn(&O
 /// As [`collect_origins`], for the check of a reader: with the tables that pushed data may go to, and empty if the table has row
 /// security.
 pub(super) fn list_origins(catalog: &TenantCatalog, table: &TableDef, counts: impl Fn(&ObjectDef) -> bool) -> Vec<u32> {
-    if !may_hold_letters(table) || RowSecurity::of(catalog, table.id.0).enabled {
+    if !may_hold_letters(catalog, table) || RowSecurity::of(catalog, table.id.0).enabled {
         return Vec::new();
     }
     let mut origins = Vec::from_iter(collect_origins(catalog, table, counts));
@@ -96,8 +99,17 @@ pub(super) fn check_letters(
     filtered: &[&Identity],
     masked: &[&Identity],
 ) -> Result<()> {
-    for reader in masked.iter().filter(|reader| may_hold_letters(table) && !is_owner(reader, table.owner)) {
-        let origins = list_origins(&ctx.snapshot.catalog, table, |sender| !is_owner(reader, sender.owner));
+    let catalog = &ctx.snapshot.catalog;
+    for reader in masked.iter().filter(|reader| !is_owner(reader, table.owner)) {
+        // A partition holds the letters of the tables above it.
+        let holders = std::iter::once(table)
+            .chain(list_ancestors(&ctx.snapshot, table.id).map(|above| &**above))
+            .take_while(|holder| may_hold_letters(catalog, holder) && !RowSecurity::of(catalog, holder.id.0).enabled);
+        let is_foreign = |sender: &ObjectDef| !is_owner(reader, sender.owner);
+        let origins = Vec::from_iter(holders.flat_map(|holder| list_origins(catalog, holder, is_foreign)));
+        if origins.is_empty() {
+            continue;
+        }
         let is_filtered = filtered.iter().any(|other| other.role == reader.role);
         if let Some(origin) = find_hidden_source(ctx, &origins, reader, is_filtered) {
             return Err(privilege(&format!("permission denied for table {}", table.name))
@@ -115,7 +127,7 @@ fn record_lost_origins(before: &TenantCatalog, after: &QueryContext, remains: im
     if !after.meta.supports(SAFEGUARDS_LEVEL) {
         return ops;
     }
-    for old in before.tables.values().filter(|table| may_hold_letters(table)) {
+    for old in before.tables.values().filter(|table| may_hold_letters(before, table)) {
         let Some(table) = catalog.table(old.id) else { continue };
         let lost = &collect_origins(before, old, |_| true) - &collect_origins(catalog, table, &remains);
         if !lost.is_empty() {

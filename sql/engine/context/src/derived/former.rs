@@ -1,5 +1,5 @@
-//! What a segment, materialized view or alert was computed from before a query was replaced. Its rows, its history and the objects above
-//! it may still hold such values, so they count until it is dropped.
+//! What an object read before its query or statement was replaced. Its rows, its history, its errors and the objects above it may still
+//! hold such values, so they count until it is dropped.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,6 +15,7 @@ use sightline_types::object_kind::ObjectKind;
 use super::columns::{list_nearest_tables, list_opaque_reads, trace_derivation};
 use super::dead_letters::record_changed_senders;
 use super::exposure::list_indirect_reads;
+use super::job_errors::list_quoted;
 use super::{Derivation, Origins, is_published, list_tables_behind};
 use crate::query::QueryContext;
 use crate::routine::list_possible_reads;
@@ -75,22 +76,45 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
         (&before.snapshot.catalog, &after.snapshot.catalog, record_changed_senders(before, after));
     let was_refreshed = |def: &ObjectDef| after.snapshot.records.of(RecordKind::State, def.id).next().is_some();
     let has_history = |def: &ObjectDef| def.kind.is_relation() || def.kind == ObjectKind::Alert;
-    for def in old.objects.values().filter(|def| has_history(def) && was_refreshed(def)) {
+    for def in old.objects.values() {
         let Some(now) = new.object(def.id) else { continue };
-        let is_replaced = now.clauses != def.clauses || now.reads != def.reads || has_replaced_input(old, new, def);
-        if !is_replaced && list_indirect_tables(before, def).is_subset(&list_indirect_tables(after, now)) {
+        let mut lost = Edges::new();
+        if now.clauses != def.clauses && (was_refreshed(def) || after.snapshot.jobs.contains_key(&def.id.0)) {
+            let unquoted = &list_quoted_tables(before, def) - &list_quoted_tables(after, now);
+            lost.extend(unquoted.into_iter().map(|table| (table.0, 0, Effect::Rows)));
+        }
+        if has_history(def) && was_refreshed(def) && may_differ(before, after, def, now) {
+            let edges = list_edges(before, def);
+            if !edges.is_subset(&list_edges(after, now)) {
+                lost.extend(edges);
+            }
+            after.limits.check()?;
+        }
+        if lost.is_empty() {
             continue;
         }
-        let (edges, known) = (list_edges(before, def), load_edges(after, def)?);
-        let is_lost = !edges.is_subset(&list_edges(after, now));
-        after.limits.check()?;
-        if is_lost && !edges.is_subset(&known) {
+        let known = load_edges(after, def)?;
+        if !lost.is_subset(&known) {
             ops.push(Op::PutRecord(
-                after.snapshot.records.change(make_key(def), Some(encode_value(&(&edges | &known)))),
+                after.snapshot.records.change(make_key(def), Some(encode_value(&(&lost | &known)))),
             ));
         }
     }
     Ok(ops)
+}
+
+/// Whether an object's query may read something else than before.
+fn may_differ(before: &QueryContext, after: &QueryContext, def: &ObjectDef, now: &ObjectDef) -> bool {
+    now.clauses != def.clauses
+        || now.reads != def.reads
+        || has_replaced_input(&before.snapshot.catalog, &after.snapshot.catalog, def)
+        || !list_indirect_tables(before, def).is_subset(&list_indirect_tables(after, now))
+}
+
+/// The tables whose rows an object's errors may quote.
+fn list_quoted_tables(ctx: &QueryContext, def: &ObjectDef) -> BTreeSet<TableId> {
+    let tables = list_tables_behind(ctx, &list_quoted(&ctx.snapshot.catalog, def), |_, _| false);
+    tables.into_iter().map(|table| table.id).collect()
 }
 
 /// The tables behind the system relations and functions in an object's query. The objects that link them to it can be dropped.

@@ -8,20 +8,25 @@ use sightline_storage::catalog::TenantCatalog;
 use crate::routine::Routine;
 
 /// What may follow a relation without being its alias.
-const CLAUSE_WORDS: [&str; 13] = [
+const CLAUSE_WORDS: [&str; 18] = [
     "cross",
     "except",
+    "fetch",
     "full",
     "group",
+    "having",
     "inner",
     "intersect",
     "join",
     "left",
     "limit",
+    "offset",
     "on",
     "order",
+    "right",
     "union",
     "where",
+    "window",
 ];
 
 pub(super) fn list_all_tables(catalog: &TenantCatalog) -> Vec<u32> {
@@ -113,6 +118,8 @@ impl<'a> Tokens<'a> {
         self.list().any(|(other, token)| match token {
             "*" => self.is_wildcard(other),
             "natural" => true,
+            // As in `count(*) AS alerts`.
+            _ if token == name && self.peek(other, -1) == "as" => false,
             _ => columns.contains(&token) || token == name && other != name_at && self.peek(other, 1) != ".",
         })
     }
