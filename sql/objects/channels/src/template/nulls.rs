@@ -1,12 +1,13 @@
 //! SQL's NULL in templates: it is neither less nor greater than anything, and `default` replaces it.
 //!
 //! minijinja orders values of different kinds, and has no hook for operators. So each operand of `<`, `<=`, `>` and `>=` is passed
-//! through a filter that turns NULL into the value which makes the comparison false.
+//! through a filter that turns NULL into the value which makes the comparison false. An expression such as `born[:4]` makes an
+//! ordinary '' of a blank, so a computed operand that is '' counts as NULL.
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-use minijinja::machinery::{Token, tokenize};
+use minijinja::machinery::{Span, Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Kwargs, Object, ObjectRepr, Rest, Serde};
 use minijinja::{Environment, State, Value, filters};
@@ -14,6 +15,7 @@ use serde_json::Value as Json;
 
 const LOWEST: &str = "_null_lowest";
 const HIGHEST: &str = "_null_highest";
+const NULL_IF_EMPTY: &str = "_null_if_empty";
 
 type OrderTest = (&'static [&'static str], fn(Ordering) -> bool);
 
@@ -70,6 +72,8 @@ pub(super) fn add_null_rules(environment: &mut Environment<'_>) {
         filters::float(state, &unblank(value), or, named)
     });
     environment.add_filter(LOWEST, unblank);
+    environment
+        .add_filter(NULL_IF_EMPTY, |value: Value| if value.as_str() == Some("") { Value::from(()) } else { value });
     for name in ["default", "d"] {
         environment.add_filter(name, |state: &State, value: &Value, arguments: Rest<Value>| {
             filters::default(state, if is_null(value) { &Value::UNDEFINED } else { value }, arguments)
@@ -86,43 +90,62 @@ pub(super) fn guard_comparisons(source: &str) -> Cow<'_, str> {
     let Ok(tokens) = tokenize(source, false, SyntaxConfig::default()).collect::<Result<Vec<_>, _>>() else {
         return source.into();
     };
-    let (mut guarded, mut copied) = (String::new(), 0);
-    // The filter that the right operand needs, for each open bracket.
-    let mut pending = vec![None];
+    // Each is the start and the end of a text, and what replaces it.
+    let mut edits = Vec::new();
+    // For each open bracket: the first token of the current operand, and its filter if it follows a comparison.
+    let mut operands = vec![(0, None)];
     for (place, (token, span)) in tokens.iter().enumerate() {
-        let is_attribute = place > 0 && matches!(tokens[place - 1].0, Token::Dot);
-        let sides = match token {
-            Token::Lt | Token::Lte => Some((HIGHEST, LOWEST)),
-            Token::Gt | Token::Gte => Some((LOWEST, HIGHEST)),
-            _ => None,
+        let previous = place.checked_sub(1).map(|place| &tokens[place].0);
+        let (left, right) = match token {
+            Token::Lt | Token::Lte => (Some(HIGHEST), Some(LOWEST)),
+            Token::Gt | Token::Gte => (Some(LOWEST), Some(HIGHEST)),
+            _ => (None, None),
         };
-        let ended =
-            (sides.is_some() || !is_attribute && ends_operand(token)).then(|| pending.last_mut()?.take()).flatten();
-        for filter in ended.into_iter().chain(sides.map(|(left, _)| left)) {
-            // Right after the operand, because the next token may begin with a sign that trims white space.
-            let end = tokens[place.saturating_sub(1)].1.end_offset as usize;
-            guarded += &format!("{}|{filter} ", &source[copied.min(end)..end]);
-            copied = end;
+        if let Some(operand) = operands.last_mut().filter(|_| left.is_some() || divides_operands(previous, token)) {
+            let (first, filter) = std::mem::replace(operand, (place + 1, right));
+            guard_operand(&tokens[first..place], filter.into_iter().chain(left).collect(), &mut edits);
         }
         match (token, tokens.get(place + 1)) {
-            (Token::ParenOpen | Token::BracketOpen | Token::BraceOpen, _) => pending.push(None),
-            (Token::ParenClose | Token::BracketClose | Token::BraceClose, _) => drop(pending.pop()),
+            (Token::ParenOpen | Token::BracketOpen | Token::BraceOpen, _) => operands.push((place + 1, None)),
+            (Token::ParenClose | Token::BracketClose | Token::BraceClose, _) => _ = operands.pop(),
             (Token::Eq | Token::Ne, Some((Token::Ident("none" | "None"), none))) => {
                 let test = if matches!(token, Token::Eq) { " is none" } else { " is not none" };
-                guarded += &format!("{}{test}", &source[copied..span.start_offset as usize]);
-                copied = none.end_offset as usize;
+                edits.push((span.start_offset as usize, none.end_offset as usize, test.to_string()));
             }
             _ => {}
         }
-        if let (Some((_, right)), Some(slot)) = (sides, pending.last_mut()) {
-            *slot = Some(right);
-        }
+    }
+    edits.sort_by_key(|(start, end, _)| (*start, *end));
+    let (mut guarded, mut copied) = (String::new(), 0);
+    for (start, end, text) in edits {
+        guarded.extend([&source[copied.min(start)..start], text.as_str()]);
+        copied = copied.max(end);
     }
     if copied == 0 { source.into() } else { (guarded + &source[copied..]).into() }
 }
 
-fn ends_operand(token: &Token<'_>) -> bool {
+fn guard_operand(tokens: &[(Token<'_>, Span)], mut filters: Vec<&str>, edits: &mut Vec<(usize, usize, String)>) {
+    let Some(((_, first), (_, last))) = tokens.first().zip(tokens.last()).filter(|_| !filters.is_empty()) else {
+        return;
+    };
+    let is_as_written = match tokens {
+        [(only, _)] => !matches!(only, Token::Ident(_)),
+        _ => tokens.iter().all(|(token, _)| matches!(token, Token::Ident(_) | Token::Dot)),
+    };
+    if !is_as_written {
+        filters.insert(0, NULL_IF_EMPTY);
+    }
+    // Right after the operand, because the next token may begin with a sign that trims white space.
+    let (start, end) = (first.start_offset as usize, last.end_offset as usize);
+    edits.extend([(start, start, "(".to_string()), (end, end, format!(")|{} ", filters.join("|")))]);
+}
+
+fn divides_operands(previous: Option<&Token<'_>>, token: &Token<'_>) -> bool {
     use Token::*;
-    matches!(token, VariableEnd | BlockEnd | ParenClose | BracketClose | BraceClose | Comma | Colon | Eq | Ne)
-        || matches!(token, Ident("and" | "or" | "if" | "else" | "in" | "not" | "is" | "recursive"))
+    match (previous, token) {
+        (Some(Dot), _) | (Some(Ident("is")), Ident("not")) => false,
+        (Some(BlockStart), _) | (_, Ident("and" | "or" | "if" | "else" | "in" | "not" | "recursive")) => true,
+        (_, VariableStart | VariableEnd | BlockEnd | ParenClose | BracketClose | BraceClose) => true,
+        _ => matches!(token, Comma | Colon | Assign | Eq | Ne),
+    }
 }
