@@ -61,7 +61,7 @@ class HttpMock:
 
 
 class SmtpMock:
-    """`replies` maps a recipient, or "MAIL", to its replies in turn; `delays` maps "." and "QUIT" to seconds."""
+    """`replies` maps a recipient, "MAIL" or "." to its replies in turn; `delays` maps "." and "QUIT" to seconds."""
 
     def __init__(self, greeting=b"220 mock", replies=None, delays=None):
         self.greetings, self.mails = [], []
@@ -86,6 +86,7 @@ class SmtpMock:
                         self.wfile.write(b"354 go on\r\n")
                         mock.mails.append((accepted, b"".join(iter(self.rfile.readline, b".\r\n"))))
                         verb = "."
+                        reply = replies[verb].pop(0) if replies.get(verb) else reply
                     time.sleep(delays.get(verb, 0))
                     self.wfile.write(reply.encode() + b"\r\n")
 

@@ -25,6 +25,10 @@ class Templates(CampaignTest):
             "{{ 'y' if 10 > entity.spent and 0 < entity.spent < 5 else 'n' }}": ("y", "n"),
             "{{ 'y' if not (entity.name | upper >= 'C' or [entity.spent][0] < 9) else 'n' }}": ("n", "y"),
             "{{ 'y' if entity.spent is none else 'n' }}{{ 'y' if entity.name != none else 'n' }}": ("ny", "yn"),
+            "{{ 'y' if entity.spent * 2 > 1 else 'n' }}{{ 'y' if 1 < entity.spent * 2 else 'n' }}": ("yy", "nn"),
+            "{% set first = entity.name[:1] %}{{ 'y' if first < 'd' else 'n' }}": ("y", "n"),
+            "{%if entity.spent+entity.spent>1%}a{%elif entity.name is not none and 2>1%}b{%endif%}": ("a", ""),
+            "{% for n in [-1, 2] if -n < 0 and 'é' > '' %}{% set big = n > 1 %}{{ n if big }}{% endfor %}": ("2", "2"),
             "{{ [entity.spent] | select('gt', 0) | list | length }}{{ entity.spent | int }}": ("11", "00"),
             "{{ entity.name | default('friend') }}": ("c1", "friend"),
             "[{{ entity.spent | round(1) }}{{ entity.spent | abs }}]": ("[11]", "[]"),
@@ -120,6 +124,57 @@ class Receivers(CampaignTest):
         self.finish(3)
         self.assertEqual(self.db.run("SELECT state, sent, dead_letters FROM sys.campaigns"), "active|3|0")
 
+    def test_a_message_that_alone_is_refused_does_not_keep_its_turn(self):
+        self.create_shop(3)
+        self.receiver.answer = lambda message: (402, "no credit for this country") if message.key == 1 else None
+        self.db.run(f"CREATE CAMPAIGN c ON SEGMENT picked ENTER RATE LIMIT 1 PER '100 ms' {FAST} DO ({SEND})")
+        self.db.run("INSERT INTO picked (id) VALUES (1)")
+        self.expect("SELECT state FROM sys.campaigns", "failing")
+        self.db.run("INSERT INTO picked (id) VALUES (2), (3)")
+        self.expect("SELECT sent, active, dead_letters FROM sys.campaigns", "2|1|0")
+
+    def test_a_receiver_that_redirects_after_acting_gets_no_second_copy(self):
+        self.create_shop(3)
+        self.receiver.answer = lambda _: (303, "")
+        self.start(SEND, FAST)
+        self.finish(3)
+        self.assertEqual(self.list_actions(), ["1|a|unknown", "2|a|unknown", "3|a|unknown"])
+        self.assertEqual(len(self.receiver.messages), 3)
+
+    def test_a_quota_that_runs_out_uses_up_nobody(self):
+        self.create_shop(12)
+        replies = {".": ["250 ok"] * 2 + ["550 5.4.5 Daily user sending limit exceeded"] * 100}
+        self.create_mail(replies=replies)
+        self.start("STEP a SEND TEMPLATE hello VIA mail", "WITH (retry_backoff = '500 ms')")
+        wait_for(lambda: "sending limit" in self.db.run(STATUS))
+        replies.clear()
+        self.expect("SELECT state, sent, dead_letters FROM sys.campaigns", "active|12|0")
+
+    def test_a_server_that_knows_no_address_does_not_suppress_them_all(self):
+        self.create_shop(60)
+        self.create_mail(replies={f"c{key}@x.example": ["550 Unrouteable address"] for key in range(1, 61)})
+        self.start("STEP a SEND TEMPLATE hello VIA mail")
+        self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|36|24")
+
+    def test_a_wrong_port_uses_up_nobody(self):
+        self.create_shop(20)
+        closed, smtp = SmtpMock(), self.create_mail()
+        closed.close()
+        self.db.run(f"ALTER CHANNEL mail SET (port = {closed.port})")
+        self.start("STEP a SEND TEMPLATE hello VIA mail", "WITH (retry_backoff = '500 ms')")
+        self.expect("SELECT state, active FROM sys.campaigns", "failing|20")
+        self.db.run(f"ALTER CHANNEL mail SET (port = {smtp.port})")
+        self.expect("SELECT state, sent, dead_letters FROM sys.campaigns", "active|20|0")
+
+    def test_a_key_that_is_revoked_midway_holds_the_campaign(self):
+        self.create_shop(60)
+        self.db.run(f"CREATE CAMPAIGN c ON SEGMENT picked ENTER DO ({SEND})")
+        self.db.run("INSERT INTO picked (id) VALUES (1)")
+        self.finish(1)
+        self.receiver.answer = lambda _: (403, "revoked")
+        self.db.run("INSERT INTO picked (id) SELECT generate_series(2, 60)")
+        self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|35|24")
+
     def test_a_step_that_is_only_rejected_is_held(self):
         self.create_shop(60)
         self.receiver.answer = lambda _: (400, "unknown field")
@@ -187,9 +242,8 @@ class CatchingUp(CampaignTest):
         copy.run("RESUME ALL RESTORED")
         for count, key in enumerate((2, 3), 1):
             copy.run(f"INSERT INTO picked (id) VALUES ({key})")
-            self.expect(
-                "SELECT state, pending FROM sys.campaigns WHERE name = 'c'", f"pending_confirmation|{count}", copy
-            )
+            pending = "SELECT state, pending, pending_reason FROM sys.campaigns WHERE name = 'c'"
+            self.expect(pending, f"pending_confirmation|{count}|restore", copy)
         self.finish(3, "safe", copy)
         copy.run("EXECUTE CAMPAIGN c WITH (confirm = 'unknown')")
         self.finish(3, db=copy)

@@ -107,3 +107,22 @@ class Campaigns(CampaignsTest):
         self.check_page(page, "campaigns-results.en.light.1440")
         page.get_by_role("link", name="Edit", exact=True).click()
         expect(page.get_by_label("Time zone")).to_have_value("America/New_York")
+
+    def test_a_restored_campaign_offers_to_hold_back_repeats(self):
+        self.db.run("""CREATE SEGMENT picked ON customer STATIC; CREATE CHANNEL notes TYPE log;
+                       CREATE TEMPLATE hello FOR CAMPAIGN BODY 'Hello';
+                       CREATE CAMPAIGN welcome ON SEGMENT picked ENTER WITH (consent = 'opt_out')
+                         DO (STEP a SEND TEMPLATE hello VIA notes)""")
+        self.db.run(f"BACKUP TENANT {self.tenant} TO 'welcome'")
+        self.db.run(f"RESTORE TENANT {self.tenant} FROM 'welcome' INTO restored")
+        self.tenant, copy = "restored", self.server.connect("restored")
+        self.addCleanup(copy.close)
+        copy.run("RESUME ALL RESTORED")
+        copy.run("INSERT INTO picked (id) VALUES (1), (2)")
+        page = self.open("campaigns/public.welcome", width=390)
+        expect(page.get_by_text("may have written to them already")).to_be_visible()
+        self.check_page(page, "campaigns-restored.en.light.390")
+        user = User(page, "en")
+        user.click("Hold back possible repeats")
+        user.submit()
+        wait_for(lambda: copy.run("SELECT state FROM sys.campaign_actions") == "unknown\nunknown")

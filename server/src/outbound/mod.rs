@@ -185,7 +185,8 @@ async fn body(mut response: Response) -> Result<String, Failure> {
 }
 
 fn http_failure(error: reqwest::Error) -> Failure {
-    let (wrong, unsure) = (error.is_builder(), !error.is_connect());
+    let wrong = error.is_builder();
+    let unsure = !wrong && !error.is_connect();
     let failure = failure(&error.without_url());
     Failure { permanent: failure.permanent || wrong, unsure, ..failure }.blame_channel()
 }

@@ -1,4 +1,4 @@
-//! Tells from a mail server's permanent reply to RCPT whether it is about the address, or would be given for any.
+//! Tells from a mail server's permanent reply to RCPT or DATA whether it is about the address, or would be given for any.
 
 use sightline_channels::outbox::Blame;
 
@@ -16,8 +16,9 @@ const NO_MAILBOX_WORDS: [&str; 9] = [
     "invalid recipient",
     "unrouteable address",
 ];
-/// Many servers check the sender and the right to relay only when they get a recipient.
-const CHANNEL_WORDS: [&str; 3] = ["sender", "relay", "authentica"];
+/// Many servers check the sender, the right to relay and the account's quota only when they get a recipient or the mail.
+const CHANNEL_WORDS: [&str; 7] =
+    ["sender", "sendas", "relay", "authentica", "sending limit", "sending quota", "submissionquota"];
 
 pub(super) fn blame_rejection(status: Option<u16>, reply: &str, address: &str) -> Blame {
     let reply = reply.to_lowercase().replace(&address.to_lowercase(), "");
@@ -32,6 +33,14 @@ pub(super) fn blame_rejection(status: Option<u16>, reply: &str, address: &str) -
         _ if mentions(&CHANNEL_WORDS) => Blame::ChannelOrMessage,
         (Some(550 | 551 | 553), None | Some("5.0.0" | "5.5.0")) if mentions(&NO_MAILBOX_WORDS) => Blame::Address,
         _ => Blame::Message,
+    }
+}
+
+/// After the recipient was accepted, what does not exist may be the sender's domain or an address in the text.
+pub(super) fn blame_refused_mail(status: Option<u16>, reply: &str, address: &str) -> Blame {
+    match blame_rejection(status, reply, address) {
+        Blame::Channel | Blame::ChannelOrMessage => Blame::ChannelOrMessage,
+        Blame::Message | Blame::Address => Blame::Message,
     }
 }
 

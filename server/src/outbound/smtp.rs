@@ -21,7 +21,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::guard::Guard;
-use super::rejection::blame_rejection;
+use super::rejection::{blame_refused_mail, blame_rejection};
 use super::{fail_permanently, failure, timeout_of, within};
 
 /// The wait for the reply to the final dot. Giving up earlier would send copies (RFC 5321, section 4.5.3.2.6).
@@ -96,9 +96,12 @@ impl Connection {
         }
         if outcomes.iter().any(Result::is_ok) {
             let sent = self.send_data(mail).await;
-            for outcome in outcomes.iter_mut().filter(|outcome| outcome.is_ok()) {
-                *outcome =
-                    sent.as_ref().copied().map_err(|failure| Failure { error: failure.error.clone(), ..*failure });
+            for (address, outcome) in to.iter().zip(&mut outcomes).filter(|(_, outcome)| outcome.is_ok()) {
+                *outcome = sent.as_ref().copied().map_err(|failure| {
+                    let status = failure.status.filter(|_| failure.permanent);
+                    let blame = blame_refused_mail(status, &failure.error, address.as_ref());
+                    Failure { error: failure.error.clone(), blame, ..*failure }
+                });
             }
         }
         Ok(outcomes)

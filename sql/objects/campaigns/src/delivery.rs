@@ -98,11 +98,15 @@ impl Sender {
         // Even when nothing may be sent, the loop settles the abandoned and expired messages at the head of the queue.
         let burst = if records.get::<i64>(PACE)?.is_some_and(|at| now_us < at && spacing_us > 0) { 0 } else { burst };
         let (mut ops, mut leases, mut refused) = (Vec::new(), Vec::new(), HashSet::new());
-        let mut allowed = HashMap::new();
+        let mut trials = HashMap::new();
         for (channel, record) in records.list(HOLD) {
-            let count = decode_value::<Hold>(&record.value)?.count_allowed(&snapshot, campaign.def(), now_us);
-            allowed.extend(channel.parse::<u32>().ok().zip(count));
+            let hold: Hold = decode_value(&record.value)?;
+            if let Some(channel) = channel.parse::<u32>().ok().filter(|_| hold.has_begun()) {
+                trials.insert(channel, hold.choose_trial(&snapshot, campaign.def(), channel, now_us));
+            }
         }
+        let is_held =
+            |message: &Message| trials.get(&message.channel).is_some_and(|id| id.as_ref() != Some(&message.id));
         for (key, record) in snapshot.records.of(RecordKind::Notification, self.campaign) {
             let message: Message = decode_value(&record.value)?;
             let failed = |error: String| FailedAttempt { at: now_us, error, ..FailedAttempt::default() };
@@ -114,13 +118,12 @@ impl Sender {
                 Outcome::Returned
             } else if leases.len() == burst {
                 break;
-            } else if refused.contains(&message.channel) || allowed.get(&message.channel) == Some(&0) {
+            } else if refused.contains(&message.channel) || is_held(&message) {
                 continue;
             } else {
                 match self.build_delivery(&snapshot, &campaign, &message) {
                     Err(error) => Outcome::Failed(failed(error.message().to_string())),
                     Ok(delivery) if admit(&delivery.channel) => {
-                        allowed.entry(message.channel).and_modify(|count| *count -= 1);
                         // A leased record is never sent from again, so only the delivery in memory keeps the text.
                         let message = Message { is_leased: true, content: Content::default(), ..message };
                         ops.push(Op::PutRecord(snapshot.records.change(key.clone(), Some(encode_value(&message)))));
@@ -198,7 +201,7 @@ impl Sender {
             for (lease, result) in results {
                 let outcome = match result {
                     Ok(status) => Outcome::Sent { at, status: *status },
-                    Err(failure) if failure.blame == Blame::Channel => Outcome::Returned,
+                    Err(failure) if failure.blame == Blame::Channel && !failure.unsure => Outcome::Returned,
                     Err(failure) => Outcome::Failed(FailedAttempt {
                         at,
                         status: failure.status,
@@ -210,7 +213,10 @@ impl Sender {
                         bounced: lease.find_address().filter(|_| failure.blame == Blame::Address).map(digest_address),
                     }),
                 };
-                ops.extend(self.finish_message(snapshot, &lease.key, &lease.message, outcome));
+                // A message that was refused goes behind those that are due.
+                let due_at = if matches!(outcome, Outcome::Returned) { at } else { lease.message.due_at };
+                let message = Message { due_at, ..lease.message.clone() };
+                ops.extend(self.finish_message(snapshot, &lease.key, &message, outcome));
                 // An error may quote an address, which those who only see the channel must not learn.
                 let status =
                     result.as_ref().map(|_| at).map_err(|_| "a message of a campaign was not sent".to_string());
@@ -242,7 +248,7 @@ impl Sender {
             for (lease, failure) in own.filter_map(|(lease, result)| Some((lease, result.as_ref().err()?))) {
                 let has_sent = steps.sum(&lease.message.step, &[SENT]) > 0;
                 if hold.count_failure(failure, lease.message.attempts, has_sent) {
-                    hold.extend(lease.redact(&failure.error), at, snapshot.catalog.version);
+                    hold.extend(&lease.message.id, lease.redact(&failure.error), at, snapshot.catalog.version);
                 }
             }
             ops.extend((!hold.is_empty()).then(|| records.put(&name, &hold)));

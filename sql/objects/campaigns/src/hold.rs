@@ -1,7 +1,8 @@
 //! Holds the messages of a channel that refuses them all, so that a wrong password does not use up the audience.
 //!
 //! While a channel is held, its messages stay due. One is tried after each backoff, and after each change of the catalog,
-//! which may have corrected the channel or its secret. The first that is sent ends the hold.
+//! which may have corrected the channel or its secret. The first that is sent ends the hold. The messages take turns, in case
+//! the receiver refuses only some.
 
 use serde::{Deserialize, Serialize};
 use sightline_channels::outbox::{Blame, Failure};
@@ -11,13 +12,15 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::Result;
 use sightline_types::ids::ObjectId;
 
-use crate::queue::list_messages;
+use crate::queue::{Message, list_messages};
 use crate::state::{HOLD, Records, State};
 
 /// A step that has never sent anything is held after so many rejections, even if they do not say whose fault they are.
 const REJECTIONS_MAX: u32 = 20;
 /// A refusal that may concern one recipient is blamed on the channel once so many messages in a row have had it.
 const REFUSED_MESSAGES_MAX: u32 = 3;
+/// Many gateways answer this for a key that was revoked, so it counts as a rejection even after messages were sent.
+const FORBIDDEN: u16 = 403;
 
 /// The failures of a channel since its last success.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -26,12 +29,14 @@ pub(crate) struct Hold {
     error: String,
     /// Rejections that may be about their messages.
     rejections: u32,
-    /// The messages whose first attempt was blamed on the channel or the message.
+    /// The messages whose first attempt was blamed on the channel or the message, or got no connection.
     refused_messages: u32,
     /// The bursts that have failed since the hold began; 0 before that.
     failures: u32,
     failed_at: i64,
     catalog_version: u64,
+    /// The id of the message that failed last.
+    last_id: String,
 }
 
 impl Hold {
@@ -39,33 +44,49 @@ impl Hold {
         format!("{HOLD}{channel}")
     }
 
-    /// How many messages may be leased now; none for no limit.
-    pub(crate) fn count_allowed(&self, snapshot: &TenantSnapshot, def: &ObjectDef, now_us: i64) -> Option<usize> {
+    pub(crate) fn has_begun(&self) -> bool {
+        self.failures > 0
+    }
+
+    /// The id of the message that the held channel may try now, if any.
+    pub(crate) fn choose_trial(
+        &self,
+        snapshot: &TenantSnapshot,
+        def: &ObjectDef,
+        channel: u32,
+        now_us: i64,
+    ) -> Option<String> {
         let backoff = def.options.retry_backoff_us.saturating_mul(1 << self.failures.checked_sub(1)?.min(30));
         let due = self.failed_at.saturating_add(backoff.min(def.options.retry_max_backoff_us));
-        Some(usize::from(due <= now_us || self.catalog_version != snapshot.catalog.version))
+        if now_us < due && self.catalog_version == snapshot.catalog.version {
+            return None;
+        }
+        let is_queued = |m: &Message| m.channel == channel && m.outcome.is_none() && now_us < m.expires_at;
+        let ids = list_messages(snapshot, def.id).flatten().filter(is_queued).map(|message| message.id);
+        ids.map(|id| (id <= self.last_id, id)).min().map(|(_, id)| id)
     }
 
     /// Counts a failure of a message with so many earlier attempts. Returns whether the channel is to be held.
     pub(crate) fn count_failure(&mut self, failure: &Failure, attempts: u32, has_sent: bool) -> bool {
-        match failure.blame {
-            Blame::Channel => true,
-            Blame::ChannelOrMessage => {
-                self.refused_messages = self.refused_messages.saturating_add((attempts == 0).into());
-                self.refused_messages >= REFUSED_MESSAGES_MAX
-            }
-            Blame::Message if failure.permanent && !has_sent => {
-                self.rejections = self.rejections.saturating_add(1);
-                self.rejections >= REJECTIONS_MAX
-            }
-            Blame::Message | Blame::Address => false,
+        let is_unreachable = !failure.permanent && !failure.unsure && failure.status.is_none();
+        if failure.blame == Blame::Channel {
+            true
+        } else if failure.blame == Blame::ChannelOrMessage || is_unreachable {
+            self.refused_messages = self.refused_messages.saturating_add((attempts == 0).into());
+            self.refused_messages >= REFUSED_MESSAGES_MAX
+        } else if failure.permanent && (!has_sent || failure.status == Some(FORBIDDEN)) {
+            self.rejections = self.rejections.saturating_add(1);
+            self.rejections >= REJECTIONS_MAX
+        } else {
+            false
         }
     }
 
     /// Holds the channel for another backoff. `error` must not name the recipient.
-    pub(crate) fn extend(&mut self, error: String, at: i64, catalog_version: u64) {
+    pub(crate) fn extend(&mut self, id: &str, error: String, at: i64, catalog_version: u64) {
         self.failures = self.failures.saturating_add((at != self.failed_at).into());
         (self.error, self.failed_at, self.catalog_version) = (error, at, catalog_version);
+        self.last_id = id.to_string();
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -82,7 +103,7 @@ pub(crate) fn describe_hold(snapshot: &TenantSnapshot, campaign: ObjectId, state
             state.next_send_at.contains_key(&def.id.0)
                 || list_messages(snapshot, campaign).flatten().any(|message| message.channel == def.id.0)
         };
-        if hold.failures > 0 && is_waiting() {
+        if hold.has_begun() && is_waiting() {
             return Ok(Some(format!("channel \"{}\" refuses the messages: {}", def.name, hold.error)));
         }
     }

@@ -90,7 +90,8 @@ const RELATIONS: [SystemRelation; 8] = [
         dead_letters:int8        Actions that are `dead` or `unknown`.
         next_due_at:timestamptz  When the next step is due, at the earliest now; NULL if paused or none is.
         last_error:text          Why it is `failing`; NULL if policies or masks hide its rows from the role.
-        comment:text             Its comment, or NULL.",
+        comment:text             Its comment, or NULL.
+        pending_reason:text      Why the `pending` entities wait: `confirm_above` or `restore`; NULL if none do.",
         build_campaigns,
         "[Campaigns](campaigns.md), with their state and totals.",
     ),
@@ -313,6 +314,7 @@ fn build_campaigns(ctx: &QueryContext, relation: &'static Relation) -> Result<Re
             None if state.pending > 0 => "pending_confirmation",
             None => "active",
         };
+        let pending_reason = if state.is_catching_up { "restore" } else { "confirm_above" };
         let trigger = match campaign.entry {
             Entry::Enter => Some("ENTER".to_string()),
             Entry::Exit => Some("EXIT".to_string()),
@@ -342,6 +344,7 @@ fn build_campaigns(ctx: &QueryContext, relation: &'static Relation) -> Result<Re
             next_due_at.filter(|_| def.paused.is_none()).map(|at| at.max(ctx.now_us)).into(),
             error.filter(|_| check_history(ctx, def).is_ok()).into(),
             def.comment.clone().into(),
+            (state.pending > 0).then_some(pending_reason).into(),
         ]])
     })
 }

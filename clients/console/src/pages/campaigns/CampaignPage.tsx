@@ -24,6 +24,7 @@ export interface Campaign extends QualifiedName {
   id: number;
   state: string;
   pending: number;
+  pending_reason: string | null;
   enrolled: number;
   active: number;
   /** First enrolments outside the holdout, and those of them that have converted. */
@@ -38,7 +39,7 @@ export interface Campaign extends QualifiedName {
 }
 
 export const CAMPAIGNS = `
-SELECT c.campaign_id::int8::float8 AS id, c.schema_name AS schema, c.name, state, pending::float8, c.enrolled::float8, active::float8,
+SELECT c.campaign_id::int8::float8 AS id, c.schema_name AS schema, c.name, state, pending::float8, pending_reason, c.enrolled::float8, active::float8,
        r.enrolled::float8 AS treated, r.converted::float8, c.sent::float8, dead_letters::float8, last_error, c.comment, definition, o.time_zone
 FROM sys.campaigns c JOIN sys.objects o ON o.object_id = c.campaign_id
 LEFT JOIN sys.campaign_results r ON r.campaign_id = c.campaign_id AND r.arm = 'treatment'`;
@@ -69,18 +70,29 @@ function Rules({ draft }: { draft: CampaignDraft }): JSX.Element {
   );
 }
 
+function Pending({ campaign, dialogs }: { campaign: Campaign; dialogs: Dialogs }): JSX.Element {
+  const isRestored = campaign.pending_reason === "restore";
+  const text = (isRestored ? t.restoredText : t.pendingText)(formatNumber(campaign.pending));
+  const offer = (action: string, value: string, variant?: "primary"): JSX.Element => {
+    const statement = `EXECUTE CAMPAIGN ${writeName(campaign)} WITH (confirm = ${value})`;
+    return <Button isSmall variant={variant} onClick={() => dialogs.confirm({ action, subject: displayName(campaign), text, statement })}>{action}</Button>;
+  };
+  return (
+    <Notice tone="warning">
+      <div class="row spread">
+        {text}
+        {isRestored ? <div class="row">{offer(t.holdBack, "'unknown'", "primary")}{offer(t.sendAll, "true")}</div> : offer(t.confirm, "true", "primary")}
+      </div>
+    </Notice>
+  );
+}
+
 function Overview({ campaign, dialogs }: { campaign: Campaign; dialogs: Dialogs }): JSX.Element {
   const draft = readCampaign(campaign);
-  const pendingText = t.pendingText(formatNumber(campaign.pending));
-  const confirm = (): void => dialogs.confirm(
-    { action: t.confirm, subject: displayName(campaign), text: pendingText, statement: `EXECUTE CAMPAIGN ${writeName(campaign)} WITH (confirm = true)` },
-  );
   return (
     <>
       <LastError text={campaign.last_error} />
-      {campaign.state === "pending_confirmation" && (
-        <Notice tone="warning"><div class="row spread">{pendingText}<Button isSmall variant="primary" onClick={confirm}>{t.confirm}</Button></div></Notice>
-      )}
+      {campaign.state === "pending_confirmation" && <Pending campaign={campaign} dialogs={dialogs} />}
       <div class="stats">
         <Stat label={t.enrolled} value={formatNumber(campaign.enrolled)} />
         <Stat label={t.inProgress} value={formatNumber(campaign.active)} />

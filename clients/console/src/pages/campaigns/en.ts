@@ -61,6 +61,11 @@ export const en = {
   variantsAlike: (best: string, second: string, p: string) => `The difference between ${best} and ${second} could still be chance (p ${p}).`,
   tooFewToCompare: "There are too few people or conversions to compare the variants yet.",
   pendingText: (count: string) => `${count} people wait to be enrolled. They get nothing until you confirm.`, confirm: "Confirm", enrolNow: "Enrol now",
+  restoredText: (count: string) => (
+    `${count} people wait to be enrolled. The campaign was restored from a backup, and may have written to them already. `
+    + "Messages that you hold back become dead letters, which you can retry."
+  ),
+  holdBack: "Hold back possible repeats", sendAll: "Send all messages",
   person: "Person", enrolledAt: "Enrolled at", nextStep: "Next step", findPerson: "Find by key", newest: (count: number) => `Only the newest ${count} are listed.`,
   noDeadLetters: "No dead letters", noDeadLettersText: "Messages and steps that have failed for good appear here.", attempts: "Attempts",
   retry: "Retry", retryAll: "Retry all failed", retryQueued: "The retry is queued", mayHaveArrived: "May have arrived",

@@ -61,6 +61,8 @@ export const zh: typeof en = {
   variantsAlike: (best, second, p) => `${best} 与${second} 的差异尚不显著（p ${p}）。`,
   tooFewToCompare: "人数或转化数还太少，暂时无法比较各方案。",
   pendingText: (count) => `${count} 人等待纳入。确认之前不会向他们发送任何消息。`, confirm: "确认", enrolNow: "立即纳入",
+  restoredText: (count) => `${count} 人等待纳入。此营销活动是从备份恢复的，可能已向他们发送过消息。暂不发送的消息会成为死信，之后可以重试。`,
+  holdBack: "暂不发送可能重复的消息", sendAll: "发送全部消息",
   person: "用户", enrolledAt: "参与时间", nextStep: "下一步", findPerson: "按用户主键查找", newest: (count) => `仅列出最近的 ${count} 条。`,
   noDeadLetters: "没有失败记录", noDeadLettersText: "最终失败的消息和步骤会显示在这里。", attempts: "尝试次数",
   retry: "重试", retryAll: "重试所有失败项", retryQueued: "已加入重试队列", mayHaveArrived: "可能已送达",

@@ -91,8 +91,8 @@ impl HttpSender {
             error: format!("HTTP {status}: {body}"),
             status: Some(effective),
             permanent: verdict == Verdict::Rejected,
-            // A proxy may have passed the request on before it gave up.
-            unsure: matches!(effective, 502 | 504),
+            // A proxy may have passed the request on before it gave up, and some receivers redirect once they have acted.
+            unsure: matches!(effective, 302 | 303 | 502 | 504),
             ..Failure::default()
         };
         // A wrong URL, key or balance. 403 and 404 can also be about one recipient.
