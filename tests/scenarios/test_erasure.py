@@ -441,22 +441,59 @@ class Objects(ServerTest):
         self.assertEqual(tickets(["1,43", "3,42"]), ["1|43"])
         self.assertEqual(items(["1,c", "3,d", "4,e"]), ["1|c", "4|e"])
 
-    def test_a_subscription_brings_nobody_back(self):
+    def test_a_pipeline_knows_a_person_under_another_key(self):
+        self.db.run("""CREATE TABLE customers (id bigint PRIMARY KEY, email text NOT NULL);
+            CREATE ENTITY customer ON customers KEY (email)""")
+        load = self.load_file("customers", "id bigint, email text", ["42,li@x.cn", "43,wang@x.cn"])
+        self.db.run("ERASE customer KEY ('li@x.cn')")
+        self.assertEqual(load(["42,deleted-42@x.cn", "43,wang@y.cn", "44,li@x.cn"]), ["43|wang@y.cn"])
+
+    def test_a_pipeline_follows_a_generated_reference(self):
+        self.db.run("""CREATE TABLE customers (id bigint PRIMARY KEY);
+            CREATE TABLE events (n int, body text, customer_id bigint REFERENCES customers
+                GENERATED ALWAYS AS (split_part(body, ':', 1)::bigint) STORED)""")
+        load = self.load_file("events", "n int, body text", ["1,42:a", "2,43:b"])
+        self.db.run("ERASE customers KEY (42)")
+        self.assertEqual(load(["1,42:a", "2,43:b", "3,bad", "4,42:c", "5,"]), ["2|43:b|43", "5||"])
+        self.assertEqual(self.db.run("SELECT count(*) FROM letters"), "1")
+
+    def subscribe(self, tables):
+        """Returns a connection to a source with these tables, once they are copied."""
         pg = self.enterContext(contextlib.closing(Postgres()))
         remote = self.enterContext(contextlib.closing(pg.create_database(self.tenant)))
+        remote.run(f"{tables}; CREATE PUBLICATION p FOR ALL TABLES")
+        self.db.run(f"""CREATE SECRET pw AS '{pg.password}';
+            CREATE SERVER pg FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({pg.format_options(self.tenant, "pw")})""")
+        self.db.run("CREATE SUBSCRIPTION s SERVER pg PUBLICATION p")
+        self.addCleanup(self.db.run, "DROP SUBSCRIPTION s")
+        wait_for(lambda: self.db.run("SELECT state FROM sys.subscriptions") == "running")
+        return remote
+
+    def test_a_new_copy_keeps_the_rows_of_a_value_that_has_passed_on(self):
+        remote = self.subscribe("""CREATE TABLE calls (id int PRIMARY KEY, phone text);
+            CREATE TABLE customers (id int PRIMARY KEY, phone text); INSERT INTO customers VALUES (42, '555')""")
+        self.db.run("""ALTER TABLE customers ADD UNIQUE (phone);
+            ALTER TABLE calls ADD FOREIGN KEY (phone) REFERENCES customers (phone)""")
+        self.db.run("ERASE customers KEY (42)")
+        remote.run(
+            "DELETE FROM customers; INSERT INTO customers VALUES (43, '555'); INSERT INTO calls VALUES (1, '555')"
+        )
+        wait_for(lambda: self.db.run("TABLE calls") == "1|555")
+        self.db.run("PAUSE SUBSCRIPTION s")
+        remote.run("INSERT INTO calls VALUES (2, '777')")
+        self.db.run("ALTER SUBSCRIPTION s RESTART; RESUME SUBSCRIPTION s")
+        wait_for(lambda: "777" in self.db.run("TABLE calls"))
+        self.assertEqual(self.db.run("TABLE calls ORDER BY id"), "1|555\n2|777")
+
+    def test_a_subscription_brings_nobody_back(self):
         # The large value is omitted from updates, and then taken from the stored row.
-        remote.run("""CREATE TABLE customers (id int PRIMARY KEY, seen int, big text);
+        remote = self.subscribe("""CREATE TABLE customers (id int PRIMARY KEY, seen int, big text);
             CREATE TABLE orders (id int PRIMARY KEY, customer_id int, address text, seen int);
             CREATE TABLE items (id int PRIMARY KEY, order_id int, seen int);
             INSERT INTO customers SELECT id, 0, string_agg(md5(id || '-' || n), '')
             FROM generate_series(42, 43) id, generate_series(1, 300) n GROUP BY id;
             INSERT INTO orders VALUES (1, 42, 'Main St', 0), (2, 43, 'Side St', 0);
-            INSERT INTO items VALUES (10, 1, 0), (20, 2, 0); CREATE PUBLICATION p FOR ALL TABLES""")
-        self.db.run(f"""CREATE SECRET pw AS '{pg.password}';
-            CREATE SERVER pg FOREIGN DATA WRAPPER postgres_fdw OPTIONS ({pg.format_options(self.tenant, "pw")})""")
-        self.db.run("CREATE SUBSCRIPTION s SERVER pg PUBLICATION p")
-        self.addCleanup(self.db.run, "DROP SUBSCRIPTION s")
-        wait_for(lambda: self.db.run("SELECT count(*) FROM items") == "2")
+            INSERT INTO items VALUES (10, 1, 0), (20, 2, 0)""")
         self.db.run("""ALTER TABLE orders ADD FOREIGN KEY (customer_id) REFERENCES customers;
             ALTER TABLE items ADD FOREIGN KEY (order_id) REFERENCES orders;
             ALTER TABLE orders ALTER address SET (on_erase = 'null'), ALTER customer_id SET (on_erase = 'null')""")

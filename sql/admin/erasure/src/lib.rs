@@ -30,13 +30,14 @@
 //! | What an erasure covers | `key`, `rules`, `names`, `scope`, `derived` |
 //! | Finding | `query`, `rows`, `search`, `mentions`, `patterns`, `errors`, `findings`, `records`, `results` |
 //! | Removing | `pass`, `sweep` |
-//! | After the command | `ledger`, `traces`, `worker`, `purge`, `restore`, `loads` |
+//! | After the command | `ledger`, `traces`, `worker`, `purge`, `restore`, `loads`, `generated` |
 //! | SQL | `statement`, `export`, `status` |
 
 mod derived;
 mod errors;
 mod export;
 mod findings;
+mod generated;
 mod key;
 mod ledger;
 mod loads;

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use arrow::array::ArrayRef;
 use sightline_context::query::{QueryContext, run_blocking};
 use sightline_lifecycle::erasure::loads::{ErasedRows, LoadedColumn};
 use sightline_session::session::Session;
@@ -13,10 +14,12 @@ use sightline_storage::catalog::TableDef;
 use sightline_types::error::Result;
 use sightline_types::hex::encode_hex;
 use sightline_types::ids::{ColumnId, TableId};
+use sightline_types::sql_type::SqlType;
 
+use crate::generated::compute_generated;
 use crate::key::{Key, read_keys};
 use crate::ledger::{Entry, Header};
-use crate::query::{find_table, lift_restrictions, select_present};
+use crate::query::{find_table, lift_restrictions, renew_context, select_present};
 use crate::rules::map_to_root;
 use crate::scope::{Columns, Scope, convert_ids, list_types};
 use crate::traces::{Subject, append_digests, list_new_digests, mark_traced};
@@ -36,7 +39,16 @@ pub(crate) async fn find_erased_rows(
         // With the transaction's own rows and traces.
         let ctx = session.context()?;
         let ledger = Ledger { ctx: lift_restrictions(&ctx, ctx.snapshot.clone()), header: &header, scope };
-        let load = Load { ledger, table, columns, count };
+        let mut generated = BTreeMap::new();
+        for column in &table.columns {
+            if let Some(expression) = &column.generated
+                && ledger.scope.is_compared(table, column.id)
+            {
+                generated
+                    .insert(column.id, Box::pin(compute_generated(&ledger.ctx, table, expression, columns)).await?);
+            }
+        }
+        let load = Load { ledger, table, columns, generated, count };
         let reached = Box::pin(load.mark_rows(&mut erased)).await?;
         let digests = Box::pin(load.list_new_traces(&reached)).await?;
         if !digests.is_empty() {
@@ -101,7 +113,10 @@ impl Ledger<'_> {
         if self.scope.locate_key(table, columns).is_none() && self.scope.loses(table, columns) {
             let marked =
                 HashSet::from_iter(keys.iter().zip(&marks).filter_map(|(key, is)| key.as_ref().filter(|_| *is)));
-            let taken = select_present(&self.ctx, table, columns, &marked).await?;
+            // A subscription's new copy empties all tables, and may fill this one later.
+            let is_empty = self.ctx.snapshot.tables.get(&table).is_none_or(|stored| stored.rows() == 0);
+            let ctx = if is_empty { renew_context(&self.ctx)? } else { self.ctx.clone() };
+            let taken = select_present(&ctx, table, columns, &marked).await?;
             marks.iter_mut().zip(keys).for_each(|(is, key)| *is &= key.as_ref().is_none_or(|key| !taken.contains(key)));
         }
         Ok(marks)
@@ -114,6 +129,8 @@ struct Load<'a> {
     /// The table that stores them.
     table: &'a TableDef,
     columns: &'a [LoadedColumn<'a>],
+    /// The texts of the generated columns that say whose a row is.
+    generated: BTreeMap<ColumnId, ArrayRef>,
     count: usize,
 }
 
@@ -125,7 +142,10 @@ impl Load<'_> {
 
     /// The values of some columns, as values of those that they refer to. A column that is not loaded counts as NULL.
     fn read_values(&self, columns: &[ColumnId], parent: TableId, referenced: &[ColumnId]) -> Result<Vec<Option<Key>>> {
-        let find = |id: &ColumnId| self.locate_column(*id).map(|at| (&self.columns[at].values, self.columns[at].ty));
+        let find = |id: &ColumnId| match self.generated.get(id) {
+            Some(texts) => Some((texts, &SqlType::Text)),
+            None => self.locate_column(*id).map(|at| (&self.columns[at].values, self.columns[at].ty)),
+        };
         let types = list_types(&find_table(&self.ledger.ctx, parent)?.def, referenced);
         match columns.iter().map(find).collect::<Option<Vec<_>>>() {
             Some(columns) => run_blocking(true, || read_keys(&columns, &types)),
@@ -160,6 +180,10 @@ impl Load<'_> {
                     *is_orphan = if has_marked { *is_orphan || value.is_none() } else { *is_orphan && value.is_none() };
                 }
             }
+        }
+        if table.id == scope.root.id {
+            // The row is the same person's, even if the source has changed or anonymized the entity's key.
+            orphans.fill(true);
         }
         if let Some(key) = scope.find_identity(table).filter(|_| orphans.contains(&true)) {
             let values = select_marked(self.read_values(&key, table.id, &key)?, &orphans);

@@ -89,13 +89,7 @@ impl Versions {
 
     /// The rows of `SELECT items FROM t rest` as texts. There must be few.
     pub(crate) async fn read_texts(&self, items: &str, rest: &str) -> Result<Vec<Vec<Option<String>>>> {
-        let ((columns, mut rows), mut all) = (self.select(items, rest).await?, Vec::new());
-        while let Some(batch) = rows.try_next().await? {
-            let texts = batch.columns().iter().zip(columns.iter()).map(|(values, c)| format_values(values, &c.ty));
-            let mut texts = texts.collect::<Result<Vec<_>>>()?;
-            all.extend((0..batch.num_rows()).map(|row| texts.iter_mut().map(|texts| texts[row].take()).collect()));
-        }
-        Ok(all)
+        select_texts(&self.ctx, &self.write_query(items, rest)).await
     }
 
     pub(crate) fn write_query(&self, items: &str, rest: &str) -> String {
@@ -198,6 +192,16 @@ pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyT
 pub(crate) async fn find_texts(ctx: &QueryContext, table: TableId, column: &str, texts: &[String]) -> Result<Deletes> {
     let keys = Vec::from_iter(BTreeSet::from_iter(texts).into_iter().map(|text| vec![text.clone()]));
     find_matches(ctx, table, &[format!("t.{}", ident(column))], &hold_texts(keys.iter(), 1)?).await
+}
+
+pub(crate) async fn select_texts(ctx: &Arc<QueryContext>, sql: &str) -> Result<Vec<Vec<Option<String>>>> {
+    let ((columns, mut rows), mut all) = (start_query(ctx, sql).await?, Vec::new());
+    while let Some(batch) = rows.try_next().await? {
+        let texts = batch.columns().iter().zip(columns.iter()).map(|(values, c)| format_values(values, &c.ty));
+        let mut texts = texts.collect::<Result<Vec<_>>>()?;
+        all.extend((0..batch.num_rows()).map(|row| texts.iter_mut().map(|texts| texts[row].take()).collect()));
+    }
+    Ok(all)
 }
 
 async fn start_query(ctx: &Arc<QueryContext>, sql: &str) -> Result<(Arc<[Column]>, RowStream)> {

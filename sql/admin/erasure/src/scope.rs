@@ -229,15 +229,26 @@ impl Scope {
         places.collect::<Option<_>>().filter(|_| table == self.root.id)
     }
 
-    /// The primary key of a table whose erased rows may arrive again without their reference.
+    /// The primary key of a table whose erased rows may arrive again without their reference, or with another key of the entity.
     pub(crate) fn find_identity(&self, table: &TableDef) -> Option<Vec<ColumnId>> {
-        let own = self.key.iter().filter(|_| table.id == self.root.id);
         let links = self.links.iter().filter(|link| link.table == table.id && link.cleared.is_none());
-        let mut references = links.flat_map(|link| &link.columns).chain(own);
-        let may_lose = self.nulled.contains_key(&table.id)
+        let mut references = links.flat_map(|link| &link.columns);
+        let may_lose = table.id == self.root.id
+            || self.nulled.contains_key(&table.id)
             || references.any(|id| table.column_by_id(*id).is_some_and(|column| !column.not_null));
         let key = table.primary_key()?.key_columns()?;
         (may_lose && self.changes(table.id) && self.locate_key(table.id, &key).is_none()).then_some(key)
+    }
+
+    /// Whether a load may need the values of a column to tell whose a row is.
+    pub(crate) fn is_compared(&self, table: &TableDef, column: ColumnId) -> bool {
+        let is_linked = |link: &Link| {
+            link.table == table.id && link.columns.contains(&column)
+                || link.parent == table.id && link.parent_columns.contains(&column)
+        };
+        table.id == self.root.id && self.key.contains(&column)
+            || self.links.iter().any(is_linked)
+            || self.find_identity(table).is_some_and(|key| key.contains(&column))
     }
 
     /// The columns, other than the entity's key, by which something that comes later can be told to be erased.
