@@ -306,6 +306,13 @@ class Subscriptions(SubscriptionTest):
         self.db.run("ALTER SUBSCRIPTION s RESTART")
         self.assert_masked("SELECT fax FROM t")
 
+    def test_a_masked_column_that_swaps_names_with_an_earlier_one_needs_a_decision(self):
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, fax text, phone text); INSERT INTO t VALUES (1)")
+        self.db.run("ALTER TABLE t ALTER phone SET (pii = 'phone', class = 'confidential')")
+        self.restart_after("""ALTER TABLE t RENAME phone TO old; ALTER TABLE t RENAME fax TO phone;
+            ALTER TABLE t RENAME old TO fax; UPDATE t SET id = 1""")
+        self.wait_for_pause('^2BP01: protected column "phone" of table "t" may be "fax"')
+
     def test_a_protected_table_is_not_copied_bare_under_a_new_name(self):
         self.subscribe_to_masked_phones()
         self.restart_after("ALTER TABLE t RENAME TO u; UPDATE u SET id = id")

@@ -49,8 +49,10 @@ pub(crate) fn find_renames<'a>(
             // Another column may have got its values, and it a new meaning.
             Some(now) => {
                 let has_overtaken = |other: &&RemoteColumn| find_position(old, &other.name).is_none_or(|n| n > at);
-                let earlier = new.columns[..now].iter().filter(|_| !is_aligned);
-                earlier.filter(has_overtaken).filter(is_open).find(|other| other.ty == column.ty)
+                let was_overtaken = |other: &&RemoteColumn| find_position(old, &other.name).is_some_and(|n| n < at);
+                let earlier = new.columns[..now].iter().filter(has_overtaken);
+                let moved = earlier.chain(new.columns[now..].iter().filter(was_overtaken)).filter(|_| !is_aligned);
+                moved.filter(is_open).find(|other| other.ty == column.ty)
             }
         };
         if let Some(heir) = heir.filter(|_| is_protected(&column.name)) {
