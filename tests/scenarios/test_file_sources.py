@@ -471,6 +471,12 @@ class FileSources(ServerTest):
             self.select(file, "avro", "d date, t timestamp, l timestamptz", "time_zone = 'Asia/Shanghai'"),
             "1970-01-02|1970-01-02 04:00:00|1970-01-01 12:00:00+00",
         )
+        instants = pyarrow.array([evening], pyarrow.timestamp("ms", "UTC"))
+        file = parquet_file(d=instants, t=instants)
+        self.assertEqual(
+            self.select(file, "parquet", "d date, t timestamp", "time_zone = 'Asia/Shanghai'"),
+            "1970-01-02|1970-01-02 04:00:00",
+        )
 
     def test_a_slow_listing_does_not_delay_the_next(self):
         self.bucket.objects["in/slow/a.json"] = json_lines(1).encode()

@@ -36,7 +36,8 @@ impl Source {
     }
 }
 
-/// Avro's instants arrive as text in UTC. A date or timestamp would drop the offset, so they get the local time instead.
+/// The instants of Avro and Parquet arrive as text in UTC. A date or timestamp would drop the offset, so they get the local
+/// time instead.
 pub(super) fn localize_instants(chunk: &mut Chunk, columns: &[(String, SqlType)], style: &Style) {
     let localize = |text: &str| {
         let instant = text.ends_with("+00").then(|| parse_timestamptz(text, style).ok()).flatten();
