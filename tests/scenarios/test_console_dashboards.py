@@ -222,7 +222,7 @@ class Dashboards(ConsoleTest):
 
         page.goto(self.build_url("dashboards/public.Why%3F/edit"))
         page.get_by_role("button", name="Save").click()
-        page.get_by_label("p_region", exact=True).fill("华北")
+        page.get_by_label("p_region", exact=True).and_(page.locator("input")).fill("华北")
         page.keyboard.press("Enter")
         expect(find_panel(page, "My chart")).to_contain_text("200")
         expect(page.locator(".board-skipped")).to_have_text(["", "Not filtered by p_region"])
