@@ -10,6 +10,7 @@
 
 mod blocking_subquery;
 mod case_order;
+mod compared_keys;
 mod filter_pushdown;
 pub mod group_dependencies;
 pub(crate) mod in_list;
@@ -122,7 +123,9 @@ pub fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
                 Expr::GroupingSet(_) => Ok(Transformed::no(expr)),
                 _ => expr.transform_up(|e| call(e, schema)),
             };
-            crate::traverse::over_expressions(node, rewrite)?.transform_data(blocking_subquery::calls)
+            crate::traverse::over_expressions(node, rewrite)?
+                .transform_data(blocking_subquery::calls)?
+                .transform_data(compared_keys::project_keys)
         }
         LogicalPlan::Window(_) => {
             let node =
@@ -130,7 +133,7 @@ pub fn finished(plan: LogicalPlan) -> Result<LogicalPlan> {
             window_order::finished(blocking_subquery::calls(node.data)?.data).map(Transformed::yes)
         }
         LogicalPlan::Union(union) => Ok(crate::lower::long_unions::nest_union(union)),
-        LogicalPlan::Sort(_) => blocking_subquery::calls(node),
+        LogicalPlan::Sort(_) => blocking_subquery::calls(node)?.transform_data(compared_keys::project_keys),
         LogicalPlan::Filter(_) => node.map_expressions(hide_self_equalities),
         LogicalPlan::Limit(ref limit) if limit.fetch.is_none() => {
             Ok(move_offset_to_sort(limit, &limit.input)?.map_or(Transformed::no(node), Transformed::yes))
