@@ -28,6 +28,8 @@ GATHERINGS = forms.forms("""array_agg(id); string_agg(id::text, ','); jsonb_agg(
 # What lies between the sort and its reader, and what lies above the reader.
 BETWEEN = forms.forms("""SELECT * FROM (@) p WHERE id % «2¦3» <> 1; SELECT x, g, id FROM (@) p;
     SELECT * FROM (@) p «LIMIT 5¦OFFSET 2¦LIMIT 4 OFFSET 1»; WITH o AS «¦MATERIALIZED »(@) SELECT * FROM o;
+    SELECT unnest(ARRAY[id, -id - 1]) AS id, g, x FROM (@) p;
+    SELECT u AS id, g, x FROM (@) p, unnest(ARRAY[-id - 1, id]) u;
     WITH o AS (@) SELECT * FROM o WHERE (SELECT count(*) FROM o) > 1""")
 ABOVE = forms.forms("""@; SELECT * FROM (@) s ORDER BY c1 DESC;
     SELECT s.*, k.i FROM (@) s «¦LEFT »JOIN keyed k ON k.id = s.c1;
@@ -43,6 +45,7 @@ KEYED = forms.forms("""SELECT min(id), count(*) FROM T GROUP BY «K¦K, i¦ROLLU
     SELECT id FROM T ORDER BY K DIR FETCH FIRST 2 ROWS WITH TIES;
     SELECT id, «rank()¦dense_rank()¦count(*)¦sum(id)»
         OVER («PARTITION BY K¦ORDER BY K DIR¦PARTITION BY i ORDER BY K DIR») FROM T;
+    SELECT id, rank() OVER (ORDER BY K), rank() OVER («ORDER BY K, id¦PARTITION BY i ORDER BY K») FROM T;
     SELECT id, sum(id) OVER (ORDER BY K DIR GROUPS 1 PRECEDING«¦ EXCLUDE TIES¦ EXCLUDE GROUP») FROM T;
     SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY K ORDER BY id DIR) AS n FROM T) s WHERE n <= «1¦2»;
     SELECT a.id, b.id FROM T a «¦LEFT »JOIN T b ON a.K «=¦=¦<¦>=¦IS NOT DISTINCT FROM» b.K«¦ AND a.id <> b.id»;

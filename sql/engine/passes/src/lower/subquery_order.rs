@@ -4,6 +4,7 @@
 //!
 //! And a sort gets the columns that only the subqueries among its keys name.
 
+mod combined;
 mod windows;
 
 use std::sync::{Arc, LazyLock};
@@ -18,6 +19,7 @@ use datafusion::logical_expr::{
 };
 use sightline_functions::aggregate::collected::order_spec;
 
+use self::combined::is_join;
 use super::distinct_on::from_order;
 use crate::datatype::enums::bare;
 use crate::inspect::{has_subquery, named_by};
@@ -99,7 +101,7 @@ fn is_inherited(key: &SortExpr) -> bool {
 }
 
 fn order_aggregate(mut aggregate: Aggregate) -> Result<Transformed<LogicalPlan>> {
-    let Some((input, keys)) = carried(&aggregate.input)? else {
+    let Some((input, keys)) = find_order(&aggregate.input)? else {
         return Ok(Transformed::no(LogicalPlan::Aggregate(aggregate)));
     };
     aggregate.input = Arc::new(input);
@@ -124,7 +126,7 @@ fn order_aggregate(mut aggregate: Aggregate) -> Result<Transformed<LogicalPlan>>
 
 /// Of the rows that its own ORDER BY leaves equal, DISTINCT ON takes the subquery's first.
 fn order_distinct_on(mut on: DistinctOn) -> Result<Transformed<LogicalPlan>> {
-    let found = if on.sort_expr.iter().flatten().any(is_inherited) { None } else { carried(&on.input)? };
+    let found = if on.sort_expr.iter().flatten().any(is_inherited) { None } else { find_order(&on.input)? };
     let is_changed = found.is_some();
     if let Some((input, keys)) = found {
         let ascending = || on.on_expr.iter().map(|key| key.clone().sort(true, false)).collect();
@@ -134,16 +136,16 @@ fn order_distinct_on(mut on: DistinctOn) -> Result<Transformed<LogicalPlan>> {
     Ok(Transformed::new_transformed(LogicalPlan::Distinct(Distinct::On(on)), is_changed))
 }
 
-/// The input of a LIMIT with a sort of its own, if a window or another limit stands between it and the subquery's. DataFusion
-/// brings a limit and a sort together only through projections and filters.
+/// The input of a LIMIT with a sort of its own, if more than projections and filters stand between it and the subquery's.
+/// DataFusion brings a limit and a sort together only through those.
 fn restore_order(plan: &LogicalPlan) -> Result<Option<LogicalPlan>> {
     match plan {
-        LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Filter(_) => {
+        LogicalPlan::Projection(_) | LogicalPlan::SubqueryAlias(_) | LogicalPlan::Filter(_) if !is_join(plan) => {
             let Some(input) = restore_order(plan.inputs()[0])? else { return Ok(None) };
             plan.with_new_exprs(plan.expressions(), vec![input]).map(Some)
         }
-        _ if passes_order(plan) => carried(plan)?.map(|(input, keys)| sort_by_carried(input, &keys)).transpose(),
-        _ => Ok(None),
+        LogicalPlan::Sort(_) | LogicalPlan::Distinct(_) => Ok(None),
+        _ => find_order(plan)?.map(|(input, keys)| sort_by_carried(input, &keys)).transpose(),
     }
 }
 
@@ -168,16 +170,30 @@ fn list_exprs(keys: &[SortExpr]) -> impl Iterator<Item = Expr> {
     keys.iter().map(|key| key.expr.clone())
 }
 
-/// The plan with the keys of the sort below it as its last columns, if its rows come in that order.
+/// The plan with the keys of the sort below it as its last columns, if its rows are those of the sort, in that order.
 pub fn carried(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<SortExpr>)>> {
+    if is_sorted(plan) { carry_keys(plan, &mut 0) } else { Ok(None) }
+}
+
+/// As [`carried`], also for rows that are made of sorted ones.
+pub fn find_order(plan: &LogicalPlan) -> Result<Option<(LogicalPlan, Vec<SortExpr>)>> {
     if is_ordered(plan) { carry_keys(plan, &mut 0) } else { Ok(None) }
+}
+
+fn is_sorted(plan: &LogicalPlan) -> bool {
+    match plan {
+        LogicalPlan::Sort(_) => true,
+        LogicalPlan::Distinct(Distinct::On(on)) => on.sort_expr.is_some(),
+        other => passes_order(other) && is_sorted(other.inputs()[0]),
+    }
 }
 
 fn is_ordered(plan: &LogicalPlan) -> bool {
     match plan {
-        LogicalPlan::Sort(_) => true,
-        LogicalPlan::Distinct(Distinct::On(on)) => on.sort_expr.is_some(),
-        other => passes_order(other) && is_ordered(other.inputs()[0]),
+        LogicalPlan::Union(union) => union.inputs.iter().any(|branch| is_ordered(branch)),
+        LogicalPlan::Unnest(unnest) => is_ordered(&unnest.input),
+        _ if is_join(plan) || passes_order(plan) => is_ordered(plan.inputs()[0]),
+        _ => is_sorted(plan),
     }
 }
 
@@ -207,6 +223,9 @@ fn carry_keys(plan: &LogicalPlan, next: &mut usize) -> Result<Option<Carried>> {
             widened => carry_keys(&widened, next),
         },
         LogicalPlan::Distinct(Distinct::On(on)) => carry_from_distinct_on(on.clone(), next),
+        LogicalPlan::Union(union) => combined::carry_through_union(union, next).map(Some),
+        LogicalPlan::Unnest(unnest) => combined::carry_through_unnest(unnest, next),
+        _ if is_join(plan) => combined::carry_through_joins(plan, next),
         _ => match carry_keys(plan.inputs()[0], next)? {
             Some((input, keys)) => carry_through(plan, input, keys, next),
             None => Ok(None),
@@ -214,11 +233,15 @@ fn carry_keys(plan: &LogicalPlan, next: &mut usize) -> Result<Option<Carried>> {
     }
 }
 
+fn take_name(next: &mut usize) -> String {
+    *next += 1;
+    format!("{KEY}{}", *next - 1)
+}
+
 /// Gives each key that is not constant a column. Returns their definitions, and the same order by those columns.
 fn name_keys(keys: &[SortExpr], next: &mut usize) -> (Vec<Expr>, Vec<SortExpr>) {
     let name_key = |key: &SortExpr| {
-        let name = format!("{KEY}{next}");
-        *next += 1;
+        let name = take_name(next);
         (key.expr.clone().unalias().alias(&name), key.with_expr(Expr::Column(Column::from_name(name))))
     };
     keys.iter().filter(|key| key.expr.as_literal().is_none()).map(name_key).unzip()

@@ -6,11 +6,11 @@
 //! 2. A sort is pushed below an OFFSET without LIMIT, which then skips the wrong rows: `SELECT n FROM (SELECT n FROM t
 //!    ORDER BY n OFFSET 1) s ORDER BY n DESC`. A barrier above the OFFSET stops the sort.
 //! 3. A sort that becomes redundant once a lower sort is removed is dropped together with its LIMIT: `SELECT n FROM
-//!    (SELECT * FROM (SELECT n, -n AS m FROM t ORDER BY n OFFSET 1) s ORDER BY m) s ORDER BY n LIMIT 1`. The LIMIT gets
-//!    an operator of its own.
+//!    (SELECT * FROM (SELECT n, -n AS m FROM t ORDER BY n OFFSET 1) s ORDER BY m) s ORDER BY n LIMIT 1`. Or the LIMIT moves
+//!    below a window, which then sees too few rows. It gets an operator of its own, and returns to the sort in a later rule.
 //!
 //! Removal test: `tests/slt/select/optimizer.slt`, under "padded with NULLs" (1), "No sort moves below an OFFSET" (2)
-//! and "leaves its LIMIT" (3).
+//! and "leaves its LIMIT" (3), and `order_inherited.slt`, under "counts all rows" (3).
 //!
 //! Upstream: <https://github.com/apache/datafusion/pull/25408> proposes to stop the pushdown of (2), though for the
 //! sake of speed. For (1) and (3) no issue is known.
@@ -48,17 +48,20 @@ pub(super) fn place_sorts(
     done.data()
 }
 
-/// Adds a [`SortBarrierExec`] above each OFFSET without LIMIT and each NULL-padded input that has a constant. Adds a
-/// limit above each top-k sort that has another sort below it.
+/// Adds a [`SortBarrierExec`] above each OFFSET without LIMIT and each NULL-padded input that has a constant. Splits
+/// each top-k sort that has another sort below it into a sort and a limit.
 fn add_barriers(plan: Arc<dyn ExecutionPlan>) -> Result<Arc<dyn ExecutionPlan>> {
     let done = plan.transform_up(|node| {
         if node.downcast_ref::<GlobalLimitExec>().is_some_and(|limit| limit.fetch().is_none()) {
             return Ok(Transformed::yes(SortBarrierExec::above(node, BarrierKind::Offset)));
         }
-        if let Some(rows) = node.downcast_ref::<SortExec>().and_then(SortExec::fetch)
+        if let Some(sort) = node.downcast_ref::<SortExec>()
+            && let Some(rows) = sort.fetch()
             && node.children()[0].exists(|below| Ok(below.is::<SortExec>()))?
         {
-            return Ok(Transformed::yes(Arc::new(GlobalLimitExec::new(node, 0, Some(rows))) as _));
+            let whole = SortExec::new(sort.expr().clone(), sort.input().clone());
+            let whole = Arc::new(whole.with_preserve_partitioning(sort.preserve_partitioning()));
+            return Ok(Transformed::yes(Arc::new(GlobalLimitExec::new(whole, 0, Some(rows))) as _));
         }
         let mut sides = pads(&node).into_iter();
         node.map_children(|input| {

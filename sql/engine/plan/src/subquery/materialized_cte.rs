@@ -38,7 +38,7 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
 use sightline_passes::interrupt::Check;
-use sightline_passes::lower::subquery_order::{carried, sort_by_carried};
+use sightline_passes::lower::subquery_order::{find_order, sort_by_carried};
 use sightline_passes::optimize::cooperative::add_interrupt_points;
 use sightline_passes::walk::WalkNested;
 use tokio::sync::OnceCell;
@@ -57,7 +57,7 @@ pub(crate) fn opaque(plan: LogicalPlan) -> Result<LogicalPlan> {
         return Ok(plan);
     }
     // The rows are kept with the keys of their order, and each reader gets a sort, which stays only if the reader depends on it.
-    let (plan, keys) = carried(&plan)?.unwrap_or((plan, Vec::new()));
+    let (plan, keys) = find_order(&plan)?.unwrap_or((plan, Vec::new()));
     let plan = LogicalPlanBuilder::from(plan).alias(MARK)?.build()?;
     let schema = nullable(&plan, &plan);
     let scan = LogicalPlanBuilder::scan(MARK, Arc::new(Opaque { plan, schema }), None)?.build()?;

@@ -17,7 +17,7 @@ use datafusion::logical_expr::{
     WindowFunctionDefinition, lit,
 };
 
-use super::{FRAME_MARK, SENSITIVE, carried, is_inherited};
+use super::{FRAME_MARK, KEY, SENSITIVE, find_order, is_inherited};
 
 /// Window functions that are the same for all peers.
 const RANKS: [&str; 4] = ["cume_dist", "dense_rank", "percent_rank", "rank"];
@@ -29,7 +29,11 @@ const END: usize = 3;
 const EXCLUDE: usize = 5;
 
 pub(super) fn order_window(window: Window) -> Result<Transformed<LogicalPlan>> {
-    let Some((input, keys)) = carried(&window.input)? else { return Ok(Transformed::no(LogicalPlan::Window(window))) };
+    // The plan of a view may have this pass's own numbering already.
+    let is_numbering = matches!(window.window_expr.first(), Some(Expr::Alias(call)) if call.name.starts_with(KEY));
+    let Some((input, keys)) = (if is_numbering { None } else { find_order(&window.input)? }) else {
+        return Ok(Transformed::no(LogicalPlan::Window(window)));
+    };
     let own = window.schema.columns().split_off(window.schema.fields().len() - window.window_expr.len());
     let (mut ordered, mut others) = (Vec::new(), Vec::new());
     for (expr, column) in window.window_expr.iter().zip(&own) {
