@@ -19,18 +19,18 @@ use datafusion::logical_expr::{
 use sightline_context::feature_function::FeatureFunction;
 use sightline_context::registry::Registry;
 use sightline_functions::error::to_datafusion;
-use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker, cast_to};
+use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker};
 use sightline_types::civil::DAY_US;
 use sightline_types::error::Result;
 use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 
-use super::{Events, copy_field, read_column, read_setting};
+use super::{Events, copy_field, lower_name, read_setting};
 use crate::aggregate::{CONDITIONS_MAX, STEP_TIMES, build_masks, build_steps_error};
 use crate::build_value_error;
 use crate::clock::Clock;
 
-/// `(event, steps)`: a bit for each step that the event is.
+/// `(event, steps, whether to lower the steps)`: a bit for each step that the event is.
 const STEP_MASK: &str = "funnel step mask";
 const COLUMNS: [&str; 5] = ["step", "entities", "of_previous", "of_first", "median_time"];
 
@@ -41,7 +41,7 @@ pub(super) fn register(registry: &mut Registry) {
         "How many entities reach each step, and how long they take. See [Behaviour](behaviour.md#funnels).",
         "SELECT * FROM funnel((VALUES (1, 1, 'view'), (1, 5, 'buy'), (2, 3, 'view')), column1, column2, column3, ARRAY['view', 'buy'])",
     );
-    let signature = Signature::any(2, Volatility::Immutable);
+    let signature = Signature::any(3, Volatility::Immutable);
     registry.add(FeatureFunction::scalar(ScalarUDF::new_from_impl(StepMask { signature })));
 }
 
@@ -50,7 +50,9 @@ fn plan(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
     let steps = read_setting(call, "steps", &SqlType::Array(Box::new(SqlType::Text)))?;
     // Checks that it reads no column.
     call.setting("within", &SqlType::Text)?;
-    let mut columns = vec![("event", cast_to(read_column(call, "event", &events.plan)?, &SqlType::Text))];
+    let (event, ignores_case) = events.read_event(call)?;
+    let mut columns = vec![("event", event)];
+    let event = if ignores_case { "lower(event)" } else { "event" };
     let by = call.column("by", &events.plan)?;
     let by_name = by.as_ref().map(|by| match by {
         Expr::Column(column) if !COLUMNS.contains(&column.name.as_str()) => column.name.clone(),
@@ -66,7 +68,8 @@ fn plan(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
         events.into_input(columns)?,
         &format!(
             r#"SELECT {first_breakdown} "{STEP_TIMES}"("$within", cardinality("$steps"::text[]), "time", mask) AS times
-               FROM (SELECT {breakdown} entity, "time", "{STEP_MASK}"(event, "$steps"::text[]) AS mask FROM input) events
+               FROM (SELECT {breakdown} entity, "time", "{STEP_MASK}"({event}, "$steps"::text[], {ignores_case}) AS mask
+                     FROM input) events
                GROUP BY entity"#
         ),
     )?;
@@ -115,12 +118,13 @@ impl ScalarUDFImpl for StepMask {
     }
 
     fn invoke_with_args(&self, args: ScalarFunctionArgs) -> datafusion::common::Result<ColumnarValue> {
-        let ColumnarValue::Scalar(steps) = &args.args[1] else {
+        let [_, ColumnarValue::Scalar(steps), ColumnarValue::Scalar(ignores_case)] = &args.args[..] else {
             return Err(to_datafusion(build_value_error("steps must be a constant")));
         };
         let events = cast(&args.args[0].to_array(args.number_rows)?, &DataType::Utf8View)?;
         let mut conditions: Vec<ArrayRef> = Vec::new();
         for step in read_steps(steps).map_err(to_datafusion)?.iter().flatten() {
+            let step = if *ignores_case == ScalarValue::from(true) { lower_name(step) } else { step.to_string() };
             conditions.push(Arc::new(eq(&events, &StringViewArray::new_scalar(step))?));
         }
         let masks = build_masks(&conditions, events.len()).into_iter().map(i64::from);

@@ -15,6 +15,7 @@ use sightline_context::registry::Registry;
 use sightline_passes::walk::copy_expr;
 use sightline_plan::relation_function::{Input, RelationCall, cast_to};
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::{ExtensionType, fold_case};
 use sightline_types::sql_type::SqlType;
 
 use crate::clock::Clock;
@@ -68,6 +69,13 @@ impl Events {
         }
     }
 
+    /// The argument `event` as text, and whether its case is to be ignored.
+    fn read_event(&self, call: &mut RelationCall<'_>) -> Result<(Expr, bool)> {
+        let event = read_column(call, "event", &self.plan)?;
+        let ignores_case = call.type_of(&event, &self.plan)?.extension() == Some(ExtensionType::Citext);
+        Ok((cast_to(event, &SqlType::Text), ignores_case))
+    }
+
     /// The argument `value`, which must be a number.
     fn read_value(&self, call: &mut RelationCall<'_>) -> Result<Option<Expr>> {
         let Some(value) = call.column("value", &self.plan)? else { return Ok(None) };
@@ -94,6 +102,13 @@ impl Events {
 /// An argument that every call has.
 fn read_column(call: &mut RelationCall<'_>, name: &str, plan: &LogicalPlan) -> Result<Expr> {
     call.column(name, plan)?.ok_or_else(|| Error::internal(format!("required argument {name} is missing")))
+}
+
+/// The name of an event as `lower` returns it.
+fn lower_name(name: &str) -> String {
+    let mut folded = Vec::new();
+    fold_case(name.as_bytes(), &mut folded);
+    String::from_utf8_lossy(&folded).into_owned()
 }
 
 /// An optional setting; NULL without it.

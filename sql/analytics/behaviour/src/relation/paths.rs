@@ -13,11 +13,11 @@ use arrow::datatypes::{DataType, Field, Int32Type, Int64Type, Schema};
 use datafusion::common::ScalarValue;
 use datafusion::logical_expr::{LogicalPlan, lit};
 use sightline_context::registry::Registry;
-use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker, cast_to};
+use sightline_plan::relation_function::{Feed, Input, Processor, RelationCall, RelationFunction, Run, Worker};
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
 
-use super::{Events, read_column};
+use super::{Events, lower_name};
 use crate::build_value_error;
 
 const DEPTH_MAX: i32 = 100;
@@ -37,17 +37,21 @@ pub(super) fn register(registry: &mut Registry) {
 
 fn plan(call: &mut RelationCall<'_>) -> Result<LogicalPlan> {
     let events = Events::read(call)?;
-    let event = cast_to(read_column(call, "event", &events.plan)?, &SqlType::Text);
+    let (event, ignores_case) = events.read_event(call)?;
     let (start, finish) = (call.setting("start", &SqlType::Text)?, call.setting("finish", &SqlType::Text)?);
     if start.is_some() && finish.is_some() {
         return Err(build_value_error("paths takes start or finish, not both"));
     }
-    let tracing = Tracing { is_backward: finish.is_some() };
+    let tracing = Tracing { is_backward: finish.is_some(), ignores_case };
     let mut settings = vec![call.setting("depth", &SqlType::Integer)?.unwrap_or_else(|| lit(5))];
     settings.extend(start.or(finish));
     let top = call.setting("top", &SqlType::Integer)?.unwrap_or_else(|| lit(10));
     let feed = Feed::Groups { keys: 1, order: 2, parallel: true };
-    let links = call.process(events.into_input(vec![("event", event)])?, Vec::new(), settings, feed, tracing)?;
+    let mut input = events.into_input(vec![("event", event)])?;
+    if ignores_case {
+        input = Input::all(call.expand(input, r#"SELECT entity, "time", lower(event) AS event FROM input"#)?);
+    }
+    let links = call.process(input, Vec::new(), settings, feed, tracing)?;
     let counts = "SELECT step, source, target, count(*) AS entities FROM input GROUP BY step, source, target";
     let counts = call.expand(Input::all(links), counts)?;
     let feed = Feed::Groups { keys: 0, order: 0, parallel: false };
@@ -73,6 +77,8 @@ fn list_link_fields() -> Vec<Field> {
 struct Tracing {
     /// Paths end at the anchor, rather than start there.
     is_backward: bool,
+    /// The events arrive in lower case.
+    ignores_case: bool,
 }
 
 impl Processor for Tracing {
@@ -83,7 +89,7 @@ impl Processor for Tracing {
     fn start(&self, run: &mut Run) -> Result<Box<dyn Worker>> {
         let anchor = match run.settings.get(1).map(|anchor| anchor.try_as_str().flatten()) {
             Some(None) => return Err(build_value_error("start and finish must not be NULL")),
-            anchor => anchor.flatten().map(str::to_string),
+            anchor => anchor.flatten().map(if self.ignores_case { lower_name } else { str::to_string }),
         };
         let depth = read_count(&run.settings[0], "depth", DEPTH_MAX)?;
         Ok(Box::new(Tracer { is_backward: self.is_backward, anchor, depth }))
