@@ -1,6 +1,7 @@
 //! Renders notifications with minijinja. A missing field is an error, values are escaped according to the FORMAT, and a
 //! template's steps and bytes are limited.
 
+mod arithmetic;
 pub(crate) mod kind;
 mod names;
 mod nulls;
@@ -175,7 +176,8 @@ fn create_environment() -> Environment<'static> {
 }
 
 fn run_template(environment: Environment<'_>, source: &str, format: &str, fields: Value) -> Result<String> {
-    let source = nulls::guard_comparisons(source);
+    let source = arithmetic::guard_arithmetic(source);
+    let source = nulls::guard_comparisons(&source);
     // Rebound, so that it need not outlive the source.
     let mut environment = environment;
     let format = format.to_string();

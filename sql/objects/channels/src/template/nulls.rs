@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 
 use minijinja::machinery::{Span, Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
-use minijinja::value::{Kwargs, Object, ObjectRepr, Rest, Serde};
+use minijinja::value::{Kwargs, Object, ObjectRepr, Rest, Serde, ValueOrKwargs};
 use minijinja::{Environment, State, Value, filters};
 use serde_json::Value as Json;
 
@@ -79,6 +79,11 @@ pub(super) fn add_null_rules(environment: &mut Environment<'_>) {
             filters::default(state, if is_null(value) { &Value::UNDEFINED } else { value }, arguments)
         });
     }
+    environment.add_filter("format", |state: &mut State, pattern: &Value, arguments: Rest<ValueOrKwargs>| {
+        // `%s` takes NULL as any other value; a pattern for a number does not.
+        let null = arguments.iter().map(|argument| argument.clone().into_value()).find(is_null);
+        filters::format(state, pattern, arguments).or_else(|error| null.ok_or(error))
+    });
     environment.add_filter("abs", |value: Value| if is_null(&value) { Ok(value) } else { filters::abs(value) });
     environment.add_filter("round", |value: Value, digits: Option<i32>, method: Option<&str>, named: Kwargs| {
         if is_null(&value) { Ok(value) } else { filters::round(value, digits, method, named) }
