@@ -278,6 +278,18 @@ class Errors(CopyTest):
             self.db.run(create("'SELECT 1'"))
             self.check_hidden([f"SELECT {view}", "SELECT return_message FROM sys.job_runs"])
 
+    def test_they_outlive_the_names_in_their_statement(self):
+        self.db.run("""ALTER TABLE people RENAME TO renamed;
+            CREATE VIEW replaced AS SELECT email FROM renamed; CREATE VIEW dropped AS SELECT email FROM renamed""")
+        names = ["renamed", "replaced", "dropped"]
+        for name in names:
+            self.db.run(f"CREATE SCHEDULE of_{name} MANUAL DO 'SELECT email::int FROM {name}'")
+            self.db.run(f"GRANT ALL ON SCHEDULE of_{name} TO ann")
+            self.execute(f"SCHEDULE of_{name}")
+        self.db.run("""CREATE OR REPLACE VIEW replaced AS SELECT word AS email FROM open; DROP VIEW dropped;
+            ALTER TABLE renamed RENAME TO people""")
+        self.check_hidden([f"SELECT last_error FROM sys.schedules WHERE name = 'of_{name}'" for name in names])
+
     def test_a_cursor(self):
         api = HttpMock(lambda _: (200, json.dumps([{"id": 1, "email": EMAIL}])))
         self.addCleanup(api.close)

@@ -76,10 +76,12 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
         (&before.snapshot.catalog, &after.snapshot.catalog, record_changed_senders(before, after));
     let was_refreshed = |def: &ObjectDef| after.snapshot.records.of(RecordKind::State, def.id).next().is_some();
     let has_history = |def: &ObjectDef| def.kind.is_relation() || def.kind == ObjectKind::Alert;
+    let has_new_meanings = !old.objects.is_empty() && has_redefined_names(old, new);
     for def in old.objects.values() {
         let Some(now) = new.object(def.id) else { continue };
         let mut lost = Edges::new();
-        if now.clauses != def.clauses && (was_refreshed(def) || after.snapshot.jobs.contains_key(&def.id.0)) {
+        let has_run = || was_refreshed(def) || after.snapshot.jobs.contains_key(&def.id.0);
+        if (has_new_meanings || now.clauses != def.clauses) && has_run() {
             let unquoted = &list_quoted_tables(before, def) - &list_quoted_tables(after, now);
             lost.extend(unquoted.into_iter().map(|table| (table.0, 0, Effect::Rows)));
         }
@@ -93,7 +95,9 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
         if lost.is_empty() {
             continue;
         }
-        let known = load_edges(after, def)?;
+        let mut known = load_edges(after, def)?;
+        // A table that is swapped for a new one each hour must not let the record grow.
+        known.retain(|(table, _, effect)| *effect != Effect::Rows || new.table(TableId(*table)).is_some());
         if !lost.is_subset(&known) {
             ops.push(Op::PutRecord(
                 after.snapshot.records.change(make_key(def), Some(encode_value(&(&lost | &known)))),
@@ -101,6 +105,13 @@ pub fn record_former_lineage(before: &QueryContext, after: &QueryContext) -> Res
         }
     }
     Ok(ops)
+}
+
+/// Whether a name in a statement's text may lead to other tables than before.
+fn has_redefined_names(old: &TenantCatalog, new: &TenantCatalog) -> bool {
+    old.tables.keys().any(|name| !new.tables.contains_key(name))
+        || old.views.iter().any(|(name, view)| new.views.get(name) != Some(view))
+        || old.definitions.list().any(|definition| new.definitions.get_by_id(definition.id) != Some(definition))
 }
 
 /// Whether an object's query may read something else than before.

@@ -191,10 +191,13 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
     Ok(answer)
 }
 
-/// Whether a statement can change what a segment or materialized view is computed from, or where dead letters come from.
+/// Whether a statement can change what a segment or materialized view is computed from, where dead letters come from, or which
+/// tables the names in a job's statement lead to.
 fn may_replace_query(body: &Body) -> bool {
     match body {
         Body::CreateView(view) => view.or_replace,
+        Body::Rename(rename) => matches!(rename.kind, Kind::Table | Kind::View),
+        Body::Drop(drop) => drop.kind == Kind::View,
         Body::Object(object) => match &object.verb {
             Verb::Create(create) => create.or_replace,
             verb => matches!(verb, Verb::Alter { .. } | Verb::Drop { .. }),
