@@ -23,7 +23,8 @@ pub(super) fn guard_arithmetic(source: &str) -> Cow<'_, str> {
         // `is` binds to the last operand, and `~` more tightly than a sum.
         let is_joined = [first - 1, reader.next].into_iter().any(|at| matches!(reader.get(at), Some(Token::Tilde)));
         let is_tested = matches!(reader.get(reader.next), Some(Token::Ident("is")));
-        if reader.operators > 0 && !reader.names.is_empty() && !is_tested && !(has_sum && is_joined) {
+        let is_split = is_tested || has_sum && is_joined;
+        if reader.operators > 0 && !reader.names.is_empty() && !is_split {
             insertions.push((tokens[first].1.start_offset as usize, reader.write_guard()));
             insertions.push((tokens[reader.next - 1].1.end_offset as usize, "))".to_string()));
         }
