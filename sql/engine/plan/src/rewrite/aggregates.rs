@@ -9,7 +9,7 @@ use datafusion::sql::sqlparser::ast::{
 };
 use sightline_functions::aggregate::collected::order_spec;
 use sightline_functions::aggregate::string_agg::DISTINCT;
-use sightline_syntax::inspect::call;
+use sightline_syntax::inspect::{call, quoted_call};
 use sightline_types::error::{Error, Result, SqlState};
 
 /// Aggregates that need WITHIN GROUP, and how many direct arguments they have.
@@ -146,8 +146,8 @@ fn collect(f: &mut Function, name: &str, prefix: String, order: Vec<OrderByExpr>
 pub(super) fn distinct(f: &Function) -> Option<Expr> {
     let json = match f.name.to_string().to_lowercase().as_str() {
         "array_agg" => None,
-        "json_agg" => Some("json_build_array_variadic"),
-        "jsonb_agg" => Some("jsonb_build_array_variadic"),
+        "json_agg" => Some("json_agg distinct"),
+        "jsonb_agg" => Some("jsonb_agg distinct"),
         _ => return None,
     };
     let mut gathered = f.clone();
@@ -174,7 +174,7 @@ pub(super) fn distinct(f: &Function) -> Option<Expr> {
     let truth = |b: bool| Expr::value(Value::Boolean(b));
     let sorted = call("array_sorted", vec![Expr::Function(gathered), truth(descending), truth(nulls_first)]);
     Some(match json {
-        Some(make) => call(make, vec![sorted]),
+        Some(make) => quoted_call(make, vec![sorted]),
         None => sorted,
     })
 }

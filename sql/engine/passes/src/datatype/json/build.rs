@@ -61,6 +61,8 @@ enum How {
     /// The same of one argument that is an array of them.
     ArrayOf,
     ObjectOf,
+    /// An array of the values that an aggregate with DISTINCT has gathered. Unlike VARIADIC, it keeps arrays among them whole.
+    Gathered,
     /// A piece of an aggregate.
     Item,
     Member,
@@ -93,6 +95,8 @@ const ALL: &[Make] = &[
     make("jsonb_build_array_variadic", How::ArrayOf, true),
     make("json_build_object_variadic", How::ObjectOf, false),
     make("jsonb_build_object_variadic", How::ObjectOf, true),
+    make("json_agg distinct", How::Gathered, false),
+    make("jsonb_agg distinct", How::Gathered, true),
     make(ITEM, How::Item, false),
     make(MEMBER, How::Member, false),
     make(MEMBER_B, How::Member, true),
@@ -128,6 +132,10 @@ impl Hash for Maker {
     }
 }
 
+fn is_nested(ty: &DataType) -> bool {
+    matches!(ty, DataType::List(item) if matches!(item.data_type(), DataType::List(_)))
+}
+
 fn refused(code: SqlState, message: impl Into<String>) -> datafusion::error::DataFusionError {
     to_datafusion(Error::new(code, message))
 }
@@ -143,7 +151,7 @@ impl Maker {
                 [_] => return Err(refused(SqlState::DATATYPE_MISMATCH, "VARIADIC argument must be an array")),
                 _ => false,
             },
-            How::Value | How::Item | How::Pieces(_, _) => given.len() == 1,
+            How::Value | How::Gathered | How::Item | How::Pieces(_, _) => given.len() == 1,
             How::Member => given.len() == 2,
             How::Lines => {
                 let first = |t: &DataType| match self.make.name {
@@ -176,7 +184,10 @@ impl Maker {
 
     /// Whether a NULL among the arguments makes the answer NULL.
     fn is_strict(&self) -> bool {
-        matches!(self.make.how, How::Value | How::Lines | How::ArrayOf | How::ObjectOf | How::Pieces(_, _))
+        matches!(
+            self.make.how,
+            How::Value | How::Lines | How::ArrayOf | How::ObjectOf | How::Gathered | How::Pieces(_, _)
+        )
     }
 
     fn rows(&self, args: &[Cells], arrays: &[ArrayRef], rows: usize) -> Result<ArrayRef> {
@@ -229,7 +240,8 @@ impl Maker {
                 out.push(b']');
             }
             How::Object => self.object(args.len(), |n| (&args[n], row), out)?,
-            How::ArrayOf => self.items(&args[0], row, out),
+            How::Gathered if is_nested(arrays[0].data_type()) => args[0].write_json(row, &self.style, out),
+            How::ArrayOf | How::Gathered => self.items(&args[0], row, out),
             How::ObjectOf => {
                 let (items, range) = args[0].flat_items(row);
                 self.object(range.len(), |n| (items, range.start + n), out)?;
