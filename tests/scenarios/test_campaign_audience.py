@@ -71,6 +71,21 @@ class Templates(CampaignTest):
         self.expect("SELECT sent, skipped FROM sys.campaign_steps", "12|0")
         self.assertEqual(self.receiver.list_sent(), [(key, "a") for key in range(1, 13)])
 
+    def test_a_mistake_is_noticed_when_recipients_come_one_by_one(self):
+        self.create_shop(4)
+        self.db.run("CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY '{{ entity.name + 1 }}'")
+        self.db.run(f"CREATE CAMPAIGN c ON SEGMENT picked ENTER DO ({SEND})")
+        for key in (1, 2):
+            self.db.run(f"INSERT INTO picked (id) VALUES ({key})")
+            self.finish(key)
+        self.db.run("INSERT INTO picked (id) VALUES (3)")
+        wait_for(lambda: "cannot write any of 3 messages" in self.db.run(STATUS))
+        self.db.run("CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY '{{ 12 // (entity.id - 4) }}'")
+        self.finish(3)
+        self.db.run("INSERT INTO picked (id) VALUES (4)")
+        self.finish(4)
+        self.assertEqual(self.list_actions(), ["1|a|template", "2|a|template", "3|a|sent", "4|a|template"])
+
 
 class Receivers(CampaignTest):
     def create_mail(self, **options):
@@ -179,6 +194,21 @@ class Receivers(CampaignTest):
         self.receiver.answer = lambda _: (403, "revoked")
         self.db.run("INSERT INTO picked (id) SELECT generate_series(2, 60)")
         self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|35|24")
+
+    def test_an_outage_of_the_receiver_uses_up_nobody(self):
+        self.create_shop(60)
+        self.receiver.answer = lambda _: (503, "down")
+        self.start(SEND, "WITH (retry_backoff = '2 s', dead_letter_after = 3)")
+        self.expect(STATUS, 'failing|channel "hook" refuses the messages: HTTP 503: down')
+        self.assertLess(len(self.receiver.messages), 60)
+        self.receiver.answer = lambda _: None
+        self.expect("SELECT state, sent, dead_letters FROM sys.campaigns", "active|60|0")
+
+    def test_a_gateway_that_only_times_out_is_held(self):
+        self.create_shop(60)
+        self.receiver.answer = lambda _: (504, "")
+        self.start(SEND)
+        self.expect("SELECT state, active, dead_letters FROM sys.campaigns", "failing|36|24")
 
     def test_a_step_that_is_only_rejected_is_held(self):
         self.create_shop(60)

@@ -15,7 +15,7 @@ use sightline_types::ids::ObjectId;
 use crate::queue::{Message, list_messages};
 use crate::state::{HOLD, Records, State};
 
-/// A step that has never sent anything is held after so many rejections, even if they do not say whose fault they are.
+/// A channel is held after so many rejections in a row, even if they do not say whose fault they are.
 const REJECTIONS_MAX: u32 = 20;
 /// A refusal that may concern one recipient is blamed on the channel once so many messages in a row have had it.
 const REFUSED_MESSAGES_MAX: u32 = 3;
@@ -74,10 +74,11 @@ impl Hold {
         } else if failure.blame == Blame::ChannelOrMessage || is_unreachable {
             self.refused_messages = self.refused_messages.saturating_add((attempts == 0).into());
             self.refused_messages >= REFUSED_MESSAGES_MAX
-        } else if failure.permanent && (!has_sent || failure.status == Some(FORBIDDEN)) {
+        } else if !failure.permanent || !has_sent || failure.status == Some(FORBIDDEN) {
             self.rejections = self.rejections.saturating_add(1);
             self.rejections >= REJECTIONS_MAX
         } else {
+            // The step works, so this is more likely a run of bad addresses, which a hold would never get past.
             false
         }
     }

@@ -176,6 +176,9 @@ pub(crate) struct Counts {
     pub(crate) reentries: Counters,
     /// Actions by step and state, and cursors.
     pub(crate) steps: Counters,
+    /// By step, the messages that its template has failed for since it last wrote one.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) template_failures: BTreeMap<String, usize>,
 }
 
 impl Counts {

@@ -292,7 +292,13 @@ async fn advance_batch(session: &mut Session, campaign: &Campaign) -> Result<boo
     }
     let is_busy =
         selection.rows.iter().zip(&batch.enrolments).filter(|((_, old), new)| old != *new).count() >= BUSY_ROWS;
-    batch.actions.iter().for_each(|action| counts.steps.add(&action.step, action.state, 1));
+    for action in &batch.actions {
+        counts.steps.add(&action.step, action.state, 1);
+        if action.skip_reason == Some(TEMPLATE) {
+            *counts.template_failures.entry(action.step.clone()).or_default() += 1;
+        }
+    }
+    counts.template_failures.retain(|step, _| batch.messages.iter().all(|message| message.step != *step));
     ops.extend(selection.table.delete(&ctx, places)?.into_iter().chain(selection.table.append(rows)?));
     ops.extend(actions.append(batch.actions.into_iter().map(|action| action.encode()).collect())?);
     ops.extend(batch.messages.iter().enumerate().map(|(position, message)| {

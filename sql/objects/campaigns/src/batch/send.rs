@@ -30,7 +30,7 @@ use crate::window::{Opening, Window};
 
 /// Bounds the rendered text that is held before it counts against the queue.
 const RENDERED_AT_ONCE: usize = 16;
-/// If a template fails for so many recipients of a batch and works for none, the fault is not in their data.
+/// If a template fails for so many recipients in a row and works for none of a batch, the fault is not in their data.
 const TEMPLATE_FAILURES_MAX: usize = 10;
 /// The same for a step that has never sent anything.
 const FIRST_FAILURES_MAX: usize = 3;
@@ -247,9 +247,10 @@ impl Batch<'_> {
         }
         let most =
             if self.state.counts.steps.sum(step, &[SENT]) > 0 { TEMPLATE_FAILURES_MAX } else { FIRST_FAILURES_MAX };
+        let count = failures.len() + self.state.counts.template_failures.get(step).copied().unwrap_or_default();
         match failures.first() {
-            Some((_, error)) if !has_rendered && failures.len() >= most => {
-                let message = format!("step \"{step}\" cannot write any of {} messages: {error}", failures.len());
+            Some((_, error)) if !has_rendered && count >= most => {
+                let message = format!("step \"{step}\" cannot write any of {count} messages: {error}");
                 Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
             }
             _ => Ok(()),
