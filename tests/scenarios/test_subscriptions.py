@@ -313,6 +313,15 @@ class Subscriptions(SubscriptionTest):
             ALTER TABLE t RENAME old TO fax; UPDATE t SET id = 1""")
         self.wait_for_pause('^2BP01: protected column "phone" of table "t" may be "fax"')
 
+    def test_a_masked_column_that_takes_the_name_of_a_dropped_one_needs_a_decision(self):
+        self.subscribe("CREATE TABLE t (id int PRIMARY KEY, note text, phone text); INSERT INTO t VALUES (1)")
+        self.db.run("ALTER TABLE t ALTER phone SET (pii = 'phone', class = 'confidential')")
+        self.restart_after("ALTER TABLE t DROP note; ALTER TABLE t RENAME phone TO note; UPDATE t SET note = '138'")
+        self.wait_for_pause('^2BP01: protected column "phone" of table "t" may be "note"')
+        self.db.run("ALTER TABLE t ALTER note SET (pii = 'phone', class = 'confidential')")
+        self.db.run("ALTER SUBSCRIPTION s RESTART")
+        self.wait_for_result("TABLE t", "1|138")
+
     def test_a_protected_table_is_not_copied_bare_under_a_new_name(self):
         self.subscribe_to_masked_phones()
         self.restart_after("ALTER TABLE t RENAME TO u; UPDATE u SET id = id")

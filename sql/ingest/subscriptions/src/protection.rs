@@ -45,7 +45,12 @@ pub(crate) fn find_renames<'a>(
                 renames.push((column.name.as_str(), new.columns[at].name.as_str()));
                 continue;
             }
-            None => new.columns.iter().find(is_added),
+            // A neighbour may have been dropped instead, and have left its name to this column.
+            None => new.columns.iter().find(is_added).or_else(|| {
+                let is_earlier = |other: &&RemoteColumn| find_position(old, &other.name).is_some_and(|n| n < at);
+                let neighbours = [new.columns.iter().rfind(is_earlier), new.columns.iter().find(|c| !is_earlier(c))];
+                neighbours.into_iter().flatten().filter(is_open).find(|other| other.ty == column.ty)
+            }),
             // Another column may have got its values, and it a new meaning.
             Some(now) => {
                 let has_overtaken = |other: &&RemoteColumn| find_position(old, &other.name).is_none_or(|n| n > at);
