@@ -178,6 +178,25 @@ class Restores(OwnServerTest):
             CREATE PIPELINE p ON CHANGE INTO customers AS TABLE staging""")
         wait_for(lambda: db.run("TABLE customers ORDER BY id") == "42\n44\n45")
 
+    def test_a_table_that_is_renamed_after_a_recovery_is_found_in_the_old_backup(self):
+        server = self.start_server()
+        admin = self.connect(server)
+        admin.run("CREATE DATABASE shop")
+        with contextlib.closing(server.connect("shop")) as db:
+            db.run("""CREATE TABLE customers (id int PRIMARY KEY); INSERT INTO customers VALUES (41), (42);
+                CREATE TABLE visits (customer_id int REFERENCES customers); INSERT INTO visits VALUES (41), (42)""")
+        for sql in ("BACKUP TENANT shop TO 'b'", "RESTORE TENANT shop FROM 'b' INTO spare"):
+            admin.run(sql)
+        admin.run("ALTER TENANT shop SWAP WITH spare")
+        db = self.connect(server, "shop")
+        db.run("ALTER TABLE customers RENAME TO people; ALTER TABLE people RENAME id TO number")
+        db.run("ALTER TABLE visits RENAME customer_id TO person")
+        db.run("ERASE people KEY (41)")
+        wait_done(db)
+
+        admin.run("RESTORE TENANT shop FROM 'b' INTO again")
+        self.assertEqual(self.connect(server, "again").run("TABLE customers UNION ALL TABLE visits"), "42\n42")
+
     def test_an_older_backup_is_erased_on_another_server(self):
         server = self.start_server()
         self.connect(server).run("CREATE DATABASE shop")
