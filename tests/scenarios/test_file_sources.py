@@ -471,6 +471,11 @@ class FileSources(ServerTest):
             self.select(file, "avro", "d date, t timestamp, l timestamptz", "time_zone = 'Asia/Shanghai'"),
             "1970-01-02|1970-01-02 04:00:00|1970-01-01 12:00:00+00",
         )
+        line, columns = json.dumps(dict.fromkeys("dtz", evening)), "d date, t timestamp, z timestamptz"
+        self.assertEqual(
+            self.select(line, "json (epoch_unit = 'ms')", columns, "time_zone = 'Asia/Shanghai'"),
+            "1970-01-02|1970-01-02 04:00:00|1970-01-01 20:00:00+00",
+        )
         instants = pyarrow.array([evening], pyarrow.timestamp("ms", "UTC"))
         file = parquet_file(d=instants, t=instants)
         self.assertEqual(

@@ -73,7 +73,9 @@ impl Connection {
 
     pub(crate) async fn read(&mut self, wait: Duration) -> Result<Batch> {
         let mut batch = self.reader.read(wait).await.map_err(|error| redact(&self.spec, error))?;
-        if matches!(self.spec.format.as_deref(), Some("avro" | "parquet")) && self.style.zone != Zone::UTC {
+        let has_instants = matches!(self.spec.format.as_deref(), Some("avro" | "parquet"))
+            || self.spec.format_options.get("epoch_unit").is_some();
+        if has_instants && self.style.zone != Zone::UTC {
             run_blocking(true, || localize_instants(&mut batch.chunk, &self.columns, &self.style));
         }
         let rotated = self.list_rotated(&batch.rotated_secrets);

@@ -36,8 +36,8 @@ impl Source {
     }
 }
 
-/// The instants of Avro and Parquet arrive as text in UTC. A date or timestamp would drop the offset, so they get the local
-/// time instead.
+/// The instants of Avro, Parquet and `epoch_unit` arrive as text in UTC. A date or timestamp would drop the offset, so they
+/// get the local time instead.
 pub(super) fn localize_instants(chunk: &mut Chunk, columns: &[(String, SqlType)], style: &Style) {
     let localize = |text: &str| {
         let instant = text.ends_with("+00").then(|| parse_timestamptz(text, style).ok()).flatten();
