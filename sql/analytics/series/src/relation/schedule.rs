@@ -7,6 +7,8 @@ use sightline_types::zone::Zone;
 const LENGTH_MIN: i64 = DAY_US / 24 / 60;
 /// The share of the open steps that may lack a value, such as holidays.
 const MISSING_MAX: f64 = 0.2;
+/// A step is open only by exception if another has so many times as many values.
+const EXCEPTION_RATIO: usize = 8;
 
 pub(super) struct Schedule {
     zone: Option<Zone>,
@@ -45,9 +47,51 @@ impl Schedule {
         })
     }
 
-    fn count_steps(&self, time: i64) -> usize {
+    /// As [`infer`](Self::infer), but steps that are open only by exception, such as one Saturday in a year, are closed.
+    pub(super) fn infer_usual(times: &[i64], length: i64, zone: Option<Zone>) -> Option<Schedule> {
+        let origin = *times.first().filter(|_| length >= LENGTH_MIN)?;
+        let origin = zone.map_or(Some(origin), |zone| zone.to_local(origin))?;
+        let day = (DAY_US / length) as usize;
+        let without_exceptions = [7 * day, day].into_iter().find_map(|cycle| {
+            let (grid, mut counts) = (Schedule { zone, origin, length, cycle, open: Vec::new() }, vec![0; cycle]);
+            times.iter().for_each(|time| counts[grid.find_phase(*time)] += 1);
+            let most = counts.iter().copied().max()?;
+            // A step that was open in both of the last two cycles may stay so.
+            let (last, mut recent) = (grid.count_steps(*times.last()?), vec![0; cycle]);
+            let latest = times.iter().rev().take_while(|time| grid.count_steps(**time) + 2 * cycle > last);
+            latest.for_each(|time| recent[grid.find_phase(*time)] += 1);
+            let is_usual = |time: &i64| {
+                let phase = grid.find_phase(*time);
+                EXCEPTION_RATIO * counts[phase] > most || recent[phase] >= 2
+            };
+            let usual = Vec::from_iter(times.iter().copied().filter(is_usual));
+            (usual.len() < times.len()).then(|| Schedule::infer(&usual, length, zone))?
+        });
+        without_exceptions.or_else(|| Schedule::infer(times, length, zone))
+    }
+
+    /// Negative before the origin.
+    fn measure_steps(&self, time: i64) -> i64 {
         let local = self.zone.and_then(|zone| zone.to_local(time)).unwrap_or(time);
-        usize::try_from(local.saturating_sub(self.origin).saturating_add(self.length / 2) / self.length).unwrap_or(0)
+        local.saturating_sub(self.origin).saturating_add(self.length / 2).div_euclid(self.length)
+    }
+
+    fn count_steps(&self, time: i64) -> usize {
+        usize::try_from(self.measure_steps(time)).unwrap_or(0)
+    }
+
+    fn find_phase(&self, time: i64) -> usize {
+        self.measure_steps(time).rem_euclid(self.cycle as i64) as usize
+    }
+
+    pub(super) fn is_open(&self, time: i64) -> bool {
+        self.open.binary_search(&self.find_phase(time)).is_ok()
+    }
+
+    /// Whether a period is a day, whole cycles or a year, so that it means the same with and without the schedule.
+    pub(super) fn converts(&self, period: usize) -> bool {
+        let day = (DAY_US / self.length) as usize;
+        period.is_multiple_of(self.cycle) || [day, 365 * day].contains(&period)
     }
 
     /// The number of open steps before a time.

@@ -36,7 +36,7 @@ pub(super) struct Series {
     pub clock: Clock,
     step: Option<Step>,
     /// If there is one, the grid has only its open steps.
-    schedule: Option<Schedule>,
+    pub schedule: Option<Schedule>,
 }
 
 impl Series {
@@ -65,7 +65,10 @@ impl Series {
             times.push(time);
             values.push(value);
         }
+        Ok(Series::new(times, values, clock))
+    }
 
+    fn new(times: Vec<i64>, values: Vec<Option<f64>>, clock: Clock) -> Series {
         let mut step = Step::infer(&times, clock);
         let known = values.iter().enumerate().filter_map(|(row, value)| Some((row, value.filter(|v| v.is_finite())?)));
         let (known_rows, known_values): (Vec<usize>, Vec<f64>) = known.unzip();
@@ -88,7 +91,25 @@ impl Series {
             }
             points.push((position, value));
         }
-        Ok(Series { times, values, known_rows, points, clock, step, schedule })
+        Series { times, values, known_rows, points, clock, step, schedule }
+    }
+
+    /// The series without its values at the steps of a week or a day that seldom have one which `counts`. None if it has no such
+    /// values.
+    pub(super) fn close_steps(&self, counts: fn(f64) -> bool) -> Option<Series> {
+        let (step, known) = (self.step?, self.known_rows.iter().zip(&self.points));
+        let times = Vec::from_iter(known.filter(|(_, point)| counts(point.1)).map(|(row, _)| self.times[*row]));
+        let schedule = Schedule::infer_usual(&times, step.find_part_of_day()?, step.choose_zone(self.clock))?;
+        if self.known_rows.iter().all(|row| schedule.is_open(self.times[*row])) {
+            return None;
+        }
+        let values = self.times.iter().zip(&self.values).map(|(time, value)| value.filter(|_| schedule.is_open(*time)));
+        Some(Series::new(self.times.clone(), values.collect(), self.clock)).filter(|open| open.schedule.is_some())
+    }
+
+    /// How many of the points lie up to a row.
+    pub(super) fn count_points_to(&self, row: usize) -> usize {
+        self.known_rows.partition_point(|known| *known <= row)
     }
 
     /// The time so many steps after the last point, which must exist. None if it is out of range.
