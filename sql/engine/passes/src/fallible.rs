@@ -47,7 +47,7 @@ pub fn may_fail(expr: &Expr, schema: &DFSchema) -> bool {
 
 /// Whether the operation itself fails for ordinary values: it divides by a variable, or converts text.
 pub fn is_partial(expr: &Expr) -> bool {
-    let is_variable = |divisor: &Expr| divisor.any_column_refs();
+    let is_variable = |divisor: &Expr| divisor.any_column_refs() || divisor.contains_outer();
     match expr {
         Expr::BinaryExpr(binary) => {
             matches!(binary.op, Operator::Divide | Operator::Modulo) && is_variable(&binary.right)

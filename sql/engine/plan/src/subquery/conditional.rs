@@ -1,7 +1,8 @@
 //! Tells which subqueries must wait for a condition, since they may fail where it does not hold.
 
-use datafusion::common::Result;
-use datafusion::logical_expr::{Expr, FetchType, LogicalPlan};
+use datafusion::common::{DFSchema, Result};
+use datafusion::logical_expr::{Expr, ExprSchemable, FetchType, LogicalPlan};
+use sightline_passes::fallible::is_partial;
 use sightline_passes::inspect::aggregates;
 use sightline_passes::walk::Walk;
 
@@ -29,8 +30,26 @@ pub(super) fn list_branches(expr: &mut Expr) -> Vec<&mut Expr> {
 /// Whether a scalar subquery may return several rows, or divides or converts text. Overflow is too rare to give up
 /// the plan cache for, which keeps no plan with a subquery that runs by itself.
 pub(super) fn may_fail(plan: &LogicalPlan) -> Result<bool> {
-    let is_partial = |expr: &Expr| expr.exists(|part| Ok(sightline_passes::fallible::is_partial(part))).unwrap_or(true);
-    Ok(!has_one_row(plan)? || plan.exists(|node| Ok(node.expressions().iter().any(is_partial)))?)
+    Ok(!has_one_row(plan)? || has_operation(plan, is_partial)?)
+}
+
+/// Whether a subquery divides by a value of the outer row, or converts its text. A join would do so for every row.
+pub(super) fn may_fail_for_row(plan: &LogicalPlan) -> Result<bool> {
+    has_operation(plan, |part| match part {
+        Expr::Cast(cast) => !cast.field.data_type().is_string() && is_outer_text(&cast.expr),
+        Expr::BinaryExpr(binary) => is_partial(part) && binary.right.contains_outer(),
+        Expr::ScalarFunction(call) => is_partial(part) && call.args.last().is_some_and(Expr::contains_outer),
+        _ => false,
+    })
+}
+
+fn is_outer_text(expr: &Expr) -> bool {
+    expr.contains_outer() && expr.get_type(&DFSchema::empty()).is_ok_and(|ty| ty.is_string())
+}
+
+fn has_operation(plan: &LogicalPlan, test: fn(&Expr) -> bool) -> Result<bool> {
+    let has_one = |expr: &Expr| expr.exists(|part| Ok(test(part))).unwrap_or(true);
+    plan.exists(|node| Ok(node.expressions().iter().any(has_one)))
 }
 
 fn has_one_row(plan: &LogicalPlan) -> Result<bool> {

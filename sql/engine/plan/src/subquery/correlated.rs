@@ -45,7 +45,7 @@ use sightline_passes::walk::{Walk, WalkNested};
 use sightline_types::error::{Error, SqlState};
 use tokio::sync::OnceCell;
 
-use super::conditional::{is_conditional, list_branches, may_fail};
+use super::conditional::{is_conditional, list_branches, may_fail, may_fail_for_row};
 use super::in_subquery::Membership;
 use crate::effects::{expr_acts, plan_acts};
 
@@ -223,7 +223,7 @@ fn any(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema, filters: bool) ->
     }
 }
 
-/// Replaces the subqueries in the branches of CASE and `coalesce` that may fail. DataFusion would run them before any row.
+/// Replaces the subqueries behind a condition that may fail. DataFusion would run them before any row, or for all rows.
 fn defer_failing(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Result<Expr> {
     if !has_subquery(&expr)? {
         return Ok(expr);
@@ -234,6 +234,17 @@ fn defer_failing(ctx: &Arc<QueryContext>, expr: Expr, schema: &DFSchema) -> Resu
         }
         other => Ok(Transformed::no(other)),
     };
+    let defer_correlated = |part: Expr| match part {
+        Expr::ScalarSubquery(subquery) if may_fail_for_row(&subquery.subquery)? => {
+            Dependent::value_of(ctx, subquery, schema).map(Transformed::yes)
+        }
+        Expr::Exists(exists) if may_fail_for_row(&exists.subquery.subquery)? => {
+            Dependent::exists(ctx, exists, schema).map(Transformed::yes)
+        }
+        other => Ok(Transformed::no(other)),
+    };
+    let has_condition = expr.exists(|part| Ok(part.short_circuits()))?;
+    let expr = if has_condition { expr.transform_up(defer_correlated)?.data } else { expr };
     let deferred = expr.transform_down(|mut part| {
         for branch in list_branches(&mut part) {
             *branch = std::mem::take(branch).transform_up(defer)?.data;
