@@ -108,6 +108,23 @@ class Results(OwnServerTest):
         wait_done(db)
         self.assertEqual(find_in_folder(server.data), [])
 
+    def test_the_errors_of_alerts(self):
+        server = self.start_server()
+        db = self.connect(server)
+        db.run(f"""CREATE TABLE customers (id bigint PRIMARY KEY, street text);
+            INSERT INTO customers VALUES (42, '{ERASED}'), (43, '{KEPT}'); CREATE CHANNEL c TYPE log""")
+        for key in (42, 43):
+            db.run(f"CREATE ALERT a{key} MANUAL NOTIFY c AS SELECT street::int FROM customers WHERE id = {key}")
+            db.run(f"SELECT wait_run(run_alert('a{key}'))")
+        wait_for(lambda: db.run("SELECT count(delivered_at) FROM sys.notifications") == "2")
+        self.assertIn("sys.alert_history|current|", db.run("EXPORT customers KEY (42)"))
+        db.run("ERASE customers KEY (42)")
+        for view in ("alert_history", "notifications"):
+            rows = db.run(f"TABLE sys.{view}")
+            self.assertEqual((ERASED in rows, KEPT in rows), (False, True))
+        wait_done(db)
+        self.assertEqual(find_in_folder(server.data), [])
+
     def test_tasks_responses_and_errors(self):
         server = self.start_server()
         db, client = self.connect(server), Client(server, "sightline")

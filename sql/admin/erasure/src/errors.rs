@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use futures::TryStreamExt;
-use sightline_context::catalog::history::{LOADS, NOTIFICATIONS};
+use sightline_context::catalog::history::{ALERTS, History, LOADS, NOTIFICATIONS};
 use sightline_context::query::QueryContext;
 use sightline_storage::table::Deletes;
 use sightline_types::error::Result;
@@ -18,7 +18,16 @@ use crate::key::{Key, format_values};
 use crate::mentions::Mentions;
 use crate::query::{Versions, find_table, find_texts};
 use crate::records::find_errors;
+use crate::rows::add_rows;
 use crate::scope::{Columns, name_columns};
+
+/// Where histories keep errors. That of an alert's query is also a value of the instance that reports it.
+const ERROR_PLACES: [(History, &str); 4] = [
+    (LOADS, "t.error"),
+    (NOTIFICATIONS, "t.error"),
+    (NOTIFICATIONS, "(jsonb_path_query_first(t.instances, '$[*].values.error') #>> '{}')"),
+    (ALERTS, "(t.\"values\" ->> 'error')"),
+];
 
 /// The values in a message: those in double quotes, and those of `Key (a, b)=(1, 2)` and `row contains (1, 2)`.
 pub(crate) fn list_quotations(message: &str) -> Vec<&str> {
@@ -32,13 +41,13 @@ pub(crate) fn list_quotations(message: &str) -> Vec<&str> {
     values
 }
 
-/// The distinct errors of each history that has some.
-async fn list_stored_errors(ctx: &QueryContext) -> Result<Vec<(TableId, Vec<String>)>> {
+/// The distinct errors of each place, with its table and expression.
+async fn list_stored_errors(ctx: &QueryContext) -> Result<Vec<(TableId, &'static str, Vec<String>)>> {
     let mut errors = Vec::new();
-    for history in [LOADS, NOTIFICATIONS] {
+    for (history, error) in ERROR_PLACES {
         let Some(table) = ctx.snapshot.catalog.hidden_table(history.name) else { continue };
-        let rows = Versions::new(ctx, table.id, None)?.read_texts("DISTINCT t.error", "").await?;
-        errors.push((table.id, rows.into_iter().flatten().flatten().collect()));
+        let rows = Versions::new(ctx, table.id, None)?.read_texts(&format!("DISTINCT {error}"), "").await?;
+        errors.push((table.id, error, rows.into_iter().flatten().flatten().collect()));
     }
     Ok(errors)
 }
@@ -56,7 +65,7 @@ pub(crate) async fn find_quoted_values(
         false
     };
     find_errors(&ctx.snapshot, &mut collect)?;
-    for message in list_stored_errors(ctx).await?.into_iter().flat_map(|(_, messages)| messages) {
+    for message in list_stored_errors(ctx).await?.into_iter().flat_map(|(.., messages)| messages) {
         collect(&message);
     }
     let mut found = HashSet::from_iter(keys.iter().filter_map(|key| wanted.take(&key.join(", "))));
@@ -85,9 +94,9 @@ pub(crate) async fn find_quoted_values(
 /// The rows of histories whose error is personal.
 pub(crate) async fn find_stored_errors(ctx: &QueryContext, mentions: &Mentions) -> Result<BTreeMap<TableId, Deletes>> {
     let mut found = BTreeMap::new();
-    for (table, mut messages) in if mentions.is_quoted() { list_stored_errors(ctx).await? } else { Vec::new() } {
+    for (table, error, mut messages) in if mentions.is_quoted() { list_stored_errors(ctx).await? } else { Vec::new() } {
         messages.retain(|message| mentions.is_in_error(message));
-        found.insert(table, find_texts(ctx, table, "error", &messages).await?);
+        add_rows(found.entry(table).or_default(), &find_texts(ctx, table, error, &messages).await?);
     }
     Ok(found)
 }

@@ -188,10 +188,10 @@ pub(crate) async fn provide_keys(ctx: &QueryContext, keys: &[Key], types: &[KeyT
     collect_values(&ctx, &format!("SELECT {} FROM {} AS k", number_items(&items), ident(&name))).await
 }
 
-/// The stored versions of a table's rows that have one of these texts in a column.
-pub(crate) async fn find_texts(ctx: &QueryContext, table: TableId, column: &str, texts: &[String]) -> Result<Deletes> {
+/// The stored versions of a table's rows in which an expression over `t` is one of these texts.
+pub(crate) async fn find_texts(ctx: &QueryContext, table: TableId, item: &str, texts: &[String]) -> Result<Deletes> {
     let keys = Vec::from_iter(BTreeSet::from_iter(texts).into_iter().map(|text| vec![text.clone()]));
-    find_matches(ctx, table, &[format!("t.{}", ident(column))], &hold_texts(keys.iter(), 1)?).await
+    find_matches(ctx, table, &[item.to_owned()], &hold_texts(keys.iter(), 1)?).await
 }
 
 pub(crate) async fn select_texts(ctx: &Arc<QueryContext>, sql: &str) -> Result<Vec<Vec<Option<String>>>> {

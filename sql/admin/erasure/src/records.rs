@@ -158,9 +158,12 @@ pub(crate) fn find_errors(snapshot: &TenantSnapshot, is_personal: &mut dyn FnMut
 
 /// Offers `take` each text whose name ends in `error`. Returns whether it took any.
 fn take_errors(state: &mut Json, take: &mut dyn FnMut(&mut String) -> bool) -> bool {
-    let Json::Object(fields) = state else { return false };
-    fields.iter_mut().fold(false, |has_taken, (name, value)| match value {
-        Json::String(text) if name.ends_with("error") => take(text) | has_taken,
-        other => take_errors(other, take) | has_taken,
-    })
+    match state {
+        Json::Array(items) => items.iter_mut().fold(false, |has_taken, item| take_errors(item, take) | has_taken),
+        Json::Object(fields) => fields.iter_mut().fold(false, |has_taken, (name, value)| match value {
+            Json::String(text) if name.ends_with("error") => take(text) | has_taken,
+            other => take_errors(other, take) | has_taken,
+        }),
+        _ => false,
+    }
 }

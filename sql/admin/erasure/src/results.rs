@@ -98,8 +98,8 @@ pub(crate) async fn list_affected_runs(ctx: &Arc<QueryContext>, scope: &Scope) -
 
 /// The rows that describe these files, and those with their bytes.
 pub(crate) async fn find_files(ctx: &QueryContext, ids: &[String]) -> Result<[(TableId, Deletes); 2]> {
-    let runs = find_texts(ctx, RUNS_TABLE, "run_id", ids).await?;
-    Ok([(RUNS_TABLE, runs), (FILES_TABLE, find_texts(ctx, FILES_TABLE, "run_id", ids).await?)])
+    let runs = find_texts(ctx, RUNS_TABLE, "t.run_id", ids).await?;
+    Ok([(RUNS_TABLE, runs), (FILES_TABLE, find_texts(ctx, FILES_TABLE, "t.run_id", ids).await?)])
 }
 
 /// The responses that mention an entity, and the operations that store what replaces them.
