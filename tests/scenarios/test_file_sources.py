@@ -460,7 +460,7 @@ class FileSources(ServerTest):
         self.assertEqual(self.db.run("TABLE s"), "2026-01-05 10:00:00+00")
         self.db.run("ALTER SOURCE s SET (time_zone = 'America/New_York')")
         self.assertEqual(self.db.run("TABLE s"), "2026-01-05 15:00:00+00")
-        for wrong in ("Mars", "+08:00"):
+        for wrong in ("Mars", "+08:00", "UTC+8"):
             self.assertRegex(self.db.error(f"ALTER SOURCE s SET (time_zone = '{wrong}')"), "^22023")
 
         instant, local = ({"type": "long", "logicalType": f"{kind}timestamp-millis"} for kind in ("", "local-"))

@@ -23,9 +23,8 @@ impl Source {
     pub(crate) fn build_style(&self, ctx: &QueryContext) -> Result<Style> {
         let zone = match self.options.get(OPTION.name) {
             None => Some(ctx.settings.style().zone),
-            // SET TIME ZONE would take +08:00 as west of Greenwich.
-            Some(Setting::Text(name)) if name.starts_with(['+', '-']) && name.contains(':') => None,
-            Some(Setting::Text(name)) => Zone::of_setting(name),
+            // POSIX's notation takes +08:00 and UTC+8 as west of Greenwich.
+            Some(Setting::Text(name)) => Zone::of_setting(name).filter(|zone| !matches!(zone, Zone::Posix(_))),
             Some(Setting::Secret(_)) => None,
         };
         let zone = zone.ok_or_else(|| {
