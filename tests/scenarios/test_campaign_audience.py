@@ -48,6 +48,19 @@ class Templates(CampaignTest):
         body = '{"name": {{ entity.name }}, "low": {{ entity.spent < 5 }}}'
         self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN FORMAT json BODY $${body}$$")
         self.assertEqual(json.loads(self.db.rows("EXECUTE CAMPAIGN c DRY RUN")[-1][-1]), {"name": None, "low": False})
+        bodies = {
+            "json": ("{{ ['Dear ' ~ entity.name ~ '!', entity.name | upper, '$' ~ entity.spent * 2] }}", '["Dear !","","$"]'),
+            "html": ("{{ (entity.name ~ 'a&b') | upper }}", "A&amp;B"),
+        }
+        for form, (body, text) in bodies.items():
+            self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN FORMAT {form} BODY $${body}$$")
+            self.assertEqual(self.db.rows("EXECUTE CAMPAIGN c DRY RUN")[-1][-1].replace(", ", ","), text)
+
+    def test_a_default_does_not_hide_a_misspelt_column(self):
+        self.create_shop(1)
+        self.db.run("CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN BODY '{{ entity.nmae | default(1) }}'")
+        self.db.run(f"CREATE CAMPAIGN c FOR SEGMENT everybody MANUAL DO ({SEND})")
+        self.assertIn('the template of step "a" uses entity.nmae, which does not exist', self.db.notices[0])
 
     def test_a_mistake_holds_the_campaign_until_it_is_corrected(self):
         self.create_shop(12)

@@ -8,7 +8,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::dependencies::relations_of;
 use sightline_context::object::options::{invalid, unknown};
 use sightline_context::object::{Object, as_owner, endpoint};
-use sightline_context::query::QueryContext;
+use sightline_context::query::{QueryContext, run_blocking};
 use sightline_session::session::Session;
 use sightline_session::statement::names;
 use sightline_session::statement::plpgsql::inside;
@@ -20,6 +20,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::TableObject;
 
+use crate::batch::send::check_template;
 use crate::campaign::{Campaign, Segment, list_contact_kinds, parse_length, parse_rate};
 use crate::flow::Flow;
 use crate::scope::{Output, ROW_ID, replace_calls, write_condition, write_expression, write_query};
@@ -210,7 +211,21 @@ pub(crate) fn check_effects(session: &mut Session, campaign: &Campaign) -> Resul
             _ => {}
         }
     }
+    warn_of_unknown_names(session, campaign)?;
     warn_without_link(session, campaign)
+}
+
+/// Not an error, since a template may serve several entities and test for a column with `default` or `is defined`.
+fn warn_of_unknown_names(session: &mut Session, campaign: &Campaign) -> Result<()> {
+    let ctx = session.context()?;
+    for node in Flow::new(campaign.clauses.steps.as_deref().unwrap_or_default()).nodes {
+        let StepAction::Send { template, .. } = &node.step.action else { continue };
+        let template = Object::by_oid(&ctx.snapshot.catalog, template.oid)?.clauses;
+        if let Err(error) = run_blocking(true, || check_template(campaign, &node.step.name, &template)) {
+            session.notice(Notice::warning(SqlState::new("01000"), error.message().to_string()));
+        }
+    }
+    Ok(())
 }
 
 /// Warns if the recipients of mails would have no way to unsubscribe.

@@ -5,6 +5,7 @@ mod arithmetic;
 pub(crate) mod kind;
 mod names;
 mod nulls;
+mod texts;
 
 use std::collections::HashSet;
 use std::io::Write;
@@ -172,12 +173,14 @@ fn create_environment() -> Environment<'static> {
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_fuel(Some(FUEL));
     nulls::add_null_rules(&mut environment);
+    texts::add_text_rules(&mut environment);
     environment
 }
 
 fn run_template(environment: Environment<'_>, source: &str, format: &str, fields: Value) -> Result<String> {
     let source = arithmetic::guard_arithmetic(source);
     let source = nulls::guard_comparisons(&source);
+    let source = texts::guard_texts(&source);
     // Rebound, so that it need not outlive the source.
     let mut environment = environment;
     let format = format.to_string();

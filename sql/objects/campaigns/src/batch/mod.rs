@@ -20,7 +20,7 @@
 
 mod effects;
 mod outcomes;
-mod send;
+pub(crate) mod send;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;

@@ -230,7 +230,7 @@ impl Batch<'_> {
                     _ if cap.is_some_and(|cap| *recent >= cap) => Action::skipped("cap"),
                     Err(error) => {
                         if failures.iter().all(|(locale, _)| *locale != &recipient.locale) {
-                            run_blocking(true, || check_names(self.campaign, step, &templates[&recipient.locale]))?;
+                            run_blocking(true, || check_template(self.campaign, step, &templates[&recipient.locale]))?;
                         }
                         failures.push((&recipient.locale, error.message().to_string()));
                         Action { error: Some(error.message().to_string()), ..Action::skipped(TEMPLATE) }
@@ -328,7 +328,7 @@ fn write_entity(campaign: &Campaign, sources: &str) -> String {
 }
 
 /// Fails if a template names something that does not exist. Skipping its messages would use up the audience.
-fn check_names(campaign: &Campaign, step: &str, template: &Clauses) -> Result<()> {
+pub(crate) fn check_template(campaign: &Campaign, step: &str, template: &Clauses) -> Result<()> {
     let columns = campaign.entity.table.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>();
     let traits = campaign.segment.list_traits().collect::<Vec<_>>();
     let texts = [&template.subject, &template.body].into_iter().flatten();

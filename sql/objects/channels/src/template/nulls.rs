@@ -48,7 +48,7 @@ pub(super) fn blank_nulls(fields: &Json) -> Value {
     }))
 }
 
-fn is_null(value: &Value) -> bool {
+pub(super) fn is_null(value: &Value) -> bool {
     value.is_none() || value.is_safe() && value.as_str() == Some("")
 }
 
