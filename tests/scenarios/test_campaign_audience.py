@@ -49,7 +49,10 @@ class Templates(CampaignTest):
         self.db.run(f"CREATE OR REPLACE TEMPLATE hello FOR CAMPAIGN FORMAT json BODY $${body}$$")
         self.assertEqual(json.loads(self.db.rows("EXECUTE CAMPAIGN c DRY RUN")[-1][-1]), {"name": None, "low": False})
         bodies = {
-            "json": ("{{ ['Dear ' ~ entity.name ~ '!', entity.name | upper, '$' ~ entity.spent * 2] }}", '["Dear !","","$"]'),
+            "json": (
+                "{{ ['Dear ' ~ entity.name ~ '!', entity.name | upper, '$' ~ entity.spent * 2] }}",
+                '["Dear !","","$"]',
+            ),
             "html": ("{{ (entity.name ~ 'a&b') | upper }}", "A&amp;B"),
         }
         for form, (body, text) in bodies.items():
