@@ -117,11 +117,13 @@ fn options(dir: &Path) -> Options {
     Options { unsafe_no_sync: true, memory_limit: 512 << 20, ..Options::new(dir) }
 }
 
-/// A copy of a directory that is in use: tried again if RocksDB deleted a file of its own meanwhile.
+/// A copy of a directory that is in use: tried again if RocksDB deleted a file of its own meanwhile, or switched to a new
+/// manifest, which the listing may have missed.
 fn copied(from: &Path) -> TempDir {
+    let read_current = || std::fs::read(from.join("hot/CURRENT")).ok();
     for _ in 0..20 {
-        let dir = directory();
-        if copy(from, dir.path()).is_ok() {
+        let (dir, current) = (directory(), read_current());
+        if copy(from, dir.path()).is_ok() && read_current() == current {
             return dir;
         }
     }
