@@ -1,10 +1,11 @@
 //! Every change of durable state, as one enum. A command is deterministic: no clock, no randomness, positions resolved
 //! against a snapshot at `base` before it is proposed.
+use sightline_types::extension::ExtensionType;
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL,
-    PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL,
+    ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL, Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -46,7 +47,7 @@ pub struct Command {
     /// The snapshot that the operations were resolved against.
     pub base: Index,
     /// If set, the catalog must still have this version, else the outcome is `Stale`: for commands that carry ids or
-    /// definitions worked out from a snapshot, like a transaction with DDL in it.
+    /// definitions that were checked against a snapshot, like a transaction with DDL in it.
     pub catalog_version: Option<u64>,
     pub ops: Vec<Op>,
     /// If set, the command commits in this tenure or not at all. It is not stored.
@@ -152,6 +153,12 @@ pub enum Op {
     LoadTenant(Bytes),
     /// Makes the history of all tables begin with this entry.
     ResetHistory,
+    /// The next new definitions of the command take these [reserved](crate::engine::Engine::reserve_oids) OIDs. `Stale` if one
+    /// is in use.
+    UseOids {
+        first: u32,
+        count: u32,
+    },
     /// Rows for the hot tier, in `TableDef::arrow_schema` of `version`. `TableId(0)` is the table that an earlier
     /// operation of the same command made.
     Append {
@@ -218,19 +225,23 @@ pub enum Op {
 }
 
 impl Op {
-    fn stores_extension_type(&self) -> bool {
+    fn stores_extension_type(&self, matches: fn(ExtensionType) -> bool) -> bool {
         use crate::catalog::{IndexKey, TypeBody};
         match self {
             Op::CreateTable(table) | Op::PutTable(table) => {
                 let mut keys = table.indexes.iter().flat_map(|index| &index.columns).map(|column| &column.key);
-                table.columns.iter().any(|column| column.ty.contains_extension())
-                    || keys.any(|key| matches!(key, IndexKey::Expression { ty, .. } if ty.contains_extension()))
+                table.columns.iter().any(|column| column.ty.contains_extension_where(matches))
+                    || keys.any(
+                        |key| matches!(key, IndexKey::Expression { ty, .. } if ty.contains_extension_where(matches)),
+                    )
             }
-            Op::CreateView(view) | Op::PutView(view) => view.columns.iter().any(|(_, ty)| ty.contains_extension()),
+            Op::CreateView(view) | Op::PutView(view) => {
+                view.columns.iter().any(|(_, ty)| ty.contains_extension_where(matches))
+            }
             Op::CreateType(def) | Op::PutType(def) => match &def.body {
                 TypeBody::Enum(_) => false,
-                TypeBody::Domain(domain) => domain.base.contains_extension(),
-                TypeBody::Composite(fields) => fields.iter().any(|(_, ty)| ty.contains_extension()),
+                TypeBody::Domain(domain) => domain.base.contains_extension_where(matches),
+                TypeBody::Composite(fields) => fields.iter().any(|(_, ty)| ty.contains_extension_where(matches)),
             },
             _ => false,
         }
@@ -242,6 +253,7 @@ impl Op {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
             Op::CreateTable(table) | Op::PutTable(table) if hashes_extension_type(table) => SAFEGUARDS_LEVEL,
+            _ if self.stores_extension_type(|ty| ty == ExtensionType::Tid) => SAFEGUARDS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }
@@ -252,13 +264,14 @@ impl Op {
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_SOURCES_TABLE => SOURCES_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Task => SOURCES_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_CONSOLE_TABLE => CONSOLE_LEVEL,
-            _ if self.stores_extension_type() => ANALYSIS_LEVEL,
+            _ if self.stores_extension_type(|_| true) => ANALYSIS_LEVEL,
             Op::PutDefinition(definition) => definition.level(),
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_ANALYSIS_TABLE => ANALYSIS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Backup => API_LEVEL,
             Op::CreateTable(table) if table.is_internal() && table.id >= FIRST_API_TABLE => API_LEVEL,
             // An image may hold anything that this binary can store.
             Op::LoadTenant(_) => LEVEL,
+            Op::UseOids { .. } => CONCURRENT_DDL_LEVEL,
             Op::DropDefinition(_) => DEFINITIONS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Notification => DEFINITIONS_LEVEL,
             Op::Audit(_) | Op::TrimAuditOutbox(_) => DEFINITIONS_LEVEL,

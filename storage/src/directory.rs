@@ -53,7 +53,9 @@ pub(crate) const FORMAT_ERASURE: u32 = 10;
 pub(crate) const FORMAT_GATEWAYS: u32 = 11;
 /// The format with suppressed addresses and revocable links.
 pub(crate) const FORMAT_SAFEGUARDS: u32 = 12;
-const FORMAT_VERSION: u32 = FORMAT_SAFEGUARDS;
+/// The format with reserved OIDs in the log.
+pub(crate) const FORMAT_CONCURRENT_DDL: u32 = 13;
+const FORMAT_VERSION: u32 = FORMAT_CONCURRENT_DDL;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 20] = [

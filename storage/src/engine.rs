@@ -3,6 +3,7 @@
 mod arrived;
 mod cluster;
 mod history;
+mod oids;
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -124,6 +125,7 @@ pub struct Engine {
     requests: UnboundedSender<Request>,
     ager: Ager,
     scrub_interval: watch::Sender<Duration>,
+    reserved_oids: oids::ReservedOids,
     background: Mutex<Background>,
 }
 
@@ -242,6 +244,7 @@ impl Engine {
             requests,
             ager,
             scrub_interval: watch::Sender::default(),
+            reserved_oids: oids::ReservedOids::default(),
             background,
         });
         if !engine.is_clustered() {
@@ -329,7 +332,11 @@ impl Engine {
     /// # Errors
     /// As for [`Log::propose`]; 3D000 if there is no such tenant.
     #[boxed]
-    pub async fn propose(&self, command: Command) -> Result<Outcome> {
+    pub async fn propose(&self, mut command: Command) -> Result<Outcome> {
+        // Keeps clear of the OIDs of open transactions. A command for one version of the catalog may rely on its next OIDs.
+        if let (Some(tenant), Some(_), None) = (command.tenant, &command.tenure, command.catalog_version) {
+            self.assign_oids(tenant, &mut command.ops).map_err(Error::refusal)?;
+        }
         let group = command.tenant.map_or(Ok(META_GROUP), |t| self.log.group(t))?;
         self.log.propose(group, command).await
     }

@@ -289,8 +289,33 @@ impl TenantSnapshot {
         self.own_over.unwrap_or(self.index)
     }
 
-    /// This state with `ops` applied, for a transaction's own eyes: nothing durable changes. Ids given out are those
-    /// a commit would give out if nobody else changed the catalog meanwhile.
+    /// This view of a transaction over `old`, as a view over the later state `new`. None if others have changed the catalog or
+    /// anything that the transaction has.
+    pub fn rebase(&self, old: &TenantSnapshot, new: &TenantSnapshot) -> Option<TenantSnapshot> {
+        if old.catalog.version != new.catalog.version {
+            return None;
+        }
+        let index = Index(self.index.max(new.index).0 + 1);
+        let mut view =
+            TenantSnapshot { index, own_over: Some(new.index), archive: new.archive.clone(), ..self.clone() };
+        let find_table = |state: &TenantSnapshot, id: &TableId| state.tables.get(id).map(Arc::as_ptr);
+        for (id, table) in new.tables.iter().filter(|(id, _)| find_table(old, id) != find_table(new, id)) {
+            view.tables.insert(*id, (find_table(self, id) == find_table(old, id)).then(|| table.clone())?);
+        }
+        for (id, state) in new.sequences.iter().filter(|(id, state)| old.sequences.get(id) != Some(state)) {
+            Arc::make_mut(&mut view.sequences).insert(*id, (!self.own_sequences.contains(id)).then_some(*state)?);
+        }
+        if !new.jobs.ptr_eq(&old.jobs) {
+            view.jobs = self.jobs.ptr_eq(&old.jobs).then(|| new.jobs.clone())?;
+        }
+        if !new.records.0.ptr_eq(&old.records.0) {
+            view.records = self.records.0.ptr_eq(&old.records.0).then(|| new.records.clone())?;
+        }
+        Some(view)
+    }
+
+    /// This state with `ops` applied, for a transaction's own eyes: nothing durable changes. Without
+    /// [`Op::UseOids`], new OIDs are those that a commit would assign if nobody else changed the catalog meanwhile.
     ///
     /// # Errors
     /// Those of apply; 40001 if an operation was made for another state than this one.

@@ -2,7 +2,7 @@
 
 /// The highest feature level that this binary can apply. A new operation, field or rule of apply raises it, and is used only
 /// once [`ClusterDef::level`](crate::cluster::ClusterDef::level) has reached it.
-pub const LEVEL: u32 = 12;
+pub const LEVEL: u32 = 13;
 
 /// The level of policies, credentials, quotas, the audit log and backups.
 pub const DEFINITIONS_LEVEL: u32 = 3;
@@ -31,5 +31,8 @@ pub const ERASURE_LEVEL: u32 = 10;
 /// The level of WeChat and push channels, and of file sources with workbooks or a size limit.
 pub const GATEWAYS_LEVEL: u32 = 11;
 
-/// The level of suppressed addresses, revocable links, and hash partitions of `citext` and network addresses.
+/// The level of suppressed addresses, revocable links, `tid` columns, and hash partitions of `citext` and network addresses.
 pub const SAFEGUARDS_LEVEL: u32 = 12;
+
+/// The level of reserved OIDs, which let transactions create objects side by side.
+pub const CONCURRENT_DDL_LEVEL: u32 = 13;

@@ -92,6 +92,7 @@ impl MetaStage {
             | Op::Archive(_)
             | Op::LoadTenant(_)
             | Op::ResetHistory
+            | Op::UseOids { .. }
             | Op::PurgeTenant
             | Op::CreateSchema(_)
             | Op::PutSchema(_)

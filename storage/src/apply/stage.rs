@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use prost::Message;
@@ -17,7 +18,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::format::catalog::{RoleMessage, SchemaMessage, TableMessage, ViewMessage};
 use crate::format::state::HeaderMessage;
 use crate::ids::{
-    FIRST_TENANT_OID, HIDDEN_SCHEMA, Index, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, ViewId,
+    FIRST_TENANT_OID, HIDDEN_SCHEMA, Index, IndexId, PUBLIC_SCHEMA, RoleId, SchemaId, SequenceId, TableId, ViewId,
 };
 use crate::jobs::Job;
 use crate::kv::key::{self, Kind};
@@ -106,6 +107,8 @@ pub(crate) struct Stage<'a> {
     /// Rows to delete that come to the hot tier only at the end of the entry.
     pub(super) own_deleted: BTreeMap<TableId, RoaringTreemap>,
     oids: Vec<u32>,
+    /// What is left of the latest [`Op::UseOids`].
+    reserved_oids: Option<Range<u32>>,
     pub(super) deleter: Option<Deleter>,
     /// What new keys are held against; none in a transaction's own view, which the commit is not.
     pub(super) keys_before: Option<KeysBefore<'a>>,
@@ -202,6 +205,7 @@ impl<'a> Stage<'a> {
             deleted: DeletedSets::new(),
             own_deleted: BTreeMap::new(),
             oids: Vec::new(),
+            reserved_oids: None,
             deleter: None,
             keys_before: None,
             keys: Vec::new(),
@@ -304,6 +308,10 @@ impl<'a> Stage<'a> {
             Op::Append { .. } => Err(Error::internal("rows of a command are not in its entry").into()),
             // The entry applies it after all its commands.
             Op::Archive(_) => Ok(()),
+            Op::UseOids { first, count } => {
+                self.reserved_oids = Some(*first..first.saturating_add(*count));
+                Ok(())
+            }
             Op::ResetHistory => {
                 self.reset_history();
                 Ok(())
@@ -372,13 +380,30 @@ impl<'a> Stage<'a> {
             catalog.next_oid = catalog.next_oid.max(given.saturating_add(1));
             return Ok(given);
         }
-        let oid = catalog.next_oid;
+        let unused = catalog.next_oid;
+        let oid = match &mut self.reserved_oids {
+            Some(reserved) => reserved.next().ok_or_else(|| Error::internal("a command has reserved too few OIDs"))?,
+            None => unused,
+        };
+        // A command without a reservation may have taken it.
+        if oid < unused && self.is_oid_taken(oid) {
+            return stale();
+        }
         let Some(next) = oid.checked_add(1) else {
             return mistake(SqlState::PROGRAM_LIMIT_EXCEEDED, "the database has given out all OIDs");
         };
-        catalog.next_oid = next;
+        self.catalog_mut().next_oid = next.max(unused);
         self.oids.push(oid);
         Ok(oid)
+    }
+
+    fn is_oid_taken(&self, oid: u32) -> bool {
+        let catalog = self.catalog();
+        self.has_object(oid)
+            || catalog.access.contains_key(&oid)
+            || catalog.role(RoleId(oid)).is_some()
+            || catalog.index(IndexId(oid)).is_some()
+            || catalog.type_by_oid(oid).is_some()
     }
 
     pub(super) fn put(&mut self, kind: Kind, id: u32, value: Vec<u8>) {

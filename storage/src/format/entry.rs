@@ -89,7 +89,7 @@ struct CommandMessage {
 struct OpMessage {
     #[prost(
         oneof = "OpKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98, 99"
     )]
     kind: Option<OpKind>,
 }
@@ -199,6 +199,16 @@ enum OpKind {
     LoadTenant(Bytes),
     #[prost(message, tag = "98")]
     ResetHistory(Empty),
+    #[prost(message, tag = "99")]
+    UseOids(OidsMessage),
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct OidsMessage {
+    #[prost(uint32, tag = "1")]
+    first: u32,
+    #[prost(uint32, tag = "2")]
+    count: u32,
 }
 
 /// What moves a sequence; `seen` is only for an advance.
@@ -522,6 +532,7 @@ fn op_kind(op: &LogOp) -> Result<OpKind> {
         Op::Archive(change) => OpKind::Archive(change.into()),
         Op::AlignOid(group) => OpKind::AlignOid(group.0),
         Op::LoadTenant(image) => OpKind::LoadTenant(image.clone()),
+        Op::UseOids { first, count } => OpKind::UseOids(OidsMessage { first: *first, count: *count }),
         Op::ResetHistory => OpKind::ResetHistory(Empty {}),
         Op::CreateObject(s) => OpKind::CreateObject(s.into()),
         Op::PutObject(s) => OpKind::PutObject(s.into()),
@@ -614,6 +625,7 @@ fn log_op(kind: OpKind) -> Result<LogOp> {
         OpKind::Archive(change) => Op::Archive(change.into()),
         OpKind::AlignOid(group) => Op::AlignOid(GroupId(group)),
         OpKind::LoadTenant(image) => Op::LoadTenant(image),
+        OpKind::UseOids(OidsMessage { first, count }) => Op::UseOids { first, count },
         OpKind::ResetHistory(Empty {}) => Op::ResetHistory,
         OpKind::CreateObject(s) => Op::CreateObject(s.try_into()?),
         OpKind::PutObject(s) => Op::PutObject(s.try_into()?),
