@@ -107,16 +107,16 @@ class MaskTest(ServerTest):
             self.assertNotRegex(text, "[0-9a-f]{16} stored")
 
     def test_a_write_is_not_committed_under_an_older_mask(self):
-        self.reader.run("BEGIN ISOLATION LEVEL REPEATABLE READ; UPDATE people SET region = email")
+        self.reader.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM people")
         self.db.run(CLASSIFIED)
-        self.assertRegex(self.reader.error("COMMIT"), "^40001")
+        self.assertRegex(self.reader.error("UPDATE people SET region = email; COMMIT"), "^40001")
 
     def test_a_policy_is_not_dropped_while_a_column_gets_it(self):
         self.db.run("CREATE MASKING POLICY stars (v text) RETURNS text AS '*'")
         dropper = self.connect("sightline")
-        dropper.run("BEGIN; DROP MASKING POLICY stars")
+        dropper.run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM people")
         self.db.run("ALTER TABLE people ALTER email SET MASKING POLICY stars")
-        self.assertRegex(dropper.error("COMMIT"), "^40001")
+        self.assertRegex(dropper.error("DROP MASKING POLICY stars; COMMIT"), "^40001")
         self.assertEqual(self.reader.run("SELECT DISTINCT email FROM people"), "*")
 
     def test_a_policy_that_names_a_missing_role_warns_and_fails_closed(self):

@@ -352,9 +352,13 @@ class Policies(ServerTest):
     def test_a_write_is_not_committed_under_an_older_policy(self):
         self.db.run("CREATE POLICY visible ON sales USING (true)")
         reader = self.connect()
-        reader.run("BEGIN; INSERT INTO sales (id, region) VALUES (-1, 'west')")
-        self.db.run("ALTER POLICY visible ON sales USING (region = 'east')")
-        self.assertRegex(reader.error("COMMIT"), "^40001")
+        insert = "INSERT INTO sales (id, region) VALUES (-1, 'west')"
+        alter = "ALTER POLICY visible ON sales USING (region = 'east')"
+        reader.run(f"BEGIN; {insert}")
+        self.assertRegex(self.db.error(f"SET LOCAL lock_timeout = 20; {alter}"), "^55P03")
+        reader.run("ROLLBACK; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM sales")
+        self.db.run(alter)
+        self.assertRegex(reader.error(f"{insert}; COMMIT"), "^40001")
         self.assertEqual(self.db.run("SELECT count(*) FROM sales WHERE id < 0"), "0")
 
     def test_old_rows_are_read_under_the_current_policy(self):

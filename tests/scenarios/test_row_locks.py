@@ -2,10 +2,10 @@
 
 import random
 import threading
-from concurrent.futures import ThreadPoolExecutor
 
 import psycopg
-from harness import ServerTest, wait_for
+from harness import wait_for
+from locking import LockTest
 
 ACCOUNTS = """
 CREATE TABLE accounts (id int PRIMARY KEY, balance int NOT NULL);
@@ -14,26 +14,10 @@ INSERT INTO accounts SELECT n, 100 FROM generate_series(1, 20) n
 ADD = "UPDATE accounts SET balance = balance + {1} WHERE id = {0}"
 
 
-class RowLockTest(ServerTest):
+class RowLockTest(LockTest):
     def setUp(self):
         super().setUp()
         self.db.run(ACCOUNTS)
-        self.pool = ThreadPoolExecutor(4)
-        self.addCleanup(self.pool.shutdown)
-        self.first, self.second = self.connect(), self.connect()
-
-    def connect(self):
-        connection = self.server.connect(self.tenant, options="-c statement_timeout=60s")
-        self.addCleanup(connection.close)
-        return connection
-
-    def start_waiting(self, connection, sql, method="run"):
-        """The future result of a statement that is seen to wait for a lock."""
-        blocked = f"SELECT cardinality(pg_blocking_pids({connection.run('SELECT pg_backend_pid()')})) > 0"
-        future = self.pool.submit(getattr(connection, method), sql)
-        wait_for(lambda: future.done() or self.db.run(blocked) == "t")
-        self.assertFalse(future.done(), sql)
-        return future
 
     def read_balance(self, account):
         return self.db.run(f"SELECT balance FROM accounts WHERE id = {account}")

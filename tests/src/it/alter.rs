@@ -46,19 +46,14 @@ async fn rows_on_their_way() -> Outcome {
             Outcome::Ok(())
         });
     }
-    // In place, and by writing all rows anew; one that loses again and again says so, and changes nothing.
-    let mut altered = 0;
+    // In place, and by writing all rows again.
     for ty in ["bigint", "text USING n::text", "integer USING n::integer", "numeric", "integer"].iter().cycle().take(20)
     {
-        match code(&mut a, &format!("ALTER TABLE t ALTER n TYPE {ty}")).await? {
-            done if done.is_empty() => altered += 1,
-            lost => ensure!(lost.starts_with("40001"), "{lost}"),
-        }
+        ensure_eq!(code(&mut a, &format!("ALTER TABLE t ALTER n TYPE {ty}")).await?, "", "{ty}");
     }
     while let Some(done) = running.join_next().await {
         done??;
     }
-    ensure!(altered > 0, "nothing was altered");
     let all = "SELECT count(*) || ' ' || count(DISTINCT id) || ' ' || sum(n::integer) FROM t";
     let left = CLIENTS * (ROWS - ROWS / 10);
     let twos = CLIENTS * (0..ROWS).filter(|n| n % 3 == 0 && n % 10 != 0).count() as i64;

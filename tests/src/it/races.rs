@@ -1,8 +1,9 @@
-//! Definitions that get tighter while others write: no row slips through that the new condition forbids. PostgreSQL lets
-//! one wait for the other; here the one that comes second loses the race (40001), or is run again by the server.
+//! Definitions that get tighter while others write: no row slips through that the new condition forbids. The second of the
+//! two waits for the first. If it keeps an older snapshot, it cannot commit (40001).
 
 use libtest_mimic::{Failed, Trial};
 
+use crate::changes::commit_once_awaited;
 use crate::pg_client::{Answer, Client};
 use crate::server::{self, USER};
 use crate::support::{Outcome, ensure, ensure_eq, trial};
@@ -12,6 +13,7 @@ use crate::wire::single;
 pub(crate) fn trials(trials: &mut Vec<Trial>) {
     trials.push(trial("races::a_row_that_came_first_is_seen", row_first));
     trials.push(trial("races::a_row_that_comes_second_is_checked", row_second));
+    trials.push(trial("races::the_second_waits_and_is_refused", second_waits));
     trials.push(trial("races::statements_of_their_own_are_run_again", run_again));
 }
 
@@ -25,6 +27,8 @@ const TIGHTER: [(&str, &str); 4] = [
 
 /// Breaks each of them.
 const BAD: &str = "INSERT INTO t VALUES (-1, NULL, NULL), (-1, 1, -1)";
+
+const OLD_SNAPSHOT: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM t";
 
 async fn fresh(a: &mut Client) -> Outcome {
     for sql in [
@@ -46,16 +50,32 @@ async fn code(client: &mut Client, sql: &str) -> Outcome<String> {
     })
 }
 
-/// The definition is worked out, then a row arrives, then the definition is to become true.
+async fn second_waits() -> Outcome {
+    let server = server::shared()?;
+    let mut a = server.tenant("races_second_waits").await?;
+    let mut b = Client::connect(server.port, USER, "races_second_waits").await?;
+    for (tighter, refused) in TIGHTER {
+        for (first, second) in [(tighter, BAD), (BAD, tighter)] {
+            fresh(&mut a).await?;
+            ensure_eq!(code(&mut a, &format!("BEGIN; {first}")).await?, "", "{first}");
+            let (waited, committed) = tokio::join!(code(&mut b, second), commit_once_awaited(&mut a));
+            ensure_eq!(committed?, "", "{first}");
+            ensure_eq!(waited?, refused, "{first}, {second}");
+        }
+    }
+    Ok(())
+}
+
+/// The definition is checked against a snapshot that lacks a row.
 async fn row_first() -> Outcome {
     let server = server::shared()?;
     let mut a = server.tenant("races_row_first").await?;
     let mut b = Client::connect(server.port, USER, "races_row_first").await?;
     for (tighter, _) in TIGHTER {
         fresh(&mut a).await?;
-        ensure_eq!(code(&mut a, "BEGIN").await?, "", "BEGIN");
-        ensure_eq!(code(&mut a, tighter).await?, "", "{tighter}");
+        ensure_eq!(code(&mut a, OLD_SNAPSHOT).await?, "", "BEGIN");
         ensure_eq!(code(&mut b, BAD).await?, "", "{tighter}");
+        ensure_eq!(code(&mut a, tighter).await?, "", "{tighter}");
         ensure_eq!(code(&mut a, "COMMIT").await?, "40001", "{tighter}");
         ensure_eq!(single(&mut a, "SELECT count(*) FROM t").await?, "3", "{tighter}");
         // Without a row in between it passes, rows of its own included.
@@ -67,16 +87,16 @@ async fn row_first() -> Outcome {
     Ok(())
 }
 
-/// A row is checked, then the definition becomes true, then the row is to arrive.
+/// A row is checked against a snapshot that lacks the definition.
 async fn row_second() -> Outcome {
     let server = server::shared()?;
     let mut a = server.tenant("races_row_second").await?;
     let mut b = Client::connect(server.port, USER, "races_row_second").await?;
     for (tighter, refused) in TIGHTER {
         fresh(&mut a).await?;
-        ensure_eq!(code(&mut b, "BEGIN").await?, "", "BEGIN");
-        ensure_eq!(code(&mut b, BAD).await?, "", "{tighter}");
+        ensure_eq!(code(&mut b, OLD_SNAPSHOT).await?, "", "BEGIN");
         ensure_eq!(code(&mut a, tighter).await?, "", "{tighter}");
+        ensure_eq!(code(&mut b, BAD).await?, "", "{tighter}");
         ensure_eq!(code(&mut b, "COMMIT").await?, "40001", "{tighter}");
         ensure_eq!(single(&mut a, "SELECT count(*) FROM t").await?, "1", "{tighter}");
         ensure_eq!(code(&mut b, BAD).await?, refused, "{tighter}");
@@ -102,24 +122,15 @@ async fn run_again() -> Outcome {
         }
         Ok::<usize, Failed>(refused)
     });
-    let mut answers = Vec::new();
-    for _ in 0..20 {
-        answers.push(code(&mut a, "ALTER TABLE t ADD CONSTRAINT positive CHECK (n > 0)").await?);
-        if answers.last().is_some_and(|code| code.is_empty() || code == "23514") {
-            break;
-        }
-    }
+    let answer = code(&mut a, "ALTER TABLE t ADD CONSTRAINT positive CHECK (n > 0)").await?;
     let refused = writer.await.map_err(|e| e.to_string())??;
     let holds = single(&mut a, "SELECT count(*) FROM pg_constraint WHERE conname = 'positive'").await?;
     let bad = single(&mut a, "SELECT count(*) FROM t WHERE n <= 0").await?;
-    for answer in &answers {
-        ensure!(matches!(answer.as_str(), "" | "23514" | "40001"), "{answers:?}");
-    }
-    ensure!(answers.last().is_some_and(|code| code != "40001"), "{answers:?}");
+    ensure!(matches!(answer.as_str(), "" | "23514"), "{answer}");
     // Either it came before the first bad row, and no bad row came in, or it saw one.
     match holds.as_str() {
-        "1" => ensure_eq!((bad.as_str(), refused), ("0", 4), "{answers:?}"),
-        _ => ensure_eq!(bad == "0", false, "{answers:?}"),
+        "1" => ensure_eq!((bad.as_str(), refused), ("0", 4), "{answer}"),
+        _ => ensure_eq!(bad == "0", false, "{answer}"),
     }
     Ok(())
 }

@@ -243,6 +243,14 @@ impl QueryContext {
         let name = given_name(ctx.given.len() - 1);
         (Arc::new(ctx), name)
     }
+
+    /// An OID for a new definition that others must refer to before it is applied.
+    ///
+    /// # Errors
+    /// 54000 if none are left.
+    pub fn reserve_oid(&self) -> Result<u32> {
+        self.database.engine.reserve_oids(&self.snapshot, 1)
+    }
 }
 
 /// Where a plan is valid.

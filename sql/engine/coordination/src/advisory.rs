@@ -1,5 +1,5 @@
 //! What the sessions of a tenant lock for each other (<https://www.postgresql.org/docs/15/explicit-locking.html>): numbers of
-//! `pg_advisory_lock`, as migration tools take them so that only one of them runs, the tables of LOCK TABLE, and the
+//! `pg_advisory_lock`, as migration tools take them so that only one of them runs, tables, entries of the catalog, and the
 //! [`rows`] that a transaction changes or locks. Nobody who only reads waits for any of them.
 //!
 //! They are kept in memory and go with their session; those of a transaction go with its end. A request waits behind
@@ -29,12 +29,14 @@ const LOCKS_MAX: usize = 8 * TENANT_MAX;
 pub enum Key {
     One(i64),
     Two(i32, i32),
-    /// By its OID. Who changes the table in a block shares it.
+    /// By its OID. Its writers share it.
     Table(u32),
     /// The queue for one row or key of the table with this OID.
     Row(u32, u64),
     /// Some [`rows`] of the table with this OID, by the ticket of their claim. Those who wait for the claim ask to share it.
     Rows(u32, u64),
+    /// A definition or name that DDL changes or relies on, by its hash.
+    Catalog(u64),
 }
 
 impl Key {
@@ -43,7 +45,7 @@ impl Key {
         match self {
             Key::One(n) => Some(((n >> 32) as u32, n as u32, 1)),
             Key::Two(a, b) => Some((a.cast_unsigned(), b.cast_unsigned(), 2)),
-            Key::Table(_) | Key::Row(..) | Key::Rows(..) => None,
+            Key::Table(_) | Key::Row(..) | Key::Rows(..) | Key::Catalog(_) => None,
         }
     }
 
@@ -54,6 +56,7 @@ impl Key {
             Key::Table(_) => "relation",
             Key::Row(..) => "tuple",
             Key::Rows(..) => "transactionid",
+            Key::Catalog(_) => "object",
         }
     }
 
@@ -61,7 +64,7 @@ impl Key {
     pub fn table(self) -> Option<u32> {
         match self {
             Key::Table(table) | Key::Row(table, _) | Key::Rows(table, _) => Some(table),
-            Key::One(_) | Key::Two(..) => None,
+            Key::One(_) | Key::Two(..) | Key::Catalog(_) => None,
         }
     }
 }
@@ -325,6 +328,21 @@ impl State {
         }
     }
 
+    /// Whether only the order of a queue blocks a request. Waiting DDL must not turn the writers behind it into a deadlock.
+    fn may_skip_queue(&self, request: &Request) -> bool {
+        matches!(request.key, Key::Table(_) | Key::Catalog(_))
+            && self.locks.get(&request.place()).is_some_and(|lock| lock.blockers(request, 0).next().is_none())
+    }
+
+    /// Moves a request to the front of its queue; false if it is not there.
+    fn skip_queue(&mut self, request: &Request) -> bool {
+        let Some(lock) = self.locks.get_mut(&request.place()) else { return false };
+        let Some(at) = lock.waiting.iter().position(|waiter| waiter.request == *request) else { return false };
+        lock.waiting[..=at].rotate_right(1);
+        self.wake(request.place());
+        true
+    }
+
     fn no_longer_waits(&mut self, request: &Request) {
         let Some(waits) = self.waits.get_mut(&request.pid) else { return };
         if let Some(at) = waits.iter().position(|w| w.key == request.key && w.shared == request.shared) {
@@ -375,8 +393,16 @@ impl Locks {
             if state.try_lock(request)? {
                 return Ok(None);
             }
-            if let Some(circle) = state.circle(&request) {
-                return Err(deadlock(&circle));
+            while let Some(circle) = state.circle(&request) {
+                match circle.iter().find(|(queued, _)| state.may_skip_queue(queued)) {
+                    Some((queued, _)) if *queued == request => {
+                        let ticket = state.ticket();
+                        state.grant(ticket, request);
+                        return Ok(None);
+                    }
+                    Some((queued, _)) if state.skip_queue(queued) => {}
+                    _ => return Err(deadlock(&circle)),
+                }
             }
             let (ticket, (granted, receiver)) = (state.ticket(), oneshot::channel());
             state.waits.entry(request.pid).or_default().push(request);
@@ -401,6 +427,11 @@ impl Locks {
     pub fn holds(&self, request: &Request) -> bool {
         let has = |h: &Holder| h.pid == request.pid && (!h.shared || request.shared);
         self.any() && self.state.lock().locks.get(&request.place()).is_some_and(|l| l.held.iter().any(has))
+    }
+
+    /// How many locks a session's transaction holds.
+    pub fn count_held(&self, pid: i32) -> usize {
+        self.state.lock().taken.get(&pid).map_or(0, |taken| taken.passing.len())
     }
 
     /// Whether a request would have to wait.
@@ -537,6 +568,7 @@ impl fmt::Display for Request {
             (None, Key::Row(table, _) | Key::Rows(table, _)) => {
                 write!(f, "{mode} on a row of relation {table} of database {tenant}")
             }
+            (None, Key::Catalog(_)) => write!(f, "{mode} on an object of database {tenant}"),
             (None, key) => {
                 write!(f, "{mode} on relation {} of database {tenant}", key.table().unwrap_or_default())
             }

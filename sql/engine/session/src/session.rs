@@ -6,11 +6,12 @@
 //! 2. [`Session::prepare`] finds the types of its parameters and columns, planning it in a snapshot.
 //! 3. [`Session::execute`] takes the transaction it belongs to, or makes one for it alone, and what that transaction sees:
 //!    an immutable snapshot with the transaction's own operations laid over it.
-//! 4. [`statement`] runs it: names are resolved, [`authorize`](sightline_context::authorize) gives its leave, a query becomes a
+//! 4. [`statement`](crate::statement) runs it: names are resolved, [`authorize`](sightline_context::authorize) gives its leave, a query becomes a
 //!    stream, a change becomes operations kept in the [`transaction`]. Cancel and `statement_timeout` stop it until here.
 //! 5. A transaction of one statement ends at once: its operations are proposed as one command, and when that returns they
 //!    are durable. If somebody else changed what they were worked out for, the statement runs again from step 3.
-//! 6. In a block, they wait for COMMIT, and [`row_locks`] keep other writers from the same rows. A race lost anyway is 40001.
+//! 6. In a block, they wait for COMMIT, while [`row_locks`] and [`ddl`] keep others from the same rows and objects. A race
+//!    lost anyway is 40001.
 //! 7. The answer goes to the wire layer: rows still to be computed as they are read, or a command tag.
 
 pub(crate) mod audit;
@@ -21,9 +22,10 @@ mod commit;
 mod configuration;
 mod connect;
 mod context;
+mod ddl;
 mod end;
 pub mod live;
-mod locks;
+pub(crate) mod locks;
 mod metering;
 mod narrowed;
 mod notices;
@@ -48,6 +50,7 @@ use std::sync::{Arc, Weak};
 use datafusion::execution::memory_pool::{MemoryPool, MemoryReservation};
 use datafusion::scalar::ScalarValue;
 use parking_lot::Mutex;
+use sightline_context::advisory::Request;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::Allowed;
 use sightline_context::conflict_queue::Turn;
@@ -80,7 +83,6 @@ pub(crate) use self::prepare::{Described, check_unchanged};
 use self::transaction::{Committed, Transaction, serialization_failure};
 use crate::answer::Answer;
 use crate::exec::point::{self, Known};
-use crate::statement;
 
 /// How often a statement that lost a race runs again.
 const TRIES_MAX: usize = 100;
@@ -164,6 +166,10 @@ pub struct Session {
     turn: Option<Turn>,
     /// How often the running statement lost a race.
     losses: usize,
+    /// The lock on a table or object for which the running statement would have deadlocked.
+    refused_lock: Option<Request>,
+    /// The process id of the session whose statement has opened this one, and waits for it.
+    pub caller: Option<i32>,
     temporary: temporary::Temporary,
     /// What it has drawn from sequences.
     pub(crate) drawn: Arc<SessionSequences>,
@@ -245,6 +251,8 @@ impl Session {
             portals: BTreeMap::new(),
             turn: None,
             losses: 0,
+            refused_lock: None,
+            caller: None,
             temporary: temporary::Temporary::default(),
             drawn: Arc::default(),
             first_plan: None,
@@ -542,7 +550,7 @@ impl Session {
         self.end_locks();
         self.send_late();
         let body = &prepared.statement.body;
-        self.command = body.command();
+        (self.command, self.refused_lock) = (body.command(), None);
         self.refuse_in_failed_block(body)?;
         if let Body::Transaction(control) = body {
             return self.control(control).await;
@@ -585,7 +593,11 @@ impl Session {
                 Err(e) => {
                     self.losses = 0;
                     Box::pin(self.roll_back()).await;
-                    return Err(e);
+                    if self.refused_lock.is_none() || e.code() != SqlState::DEADLOCK_DETECTED {
+                        return Err(e);
+                    }
+                    self.notices.truncate(notices);
+                    continue;
                 }
             };
             let committed = Box::pin(self.commit()).await;
@@ -617,27 +629,14 @@ impl Session {
         self.transaction().settle(&database.engine, tenant, keep).await
     }
 
-    /// Waits for who has locked a table, and for the statement's turn to change it, if it must. What it sees is to be asked for
-    /// afterwards.
-    ///
-    /// # Errors
-    /// 40P01, 55P03, 53200.
-    #[boxed]
-    pub async fn take_turn(&mut self, table: TableId) -> Result<()> {
-        self.share_table(table).await?;
-        if self.in_explicit_block() || self.turn.is_some() {
-            return Ok(());
-        }
-        let (turns, tenant) = (self.database.turns.clone(), self.identity.tenant);
-        self.turn = turns.take(tenant, table, self.losses > 0).await;
-        Ok(())
-    }
-
     /// Runs the statement under cancel and `statement_timeout`.
     async fn limited(&mut self, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
         let limits = self.limits();
-        let work = Box::pin(statement::run(self, prepared, parameters));
-        let done = limits.race(work).await;
+        let (kept_catalog, was_in_attempt) = (self.transaction().keeps_catalog(), self.transaction().is_in_attempt());
+        let done = limits.race(Box::pin(self.run_with_locks(prepared, parameters))).await;
+        if let Some(transaction) = &mut self.transaction {
+            transaction.end_statement(kept_catalog, was_in_attempt);
+        }
         (self.nested, self.loads_members) = (false, false);
         done?
     }
@@ -670,8 +669,11 @@ impl Session {
         if self.transaction.is_none() {
             self.take_defaults();
         }
-        self.transaction
-            .get_or_insert_with(|| Transaction::new(self.database.engine.clock().now_us(), false, &self.settings))
+        self.transaction.get_or_insert_with(|| {
+            let mut transaction = Transaction::new(self.database.engine.clock().now_us(), false, &self.settings);
+            transaction.home = Some((self.database.engine.clone(), self.identity.tenant));
+            transaction
+        })
     }
 
     /// A transaction begins with the modes that `default_transaction_*` say.

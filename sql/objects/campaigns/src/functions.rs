@@ -121,6 +121,7 @@ impl Function {
         if identity.scope.is_read_only() {
             return Err(identity.scope.refuse(self.name));
         }
+        session.caller = Some(ctx.pid);
         session.pass_barrier().await?;
         ctx.set_pending_commit(PendingCommit::Nested);
         let results = match self.name {

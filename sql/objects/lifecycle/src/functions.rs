@@ -207,6 +207,7 @@ impl Control {
         ];
         let login = self.ctx.login().clone();
         let mut session = Session::open_nested(&self.ctx.database, identity.tenant, identity.role, same, login)?;
+        session.caller = Some(self.ctx.pid);
         let mut number = None;
         // The other session needs a slot and counts its own time.
         self.ctx.limits.meter().release_slot();

@@ -41,6 +41,10 @@ pub type ExecuteOptions = [(String, Option<String>)];
 const EXECUTE_COLUMNS: &[(&str, SqlType)] = &[("run_id", SqlType::BigInt)];
 
 pub(crate) async fn run(session: &mut Session, statement: &ObjectStatement) -> Result<Answer> {
+    if let Verb::Create(create) = &statement.verb {
+        let histories = define::list_missing_histories(&*session.write_context()?, create.kind);
+        session.create_shared_tables(histories).await?;
+    }
     if matches!(statement.verb, Verb::Create(_) | Verb::Alter { .. } | Verb::InstallPack { .. }) {
         // Takes this statement's snapshot first, or the transaction would keep that of the previous one.
         session.context()?;

@@ -42,7 +42,7 @@ pub(crate) fn prepare(
     let ctx = session.context()?;
     let catalog = &ctx.snapshot.catalog;
     if old.is_none() {
-        Arc::make_mut(&mut object.def).id = ObjectId(catalog.next_oid);
+        Arc::make_mut(&mut object.def).id = ObjectId(ctx.reserve_oid()?);
     }
     let table = table(&ctx, object, columns)?;
     check_mode(session, &ctx, object, &table)?;

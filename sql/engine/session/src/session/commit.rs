@@ -39,6 +39,9 @@ impl Session {
     pub(super) async fn commit(&mut self) -> Result<Committed> {
         // What WITH HOLD keeps is read before tables are emptied ON COMMIT.
         let mut ready = self.take_arrived();
+        if ready.is_ok() && self.has_new_claims() {
+            ready = self.limits().race(Box::pin(self.lock_definitions())).await.flatten();
+        }
         if ready.is_ok() {
             ready = self.hold_portals().await;
         }

@@ -2,9 +2,9 @@
 //!
 //! Nothing is durable before COMMIT, which proposes all operations as one command. Until then the
 //! transaction looks at a snapshot with its own operations laid over it. READ COMMITTED takes a fresh snapshot for each
-//! statement, the other levels keep the first one; so does a transaction that has changed the catalog, because its
-//! operations name ids and versions that hold for that catalog only.
+//! statement, the other levels keep the first one.
 
+mod definitions;
 pub mod joined;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,9 @@ use sightline_storage::snapshot::TenantSnapshot;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::{ObjectId, TableId, TenantId};
 
+use self::definitions::DdlState;
 use self::joined::join;
+use super::ddl::footprint::{Claim, list_claims};
 use super::speculation::Speculation;
 use crate::exec::write::unique::overtaken::renewed;
 
@@ -35,6 +37,8 @@ const BUFFER_BYTES_MAX: u64 = 100 << 20;
 const STEPS_MAX: usize = 32;
 /// How often a COMMIT looks again for rows that maintenance has moved.
 const MOVES_MAX: usize = 8;
+/// Stands for the catalog in the queue of commits.
+const CATALOG_TURN: TableId = TableId(0);
 
 /// A running transaction: a block, an implicit one, or that of one statement.
 #[derive(Debug)]
@@ -71,7 +75,13 @@ pub struct Transaction {
     bytes: u64,
     /// Memory held by `ops`.
     reservations: Vec<MemoryReservation>,
-    ddl: bool,
+    ddl: DdlState,
+    /// What its changes to the catalog write and rely on.
+    footprint: Vec<Claim>,
+    /// Where the running DDL statement began.
+    attempt: Option<Position>,
+    /// Where it reserves OIDs; none outside a session.
+    pub(super) home: Option<(Arc<Engine>, TenantId)>,
     base: Option<Arc<TenantSnapshot>>,
     /// `base` with the first so many operations.
     overlay: Option<(usize, Arc<TenantSnapshot>)>,
@@ -82,13 +92,20 @@ pub struct Transaction {
     pub settings_kept: Arc<Settings>,
 }
 
+/// How far a transaction had come.
+#[derive(Clone, Copy, Debug)]
+struct Position {
+    ops: usize,
+    bytes: u64,
+    reservations: usize,
+    ddl: DdlState,
+    footprint: usize,
+}
+
 #[derive(Debug)]
 struct Savepoint {
     name: String,
-    pub(crate) ops: usize,
-    bytes: u64,
-    reservations: usize,
-    ddl: bool,
+    position: Position,
     settings: Arc<Settings>,
     settings_kept: Arc<Settings>,
     /// Where it stands among the advisory locks.
@@ -125,7 +142,10 @@ impl Transaction {
             settled: false,
             bytes: 0,
             reservations: Vec::new(),
-            ddl: false,
+            ddl: DdlState::default(),
+            footprint: Vec::new(),
+            attempt: None,
+            home: None,
             base: None,
             overlay: None,
             savepoints: Vec::new(),
@@ -156,6 +176,9 @@ impl Transaction {
             .iter()
             .filter(|op| !matches!(op, Op::NewKeys { .. } | Op::NoNewRows { .. } | Op::Audit(_)));
         let (overlay, _) = from.with_ops(&seen.cloned().collect::<Vec<_>>(), self.started_us)?;
+        if std::mem::take(&mut self.ddl.is_untraced) {
+            self.footprint.extend(list_claims(&from.catalog, &overlay.catalog));
+        }
         let overlay = Arc::new(overlay);
         self.overlay = Some((self.ops.len(), overlay.clone()));
         Ok(overlay)
@@ -168,11 +191,11 @@ impl Transaction {
         tenant: TenantId,
         keep: bool,
     ) -> Result<Arc<TenantSnapshot>> {
-        if self.ddl { self.view(engine, tenant, keep) } else { self.base(engine, tenant, keep) }
+        if self.ddl.is_active { self.view(engine, tenant, keep) } else { self.base(engine, tenant, keep) }
     }
 
     fn base(&mut self, engine: &Engine, tenant: TenantId, keep: bool) -> Result<Arc<TenantSnapshot>> {
-        if let Some(base) = self.base.as_ref().filter(|_| keep || self.ddl || self.settled) {
+        if let Some(base) = self.base.as_ref().filter(|_| keep || self.ddl.is_active || self.settled) {
             return Ok(base.clone());
         }
         let fresh = engine.snapshot(tenant)?;
@@ -192,12 +215,16 @@ impl Transaction {
     /// Those of reading parts; 3D000 if the tenant is gone.
     pub(crate) async fn settle(&mut self, engine: &Engine, tenant: TenantId, keep: bool) -> Result<()> {
         self.settled = false;
-        if keep || self.ddl || self.found_in.is_empty() {
+        if keep || self.ddl.is_pinned || (!self.ddl.is_active && self.found_in.is_empty()) {
             return Ok(());
         }
         let fresh = engine.snapshot(tenant)?;
         self.settled = true;
         if self.base.as_ref().is_some_and(|base| base.index == fresh.index) {
+            return Ok(());
+        }
+        if self.ddl.is_active && !self.can_rebase(engine, &fresh)? {
+            self.keep_catalog();
             return Ok(());
         }
         self.find_again(engine, &fresh).await?;
@@ -206,14 +233,18 @@ impl Transaction {
     }
 
     /// Looks at another state, in which the rows that it deletes have been found, and over which all that it did has to be laid.
-    fn see(&mut self, base: Arc<TenantSnapshot>) {
-        (self.overlay, self.is_confirmed) = (None, false);
-        if self.ops.len() > STEPS_MAX {
-            let walls = self.savepoints.iter().map(|s| s.ops).collect::<Vec<_>>();
+    pub(super) fn see(&mut self, base: Arc<TenantSnapshot>) {
+        // Definitions cannot be joined, and a long migration must not apply them all again for each row that others commit.
+        let overlay = self.overlay.take().filter(|_| self.ddl.is_active && self.ops.len() > STEPS_MAX);
+        self.overlay =
+            overlay.and_then(|(done, view)| Some((done, Arc::new(view.rebase(self.base.as_ref()?, &base)?))));
+        self.is_confirmed = false;
+        if self.ops.len() > STEPS_MAX && self.overlay.is_none() && self.attempt.is_none() {
+            let walls = self.savepoints.iter().map(|s| s.position.ops).collect::<Vec<_>>();
             let count = self.ops.len();
             let (ops, walls) = join(std::mem::take(&mut self.ops), &walls);
             self.joined += count.saturating_sub(ops.len());
-            self.savepoints.iter_mut().zip(walls).for_each(|(savepoint, ops)| savepoint.ops = ops);
+            self.savepoints.iter_mut().zip(walls).for_each(|(savepoint, ops)| savepoint.position.ops = ops);
             if !self.found_in.is_empty() {
                 let deletes = ops.iter().enumerate().filter(|(_, op)| matches!(op, Op::Delete { .. }));
                 self.found_in = deletes.map(|(n, _)| (n, base.clone())).collect();
@@ -239,14 +270,16 @@ impl Transaction {
     ///
     /// # Errors
     /// 53400 if it would keep too many bytes of rows; 42809 for a write to a table of a subscription.
-    pub fn push(&mut self, ops: Vec<Op>, bytes: u64, reservation: Option<MemoryReservation>) -> Result<()> {
+    pub fn push(&mut self, mut ops: Vec<Op>, bytes: u64, reservation: Option<MemoryReservation>) -> Result<()> {
         if self.bytes + bytes > BUFFER_BYTES_MAX {
             let text = format!("transaction is larger than {} MB", BUFFER_BYTES_MAX >> 20);
             return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, text)
                 .hint("Load large amounts with one COPY or INSERT … SELECT, which may have any size."));
         }
         self.check_subscribed(&ops)?;
-        self.ddl |= ops.iter().any(is_definition);
+        if ops.iter().any(is_definition) {
+            self.admit_definitions(&mut ops)?;
+        }
         self.bytes += bytes;
         if let Some(base) = &self.base {
             let deletes = ops.iter().enumerate().filter(|(_, op)| matches!(op, Op::Delete { .. }));
@@ -264,7 +297,7 @@ impl Transaction {
 
     /// The catalog with its own changes, if it has made any.
     pub(super) fn find_own_catalog(&mut self, engine: &Engine, tenant: TenantId) -> Result<Option<Arc<TenantCatalog>>> {
-        self.ddl.then(|| Ok(self.view(engine, tenant, true)?.catalog.clone())).transpose()
+        self.ddl.is_active.then(|| Ok(self.view(engine, tenant, true)?.catalog.clone())).transpose()
     }
 
     /// Refuses changes to the tables of subscriptions, unless it has dropped the subscription or applies its changes.
@@ -298,16 +331,6 @@ impl Transaction {
                 || matches!(op, Op::DecideRuns(_) | Op::EndRun(_))
         };
         self.ops.iter().any(about)
-    }
-
-    /// From now on it sees the catalog that it sees now, and holds only for that one: a definition is worked out in several steps.
-    pub fn keep_catalog(&mut self) {
-        self.ddl = true;
-    }
-
-    /// Whether it has changed the catalog, and therefore keeps its snapshot.
-    pub(super) fn keeps_catalog(&self) -> bool {
-        self.ddl
     }
 
     /// The committed state that it has seen last.
@@ -363,7 +386,7 @@ impl Transaction {
     /// The rows that it brings to tables with keys of which it changes nothing else: a lost race may be about them. None if the
     /// client has said what to do about keys that are there.
     pub(crate) fn brought(&self) -> Vec<Op> {
-        if self.goes_around || self.ddl {
+        if self.goes_around || self.ddl.is_active {
             return Vec::new();
         }
         let (mut keyed, mut changed) = (BTreeSet::new(), BTreeSet::new());
@@ -409,10 +432,7 @@ impl Transaction {
     pub(crate) fn savepoint(&mut self, name: String, settings: &Arc<Settings>, locks: u64, said: Mark) {
         self.savepoints.push(Savepoint {
             name,
-            ops: self.ops.len(),
-            bytes: self.bytes,
-            reservations: self.reservations.len(),
-            ddl: self.ddl,
+            position: self.mark_position(),
             settings: settings.clone(),
             settings_kept: self.settings_kept.clone(),
             locks,
@@ -436,18 +456,31 @@ impl Transaction {
         let at = self.find(name)?;
         self.savepoints.truncate(at + 1);
         let savepoint = &self.savepoints[at];
-        let undone = self.ops.split_off(savepoint.ops);
-        drop(self.found_in.split_off(&savepoint.ops));
-        self.bytes = savepoint.bytes;
-        self.reservations.truncate(savepoint.reservations);
-        self.ddl = savepoint.ddl;
+        let (position, settings) = (savepoint.position, savepoint.settings.clone());
         self.settings_kept = savepoint.settings_kept.clone();
-        self.overlay = None;
         self.failed = false;
-        self.dropped_partitions.clear();
-        let settings = savepoint.settings.clone();
-        discard_parts(engine, &undone).await;
+        self.return_to(engine, position).await;
         Ok(settings)
+    }
+
+    fn mark_position(&self) -> Position {
+        Position {
+            ops: self.ops.len(),
+            bytes: self.bytes,
+            reservations: self.reservations.len(),
+            ddl: self.ddl,
+            footprint: self.footprint.len(),
+        }
+    }
+
+    async fn return_to(&mut self, engine: &Engine, position: Position) {
+        let undone = self.ops.split_off(position.ops);
+        drop(self.found_in.split_off(&position.ops));
+        (self.bytes, self.ddl, self.overlay) = (position.bytes, position.ddl, None);
+        self.reservations.truncate(position.reservations);
+        self.footprint.truncate(position.footprint);
+        self.dropped_partitions.clear();
+        discard_parts(engine, &undone).await;
     }
 
     fn find(&self, name: &str) -> Result<usize> {
@@ -459,7 +492,7 @@ impl Transaction {
 
     /// True if rows were held against all rows of their table, and hold only as long as no other comes to it.
     pub(crate) fn is_counted(&self) -> bool {
-        !self.ops.is_empty() && !self.ddl && self.ops.iter().any(|op| matches!(op, Op::NewKeys { keys: None, .. }))
+        self.ops.iter().any(|op| matches!(op, Op::NewKeys { keys: None, .. }))
     }
 
     /// The tables that COMMIT brings rows to.
@@ -495,20 +528,26 @@ impl Transaction {
         // Kept only to be deleted if nothing comes of it: parts are few, rows are shared.
         let parts = self.ops.iter().filter(|op| matches!(op, Op::AddParts { .. })).cloned().collect::<Vec<_>>();
         let tables = self.tables();
+        // A command with definitions is for one version of the catalog, so of two at once one would be in vain.
+        let has_ddl = self.ddl.is_active;
+        let _catalog_turn = if has_ddl { database.loads.take(tenant, CATALOG_TURN, true).await } else { None };
         // Others commit behind a load that is being held against what came last.
         let mut turns = database.loads.take_all(tenant, &tables, false).await;
         let mut outcome = Ok(Outcome::Moved);
-        let needs_catalog = self.ddl || self.speculation.is_some();
+        let needs_catalog = self.speculation.is_some();
         for _ in 0..MOVES_MAX {
             let speculation = self.speculation.take();
-            let ops = match self.found_in.is_empty() && asking.is_none() && speculation.is_none() {
+            let ops = match self.found_in.is_empty() && asking.is_none() && speculation.is_none() && !has_ddl {
                 true => std::mem::take(&mut self.ops),
                 false => self.ops.clone(),
             };
             let mut command = Command::new(Some(tenant), engine.clock().now_us(), base.index, ops).within(Some(tenure));
             command.catalog_version = needs_catalog.then_some(base.catalog.version);
             command.premise = speculation.as_ref().map(Speculation::premise);
-            outcome = engine.propose(command).await;
+            outcome = match has_ddl {
+                true => Box::pin(self.propose_definitions(engine, tenant, command)).await,
+                false => engine.propose(command).await,
+            };
             // Running the statement again would skip the numbers that it has drawn from sequences.
             if let Some(speculation) = speculation.filter(|_| matches!(outcome, Ok(Outcome::Conflict)))
                 && Box::pin(speculation.confirm(engine, tenant)).await?

@@ -37,6 +37,9 @@ pub(super) async fn run(
     let bodies = std::iter::once(&chain.last).chain(chain.links.iter().map(|link| &link.body));
     let targets = bodies.filter_map(|body| target(&ctx, body)).collect::<Vec<_>>();
     session.transaction().goes_around |= targets.iter().any(|(_, changes)| *changes);
+    for (table, _) in &targets {
+        session.share_table(ctx.snapshot.catalog.find_root(*table)).await?;
+    }
     let changed = targets.iter().find(|(_, changes)| *changes).or(targets.first());
     if let Some((table, _)) = changed {
         session.take_turn(ctx.snapshot.catalog.find_root(*table)).await?;

@@ -39,6 +39,7 @@ use self::rejects::Rejects;
 use super::{insert, names};
 use crate::answer::Answer;
 use crate::exec::write::{TableWriter, Written, abandon};
+use crate::session::locks::TableShare;
 use crate::session::spans::CommitTimer;
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
 use crate::session::{Inbox, PendingWrite, Prepared, Session};
@@ -58,6 +59,7 @@ pub(super) async fn run(session: &mut Session, prepared: &Prepared, copy: &Copy)
             if let Ok(Relation::Table(table)) = resolve_relation(&ctx, name) {
                 session.share_table(ctx.snapshot.catalog.find_root(table.id)).await?;
             }
+            let ctx = session.renewed(ctx, false)?;
             let mut incoming = incoming(session, &ctx, name, columns, copy)?;
             if incoming.options.skips_wrong {
                 incoming.rejects = Some(Rejects::new(session, incoming.options.reject_table.as_deref())?);
@@ -233,6 +235,7 @@ fn incoming(
         taken: 0,
         progress: None,
         relid: table.id.0,
+        share: session.retain_share(ctx.snapshot.catalog.find_root(table.id))?,
     })
 }
 
@@ -314,6 +317,7 @@ pub struct CopyIn {
     taken: u64,
     progress: Option<ShownProgress>,
     relid: u32,
+    share: Option<TableShare>,
 }
 
 /// What a COPY … FROM has done.
@@ -425,6 +429,7 @@ impl CopyIn {
     pub async fn finish(mut self) -> Result<Copied> {
         let (end, ctx) = (std::mem::replace(&mut self.end, End::Own), self.ctx.clone());
         let _timing = ctx.limits.meter().start_timing();
+        let _share = self.share.take();
         // Data cannot be sent again: so the keys of a COPY by itself are looked at in its turn, and as late as can be.
         let _turn = match end {
             End::Own => {

@@ -218,29 +218,42 @@ pub(super) async fn table(session: &mut Session, lock: &Lock) -> Result<Answer> 
     }
     let looked = session.transaction().used;
     for name in &lock.tables {
-        let ctx = session.write_context()?;
-        let Some(table) = lockable(&ctx, name, lock.shared)? else { continue };
-        // Locks are held at the home. A dump takes weak ones only to protect what it reads, which its snapshot does here.
-        if ctx.limits.tenure().is_replica() {
-            continue;
+        // After a wait, the name may lead to another table.
+        while take_table_lock(session, name, lock).await? {
+            if !looked {
+                session.unpin();
+            }
+            session.settle().await?;
         }
-        let (pid, tenant, key) = (ctx.pid, ctx.identity.tenant, Key::Table(ctx.snapshot.catalog.find_root(table.id).0));
-        let request = Request { pid, tenant, key, shared: lock.shared, lasts: LockScope::Transaction };
-        let locks = &ctx.database.advisory;
-        if locks.holds(&request) || locks.try_lock(request)? {
-            continue;
-        }
-        if lock.nowait {
-            let text = format!("could not obtain lock on relation \"{}\"", table.name);
-            return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, text));
-        }
-        acquire_lock(&ctx.database, &ctx.limits, request, ctx.settings.lock_timeout()).await?;
     }
     if !looked {
         // The first query is to see what was committed while it waited.
         session.unpin();
     }
     Ok(done("LOCK TABLE"))
+}
+
+/// Returns false if there was nothing left to lock.
+async fn take_table_lock(session: &mut Session, name: &ast::ObjectName, lock: &Lock) -> Result<bool> {
+    let ctx = session.write_context()?;
+    let Some(table) = lockable(&ctx, name, lock.shared)? else { return Ok(false) };
+    // Locks are held at the home. A dump takes weak ones only to protect what it reads, which its snapshot does here.
+    if ctx.limits.tenure().is_replica() || (lock.shared && ctx.settings.takes_dump()) {
+        return Ok(false);
+    }
+    let (pid, tenant, key) = (ctx.pid, ctx.identity.tenant, Key::Table(ctx.snapshot.catalog.find_root(table.id).0));
+    let request = Request { pid, tenant, key, shared: lock.shared, lasts: LockScope::Transaction };
+    let locks = &ctx.database.advisory;
+    if locks.holds(&request) {
+        return Ok(false);
+    }
+    if !lock.nowait {
+        acquire_lock(&ctx.database, &ctx.limits, request, ctx.settings.lock_timeout()).await?;
+    } else if !locks.try_lock(request)? {
+        let text = format!("could not obtain lock on relation \"{}\"", table.name);
+        return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, text));
+    }
+    Ok(true)
 }
 
 /// The table of this name; none for what nobody changes.

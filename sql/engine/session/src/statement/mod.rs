@@ -67,6 +67,21 @@ use crate::session::{Prepared, Session};
 /// # Errors
 /// Whatever it finds wrong.
 pub(crate) async fn run(session: &mut Session, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
+    if session.starts_ddl(&prepared.statement.body) {
+        return Box::pin(session.run_ddl(prepared, parameters, run_attempt)).await;
+    }
+    run_once(session, prepared, parameters).await
+}
+
+fn run_attempt<'a>(
+    session: &'a mut Session,
+    prepared: &'a Prepared,
+    parameters: Vec<ScalarValue>,
+) -> BoxFuture<'a, Result<Answer>> {
+    Box::pin(run_once(session, prepared, parameters))
+}
+
+async fn run_once(session: &mut Session, prepared: &Prepared, parameters: Vec<ScalarValue>) -> Result<Answer> {
     let result = match session.classify(&prepared.statement.body) {
         Some(kind) => Box::pin(session.run_audited(kind, prepared, parameters, run_boxed)).await,
         None => run_checked(session, prepared, parameters).await,

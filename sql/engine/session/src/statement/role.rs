@@ -407,7 +407,9 @@ pub async fn create_default_roles(session: &mut Session) -> Result<Answer> {
     for name in TENANT_ROLES.into_iter().filter(|name| names::role(&ctx, name).is_ok()) {
         session.notice(Notice::new(SqlState::DUPLICATE_OBJECT, format!("role \"{name}\" already exists, skipping")));
     }
-    session.apply(allowed, default_roles::build_ops(&ctx.meta, &ctx.snapshot.catalog)?)?;
+    let mut catalog = (*ctx.snapshot.catalog).clone();
+    catalog.next_oid = ctx.database.engine.reserve_oids(&ctx.snapshot, TENANT_ROLES.len() as u32)?;
+    session.apply(allowed, default_roles::build_ops(&ctx.meta, &catalog)?)?;
     Ok(done("CALL"))
 }
 

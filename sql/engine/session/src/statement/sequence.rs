@@ -71,16 +71,10 @@ pub(super) fn create(session: &mut Session, text: &str, create: &CreateSequence)
     if let Some(name) = options.owned_by {
         def.owned_by = owner::of_column(&ctx, &def, name)?;
     }
-    def.id = next_id(&ctx, 0)?;
+    def.id = SequenceId(ctx.reserve_oid()?);
     let ops = made(def, state);
     session.apply(allowed, ops)?;
     Ok(done("CREATE SEQUENCE"))
-}
-
-/// The OID that the catalog gives out after so many others.
-pub(super) fn next_id(ctx: &QueryContext, after: u32) -> Result<SequenceId> {
-    let full = || Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "the database has given out all OIDs");
-    ctx.snapshot.catalog.next_oid.checked_add(after).map(SequenceId).ok_or_else(full)
 }
 
 /// What makes a sequence that has its OID, and puts it where it is to stand.

@@ -147,7 +147,11 @@ pub(super) fn create_histories(
     ctx: &QueryContext,
     kind: ObjectKind,
 ) -> Result<()> {
-    session.apply(allowed, history::of_kind(kind).filter_map(|table| table.create(&ctx.snapshot, ctx.now_us)).collect())
+    session.apply(allowed, list_missing_histories(ctx, kind))
+}
+
+pub(super) fn list_missing_histories(ctx: &QueryContext, kind: ObjectKind) -> Vec<Op> {
+    history::of_kind(kind).filter_map(|table| table.create(&ctx.snapshot, ctx.now_us)).collect()
 }
 
 /// Stores the next version of a definition, and records it in `sys.object_definitions`.
@@ -167,9 +171,9 @@ pub(super) fn store(session: &mut Session, allowed: Allowed, mut def: ObjectDef)
         }
     }
     def.version += 1;
-    // The history needs the OID before the command is applied. The commit fails if the catalog has changed by then.
+    // The history needs the OID before the command is applied.
     if def.id.0 == 0 {
-        def.id.0 = ctx.snapshot.catalog.next_oid;
+        def.id.0 = ctx.reserve_oid()?;
     }
     let op = if def.version == 1 { Op::CreateObject(def.clone()) } else { Op::PutObject(def.clone()) };
     session.apply(allowed, vec![op])?;

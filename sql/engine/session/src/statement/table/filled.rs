@@ -95,7 +95,7 @@ impl NewSequences {
         def.owned_by = Some(SequenceOwner { table: table.id, column: column.id, identity });
         let mut state = def.fresh();
         options.apply(ctx, &mut def, &mut state, true, identity)?;
-        def.id = sequence::next_id(ctx, u32::try_from(self.made.len()).unwrap_or(u32::MAX))?;
+        def.id = SequenceId(ctx.reserve_oid()?);
         let id = def.id;
         self.made.push((def, state));
         Ok(id)
@@ -107,7 +107,7 @@ impl NewSequences {
             return Ok(vec![Op::CreateTable(table)]);
         }
         // Both name each other, so both have their OIDs before.
-        table.id = TableId(sequence::next_id(ctx, u32::try_from(self.made.len()).unwrap_or(u32::MAX))?.0);
+        table.id = TableId(ctx.reserve_oid()?);
         let mut ops = self.ops(table.id);
         ops.push(Op::CreateTable(table));
         Ok(ops)

@@ -22,7 +22,8 @@ pub(crate) async fn renewed(ctx: &Arc<QueryContext>, ops: &mut [Op]) -> Result<b
         let Some((table, since, next_row)) = counted(ops, at) else { continue };
         // What the transaction has brought before is no news to it.
         let own = ops[..at].iter().map(|op| brought(op, table)).sum::<u64>();
-        let Some(current) = now.tables.get(&table) else { return Ok(false) };
+        // The transaction may have created it. If it was dropped instead, apply refuses the rows.
+        let Some(current) = now.tables.get(&table) else { continue };
         let is_emptied = ops[..at].iter().any(|op| matches!(op, Op::Truncate(id) if *id == table));
         if !is_emptied && !hold(ctx, &now, current, &ops[at + 1..], (since, next_row.saturating_sub(own))).await? {
             return Ok(false);
