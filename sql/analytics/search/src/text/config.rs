@@ -105,6 +105,20 @@ impl Config {
         })
     }
 
+    /// The letters and digits of a word such as `Mate60`, which Chinese writes without spaces. A document has them at the
+    /// position of the word. So all positions, and all queries, fit stored values that lack them.
+    pub(super) fn list_parts(self, meaning: &Meaning) -> Vec<String> {
+        let (Config::Chinese, Meaning::Lexeme(word)) = (self, meaning) else { return Vec::new() };
+        let digits = word.bytes().filter(u8::is_ascii_digit).count();
+        if digits == 0 || digits == word.len() || !word.chars().all(char::is_alphanumeric) {
+            return Vec::new();
+        }
+        let stemmer = Stemmer::create(Algorithm::English);
+        let runs = word.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
+        let parts = runs.map(|run| self.stem_word(&stemmer, String::from_utf8_lossy(run).into_owned()));
+        parts.filter_map(|part| part.lexeme().map(str::to_string)).collect()
+    }
+
     fn stem_word(self, stemmer: &Stemmer, word: String) -> Meaning {
         static IGNORED: LazyLock<HashSet<&str>> = LazyLock::new(|| STOP_WORDS.split(' ').collect());
         // In Chinese they are parts of words, such as A股 and IT行业.

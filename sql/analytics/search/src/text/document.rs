@@ -24,7 +24,8 @@ impl Document {
         let mut has_lexemes = false;
         for (_, meaning) in self.config.analyze(&self.config.normalize(text)) {
             self.position += u32::from(!matches!(meaning, Meaning::Separator));
-            if let Some(lexeme) = meaning.lexeme() {
+            let parts = self.config.list_parts(&meaning);
+            for lexeme in meaning.lexeme().into_iter().chain(parts.iter().map(String::as_str)) {
                 self.lexemes.add(lexeme.as_bytes(), [Position::new(self.position, 0)])?;
                 has_lexemes = true;
             }

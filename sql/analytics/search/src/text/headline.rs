@@ -201,8 +201,11 @@ impl Headline<'_> {
             let bytes = locate(token.bytes.start)..locate(token.bytes.end);
             let is_match = self.pieces.last().is_some_and(|previous| previous.reaches_next);
             let mut piece = Piece { kind: token.kind, bytes, is_match, reaches_next: false };
+            let parts = config.list_parts(&meaning);
+            self.budget.spend(query.nodes.len() * parts.len())?;
             for (node, term) in query.terms() {
-                if meaning.lexeme().is_some_and(|lexeme| matches_lexeme(term, lexeme.as_bytes())) {
+                let mut lexemes = meaning.lexeme().into_iter().chain(parts.iter().map(String::as_str));
+                if lexemes.any(|lexeme| matches_lexeme(term, lexeme.as_bytes())) {
                     self.hits[node].push(Hit { word: self.pieces.len(), position });
                     hit_count += 1;
                     piece.is_match = true;

@@ -84,7 +84,9 @@ fn push_conjunction(config: Config, text: &str, nodes: &mut Vec<Node>) -> Result
 
 /// Appends a query in the syntax of search engines: `"a phrase"`, `or` and `-word`. No text is a syntax error.
 fn push_web_search(config: Config, mut text: &str, nodes: &mut Vec<Node>) -> Result<()> {
-    let is_ignored = |c: char| c.is_whitespace() || "!&|()<".contains(c);
+    // Chinese has no space after punctuation.
+    let separators = if config == Config::Chinese { "，、；：。！？（）｜,;" } else { "" };
+    let is_ignored = |c: char| c.is_whitespace() || separators.contains(c) || "!&|()<".contains(c);
     // The number of alternatives before this one, of operands in it, and of minus signs before the next operand.
     let (mut alternatives, mut operands, mut negations) = (0, 0, 0);
     loop {
