@@ -1,5 +1,7 @@
 //! Decodes a JSON message in one pass over its text. The paths of all columns form a tree, and values outside it are skipped.
 
+use std::borrow::Cow;
+
 use sightline_connectors::stream::SourceSpec;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::json::lexer::{Lexer, Result as LexResult};
@@ -83,6 +85,7 @@ impl JsonDecoder {
     }
 
     pub(crate) fn decode(&self, message: &str, row: &mut Row) -> Result<()> {
+        let message = &*quote_special_numbers(message);
         self.read_columns(message, row)?;
         self.validator.as_ref().map_or(Ok(()), |validator| validator.validate(message))
     }
@@ -250,4 +253,25 @@ fn is_same_name(a: &str, b: &str) -> bool {
         letters.map(|(_, byte)| byte.to_ascii_lowercase())
     }
     fold(a).eq(fold(b))
+}
+
+/// Quotes the bare `NaN` and `Infinity` that Python writes, which are not JSON.
+pub fn quote_special_numbers(text: &str) -> Cow<'_, str> {
+    if !text.contains("NaN") && !text.contains("Infinity") {
+        return Cow::Borrowed(text);
+    }
+    let (mut out, mut rest, mut inside, mut escaped) = (String::new(), text, false, false);
+    while let Some(c) = rest.chars().next() {
+        if let Some(word) = ["NaN", "Infinity", "-Infinity"].into_iter().find(|word| !inside && rest.starts_with(word))
+        {
+            out.extend(["\"", word, "\""]);
+            rest = &rest[word.len()..];
+            continue;
+        }
+        inside ^= c == '"' && !escaped;
+        escaped = inside && c == '\\' && !escaped;
+        out.push(c);
+        rest = &rest[c.len_utf8()..];
+    }
+    Cow::Owned(out)
 }

@@ -26,6 +26,7 @@ pub use self::avro::container::{AvroBlock, AvroContainer};
 use self::csv::CsvDecoder;
 use self::dates::DateRewriter;
 use self::json::JsonDecoder;
+pub use self::json::quote_special_numbers;
 pub use self::path::{JsonPath, find_field_name};
 use self::pattern::PatternDecoder;
 use self::row::Row;

@@ -3,11 +3,11 @@
 //! Values are found by their brackets while the file streams, and then checked as PostgreSQL's `json` is. Nested values stay
 //! JSON, in a `jsonb` column.
 
-use std::borrow::Cow;
 use std::collections::HashMap;
 use std::io::Read;
 
 use sightline_context::answer::Notice;
+use sightline_formats::quote_special_numbers;
 use sightline_functions::json;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::function_error::from_function;
@@ -211,27 +211,6 @@ pub(crate) enum Shape {
         ignore_others: bool,
     },
     Arrays,
-}
-
-/// Quotes the bare `NaN` and `Infinity` that Python writes, which are not JSON.
-fn quote_special_numbers(text: &str) -> Cow<'_, str> {
-    if !text.contains("NaN") && !text.contains("Infinity") {
-        return Cow::Borrowed(text);
-    }
-    let (mut out, mut rest, mut inside, mut escaped) = (String::new(), text, false, false);
-    while let Some(c) = rest.chars().next() {
-        if let Some(word) = ["NaN", "Infinity", "-Infinity"].into_iter().find(|word| !inside && rest.starts_with(word))
-        {
-            out.extend(["\"", word, "\""]);
-            rest = &rest[word.len()..];
-            continue;
-        }
-        inside ^= c == '"' && !escaped;
-        escaped = inside && c == '\\' && !escaped;
-        out.push(c);
-        rest = &rest[c.len_utf8()..];
-    }
-    Cow::Owned(out)
 }
 
 /// Sets a cell to a JSON value. With `raw`, a string keeps its quotes.

@@ -116,12 +116,17 @@ impl<'a> Workbook<'a> {
     }
 }
 
+/// Excel shows 15 digits, and stores a formula's rounding error beyond them. A whole number may be an id, and keeps all.
+fn round_as_shown(number: f64) -> f64 {
+    if number.fract() == 0.0 { number } else { format!("{number:.14e}").parse().unwrap_or(number) }
+}
+
 /// Returns `None` for an empty cell and for an error such as `#N/A`.
 fn format_value(value: &DataRef<'_>, from_1904: bool) -> Option<(String, Kind)> {
     Some(match value {
         DataRef::Empty | DataRef::Error(_) => return None,
         DataRef::Int(n) => (n.to_string(), Kind::Number),
-        DataRef::Float(n) => (n.to_string(), Kind::Number),
+        DataRef::Float(n) => (round_as_shown(*n).to_string(), Kind::Number),
         DataRef::String(text) => (text.clone(), Kind::SheetText),
         DataRef::SharedString(text) => ((*text).to_string(), Kind::SheetText),
         DataRef::Bool(value) => (value.to_string(), Kind::Plain),

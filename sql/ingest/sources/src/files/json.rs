@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use memchr::memchr;
-use sightline_formats::JsonPath;
+use sightline_formats::{JsonPath, quote_special_numbers};
 use sightline_types::codec::scalar::text_of;
 use sightline_types::error::{Error, Result, SqlState};
 
@@ -109,6 +109,10 @@ impl RowsPath {
     /// Returns where the rows of a document are.
     pub(super) fn locate_rows(&self, document: &[u8]) -> Result<Vec<Range<usize>>> {
         let text = text_of(document)?;
+        // The decoder reads these words, which are not JSON. Numbers of their length keep the rows in place.
+        let is_plain = quote_special_numbers(text).len() == text.len();
+        let masked = (!is_plain).then(|| text.replace("NaN", "0.0").replace("Infinity", "0.000000"));
+        let text = masked.as_deref().unwrap_or(text);
         let (matches, mut rows) = (self.arrays.select(text)?, Vec::new());
         if matches.is_empty() && !self.arrays.has_wildcard() {
             let message = format!("the JSON document has nothing at \"{}\"", self.text);
