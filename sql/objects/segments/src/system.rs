@@ -21,6 +21,7 @@ use sightline_types::object_kind::ObjectKind;
 
 use crate::refresh::Refreshed;
 use crate::refresh::incremental::Shape;
+use crate::refresh::routines::describe_routines;
 
 pub(crate) const RELATIONS: &[SystemRelation] = &[
     SystemRelation::declare(
@@ -131,6 +132,7 @@ fn refreshing(ctx: &QueryContext, object: &Object, job: &Job) -> Result<Vec<Valu
     let query = object.query(&ctx.snapshot.catalog)?.unwrap_or_default();
     let shape = as_owner(ctx, def).and_then(|owner| match has_protected_input(&owner, def) {
         true => Ok(Shape::Whole("row policies or masks bind its owner".to_string())),
+        false if let Err(why) = describe_routines(&ctx.snapshot.catalog, def) => Ok(Shape::Whole(why)),
         false => Shape::of(&owner, object, &query),
     });
     let (mode, reason) = shape.unwrap_or_else(|e| Shape::Whole(e.message().to_string())).explained();

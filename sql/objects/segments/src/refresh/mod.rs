@@ -10,6 +10,7 @@ mod clock;
 pub(crate) mod freeze;
 pub(crate) mod incremental;
 pub mod restored;
+pub(crate) mod routines;
 pub(crate) mod segment;
 pub(crate) mod view;
 mod windows;
@@ -23,6 +24,7 @@ use sightline_context::digest::identity;
 use sightline_context::object::options::{Omitted, OptionSpec, Takes};
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
+use sightline_context::routine::is_routine;
 use sightline_lifecycle::record::{put_state, state};
 use sightline_lifecycle::refresh::Asked;
 use sightline_lifecycle::refresh::steps::Steps;
@@ -55,7 +57,7 @@ pub struct Refreshed {
     sources: BTreeMap<u32, Mark>,
     /// The query that it ran.
     query: String,
-    /// A hash of the user-defined types at that time: an enum label can change without any row changing.
+    /// A hash of the user-defined types and of the called functions at that time: they can change without any row changing.
     types: String,
     /// Whether row policies or masks applied to its owner at that time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -107,11 +109,14 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
     object.check_reads(&ctx, &query)?;
     view::check_columns(&ctx, object)?;
     let (shape, limits) = Shape::find_with_limits(&ctx, object, &query)?;
-    let types = identity(&ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body)).collect::<Vec<_>>());
+    let routines = routines::describe_routines(&ctx.snapshot.catalog, &object.def).ok();
+    let types = ctx.snapshot.catalog.types.values().map(|def| format!("{:?}", def.body));
+    let types = identity(&types.chain(routines.iter().flatten().cloned()).collect::<Vec<_>>());
     // What a policy hides can change without any row changing. A change of the policy itself raises the table's
     // version.
     let protected = has_protected_input(&ctx, &object.def);
     let fresh = !(protected || before.protected)
+        && routines.is_some()
         && types == before.types
         // Buckets that have thawed have missed changes.
         && (before.frozen_before.is_none() || object.option(freeze::OPTION).is_some())
@@ -163,7 +168,7 @@ pub(crate) async fn refresh(ctx: &QueryContext, object: &Object, asked: Asked) -
 async fn deltas(ctx: &QueryContext, object: &Object, before: &Refreshed) -> Result<Option<Vec<Delta>>> {
     let (engine, since) = (&ctx.database.engine, Index(before.index));
     let mut deltas = Vec::new();
-    for oid in &object.def.reads {
+    for oid in object.def.reads.iter().filter(|oid| !is_routine(&ctx.snapshot.catalog, **oid)) {
         let Some(table) = ctx.snapshot.tables.get(&TableId(*oid)) else { return Ok(None) };
         let Some((then, now)) = before.sources.get(oid).zip(Mark::of(table)) else { return Ok(None) };
         if *then == now {
