@@ -9,6 +9,7 @@ pub mod anomaly;
 pub mod array;
 pub mod broadcast;
 pub mod comparable;
+pub mod contrib;
 pub mod error;
 mod explicit;
 pub mod input;
@@ -35,12 +36,13 @@ pub use sightline_types::{civil, encoding, zone};
 use self::array::polymorphic::ArrayFunction;
 pub use self::time::{interval, shift};
 use self::udf::Function;
-pub use self::udf::{check_batch, share_memory};
+pub use self::udf::{check_batch, ignores_time_zone, share_memory};
 
 fn all() -> impl Iterator<Item = &'static Function> {
     [
         aggregate::statistics::STEPS,
         array::FUNCTIONS,
+        contrib::FUNCTIONS,
         json::FUNCTIONS,
         json::path::FUNCTIONS,
         math::FUNCTIONS,

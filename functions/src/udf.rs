@@ -498,6 +498,18 @@ pub(crate) fn wanted(function: &ScalarUDF, given: &[DataType]) -> Option<Vec<Dat
     udf.function.form(given).ok().map(|form| form.coerced(given))
 }
 
+/// Whether a function is stable only because of the session's time zone, and its form for these types does not use that.
+pub fn ignores_time_zone(function: &ScalarUDF, given: &[DataType]) -> bool {
+    let Some(types) = wanted(function, given) else { return false };
+    match function.name() {
+        "age" | "date_part" | "date_trunc" | "extract" | crate::time::date_part::WHOLE | "overlaps" => {
+            !types.iter().any(|ty| matches!(ty, DataType::Timestamp(_, Some(_))))
+        }
+        "to_timestamp" => types.len() == 1,
+        _ => false,
+    }
+}
+
 /// 42883 for a call with these types.
 pub(crate) fn no_such_function(name: &str, given: &[DataType]) -> DataFusionError {
     let given = given.iter().map(shown).collect::<Vec<_>>().join(", ");

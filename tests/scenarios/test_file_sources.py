@@ -163,6 +163,18 @@ class FileSources(ServerTest):
             self.assertEqual(self.select(nested, options="rows = '$.data[*]'", fields="id"), "1\n2")
         self.assertRegex(self.db.run("ALTER SOURCE s SET (rows = '$.rows'); EXECUTE SOURCE s"), "has nothing at")
 
+    def test_json_with_nan(self):
+        rows = '[{"v": NaN, "t": "NaN"}, {"v": -Infinity}]'
+        for content, options in ((rows, ""), (f'{{"data": {rows}}}', "rows = 'data'")):
+            self.assertEqual(self.select(content, "json", "v float8, t text", options), "NaN|NaN\n-Infinity|")
+
+    def test_sheet_numbers_are_as_shown(self):
+        content = sheet(["a", "b"], [114.99999999999999, 1.000000000000001])
+        self.assertEqual(self.select(content, "xlsx", "a int, b numeric"), "115|1")
+
+    def test_a_whole_row_has_no_hidden_columns(self):
+        self.assertEqual(self.select('{"id": 1}', columns="id int", fields="row_to_json(s), _line"), '{"id":1}|1')
+
     def test_json_paths_and_types(self):
         line = '{"userId": 3.0, "ts": 1700000000123, "a": {"b": [1, 2]}, "n": 0.10000000000000000001, "t": ["x", null]}'
         columns = "user_id int, ts timestamp, second int FROM '$.a.b[1]', a jsonb, n numeric, t text[], absent text"

@@ -64,7 +64,7 @@ async fn passwords() -> Outcome {
     }
     for (sql, code) in [
         ("ALTER ROLE bob PASSWORD 'md5d41d8cd98f00b204e9800998ecf8427e'", "0A000"),
-        ("ALTER ROLE bob PASSWORD ''", "22023"),
+        ("ALTER ROLE dba PASSWORD ''", "22023"),
         ("ALTER ROLE bob VALID UNTIL 'gestern'", "22007"),
     ] {
         ensure_eq!(run(&mut admin, sql).await?, code, "{sql}");

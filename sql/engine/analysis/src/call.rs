@@ -13,8 +13,10 @@ use datafusion::sql::sqlparser::ast::{
 use datafusion::sql::sqlparser::tokenizer::Location;
 use sightline_context::error::replacement_hint;
 use sightline_context::{feature_function, relation_call};
+use sightline_functions::contrib;
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
 
 use crate::expression::Value;
 use crate::overload::{Chosen, Found, Kind, choose, functions};
@@ -73,6 +75,11 @@ impl<'a> Analysis<'a> {
             return Ok(ty);
         }
         let name = folded(&f.name);
+        let name = match name.strip_prefix("public.") {
+            Some("gen_random_uuid") => "uuid_generate_v4".to_string(),
+            Some(bare) if contrib::is_in_public(bare) => bare.to_string(),
+            _ => name,
+        };
         let feature = feature_function::find(name.strip_prefix("pg_catalog.").unwrap_or(&name));
         if let (Some((function, _)), None) = (sightline_context::chart_call::function(&f.name), feature) {
             return Err(sightline_context::chart_call::usage(function));
@@ -135,8 +142,15 @@ impl<'a> Analysis<'a> {
                 arguments.iter().try_for_each(|e| self.expression(e).map(drop))?;
                 return Ok(OPEN);
             }
-            // Of the extension uuid-ossp.
-            "uuid_generate_v4" | "public.uuid_generate_v4" if arguments.is_empty() => return Ok(OPEN),
+            _ if let Some(sql) = contrib::find_definition(&name)
+                && sql.matches('$').count() == arguments.len() =>
+            {
+                for (argument, ty) in arguments.into_iter().zip([SqlType::Uuid.oid(), TEXT]) {
+                    let value = self.expression(argument)?;
+                    self.give(&value, ty)?;
+                }
+                return Ok(OPEN);
+            }
             "normalize" if arguments.len() == 2 => {
                 self.expression(arguments[0])?;
                 return Ok(TEXT);

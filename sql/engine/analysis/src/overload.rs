@@ -100,6 +100,7 @@ pub fn functions(name: &str) -> &'static [Function] {
 /// Whether a function of this name has an argument of type `text`.
 pub fn takes_text(name: &str) -> bool {
     functions(name).iter().any(|function| function.arguments.contains(&crate::types::TEXT))
+        || sightline_functions::contrib::is_in_public(name)
 }
 
 /// What came of looking for one.

@@ -325,7 +325,7 @@ impl Reader<'_> {
         let [name] = call.name.0.as_slice() else { return None };
         let name = fold(name.as_ident()?);
         let FunctionArguments::List(list) = &call.args else { return None };
-        if !list.clauses.is_empty() {
+        if !list.clauses.is_empty() || call.null_treatment.is_some() {
             return None;
         }
         if let [FunctionArg::Unnamed(FunctionArgExpr::Wildcard)] = list.args.as_slice() {

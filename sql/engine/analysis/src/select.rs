@@ -21,7 +21,7 @@ use sightline_types::sql_type::SqlType;
 
 use crate::expression::{Value, literal};
 use crate::scope::{Column, Named, Scope, open_column};
-use crate::star::list_excluded;
+use crate::star::{groups_by_starred, list_excluded};
 use crate::types::{self, JSON, OPEN, RECORD, TEXT, Ty, UNKNOWN, can_cast, common_type, of_sql, shown};
 use crate::{Analysis, Clause};
 
@@ -57,7 +57,10 @@ impl<'a> Analysis<'a> {
         self.scopes.push(Scope::new());
         let windows = std::mem::take(&mut self.windows);
         let around = std::mem::take(&mut self.around);
+        // The sets of a subquery make no rows of the expression around it.
+        let last_set = self.last_set.take();
         let done = self.query_in_scope(query);
+        self.last_set = last_set;
         self.windows = windows;
         let inner = std::mem::replace(&mut self.around, around);
         drop(inner);
@@ -333,8 +336,8 @@ impl<'a> Analysis<'a> {
         if grouped {
             self.note_grouped(select);
         }
-        // The planner replaces ALL by the keys, and analyses the query again.
-        if grouped && known && !matches!(select.group_by, GroupByExpr::All(_)) {
+        // The planner replaces ALL by the keys and a `*` by its columns, and analyses the query again.
+        if grouped && known && !matches!(select.group_by, GroupByExpr::All(_)) && !groups_by_starred(select) {
             let listed = outputs.iter().filter_map(|o| o.expr);
             let sorted = sorted.iter().filter_map(|s| *s);
             let on = match &select.distinct {
@@ -784,7 +787,7 @@ fn is_set(name: &ObjectName) -> bool {
     matches!(name.0.as_slice(), [part] if part.as_ident().is_some_and(|i| marks.contains(&i.value.as_str())))
 }
 
-fn flatten<'a>(expr: &'a Expr, into: &mut Vec<&'a Expr>) {
+pub(crate) fn flatten<'a>(expr: &'a Expr, into: &mut Vec<&'a Expr>) {
     match expr {
         Expr::Rollup(sets) | Expr::Cube(sets) | Expr::GroupingSets(sets) => {
             sets.iter().flatten().for_each(|e| flatten(e, into));

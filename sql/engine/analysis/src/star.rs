@@ -1,7 +1,9 @@
 //! The columns of `* EXCLUDE (…)`, and of any `*` that the planner must see as a list.
 
+use std::collections::HashSet;
+
 use datafusion::sql::sqlparser::ast::{
-    ExcludeSelectItem, Expr, GroupByExpr, Ident, ObjectName, Select, SelectItem, Spanned,
+    ExcludeSelectItem, Expr, GroupByExpr, Ident, ObjectName, Select, SelectItem, Spanned, Value,
 };
 use sightline_context::external::is_hidden_column;
 use sightline_syntax::column_names::is_hidden;
@@ -21,10 +23,24 @@ pub fn list_excluded(item: &SelectItem) -> &[ObjectName] {
     }
 }
 
-/// Whether a SELECT has EXCLUDE or GROUP BY ALL.
+/// Whether a SELECT has EXCLUDE or GROUP BY ALL, or groups by a position that depends on a `*`.
 pub fn needs_column_lists(select: &Select) -> bool {
     matches!(select.group_by, GroupByExpr::All(_))
+        || groups_by_starred(select)
         || select.projection.iter().any(|item| !list_excluded(item).is_empty())
+}
+
+/// Whether GROUP BY has the position of a column in or after a `*`.
+pub(crate) fn groups_by_starred(select: &Select) -> bool {
+    let is_star = |item: &SelectItem| matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..));
+    let GroupByExpr::Expressions(items, _) = &select.group_by else { return false };
+    let Some(before) = select.projection.iter().position(is_star) else { return false };
+    let mut keys = Vec::new();
+    items.iter().for_each(|item| crate::select::flatten(item, &mut keys));
+    keys.into_iter().any(|key| {
+        let Expr::Value(literal) = crate::bare(key) else { return false };
+        matches!(&literal.value, Value::Number(digits, _) if digits.parse().is_ok_and(|at: usize| at > before))
+    })
 }
 
 /// Whether `c` or `t.c` means this column.
@@ -93,7 +109,10 @@ impl Analysis<'_> {
         }
         columns.retain(|starred| !is_hidden(&starred.column.name) && !excluded.iter().any(|name| means(name, starred)));
         columns.retain(|starred| !tables.iter().any(|t| t.name == starred.source && hides(t, &starred.column.name)));
-        if level == self.scopes.len() - 1 {
+        // No reference tells two columns of one name apart, so their `*` is left to the planner.
+        let mut names = HashSet::new();
+        let are_distinct = columns.iter().all(|starred| names.insert((starred.source, &starred.column.name)));
+        if are_distinct && level == self.scopes.len() - 1 {
             let address = std::ptr::from_ref(item).addr();
             self.meanings
                 .borrow_mut()

@@ -353,7 +353,7 @@ impl QueryContext {
 
 /// Polls a future on this thread until it is ready. Unlike `futures::executor::block_on` it can be nested, which a query
 /// inside a function needs: its planning waits for table samples.
-fn block_on<T>(mut work: Pin<Box<impl Future<Output = T>>>) -> T {
+pub fn block_on<T>(mut work: Pin<Box<impl Future<Output = T>>>) -> T {
     /// Each call has its own flag, because a nested call may consume the thread's unpark token.
     struct Wakeup(Thread, AtomicBool);
 

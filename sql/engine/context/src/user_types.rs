@@ -180,6 +180,7 @@ pub fn row_type(ctx: &QueryContext, relation: &Relation) -> Option<SqlType> {
     let (id, fields) = match relation {
         Relation::Table(def) => {
             let shown = def.columns.iter().filter(|c| !is_hidden(&c.name));
+            let shown = shown.filter(|c| !crate::external::is_hidden_column(ctx, def.id.0, &c.name));
             let fields = shown.map(|c| (c.name.clone(), c.ty.clone())).collect();
             (TypeName::of_rows(def.id.0, &schema(def.schema), &def.name), fields)
         }

@@ -95,6 +95,7 @@ fn constant(ctx: &QueryContext, expr: Expr, schema: &DFSchema) -> Result<ScalarV
     if let Expr::Literal(value, _) = meant {
         return Ok(value);
     }
+    let meant = crate::effects::wait_for_calls(ctx, meant).map_err(from_datafusion)?;
     let physical = create_physical_expr(&meant, schema, props, &PhysicalPlanningContext::default());
     let physical = physical.and_then(guard).map_err(from_datafusion)?;
     let one_row = RecordBatch::try_new_with_options(
@@ -154,6 +155,7 @@ fn compile_expr(
         }
         false => meant,
     };
+    let meant = crate::effects::wait_for_calls(ctx, meant).map_err(from_datafusion)?;
     let compiled =
         create_physical_expr(&meant, schema, ready.state.execution_props(), &PhysicalPlanningContext::default());
     Ok((meant, compiled.and_then(guard).map_err(from_datafusion)?))

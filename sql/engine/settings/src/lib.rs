@@ -28,6 +28,9 @@ pub use self::value::{in_unit, significant};
 /// The startup parameter that decides where a session runs, and so cannot be set later.
 const REPLICA_LAG: &str = "replica_lag";
 
+/// A former setting that old dumps turn off. As in PostgreSQL it is not listed, and cannot be turned on.
+const WITH_OIDS: &str = "default_with_oids";
+
 /// One setting as the table describes it.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
@@ -226,6 +229,7 @@ impl Settings {
     pub fn get(&self, name: &str) -> Option<&str> {
         match position(name) {
             Some(n) => Some(&self.values[n]),
+            None if name.eq_ignore_ascii_case(WITH_OIDS) => Some("off"),
             None if name.eq_ignore_ascii_case("role") => Some(self.role()),
             None => self.custom.get(&name.to_lowercase()).map(String::as_str).or_else(|| self.find_node_value(name)),
         }
@@ -304,6 +308,9 @@ impl Settings {
         if self.system.find_parameter(name).is_some() {
             return Err(Error::new(SqlState::new("55P02"), format!("parameter \"{name}\" cannot be changed now"))
                 .detail("It is a setting of the server, not of a session."));
+        }
+        if name.eq_ignore_ascii_case(WITH_OIDS) {
+            return values.map_or(Ok(()), |values| value::check_without_oids(name, &values.join(", ")));
         }
         if !name.contains('.') {
             return Err(unrecognized(name));

@@ -82,6 +82,14 @@ pub(super) fn checked(
     }
 }
 
+pub(super) fn check_without_oids(name: &str, text: &str) -> Result<()> {
+    match boolean(text) {
+        Some(false) => Ok(()),
+        Some(true) => Err(Error::unsupported("tables declared WITH OIDS are not supported")),
+        None => Err(invalid_parameter(format!("parameter \"{name}\" requires a Boolean value"))),
+    }
+}
+
 fn invalid_parameter(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }

@@ -1,5 +1,7 @@
 //! Small predicates and constructors for expressions.
 
+use std::ops::ControlFlow;
+
 use sqlparser::ast::{
     self, Expr, Function, FunctionArg, FunctionArgExpr, FunctionArgumentList, FunctionArguments, Ident, ObjectName,
     ObjectNamePart,
@@ -82,4 +84,35 @@ pub fn placeholder(expr: &Expr) -> Option<usize> {
 /// True for the word DEFAULT.
 pub fn is_default(expr: &Expr) -> bool {
     matches!(expr, Expr::Identifier(i) if i.quote_style.is_none() && i.value.eq_ignore_ascii_case("default"))
+}
+
+/// True for the word CURRENT_ROLE, which sqlparser reads as a name.
+pub fn is_current_role(expr: &Expr) -> bool {
+    matches!(expr, Expr::Identifier(i) if i.quote_style.is_none() && i.value.eq_ignore_ascii_case("current_role"))
+}
+
+/// The `a` and `b` of a call `f(a => 1, b := 2)`. In the tree they look like columns.
+pub fn list_argument_names(expr: &Expr) -> impl Iterator<Item = &Expr> {
+    let arguments = match expr {
+        Expr::Function(Function { args: FunctionArguments::List(list), .. }) => list.args.as_slice(),
+        _ => &[],
+    };
+    arguments.iter().filter_map(|argument| match argument {
+        FunctionArg::ExprNamed { name, .. } => Some(name),
+        FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::BinaryOp {
+            left,
+            op: ast::BinaryOperator::Assignment,
+            ..
+        })) => Some(left.as_ref()),
+        _ => None,
+    })
+}
+
+/// Whether an expression or one of its subqueries names a column.
+pub fn names_column(expr: &Expr) -> bool {
+    let found = crate::walk::operands(expr, |part| match part {
+        Expr::Identifier(_) | Expr::CompoundIdentifier(_) if !is_current_role(part) => ControlFlow::Break(()),
+        _ => ControlFlow::Continue(()),
+    });
+    found.is_break()
 }

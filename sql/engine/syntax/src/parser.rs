@@ -42,6 +42,7 @@ pub mod partition;
 pub mod plan_slot;
 pub mod plpgsql;
 pub mod restore;
+mod schema;
 pub mod sequence;
 mod show;
 mod spelling;
@@ -379,6 +380,7 @@ fn parse_one(text: &str, offset: usize) -> Result<Statement> {
     let mut long_names = Vec::new();
     let mut body = match insert::of_many(text, offset) {
         Some(insert) => Body::Insert(insert),
+        None if let Some(body) = schema::parse_with_elements(text, offset, &mut long_names)? => body,
         None if let Some(body) = feature::routine::parse_text(text, offset)? => body,
         None => with_parser_noting(text, offset, &mut long_names, long_lists::pack_lists, |p| body(p, text, offset))?,
     };

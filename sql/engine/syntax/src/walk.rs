@@ -4,6 +4,7 @@
 //! each visitor, in each crate. Here all visitors go behind `dyn`, and the walk is compiled in this crate, once for reading and
 //! once for changing. `clippy.toml` bans sqlparser's own entry points elsewhere.
 
+use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use sqlparser::ast::{
@@ -70,6 +71,15 @@ pub fn expressions<B>(of: &impl Visit, mut each: impl FnMut(&Expr) -> ControlFlo
         }
     }
     tree(of, &mut Each(&mut each))
+}
+
+/// As [`expressions`], without the names of arguments.
+pub fn operands<B>(of: &impl Visit, mut each: impl FnMut(&Expr) -> ControlFlow<B>) -> ControlFlow<B> {
+    let mut names = HashSet::new();
+    expressions(of, |expr| {
+        names.extend(crate::inspect::list_argument_names(expr).map(std::ptr::from_ref));
+        if names.remove(&std::ptr::from_ref(expr)) { ControlFlow::Continue(()) } else { each(expr) }
+    })
 }
 
 /// Each expression of a tree to be changed, after those that it holds.

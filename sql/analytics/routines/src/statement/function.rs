@@ -101,7 +101,13 @@ fn read_body(options: &[FunctionOption]) -> Result<(RoutineBody, Option<String>)
                 .hint("Write AS 'the module in base64', 'export'."));
         }
         (None, _) => return Err(refuse_definition("no language specified")),
-        (Some(language @ ("plpgsql" | "c" | "internal")), _) => {
+        (Some("plpgsql"), _) => {
+            return Err(Error::unsupported("functions in language \"plpgsql\" are not supported").hint(
+                "Use LANGUAGE sql or LANGUAGE wasm, or DO to run procedural code once. In place of a trigger, use a \
+                 generated column, DEFAULT, CHECK, a materialized view or an alert.",
+            ));
+        }
+        (Some(language @ ("c" | "internal")), _) => {
             return Err(Error::unsupported(format!("functions in language \"{language}\" are not supported"))
                 .hint("Use LANGUAGE sql or LANGUAGE wasm."));
         }

@@ -9,8 +9,9 @@ use crate::query::QueryContext;
 use crate::sequence::reference;
 
 /// SQL's functions without brackets, which are printed in capitals.
-const KEYWORDS: [&str; 7] = [
+const KEYWORDS: [&str; 8] = [
     "CURRENT_DATE",
+    "CURRENT_ROLE",
     "CURRENT_TIME",
     "CURRENT_TIMESTAMP",
     "CURRENT_USER",

@@ -140,7 +140,9 @@ pub fn is_never_immutable(name: &str) -> bool {
         "session_user",
         "user",
     ];
-    KEYWORDS.contains(&name) || name == "uuid_generate_v4" || pg_proc::is_never_immutable(name)
+    KEYWORDS.contains(&name)
+        || matches!(name, "uuid_generate_v1" | "uuid_generate_v1mc" | "uuid_generate_v4")
+        || pg_proc::is_never_immutable(name)
 }
 
 /// Whether PostgreSQL has a function of this name.

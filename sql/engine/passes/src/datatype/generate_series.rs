@@ -87,6 +87,10 @@ impl ScalarUDFImpl for Series {
     }
 }
 
+fn refuse_zero_step() -> datafusion::error::DataFusionError {
+    to_datafusion(Error::new(SqlState::INVALID_PARAMETER_VALUE, "step size cannot equal zero"))
+}
+
 fn too_long() -> datafusion::error::DataFusionError {
     let message = format!("a series of more than {VALUES_MAX} values cannot be made here");
     to_datafusion(
@@ -132,8 +136,7 @@ fn moments(args: &ScalarFunctionArgs, zoned: bool) -> Result<ColumnarValue> {
         let (mut at, stop, step) = (starts.value(row), stops.value(row), steps.value(row));
         let direction = comparable(step).signum();
         if direction == 0 {
-            let message = "step size cannot equal zero";
-            return Err(to_datafusion(Error::new(SqlState::INVALID_PARAMETER_VALUE, message)));
+            return Err(refuse_zero_step());
         }
         // PostgreSQL starts on a series without end, for a LIMIT; this one would be made whole first.
         if stop == i64::MAX && direction > 0 || stop == i64::MIN && direction < 0 {
@@ -180,9 +183,10 @@ fn lengths(arrays: &[ArrayRef]) -> Result<i128> {
         }
         let step = step.as_ref().map_or(1, |step| value(step, row));
         let span = i128::from(value(&stop, row)) - i128::from(value(&start, row));
-        if step != 0 {
-            total += (span / i128::from(step)).max(0) + 1;
+        if step == 0 {
+            return Err(refuse_zero_step());
         }
+        total += (span / i128::from(step)).max(0) + 1;
     }
     Ok(total)
 }

@@ -24,7 +24,8 @@ use datafusion::logical_expr::{
 };
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast::BinaryOperator;
-use sightline_context::query::QueryContext;
+use sightline_context::external::is_hidden_column;
+use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve;
 use sightline_context::user_types::row_type;
 use sightline_functions::comparable::comparable;
@@ -49,6 +50,9 @@ pub(crate) const ALL_COLUMNS: &str = "\u{1}all columns";
 
 /// What the key of the dictionary begins with that stands for the column whose name follows, or for NULL.
 pub(crate) const COLUMN_IF_ANY: &str = "\u{1}column ";
+
+/// Both keys of the dictionary that stands for its first value if there is such a column, and else for its second.
+pub(crate) const COLUMN_OR_ELSE: &str = "\u{1}column or else";
 
 /// Under which key the field of such a NULL has the name that no column has.
 const MISSING: &str = "sightline.missing";
@@ -81,9 +85,16 @@ pub(crate) fn function(ctx: &QueryContext, path: &[String], name: &str) -> Optio
         parts.push(part.to_string());
         rest = tail;
     }
-    let ty = resolve::find_relation(ctx, path, &parts).ok().and_then(|found| row_type(ctx, &found));
+    let relation = resolve::find_relation(ctx, path, &parts).ok();
+    let ty = relation.as_ref().and_then(|found| row_type(ctx, found));
+    let hidden = match &relation {
+        Some(Relation::Table(table)) => {
+            (0..table.columns.len()).filter(|n| is_hidden_column(ctx, table.id.0, &table.columns[*n].name)).collect()
+        }
+        _ => Vec::new(),
+    };
     let signature = Signature::any(1, Volatility::Immutable);
-    Some(Arc::new(ScalarUDF::new_from_impl(Typed { name: name.to_string(), ty, signature })))
+    Some(Arc::new(ScalarUDF::new_from_impl(Typed { name: name.to_string(), ty, hidden, signature })))
 }
 
 /// Makes a record of its arguments.
@@ -271,6 +282,8 @@ fn comparators(left: &StructArray, right: &StructArray, count: usize) -> Result<
 struct Typed {
     name: String,
     ty: Option<SqlType>,
+    /// The positions of the columns that `*` leaves out, as the row does.
+    hidden: Vec<usize>,
     signature: Signature,
 }
 
@@ -295,7 +308,7 @@ impl ScalarUDFImpl for Typed {
         let given = &args.arg_fields[0];
         Ok(match &self.ty {
             // A view may have been made with fewer columns than its text now has.
-            Some(ty) if fits(ty, given) => Arc::new(ty.field(&self.name, given.is_nullable())),
+            Some(ty) if fits(ty, given, self.hidden.len()) => Arc::new(ty.field(&self.name, given.is_nullable())),
             _ => Arc::new(given.as_ref().clone().with_name(&self.name)),
         })
     }
@@ -308,13 +321,15 @@ impl ScalarUDFImpl for Typed {
         let rows = if constant { 1 } else { args.number_rows };
         let given = args.args[0].to_array(rows)?;
         let given = given.as_struct();
-        finished(fields.clone(), given.columns().to_vec(), rows, given.nulls().cloned(), constant)
+        let is_shown = |n: &usize| fields.len() == given.num_columns() || !self.hidden.contains(n);
+        let columns = (0..given.num_columns()).filter(is_shown).map(|n| given.column(n).clone()).collect();
+        finished(fields.clone(), columns, rows, given.nulls().cloned(), constant)
     }
 }
 
-fn fits(ty: &SqlType, given: &FieldRef) -> bool {
+fn fits(ty: &SqlType, given: &FieldRef, hidden: usize) -> bool {
     match (ty.arrow(), given.data_type()) {
-        (DataType::Struct(own), DataType::Struct(given)) => own.len() == given.len(),
+        (DataType::Struct(own), DataType::Struct(given)) => own.len() + hidden == given.len(),
         _ => false,
     }
 }
@@ -329,6 +344,12 @@ impl ExprPlanner for Records {
         expr: RawDictionaryExpr,
         schema: &DFSchema,
     ) -> Result<PlannerResult<RawDictionaryExpr>> {
+        if let ([Expr::Literal(key, _), _], [column, other]) = (expr.keys.as_slice(), expr.values.as_slice())
+            && key.try_as_str() == Some(Some(COLUMN_OR_ELSE))
+        {
+            let is_missing = matches!(column, Expr::Column(c) if !schema.has_column_with_unqualified_name(&c.name));
+            return Ok(PlannerResult::Planned(if is_missing { other } else { column }.clone()));
+        }
         let key = match expr.keys.as_slice() {
             [Expr::Literal(ScalarValue::Utf8(Some(key)) | ScalarValue::Utf8View(Some(key)), _)] => key.as_str(),
             _ => return Ok(PlannerResult::Original(expr)),

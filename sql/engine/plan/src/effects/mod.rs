@@ -9,6 +9,7 @@
 //! 3. [`program`] compiles each expression to steps that evaluate CASE, AND, OR and `coalesce` lazily.
 //! 4. [`exec`] runs them: on whole batches where nobody can tell, and otherwise row by row.
 
+mod blocking;
 mod complete;
 mod exec;
 mod isolate;
@@ -25,6 +26,7 @@ use datafusion::logical_expr::{Expr, LogicalPlan, ScalarUDF, Volatility};
 use sightline_context::registry::{self, EffectFree, OptimizerRules, Registry};
 use sightline_passes::walk::{Walk, WalkNested};
 
+pub(crate) use self::blocking::wait_for_calls;
 pub(crate) use self::complete::complete_plan;
 pub(crate) use self::postpone::postpone_effects;
 use crate::refine::NodePlanner;

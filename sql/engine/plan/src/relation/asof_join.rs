@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, UInt64Array};
-use arrow::compute::take;
+use arrow::compute::{nullif, take};
 use arrow::datatypes::{DataType, Field, FieldRef};
 use datafusion::common::metadata::FieldMetadata;
 use datafusion::common::tree_node::{Transformed, TreeNodeRecursion};
@@ -114,6 +114,8 @@ struct Condition {
     /// Those that read one side only.
     left: Vec<Expr>,
     right: Vec<Expr>,
+    /// Limits on the distance between the two times.
+    limits: Vec<Expr>,
 }
 
 impl Condition {
@@ -123,16 +125,26 @@ impl Condition {
         if !parts.iter().any(is_mark) {
             return Err(unsupported("OR between its conditions"));
         }
-        parts.retain(|part| !is_mark(part));
+        let mut limits = Vec::new();
         parts.extend(join.on.iter().map(|(left, right)| left.clone().eq(right.clone())));
         let (mut keys, mut times, mut left, mut right) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for part in parts {
+            let is_limit = is_mark(&part);
+            let part = match part {
+                Expr::ScalarFunction(mut mark) if is_limit => mark.args.remove(0),
+                other => other,
+            };
+            if is_limit && part == lit(true) {
+                continue;
+            }
             if has_subquery(&part) {
                 return Err(unsupported("subqueries in its condition"));
             } else if reads_only(&part, left_schema) {
                 left.push(part);
             } else if reads_only(&part, right_schema) {
                 right.push(part);
+            } else if is_limit {
+                limits.push(part);
             } else {
                 let comparison = orient(part, left_schema, right_schema)?;
                 match comparison.1 {
@@ -142,7 +154,7 @@ impl Condition {
             }
         }
         let [time] = <[Comparison; 1]>::try_from(times).map_err(|_| malformed())?;
-        Ok(Condition { keys, time, left, right })
+        Ok(Condition { keys, time, left, right, limits })
     }
 }
 
@@ -236,7 +248,7 @@ fn lower_join(join: Join) -> Result<LogicalPlan> {
     if join.right.exists(|node| Ok(matches!(node, LogicalPlan::Subquery(s) if !s.outer_ref_columns.is_empty())))? {
         return Err(unsupported("LATERAL"));
     }
-    let Condition { keys, time: (mut left_time, op, right_time), left, mut right } = Condition::split(&join)?;
+    let Condition { keys, time: (mut left_time, op, right_time), left, mut right, limits } = Condition::split(&join)?;
     // A left row with a NULL time sorts before all right rows, and so finds none.
     if let Some(condition) = conjunction(left) {
         left_time = when(condition, left_time).end()?;
@@ -281,7 +293,27 @@ fn lower_join(join: Join) -> Result<LogicalPlan> {
             outputs.push(read_column(role, n).alias_qualified(qualifier.cloned(), field.name()));
         }
     }
-    Ok(LogicalPlan::Projection(Projection::try_new(outputs, rows)?))
+    let matched = LogicalPlan::Projection(Projection::try_new(outputs, rows)?);
+    match conjunction(limits) {
+        Some(limit) => drop_distant_matches(&join, Arc::new(matched), limit),
+        None => Ok(matched),
+    }
+}
+
+fn drop_distant_matches(join: &Join, matched: Arc<LogicalPlan>, limit: Expr) -> Result<LogicalPlan> {
+    if join.join_type == JoinType::Inner {
+        return Filter::try_new(limit, matched).map(LogicalPlan::Filter);
+    }
+    let mut outputs = Vec::from_iter(join.left.schema().columns().into_iter().map(Expr::Column));
+    for (qualifier, field) in join.right.schema().iter() {
+        let arguments = vec![Expr::Column(Column::new(qualifier.cloned(), field.name())), limit.clone().is_not_true()];
+        // CASE would drop the metadata, which holds the SQL type of some values.
+        let body = |arrays: &[ArrayRef]| Ok(nullif(&arrays[0], arrays[1].as_boolean())?);
+        let nullable = Arc::new(Field::clone(field).with_nullable(true));
+        let value = Kernel::call("null where", nullable, arguments, Arc::new(body));
+        outputs.push(value.alias_qualified(qualifier.cloned(), field.name()));
+    }
+    Projection::try_new(outputs, matched).map(LogicalPlan::Projection)
 }
 
 /// `carry_forward(value, flag)`: the value of the latest row up to this one whose flag is true.

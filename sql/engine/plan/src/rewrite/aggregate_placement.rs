@@ -104,7 +104,10 @@ pub(super) fn is_aggregate(f: &Function) -> bool {
 fn positioned<'a>(expr: &'a Expr, list: &'a [SelectItem]) -> &'a Expr {
     let Expr::Value(v) = expr else { return expr };
     let Value::Number(digits, _) = &v.value else { return expr };
-    let found = digits.parse::<usize>().ok().and_then(|n| list.get(n.checked_sub(1)?));
+    // Only the planner knows the positions after a star.
+    let mut known =
+        list.iter().take_while(|item| !matches!(item, SelectItem::Wildcard(_) | SelectItem::QualifiedWildcard(..)));
+    let found = digits.parse::<usize>().ok().and_then(|n| known.nth(n.checked_sub(1)?));
     match found {
         Some(SelectItem::UnnamedExpr(found) | SelectItem::ExprWithAlias { expr: found, .. }) => found,
         _ => expr,

@@ -13,7 +13,10 @@ use sightline_types::sql_type::SqlType;
 pub(super) fn strip_schema(name: &mut ObjectName) {
     let [schema, function] = name.0.as_slice() else { return };
     let (Some(schema), Some(function)) = (schema.as_ident().map(fold), function.as_ident().map(fold)) else { return };
-    if schema == "pg_catalog" || (schema == "information_schema" && function.starts_with("_pg_")) {
+    if schema == "pg_catalog"
+        || (schema == "information_schema" && function.starts_with("_pg_"))
+        || (schema == "public" && sightline_functions::contrib::is_in_public(&function))
+    {
         name.0.remove(0);
     }
 }
@@ -96,8 +99,7 @@ pub(super) fn awaited(f: &mut Function) {
 /// `float8(x)` is `x::float8`, and `gen_random_uuid()` a text's cast (<https://www.postgresql.org/docs/15/sql-expressions.html#SQL-SYNTAX-TYPE-CASTS>).
 pub(super) fn cast_by_name(f: &Function) -> Option<Expr> {
     let FunctionArguments::List(list) = &f.args else { return None };
-    let random = ["gen_random_uuid", "uuid_generate_v4", "public.uuid_generate_v4"];
-    if list.args.is_empty() && random.contains(&f.name.to_string().to_lowercase().as_str()) {
+    if list.args.is_empty() && plain_name(f) == "gen_random_uuid" {
         // DataFusion's makes a text of it.
         let expr = Box::new(call("uuid", vec![]));
         return Some(Expr::Cast { kind: CastKind::Cast, expr, data_type: DataType::Uuid, array: false, format: None });

@@ -70,7 +70,9 @@ pub(super) fn function_factor(factor: &mut TableFactor) {
     }
     // A series of plain numbers is a relation of its own, which streams.
     let whole = |e: &Expr| is_number(e) && !e.to_string().contains('.');
-    if function == "generate_series" && !ordinality && exprs.iter().all(whole) {
+    // That would refuse a step of zero while planning, even in a branch that is never taken.
+    let stands_still = exprs.get(2).is_some_and(|step| !step.to_string().contains(|c| matches!(c, '1'..='9')));
+    if function == "generate_series" && !ordinality && !stands_still && exprs.iter().all(whole) {
         if let TableFactor::Function { .. } = factor {
             let args = exprs.into_iter().map(|e| FunctionArg::Unnamed(FunctionArgExpr::Expr(e))).collect();
             *factor = TableFactor::Table {

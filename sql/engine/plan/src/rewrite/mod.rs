@@ -6,11 +6,13 @@
 mod aggregate_placement;
 mod aggregates;
 mod arrays;
+mod asof_limits;
 mod calls;
 pub(crate) mod casts;
 mod composites;
 mod cte_names;
 mod ctid;
+mod current_role;
 mod datetime;
 mod distinct_on;
 mod expansion_limit;
@@ -56,7 +58,7 @@ use sightline_analysis::ResolvedNames;
 use sightline_context::chart_call;
 use sightline_context::object::endpoint;
 use sightline_context::relation_call;
-use sightline_syntax::inspect::call;
+use sightline_syntax::inspect::{call, is_current_role};
 use sightline_syntax::walk;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
@@ -313,6 +315,7 @@ impl VisitorMut for Pass {
                     *expr = rewritten;
                 }
             }
+            Expr::Identifier(_) if is_current_role(expr) => *expr = current_role::build_choice(),
             Expr::Collate { expr: inner, .. } => *expr = (**inner).clone(),
             Expr::Function(f) => {
                 function(f);
@@ -468,6 +471,8 @@ impl VisitorMut for Pass {
 
     fn pre_visit_select(&mut self, select: &mut Select) -> ControlFlow<()> {
         select.selection.iter().chain(&select.having).for_each(|e| self.parameter(e, Some(SqlType::Boolean)));
+        select.from.iter_mut().for_each(|table| joins::conditions(table, &asof_limits::mark_limits));
+        current_role::name_items(select);
         for done in [aggregate_placement::check(select), grouping::expand(select)] {
             if let Err(error) = done {
                 self.learned.failed.get_or_insert(error);

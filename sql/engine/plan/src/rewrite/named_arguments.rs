@@ -51,7 +51,7 @@ fn meaning(function: &str) -> Option<&'static str> {
         "int4inc" => Some("$1::int4 + 1"),
         "int8inc" => Some("$1::int8 + 1"),
         "int8dec" => Some("$1::int8 - 1"),
-        _ => function_as_operator(function),
+        _ => sightline_functions::contrib::find_definition(function).or_else(|| function_as_operator(function)),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The configuration argument of the text search functions.
+//! The configuration argument of the text search functions, and the dictionary of `unaccent`.
 
 use datafusion::sql::sqlparser::ast::{Expr, Function, FunctionArg, FunctionArgExpr, FunctionArguments};
 use sightline_syntax::type_names::sql_type;
@@ -14,11 +14,13 @@ pub(super) fn strip_configuration_cast(f: &mut Function) {
     else {
         return;
     };
-    if !matches!(sql_type(data_type), Ok(SqlType::Reg(RegKind::Config))) || !matches!(**expr, Expr::Value(_)) {
+    if !matches!(sql_type(data_type), Ok(SqlType::Reg(RegKind::Config | RegKind::Dictionary)))
+        || !matches!(**expr, Expr::Value(_))
+    {
         return;
     }
     let (name, value) = (plain_name(f), (**expr).clone());
-    if (name.ends_with("to_tsvector") || name.ends_with("to_tsquery") || name == "ts_headline")
+    if (name.ends_with("to_tsvector") || name.ends_with("to_tsquery") || matches!(&*name, "ts_headline" | "unaccent"))
         && let FunctionArguments::List(list) = &mut f.args
     {
         list.args[0] = FunctionArg::Unnamed(FunctionArgExpr::Expr(value));

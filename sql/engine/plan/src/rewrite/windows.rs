@@ -8,7 +8,7 @@ use datafusion::sql::sqlparser::ast::{
     OrderByOptions, Query, Select, SetExpr, Value, VisitorMut, WindowFrame, WindowFrameBound, WindowFrameUnits,
     WindowSpec, WindowType,
 };
-use sightline_syntax::inspect::call;
+use sightline_syntax::inspect::{call, list_argument_names};
 use sightline_syntax::parser::EXCLUDE;
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
@@ -274,6 +274,7 @@ fn mark(frame: &WindowFrame, end: &WindowFrameBound, exclude: Option<&str>, orde
 fn has_columns(expr: &Expr) -> bool {
     struct Find {
         depth: usize,
+        argument_names: Vec<*const Expr>,
     }
     impl ast::Visitor for Find {
         type Break = ();
@@ -289,11 +290,13 @@ fn has_columns(expr: &Expr) -> bool {
         }
 
         fn pre_visit_expr(&mut self, expr: &Expr) -> ControlFlow<()> {
-            let column = matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_));
+            self.argument_names.extend(list_argument_names(expr).map(std::ptr::from_ref));
+            let column = matches!(expr, Expr::Identifier(_) | Expr::CompoundIdentifier(_))
+                && !self.argument_names.contains(&std::ptr::from_ref(expr));
             if column && self.depth == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         }
     }
-    walk::tree(expr, &mut Find { depth: 0 }).is_break()
+    walk::tree(expr, &mut Find { depth: 0, argument_names: Vec::new() }).is_break()
 }
 
 /// DataFusion counts rows without a sign, which beside an integer would make a numeric.

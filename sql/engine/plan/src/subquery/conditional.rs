@@ -27,10 +27,17 @@ pub(super) fn list_branches(expr: &mut Expr) -> Vec<&mut Expr> {
     }
 }
 
-/// Whether a scalar subquery may return several rows, or divides or converts text. Overflow is too rare to give up
-/// the plan cache for, which keeps no plan with a subquery that runs by itself.
+/// Whether a scalar subquery may return several rows, or divides, converts text or makes a set. Overflow is too rare
+/// to give up the plan cache for, which keeps no plan with a subquery that runs by itself.
 pub(super) fn may_fail(plan: &LogicalPlan) -> Result<bool> {
-    Ok(!has_one_row(plan)? || has_operation(plan, is_partial)?)
+    Ok(!has_one_row(plan)? || has_operation(plan, |part| is_partial(part) || is_partial_set(part))?)
+}
+
+/// Whether it makes a series whose step could be zero, or takes apart JSON that could have another shape.
+fn is_partial_set(expr: &Expr) -> bool {
+    let Expr::ScalarFunction(call) = expr else { return false };
+    (call.name() == "generate_series" && call.args.len() == 3)
+        || call.name().split(' ').next().and_then(sightline_functions::set_function).is_some()
 }
 
 /// Whether a subquery divides by a value of the outer row, or converts its text. A join would do so for every row.

@@ -64,21 +64,28 @@ impl PartitionEvaluator for Evaluator {
             return Ok(new_empty_array(&ty));
         }
         let numbers = |n: usize| own[n].as_primitive::<Int64Type>();
+        let nulls = own.first().filter(|_| self.function.ignores_nulls).and_then(|values| values.logical_nulls());
+        let counted = CountedRows { valid: nulls.map(|nulls| nulls.valid_indices().collect()), count };
         match what {
-            What::Lag => shifted(own, -1),
-            What::Lead => shifted(own, 1),
+            What::Lag => shifted(own, -1, &counted),
+            What::Lead => shifted(own, 1, &counted),
             What::Ntile => ntile(numbers(0), count),
             What::First | What::Last | What::Nth => {
                 let held = self.function.means.memory();
                 held.try_grow(count * Frames::ROW_BYTES)?;
                 let frames = Frames::new(frame, *keyed, order, columns, rest, count)?;
-                let found = frames.pieces().enumerate().map(|(row, pieces)| match what {
-                    What::Last => Ok(pieces.last()),
-                    What::Nth if numbers(1).is_null(row) => Ok(None),
-                    What::Nth => nth(&pieces, numbers(1).value(row)),
-                    _ => Ok(pieces.nth(0)),
-                });
-                let found = found.map(|f| f.map(|f| f.map(|n| n as u64))).collect::<Result<Vec<_>>>()?;
+                let narrow = |rows: Range<usize>| counted.count_before(rows.start)..counted.count_before(rows.end);
+                let found =
+                    frames.pieces().map(|pieces| Pieces(pieces.0.map(narrow))).enumerate().map(|(row, pieces)| {
+                        match what {
+                            What::Last => Ok(pieces.last()),
+                            What::Nth if numbers(1).is_null(row) => Ok(None),
+                            What::Nth => nth(&pieces, numbers(1).value(row)),
+                            _ => Ok(pieces.nth(0)),
+                        }
+                    });
+                let found =
+                    found.map(|f| f.map(|f| f.and_then(|n| counted.find_row(n)))).collect::<Result<Vec<_>>>()?;
                 Ok(take(&own[0], &UInt64Array::from(found), None)?)
             }
             What::Aggregate(_) => {
@@ -91,8 +98,34 @@ impl PartitionEvaluator for Evaluator {
     }
 }
 
+/// The rows of a partition that a function counts: all, or under IGNORE NULLS those with a value.
+struct CountedRows {
+    valid: Option<Vec<usize>>,
+    count: usize,
+}
+
+impl CountedRows {
+    fn count_before(&self, row: usize) -> usize {
+        self.valid.as_ref().map_or(row, |valid| valid.partition_point(|other| *other < row))
+    }
+
+    fn find_row(&self, rank: usize) -> Option<u64> {
+        let row = self.valid.as_ref().map_or(Some(rank), |valid| valid.get(rank).copied())?;
+        (row < self.count).then_some(row as u64)
+    }
+
+    fn shift_row(&self, row: usize, offset: i128) -> Option<u64> {
+        let rank = match offset {
+            0 => return Some(row as u64),
+            ..0 => self.count_before(row) as i128 + offset,
+            _ => self.count_before(row + 1) as i128 + offset - 1,
+        };
+        self.find_row(usize::try_from(rank).ok()?)
+    }
+}
+
 /// `lag` and `lead`: the value so many rows before or behind, or the default.
-fn shifted(args: &[ArrayRef], sign: i64) -> Result<ArrayRef> {
+fn shifted(args: &[ArrayRef], sign: i64, counted: &CountedRows) -> Result<ArrayRef> {
     let count = args[0].len();
     let offsets = args.get(1).map(|a| a.as_primitive::<Int64Type>());
     let mut from = Vec::with_capacity(count);
@@ -103,8 +136,7 @@ fn shifted(args: &[ArrayRef], sign: i64) -> Result<ArrayRef> {
             Some(offsets) => Some(offsets.value(row)),
             None => Some(1),
         };
-        let at = offset.map(|o| i128::from(sign) * i128::from(o) + row as i128);
-        let found = at.and_then(|at| u64::try_from(at).ok()).filter(|at| *at < count as u64);
+        let found = offset.and_then(|offset| counted.shift_row(row, i128::from(sign) * i128::from(offset)));
         outside.push(offset.is_some() && found.is_none());
         from.push(found);
     }
@@ -222,7 +254,7 @@ impl Evaluator {
         let args = AccumulatorArgs {
             return_field: f.return_field(&self.fields)?,
             schema: &self.schema,
-            ignore_nulls: false,
+            ignore_nulls: self.function.ignores_nulls,
             order_bys: &[],
             is_reversed: false,
             name: f.name(),

@@ -35,12 +35,13 @@ pub struct FramedCall<'a, T> {
 }
 
 impl<'a, T> FramedCall<'a, T> {
-    /// `None` for other functions, and for frames with EXCLUDE.
+    /// `None` for other functions, for frames with EXCLUDE, and under IGNORE NULLS.
     pub fn of(function: &'a WindowUDF, args: &'a [T]) -> Option<FramedCall<'a, T>> {
-        let Framed { what, frame, args: count, filter, order, keyed, .. } = function.inner().downcast_ref()?;
+        let Framed { what, frame, args: count, filter, order, keyed, ignores_nulls, .. } =
+            function.inner().downcast_ref()?;
         let (arguments, rest) = args.split_at_checked(*count)?;
         let (filter, rest) = rest.split_at_checked(usize::from(*filter))?;
-        (frame.exclude == Exclude::Nothing).then_some(FramedCall {
+        (frame.exclude == Exclude::Nothing && !ignores_nulls).then_some(FramedCall {
             aggregate: if let What::Aggregate(function) = what { Some(function) } else { None },
             arguments,
             filter: filter.first(),

@@ -96,7 +96,7 @@ fn function(
         }
         return Ok(Transformed::new_transformed(Expr::from(call), mark.is_some()));
     };
-    let WindowFunctionParams { mut args, partition_by, order_by, window_frame, filter, null_treatment: _, distinct: _ } =
+    let WindowFunctionParams { mut args, partition_by, order_by, window_frame, filter, null_treatment, distinct: _ } =
         call.params;
     if matches!(what, What::Lag | What::Lead) {
         same_type(&mut args, schema)?;
@@ -115,6 +115,7 @@ fn function(
         filter: filter.is_some(),
         order: order_by.iter().map(options).collect(),
         keyed: offsets.keyed,
+        ignores_nulls: null_treatment == Some(datafusion::logical_expr::expr::NullTreatment::IgnoreNulls),
         means: means.clone(),
         signature: Signature::user_defined(Volatility::Immutable),
     };
@@ -518,6 +519,7 @@ struct Framed {
     /// How the columns of the order, which come then, are sorted.
     order: Vec<SortOptions>,
     keyed: Keyed,
+    ignores_nulls: bool,
     means: FrameResources,
     signature: Signature,
 }

@@ -46,6 +46,7 @@ pub(super) async fn run(session: &mut Session, on: &CommentOn) -> Result<Answer>
             session.apply(allowed, vec![Op::PutSchema(schema)])?;
         }
         Kind::Type | Kind::Domain => user_type::comment(session, &ctx, on, text)?,
+        Kind::Extension => super::extension::check_comment(&names::last(&on.name))?,
         Kind::Column => column(session, &ctx, &on.name, text)?,
         Kind::Database => tenant::comment(session, &ctx, &names::last(&on.name), text).await?,
         Kind::Role => role::comment(session, &ctx, &names::last(&on.name), text).await?,

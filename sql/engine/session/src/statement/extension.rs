@@ -10,7 +10,7 @@ use crate::answer::Answer;
 use crate::session::Session;
 
 /// Extensions whose types and functions need no installation, and which `pg_extension` does not list.
-const ALWAYS_AVAILABLE: [&str; 12] = [
+const ALWAYS_AVAILABLE: [&str; 14] = [
     "btree_gin",
     "btree_gist",
     "citext",
@@ -18,9 +18,11 @@ const ALWAYS_AVAILABLE: [&str; 12] = [
     "h3_postgis",
     "mongo_fdw",
     "mysql_fdw",
+    "pgcrypto",
     "postgis",
     "postgres_fdw",
     "timescaledb",
+    "unaccent",
     "uuid-ossp",
     "vector",
 ];
@@ -40,4 +42,12 @@ pub(super) fn create(session: &mut Session, create: &CreateExtension) -> Result<
     }
     session.notice(Notice::new(SqlState::DUPLICATE_OBJECT, format!("{text}, skipping")));
     Ok(done("CREATE EXTENSION"))
+}
+
+/// Checks COMMENT ON EXTENSION, which pg_dump writes after each CREATE EXTENSION. A built-in extension keeps its own comment.
+pub(super) fn check_comment(name: &str) -> Result<()> {
+    if ALWAYS_AVAILABLE.contains(&name) || is_extension(name) {
+        return Ok(());
+    }
+    Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("extension \"{name}\" does not exist")))
 }

@@ -4,6 +4,7 @@
 pub(crate) mod chain;
 pub mod change;
 mod cluster;
+mod collation;
 mod comment;
 pub mod copy;
 pub(crate) mod cursor;
@@ -155,7 +156,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::AlterDomain(alter) => Box::pin(user_type::domain::alter(session, alter)).await,
         Body::Index(statement) => Box::pin(index::run(session, statement)).await,
         Body::Maintain(maintain) => Box::pin(maintain::run(session, &prepared.statement.text, maintain)).await,
-        Body::Schema(schema) => schema::create(session, schema),
+        Body::Schema(schema) => Box::pin(schema::create(session, schema)).await,
         Body::Comment(on) => Box::pin(comment::run(session, on)).await,
         Body::Object(statement) => (ObjectStatements::find(statement.kind)?.run)(session, statement).await,
         Body::Feature(statement) => feature::run(session, statement.as_ref(), &prepared.parameters, &parameters).await,

@@ -29,6 +29,11 @@ use crate::session::Session;
 
 pub(super) async fn run(session: &mut Session, statement: &RoleStatement) -> Result<Answer> {
     let ctx = session.write_context()?;
+    if let RoleStatement::Create { options, .. } | RoleStatement::Alter { options, .. } = statement
+        && options.password.iter().flatten().any(|password| password.reveal().is_empty())
+    {
+        session.notice(Notice::new(SqlState::new("00000"), "empty string is not a valid password, clearing password"));
+    }
     match statement {
         // A dump of a whole server takes an `sl_` role that has members for a user's.
         RoleStatement::Create { name, .. } | RoleStatement::Alter { name, .. }
@@ -178,7 +183,10 @@ fn with_options(ctx: &Arc<QueryContext>, mut role: RoleDef, options: &RoleOption
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid connection limit: {limit}")));
     }
     if let Some(password) = &options.password {
-        role.verifier = password.as_ref().map(password::stored).transpose()?;
+        // An empty password is none. But an unset variable in a script must not clear a superuser's, which can turn trust on.
+        let may_clear = !role.superuser || role.verifier.is_none();
+        let password = password.as_ref().filter(|password| !(may_clear && password.reveal().is_empty()));
+        role.verifier = password.map(password::stored).transpose()?;
     }
     if let Some(until) = &options.valid_until {
         role.valid_until = point_in_time(ctx, until)?;

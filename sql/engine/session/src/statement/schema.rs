@@ -1,5 +1,7 @@
 //! Schemas: CREATE, ALTER, DROP.
 
+mod elements;
+
 use sightline_context::answer::Notice;
 use sightline_context::authorize::{Action, authorize};
 use sightline_context::query::QueryContext;
@@ -20,7 +22,7 @@ fn reserved(name: &str) -> bool {
     name.starts_with("pg_") || matches!(name, "information_schema" | "sys" | "cron")
 }
 
-pub(super) fn create(session: &mut Session, create: &SchemaStatement) -> Result<Answer> {
+pub(super) async fn create(session: &mut Session, create: &SchemaStatement) -> Result<Answer> {
     let ctx = session.write_context()?;
     let mut allowed = authorize(&ctx.identity, Action::CreateSchema)?;
     let owner = match &create.owner {
@@ -30,8 +32,8 @@ pub(super) fn create(session: &mut Session, create: &SchemaStatement) -> Result<
     if let Some(role) = &create.owner {
         allowed = authorize(&ctx.identity, Action::GiveTo(owner, role))?;
     }
-    let name = create.name.as_ref().or(create.owner.as_ref()).cloned().unwrap_or_default();
-    let name = new_name(&name)?;
+    let owner_name = ctx.identity_of(owner)?.role_name;
+    let name = new_name(create.name.as_ref().unwrap_or(&owner_name))?;
     if ctx.snapshot.catalog.schemas.contains_key(&name) {
         let text = format!("schema \"{name}\" already exists");
         if create.if_not_exists {
@@ -40,7 +42,12 @@ pub(super) fn create(session: &mut Session, create: &SchemaStatement) -> Result<
         }
         return Err(Error::new(SqlState::DUPLICATE_SCHEMA, text));
     }
-    session.apply(allowed, vec![Op::CreateSchema(SchemaDef { id: SchemaId(0), name, owner, comment: None })])?;
+    let schema = SchemaDef { id: SchemaId(0), name: name.clone(), owner, comment: None };
+    session.apply(allowed, vec![Op::CreateSchema(schema)])?;
+    if !create.elements.is_empty() {
+        elements::create_all(session, &name, (owner != ctx.identity.role).then_some(owner_name), &create.elements)
+            .await?;
+    }
     Ok(done("CREATE SCHEMA"))
 }
 

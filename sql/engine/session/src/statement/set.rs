@@ -91,7 +91,7 @@ fn modes(settings: &Settings, set: &Set) -> Result<Option<Modes>> {
 }
 
 /// SET ROLE and SET SESSION AUTHORIZATION (<https://www.postgresql.org/docs/15/sql-set-role.html>).
-fn set_role(session: &mut Session, set: &Set) -> Result<Answer> {
+pub(super) fn set_role(session: &mut Session, set: &Set) -> Result<Answer> {
     let login = session.login();
     let mut acting = session.settings().acting().clone();
     let name = match set.values.as_deref() {

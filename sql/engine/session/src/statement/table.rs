@@ -7,7 +7,7 @@ pub mod dependents;
 mod filled;
 mod filling;
 mod foreign_keys;
-mod generated;
+pub(super) mod generated;
 pub(crate) mod hypertable;
 pub mod keys;
 mod like;

@@ -1,5 +1,7 @@
 //! CREATE, ALTER and DROP of relations and schemas (of types: `user_type.rs`), COMMENT ON, TRUNCATE.
 
+use std::sync::Arc;
+
 use sqlparser::ast;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
@@ -8,7 +10,11 @@ use super::key::KeyClause;
 use super::partition::{self, BoundClause, PartitionKeyClause, PartitionOf};
 use super::sequence::ColumnAction;
 use super::tokens::{cascade, expect, is_word, name, object, objects, one_of, options, query, string, words};
-use super::{Body, unsupported};
+use super::{Body, Statement, unsupported};
+
+const TRIGGER_HINT: &str = "Use a generated column or DEFAULT to fill a column, CHECK to validate a row, a materialized \
+                            view to derive a table, and an alert or schedule to act on changes.";
+const PROCEDURE_HINT: &str = "Use DO to run procedural code once, and a schedule to run statements repeatedly.";
 
 /// CREATE TABLE, CREATE TABLE AS and SELECT INTO.
 #[derive(Clone, Debug)]
@@ -212,6 +218,8 @@ pub enum Tuning {
     Statistics(i64),
     Storage(String),
     Compression(String),
+    /// The COLLATE of a new type.
+    Collation(ast::ObjectName),
 }
 
 /// Which kind of thing is named.
@@ -226,6 +234,7 @@ pub enum Kind {
     Column,
     Database,
     Role,
+    Extension,
 }
 
 /// RENAME TO, OWNER TO or SET SCHEMA of a relation or schema.
@@ -274,6 +283,8 @@ pub struct SchemaStatement {
     /// None: named as its owner.
     pub name: Option<String>,
     pub owner: Option<String>,
+    /// The statements that fill it, in the order in which they run. Their offsets count from this one.
+    pub elements: Vec<Arc<Statement>>,
 }
 
 /// COMMENT ON.
@@ -359,7 +370,15 @@ fn other(p: &mut Parser, verb: &str) -> Result<Body, ParserError> {
         "CONSTRAINT",
     ];
     match one_of(p, &KINDS) {
-        Some(kind) => Ok(unsupported(p, format!("{verb} {kind} is not supported"), None)),
+        Some(kind) => {
+            let (kind, hint) = match kind {
+                "CONSTRAINT" if is_word(p, 0, "TRIGGER") => ("CONSTRAINT TRIGGER", Some(TRIGGER_HINT)),
+                "TRIGGER" => (kind, Some(TRIGGER_HINT)),
+                "PROCEDURE" => (kind, Some(PROCEDURE_HINT)),
+                _ => (kind, None),
+            };
+            Ok(unsupported(p, format!("{verb} {kind} is not supported"), hint))
+        }
         None => p.expected("a kind of object", p.peek_token()),
     }
 }
@@ -575,10 +594,7 @@ fn create_schema(p: &mut Parser) -> Result<Body, ParserError> {
     let if_not_exists = words(p, &["IF", "NOT", "EXISTS"]);
     let schema = if is_word(p, 0, "AUTHORIZATION") { None } else { Some(name(p)?) };
     let owner = if words(p, &["AUTHORIZATION"]) { Some(name(p)?) } else { None };
-    if is_word(p, 0, "CREATE") || is_word(p, 0, "GRANT") {
-        return Ok(unsupported(p, "elements in CREATE SCHEMA are not supported", Some("Create them one by one.")));
-    }
-    Ok(Body::Schema(SchemaStatement { if_not_exists, name: schema, owner }))
+    Ok(Body::Schema(SchemaStatement { if_not_exists, name: schema, owner, elements: Vec::new() }))
 }
 
 fn relation_kind(p: &mut Parser) -> Option<Kind> {
@@ -654,6 +670,9 @@ pub(super) fn alter_action(p: &mut Parser) -> Result<Vec<AlterAction>, ParserErr
     if let Some(action) = p.maybe_parse(tuning)? {
         return Ok(vec![action]);
     }
+    if let Some(actions) = p.maybe_parse(parse_collated_type)? {
+        return Ok(actions);
+    }
     if let Some((column, action)) = super::sequence::column_action(p)? {
         return Ok(vec![AlterAction::Column(column, action)]);
     }
@@ -709,6 +728,7 @@ pub(super) fn comment(p: &mut Parser) -> Result<Body, ParserError> {
         Some("DOMAIN") => Kind::Domain,
         Some("DATABASE" | "TENANT") => Kind::Database,
         Some(_) => Kind::Role,
+        None if words(p, &["EXTENSION"]) => Kind::Extension,
         None => return other(p, "COMMENT ON"),
     };
     let name = object(p)?;
@@ -729,4 +749,19 @@ fn tuning(p: &mut Parser) -> Result<AlterAction, ParserError> {
         None => return p.expected("STORAGE", p.peek_token()),
     };
     Ok(AlterAction::Tune(column, tuning))
+}
+
+/// `ALTER COLUMN … TYPE … COLLATE …`, which sqlparser knows only without the collation.
+fn parse_collated_type(p: &mut Parser) -> Result<Vec<AlterAction>, ParserError> {
+    expect(p, "ALTER")?;
+    words(p, &["COLUMN"]);
+    let column_name = p.parse_identifier()?;
+    let had_set = words(p, &["SET", "DATA"]);
+    expect(p, "TYPE")?;
+    let data_type = p.parse_data_type()?;
+    expect(p, "COLLATE")?;
+    let collate = AlterAction::Tune(crate::words::fold(&column_name), Tuning::Collation(object(p)?));
+    let using = words(p, &["USING"]).then(|| p.parse_expr()).transpose()?;
+    let op = ast::AlterColumnOperation::SetDataType { data_type, using, had_set };
+    Ok(vec![AlterAction::Standard(Box::new(ast::AlterTableOperation::AlterColumn { column_name, op })), collate])
 }

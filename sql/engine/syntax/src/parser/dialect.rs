@@ -171,6 +171,17 @@ impl Dialect for Bounded {
         name.value == super::clause::subscripts::MARK && !before.is_empty()
     }
 
+    /// sqlparser would take the FOR of `SELECT 1 FOR UPDATE` for an alias.
+    fn is_column_alias(&self, word: &Keyword, p: &mut Parser) -> bool {
+        let locks = *word == Keyword::FOR && p.peek_one_of_keywords(&[Keyword::UPDATE, Keyword::SHARE]).is_some();
+        !locks && PostgreSqlDialect {}.is_column_alias(word, p)
+    }
+
+    /// DuckDB's `last_value(v IGNORE NULLS)`.
+    fn supports_window_function_null_treatment_arg(&self) -> bool {
+        true
+    }
+
     fn supports_select_wildcard_exclude(&self) -> bool {
         true
     }

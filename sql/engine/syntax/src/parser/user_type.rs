@@ -65,6 +65,7 @@ pub enum DomainOption {
     Null,
     NotNull,
     Check(Option<String>, ast::Expr),
+    Collate(ast::ObjectName),
     /// One that domains do not have.
     Refused(&'static str),
 }
@@ -213,10 +214,7 @@ fn domain_option(p: &mut Parser) -> Result<Option<DomainOption>, ParserError> {
         }
         Some("NULL") => DomainOption::Null,
         Some("CHECK") => DomainOption::Check(named, check(p)?),
-        Some("COLLATE") => {
-            object(p)?;
-            return domain_option(p);
-        }
+        Some("COLLATE") => DomainOption::Collate(object(p)?),
         Some("UNIQUE") => DomainOption::Refused("unique constraints not possible for domains"),
         Some("PRIMARY") => {
             expect(p, "KEY")?;

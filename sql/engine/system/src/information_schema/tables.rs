@@ -5,6 +5,7 @@ use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::{Rows, Value};
 use sightline_context::query::QueryContext;
+use sightline_context::resolve::is_temporary;
 use sightline_types::error::Result;
 
 use super::relations;
@@ -28,7 +29,9 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             Value::from(&ctx.identity.tenant_name),
             objects::schema_name(ctx, object.schema().0).map(str::to_string).into(),
             object.name().to_string().into(),
-            (if view {
+            (if objects::schema_name(ctx, object.schema().0).is_some_and(is_temporary) {
+                "LOCAL TEMPORARY"
+            } else if view {
                 "VIEW"
             } else if object.is_foreign() {
                 "FOREIGN"

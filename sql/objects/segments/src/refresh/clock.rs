@@ -87,7 +87,7 @@ pub(super) fn take_limits(ctx: &QueryContext, query: &mut Query) -> Vec<TimeLimi
 /// Whether an expression depends on the clock and on nothing else.
 fn is_limit(expr: &Expr) -> bool {
     let mut has_clock = false;
-    let obstacle = walk::expressions(expr, |part| match part {
+    let obstacle = walk::operands(expr, |part| match part {
         _ if find_clock_type(part).is_some() => {
             has_clock = true;
             ControlFlow::Continue(())

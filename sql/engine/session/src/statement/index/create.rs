@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use datafusion::common::DFSchema;
 use datafusion::common::tree_node::TreeNodeRecursion;
+use datafusion::logical_expr::expr::ScalarFunction;
 use datafusion::logical_expr::{Expr, ExprSchemable, Volatility};
 use datafusion::scalar::ScalarValue;
 use datafusion::sql::sqlparser::ast;
@@ -31,7 +32,7 @@ use super::{check_unique, options, tablespace, too_many};
 use crate::answer::Answer;
 use crate::session::Session;
 use crate::statement::table::routines::qualify_routines;
-use crate::statement::{done, names, no_block, table};
+use crate::statement::{collation, done, names, no_block, table};
 
 pub(super) async fn run(session: &mut Session, create: &CreateIndex) -> Result<Answer> {
     if create.concurrently {
@@ -163,20 +164,9 @@ fn define(session: &mut Session, ctx: &Arc<QueryContext>, table: &TableDef, crea
 /// One part of the key.
 fn column(method: &Method, part: &IndexPart, key: IndexKey, ty: &SqlType) -> Result<IndexColumn> {
     let lacks = |what: &str| Error::unsupported(format!("access method \"{}\" does not support {what}", method.name));
-    let text = matches!(
-        sightline_context::catalog::indexes::comparison_type(ty),
-        SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_)
-    );
-    if let Some(collation) = &part.collation {
-        let bare = collation.trim_start_matches("pg_catalog.").trim_matches('"');
-        if !sightline_context::catalog::is_collation(bare) {
-            let text = format!("collation \"{bare}\" for encoding \"UTF8\" does not exist");
-            return Err(Error::new(SqlState::UNDEFINED_OBJECT, text));
-        }
-        if !text {
-            let text = format!("collations are not supported by type {ty}");
-            return Err(Error::new(SqlState::DATATYPE_MISMATCH, text));
-        }
+    if let Some(name) = &part.collation {
+        collation::check_name(name.trim_start_matches("pg_catalog.").trim_matches('"'))?;
+        collation::check_type(ty)?;
     }
     method::check_type(method.name, ty, part.opclass.as_deref())?;
     if part.descending == Some(true) && !method.order {
@@ -291,7 +281,7 @@ fn planned(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema, place: 
     let mut steady = true;
     Walk::apply(&planned, |e: &Expr| {
         if let Expr::ScalarFunction(call) = e {
-            steady &= call.func.signature().volatility == Volatility::Immutable;
+            steady &= call.func.signature().volatility == Volatility::Immutable || is_immutable_form(call, schema)?;
         }
         Ok(TreeNodeRecursion::Continue)
     })
@@ -300,6 +290,20 @@ fn planned(ctx: &Arc<QueryContext>, expr: &ast::Expr, schema: &DFSchema, place: 
         return Ok(planned);
     }
     Err(Error::new(SqlState::new("42P17"), format!("functions in {place} must be marked IMMUTABLE")))
+}
+
+/// Whether a stable function is immutable for these arguments, as `date_trunc` is for a `timestamp`.
+fn is_immutable_form(call: &ScalarFunction, schema: &DFSchema) -> datafusion::common::Result<bool> {
+    let mut types = Vec::new();
+    for argument in &call.args {
+        if argument
+            .exists(|e| Ok(matches!(e, Expr::Cast(cast) if table::generated::hangs_on_settings(cast, schema)?)))?
+        {
+            return Ok(false);
+        }
+        types.push(argument.get_type(schema)?);
+    }
+    Ok(sightline_functions::ignores_time_zone(&call.func, &types))
 }
 
 /// The name of an index that was given none.

@@ -66,10 +66,18 @@ const OTHERS: [(&str, &str, For); 20] = [
     ("brin", "text_bloom_ops", For::Text),
 ];
 
+/// Whether `btree_gin` and `btree_gist`, which are always available, have a class for the type.
+fn is_plain_scalar(kind: For) -> bool {
+    match kind {
+        For::Extension(ty) => matches!(ty, ExtensionType::Inet | ExtensionType::Cidr | ExtensionType::TimeTz),
+        other => !matches!(other, For::None | For::Jsonb | For::Array | For::Record | For::Range),
+    }
+}
+
 /// Whether the method has a default class for the type.
 fn has_default(method: &str, kind: For) -> bool {
     match method {
-        "gin" | "gist" if kind == TSVECTOR => true,
+        "gin" | "gist" if kind == TSVECTOR || is_plain_scalar(kind) => true,
         "ivfflat" => kind == VECTOR,
         "btree" | "hash" => kind != For::None,
         "gin" => matches!(kind, For::Array | For::Jsonb),
@@ -98,7 +106,9 @@ pub(crate) fn check_type(method: &str, ty: &SqlType, class: Option<&str>) -> Res
         ));
     };
     let bare = class.strip_prefix("pg_catalog.").unwrap_or(class);
-    let of = CLASSES.iter().find(|(name, of)| *name == bare && has_default(method, *of)).map(|(_, of)| *of);
+    // Those of `btree_gist` are named like `gist_int4_ops`.
+    let plain = bare.strip_prefix("gist_").filter(|_| method == "gist").unwrap_or(bare);
+    let of = CLASSES.iter().find(|(name, of)| *name == plain && has_default(method, *of)).map(|(_, of)| *of);
     let of = of.or_else(|| OTHERS.iter().find(|(m, name, _)| *m == method && *name == bare).map(|(_, _, of)| *of));
     match of {
         None => {

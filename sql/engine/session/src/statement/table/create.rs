@@ -1,6 +1,5 @@
 //! CREATE TABLE and CREATE TABLE AS.
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use datafusion::common::DFSchema;
@@ -25,7 +24,6 @@ use sightline_syntax::parser::definition::CreateTable;
 use sightline_syntax::parser::key::{KeyClause, KeyRule};
 use sightline_syntax::parser::sequence::identity_options;
 use sightline_syntax::type_names::serial;
-use sightline_syntax::walk;
 use sightline_syntax::words::fold;
 use sightline_types::codec::Style;
 use sightline_types::codec::datetime::{write_date, write_timestamp};
@@ -291,7 +289,8 @@ pub(super) fn column_def(
             }
             ast::ColumnOption::Generated { .. } => {}
             ast::ColumnOption::Comment(text) if identity_options(text).is_some() => {}
-            other => return Err(unsupported_option(other)),
+            ast::ColumnOption::Collation(name) => crate::statement::collation::check_for_column(name, &def.ty)?,
+            other => return Err(Error::unsupported(format!("the column option {other} is not supported"))),
         }
     }
     clauses.check(table, &def, defaults > 0)?;
@@ -336,13 +335,6 @@ pub(crate) fn column_type(ctx: &QueryContext, ty: &ast::DataType) -> Result<SqlT
     }
 }
 
-fn unsupported_option(option: &ast::ColumnOption) -> Error {
-    match option {
-        ast::ColumnOption::Collation(name) => Error::unsupported(format!("COLLATE {name} is not supported")),
-        other => Error::unsupported(format!("the column option {other} is not supported")),
-    }
-}
-
 /// A DEFAULT as text, checked against its column; DEFAULT NULL is none.
 ///
 /// # Errors
@@ -357,12 +349,7 @@ pub(crate) fn default_text(
         // It takes the place of a domain's own.
         return Ok(matches!(ty, SqlType::Domain(_)).then(|| "NULL".to_string()));
     }
-    let mut columns = false;
-    let _: ControlFlow<()> = walk::expressions(expr, |e| {
-        columns |= matches!(e, ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_));
-        ControlFlow::Continue(())
-    });
-    if columns {
+    if sightline_syntax::inspect::names_column(expr) {
         return Err(Error::unsupported("cannot use column reference in DEFAULT expression"));
     }
     let schema = DFSchema::empty();

@@ -56,7 +56,9 @@ fn check_one(ctx: &Arc<QueryContext>, table: &TableDef, column: &ColumnDef) -> R
     planned
         .apply(|e| {
             changes |= match e {
-                Expr::ScalarFunction(call) => call.func.signature().volatility == Volatility::Volatile,
+                Expr::ScalarFunction(call) => {
+                    call.func.signature().volatility == Volatility::Volatile || call.name() == "current_role"
+                }
                 Expr::Cast(cast) => hangs_on_settings(cast, &schema)?,
                 _ => false,
             };
@@ -72,7 +74,7 @@ fn check_one(ctx: &Arc<QueryContext>, table: &TableDef, column: &ColumnDef) -> R
 }
 
 /// Whether a cast reads a time zone, DateStyle or the clock.
-fn hangs_on_settings(cast: &Cast, schema: &DFSchema) -> datafusion::common::Result<bool> {
+pub(in crate::statement) fn hangs_on_settings(cast: &Cast, schema: &DFSchema) -> datafusion::common::Result<bool> {
     use sightline_types::sql_type::SqlType as T;
     if matches!(cast.expr.as_ref(), Expr::Literal(..)) {
         return Ok(false);
@@ -91,7 +93,7 @@ fn hangs_on_settings(cast: &Cast, schema: &DFSchema) -> datafusion::common::Resu
 /// The names of columns in an expression, as they are written.
 pub(super) fn columns(expr: &ast::Expr) -> Vec<String> {
     let mut names = Vec::new();
-    let _: ControlFlow<()> = walk::expressions(expr, |e| {
+    let _: ControlFlow<()> = walk::operands(expr, |e| {
         match e {
             ast::Expr::Identifier(ident) => names.push(fold(ident)),
             ast::Expr::CompoundIdentifier(parts) => names.extend(parts.last().map(fold)),

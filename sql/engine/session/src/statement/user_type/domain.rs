@@ -58,6 +58,7 @@ pub(crate) fn create(session: &mut Session, create: &CreateDomain) -> Result<Ans
                 nullable = Some(not_null);
             }
             DomainOption::Check(..) => {}
+            DomainOption::Collate(name) => crate::statement::collation::check_for_domain(name, &def.base)?,
             DomainOption::Refused(message) => return Err(Error::new(SqlState::SYNTAX_ERROR, *message)),
         }
     }

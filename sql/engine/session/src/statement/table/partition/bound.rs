@@ -109,7 +109,7 @@ fn define_value(ctx: &Arc<QueryContext>, level: &Level, position: usize, expr: &
         ast::Expr::Identifier(_) | ast::Expr::CompoundIdentifier(_) => ControlFlow::Break(()),
         _ => ControlFlow::Continue(()),
     };
-    if walk::expressions(expr, find_column).is_break() {
+    if walk::operands(expr, find_column).is_break() {
         return Err(Error::unsupported("cannot use column reference in partition bound expression"));
     }
     let ty = level.types[position].base();
