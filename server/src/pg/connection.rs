@@ -209,6 +209,13 @@ impl Connection {
         }
     }
 
+    /// Ends the session, and only then the stream, which may have to wait for the client.
+    pub(super) async fn disconnect(mut self: Box<Self>) {
+        let mut writer = std::mem::replace(&mut self.writer, Writer::new(tokio::io::sink()));
+        drop(self);
+        writer.close().await;
+    }
+
     /// Serves the client until one side ends it.
     ///
     /// # Errors

@@ -191,4 +191,5 @@ async fn run(mut connection: Box<Connection>) {
         Ok(Err(e)) => debug!("connection lost: {e}"),
         Err(_) => connection.bid_farewell(&after_panic()).await,
     }
+    connection.disconnect().await;
 }

@@ -237,6 +237,7 @@ impl Tunnel {
         if let Err(e) = farewell.await {
             debug!("relayed connection lost: {e}");
         }
+        writer.close().await;
     }
 }
 

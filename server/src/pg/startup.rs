@@ -75,6 +75,7 @@ pub(super) async fn log_in(
         if packet.len() > 8 {
             cancel(host, (&packet[4..8]).get_i32(), &packet[8..]).await;
         }
+        writer.close().await;
         return Ok(None);
     }
     if !has_tls && let Err(e) = check_plain_login(&packet, peer, host) {
@@ -159,6 +160,7 @@ async fn finish(
         }
     }
     writer.flush().await?;
+    writer.close().await;
     Ok(None)
 }
 

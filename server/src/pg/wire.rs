@@ -282,6 +282,12 @@ impl Writer {
         self.buffer.shrink_to(OUT_BYTES);
         sent
     }
+
+    /// Ends the stream. OpenSSL reports an error if it ends without TLS's `close_notify`.
+    pub(super) async fn close(&mut self) {
+        // The client may be gone already.
+        drop(tokio::time::timeout(LAST_WORDS_TIMEOUT, self.socket.shutdown()).await);
+    }
 }
 
 /// Appends a message of pgwire's with its texts in the client's encoding. A character that this has not is a question mark:
