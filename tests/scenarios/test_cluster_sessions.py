@@ -55,6 +55,7 @@ class Sessions(ClusterTest):
             "SELECT 1 AS n INTO other",
             "CREATE DATABASE other",
             "SELECT nextval('t_id_seq')",
+            "SELECT txid_current()",
             "SELECT setval('t_id_seq', 5)",
             "SELECT * FROM t FOR UPDATE",
             "SELECT pg_advisory_lock(1)",
@@ -153,10 +154,12 @@ class Sessions(ClusterTest):
         current, fixed, lagging = self.connect(node), self.connect(node), self.connect(node, "-c replica_lag=1h")
         count = "SELECT count(*) FROM t"
         self.assertEqual(fixed.run(f"BEGIN ISOLATION LEVEL REPEATABLE READ; {count}"), "1")
+        last_id = max(int(self.writer.run("SELECT txid_current()")) for _ in range(20))
         self.home.kill()
         self.assertEqual(current.run(count), "1")
         self.cluster.run("INSERT INTO t VALUES (100, 1) ON CONFLICT DO NOTHING", "acme")
         self.assertEqual((current.run(count), fixed.run(count), lagging.run(count)), ("2", "1", "2"))
+        self.assertGreater(int(self.cluster.run("SELECT txid_current()", "acme")), last_id)
         other.kill()
         self.assertEqual(lagging.run(count), "2")
         if SOAK:

@@ -9,18 +9,6 @@ class ValueWarnings(ServerTest):
         (warning,) = self.db.notices
         self.assertIn(words, warning)
 
-    def test_array_bounds(self):
-        self.db.run("CREATE TABLE t (a int[])")
-        for _ in range(3):
-            self.assert_warns("SELECT ('[0:1]={1,2}'::int[])[1]", "lower bound")
-        self.assert_warns("INSERT INTO t VALUES ('[-1:0]={1,2}')", "lower bound")
-        self.db.run("INSERT INTO t VALUES ('[1:2]={1,2}')")
-        self.assertEqual(self.db.notices, [])
-        self.db.raw.execute("INSERT INTO t VALUES (%s)", ["[0:0]={1}"])
-        with self.db.raw.cursor().copy("COPY t FROM STDIN") as copy:
-            copy.write("[2:2]={1}\n[3:3]={1}\n")
-        self.assertEqual(len(self.db.notices), 2)
-
     def test_currval_of_another_row(self):
         self.db.run("CREATE SEQUENCE s; CREATE SEQUENCE other; SELECT nextval('other')")
         drawn = "SELECT nextval('s') AS n FROM generate_series(1, 3)"

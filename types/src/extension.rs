@@ -35,10 +35,11 @@ pub enum ExtensionType {
     Geometry,
     Geography,
     H3Index,
+    Tid,
 }
 
 /// The type, its `pg_type.typname`, its OID and that of its array, in the order of the variants.
-const TYPES: [(ExtensionType, &str, u32, u32); 16] = [
+const TYPES: [(ExtensionType, &str, u32, u32); 17] = [
     (ExtensionType::Inet, "inet", 869, 1041),
     (ExtensionType::Cidr, "cidr", 650, 651),
     (ExtensionType::TimeTz, "timetz", 1266, 1270),
@@ -55,6 +56,7 @@ const TYPES: [(ExtensionType, &str, u32, u32); 16] = [
     (ExtensionType::Geometry, "geometry", 8104, 8105),
     (ExtensionType::Geography, "geography", 8106, 8107),
     (ExtensionType::H3Index, "h3index", 8108, 8109),
+    (ExtensionType::Tid, "tid", 27, 1010),
 ];
 
 /// PostgreSQL releases assign no OIDs from here to 9999.
@@ -223,10 +225,15 @@ impl SqlType {
 
     /// Whether it is an extension type or is made of one.
     pub fn contains_extension(&self) -> bool {
+        self.contains_extension_where(|_| true)
+    }
+
+    /// As [`contains_extension`](SqlType::contains_extension), for some of these types.
+    pub fn contains_extension_where(&self, matches: fn(ExtensionType) -> bool) -> bool {
         match self.base() {
-            SqlType::Extension(..) => true,
-            SqlType::Array(item) => item.contains_extension(),
-            SqlType::Composite(row) => row.fields.iter().any(|(_, ty)| ty.contains_extension()),
+            SqlType::Extension(ty, _) => matches(*ty),
+            SqlType::Array(item) => item.contains_extension_where(matches),
+            SqlType::Composite(row) => row.fields.iter().any(|(_, ty)| ty.contains_extension_where(matches)),
             _ => false,
         }
     }

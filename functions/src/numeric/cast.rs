@@ -10,10 +10,11 @@ use arrow::datatypes::{
 };
 use datafusion_common::{Result, internal_err};
 use sightline_numeric::Numeric;
+use sightline_types::codec::array::check_nesting;
 
 use super::short_cast::{cast_to_integers, cast_to_short_decimals};
 use super::{NUMERIC, Numbers, map};
-use crate::error::{refuse, refused};
+use crate::error::{refuse, refused, to_datafusion};
 
 /// Integers, decimals and floats as numerics; with `fit`, precision and scale, rounded and checked.
 ///
@@ -125,9 +126,12 @@ pub fn from_numeric(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
 /// As Arrow's cast, but strict, and of numerics, too, also within arrays and rows.
 ///
 /// # Errors
-/// 22003, and Arrow's for what is no value of the type.
+/// 22003; 0A000 for an array with too many dimensions; Arrow's for what is no value of the type.
 pub fn cast_array(array: &ArrayRef, to: &DataType) -> Result<ArrayRef> {
     let from = array.data_type();
+    if array.null_count() < array.len() {
+        check_nesting(from, to).map_err(to_datafusion)?;
+    }
     if *to == NUMERIC && from.is_numeric() {
         return to_numeric(array, None);
     }

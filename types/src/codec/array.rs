@@ -1,5 +1,7 @@
 //! Array text: `{a,"b c",NULL,{nested}}`.
 
+use arrow::datatypes::{DataType, FieldRef};
+
 use super::INCORRECT_BINARY;
 use crate::error::{Error, Result, SqlState};
 use crate::sql_type::SqlType;
@@ -22,6 +24,38 @@ pub fn has_shifted_bounds(text: &str) -> bool {
     };
     let mut lower = bounds.split('[').filter_map(|range| range.split_once(':')?.0.trim().parse::<i32>().ok());
     rest.trim_start().starts_with('{') && lower.any(|bound| bound != 1)
+}
+
+/// The error for an array that does not start at 1. Values have no place for bounds, and without them subscripts would shift.
+pub(super) fn refuse_bounds() -> Error {
+    Error::unsupported("an array with a lower bound other than 1 is not supported")
+        .hint("Leave out the bounds, and count subscripts from 1.")
+}
+
+/// The error for an array of several dimensions where only one can be held.
+pub fn refuse_dimensions(item: &SqlType) -> Error {
+    Error::unsupported(format!("an array of more than one dimension is not supported for type {item}[]"))
+}
+
+/// Checks that a cast loses no dimension. Arrow would turn each inner array into its own display text.
+///
+/// # Errors
+/// 0A000.
+pub fn check_nesting(from: &DataType, to: &DataType) -> Result<()> {
+    fn find_item(ty: &DataType) -> Option<&FieldRef> {
+        match ty {
+            DataType::List(item) | DataType::LargeList(item) | DataType::FixedSizeList(item, _) => Some(item),
+            _ => None,
+        }
+    }
+    if let (DataType::Struct(from), DataType::Struct(to)) = (from, to) {
+        return from.iter().zip(to).try_for_each(|(from, to)| check_nesting(from.data_type(), to.data_type()));
+    }
+    let Some((from, to)) = find_item(from).zip(find_item(to)) else { return Ok(()) };
+    match (find_item(from.data_type()), find_item(to.data_type())) {
+        (Some(_), None) => Err(refuse_dimensions(&SqlType::of_field(to))),
+        _ => check_nesting(from.data_type(), to.data_type()),
+    }
 }
 
 /// Reads array text; bounds in front (`[1:3]=`) are accepted and forgotten.

@@ -441,10 +441,11 @@ impl ListBuilder {
     }
 
     fn append_text(&mut self, text: &str, style: &Style) -> Result<()> {
-        if let Some(flag) = style.dropped_bounds.as_ref().filter(|_| array::has_shifted_bounds(text)) {
-            flag.store(true, std::sync::atomic::Ordering::Relaxed);
+        let elements = array::parse_elements(text, style.array_nulls)?;
+        if array::has_shifted_bounds(text) {
+            return Err(array::refuse_bounds());
         }
-        self.append_elements(&array::parse_elements(text, style.array_nulls)?, style)
+        self.append_elements(&elements, style)
     }
 
     fn append_elements(&mut self, elements: &[Element], style: &Style) -> Result<()> {
@@ -463,7 +464,7 @@ impl ListBuilder {
             Element::Value(text) => self.items.append_text(text, style)?,
             Element::Nested(inner) => match &mut self.items.values {
                 Builder::List(list) => list.append_elements(inner, style)?,
-                _ => return Err(one_dimension(&self.items.ty)),
+                _ => return Err(array::refuse_dimensions(&self.items.ty)),
             },
         }
         Ok(())
@@ -480,12 +481,17 @@ impl ListBuilder {
         let dimensions = word()?;
         array::check_dimensions(dimensions)?;
         array::check_elements(word()?, word()? as u32, &self.items.ty)?;
-        let mut count = i32::from(dimensions > 0);
+        let (mut count, mut is_shifted) = (i32::from(dimensions > 0), false);
         for _ in 0..dimensions {
-            count = array::check_bounds(count, word()?, word()?)?;
+            let (length, lower) = (word()?, word()?);
+            count = array::check_bounds(count, length, lower)?;
+            is_shifted |= lower != 1;
         }
         if dimensions > 1 {
-            return Err(one_dimension(&self.items.ty));
+            return Err(array::refuse_dimensions(&self.items.ty));
+        }
+        if is_shifted && count > 0 {
+            return Err(array::refuse_bounds());
         }
         for n in 1..=count {
             let (head, tail) = rest.split_at_checked(4).ok_or_else(too_short)?;
@@ -516,8 +522,4 @@ impl ListBuilder {
         };
         Ok(Arc::new(ListArray::try_new(field, offsets, self.items.finish()?, self.nulls.finish())?))
     }
-}
-
-fn one_dimension(item: &SqlType) -> Error {
-    Error::unsupported(format!("an array of more than one dimension is not supported for type {item}[]"))
 }

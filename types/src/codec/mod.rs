@@ -28,8 +28,6 @@ pub mod tsquery;
 pub mod tsvector;
 
 use std::borrow::Cow;
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 
 pub use self::cells::Cells;
 use crate::encoding::{Encoding, Named};
@@ -109,8 +107,6 @@ pub struct Style {
     pub bytea_hex: bool,
     /// Whether NULL in the text of an array is a null.
     pub array_nulls: bool,
-    /// Set when an array loses its lower bounds, so that the session can warn.
-    pub dropped_bounds: Option<Arc<AtomicBool>>,
     /// What `now` and `today` in a date literal mean, microseconds since 1970; without it they are refused.
     pub now_us: Option<i64>,
     /// The client's; all but the edge of the wire has UTF-8.
@@ -145,7 +141,6 @@ impl Style {
             extra_float_digits: format.extra_float_digits,
             bytea_hex: !format.bytea_output.eq_ignore_ascii_case("escape"),
             array_nulls: format.array_nulls,
-            dropped_bounds: None,
             now_us: None,
             text_search_config: format.text_search_config.clone(),
             encoding: match Encoding::named(&format.client_encoding) {

@@ -1,9 +1,10 @@
-//! The extension types `inet`, `cidr`, `timetz`, `citext` and the ranges, with their functions and operators.
+//! The extension types `inet`, `cidr`, `timetz`, `citext`, `tid` and the ranges, with their functions and operators.
 
 mod citext;
 mod delegate;
 mod network;
 mod range;
+mod tid;
 mod timetz;
 
 use sightline_context::registry::Registry;
@@ -14,6 +15,7 @@ pub fn register(registry: &mut Registry) {
     citext::register(registry);
     network::register(registry);
     range::register(registry);
+    tid::register(registry);
     timetz::register(registry);
 }
 

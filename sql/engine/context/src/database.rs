@@ -38,6 +38,7 @@ use crate::authorize::members::{MANAGE_TENANT, roles_of};
 use crate::catalog::row_cache::CatalogRowCache;
 use crate::catalog::vacuum_stats::VacuumStats;
 use crate::conflict_queue::ConflictQueue;
+use crate::exported_snapshot::ExportedSnapshots;
 use crate::identity::{Identity, Startup};
 use crate::latency::Latencies;
 use crate::live::InputRecorder;
@@ -56,6 +57,7 @@ use crate::settings::system::Configuration;
 use crate::slow_queries::SlowQueries;
 use crate::statement_stats::{Measured, StatementStats};
 use crate::trace::{Origin, SessionTrace, Tracer};
+use crate::transaction_id::{CurrentTransaction, TransactionIds};
 
 /// Connections kept for superusers, so that they can look into a full server.
 const RESERVED_CONNECTIONS: usize = 3;
@@ -99,6 +101,7 @@ pub struct Database {
     pub started_us: i64,
     /// The numbers of sequences that are reserved.
     pub sequences: Sequences,
+    pub(crate) transaction_ids: TransactionIds,
     sessions: Mutex<HashMap<i32, Arc<Registered>>>,
     next_pid: AtomicI32,
     background: Arc<BackgroundWork>,
@@ -151,6 +154,8 @@ pub struct Credential {
 pub struct Registered {
     /// What `alert_rows()` answers, while the DO of an alert runs.
     pub alert_rows: Mutex<Option<Arc<crate::transient_relation::TransientRelation>>>,
+    pub transaction: Mutex<CurrentTransaction>,
+    pub snapshots: Mutex<ExportedSnapshots>,
     pub pid: i32,
     pub secret: [u8; 32],
     pub info: SessionInfo,
@@ -278,6 +283,7 @@ impl Database {
             memory,
             started_us,
             sequences: Sequences::default(),
+            transaction_ids: TransactionIds::default(),
             sessions,
             next_pid: AtomicI32::new(1),
             background: Arc::default(),
@@ -475,6 +481,8 @@ impl Database {
         let end = tenure.closed.child_token();
         let registered = Arc::new(Registered {
             alert_rows: Mutex::default(),
+            transaction: Mutex::default(),
+            snapshots: Mutex::default(),
             pid,
             secret: secret(),
             info,

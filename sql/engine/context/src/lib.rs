@@ -10,6 +10,7 @@ pub mod database;
 pub mod dependencies;
 pub mod derived;
 pub mod duration;
+pub mod exported_snapshot;
 pub mod external;
 pub mod feature_function;
 pub mod identity;
@@ -33,6 +34,7 @@ pub mod settings;
 pub mod stored;
 pub mod subscript_target;
 pub mod table_columns;
+pub mod transaction_id;
 pub mod transient_relation;
 pub mod user_types;
 

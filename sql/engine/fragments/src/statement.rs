@@ -154,6 +154,8 @@ pub(crate) fn open_context(database: &Arc<Database>, statement: &Statement) -> R
     // The session is not registered and has no tenure: it is stopped by dropping its plan, and it never writes.
     let session = Registered {
         alert_rows: Mutex::default(),
+        transaction: Mutex::default(),
+        snapshots: Mutex::default(),
         pid,
         secret: [0; 32],
         info,

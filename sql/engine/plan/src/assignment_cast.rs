@@ -23,6 +23,7 @@ use sightline_passes::inline_udf::{Body, Kernel};
 use sightline_passes::lower::short_circuit::guard;
 use sightline_passes::walk::Walk;
 use sightline_passes::workaround::signed_zero::add_zeros_in;
+use sightline_types::codec::array::check_nesting;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::sql_type::SqlType;
 
@@ -195,8 +196,9 @@ fn unmodified(ty: &SqlType) -> String {
 /// pads char(n).
 ///
 /// # Errors
-/// 42804 as PostgreSQL says it.
+/// 42804 as PostgreSQL says it; 0A000 for an array with too many dimensions.
 pub fn assignment_cast(expr: Expr, from: &SqlType, to: &SqlType, column: &str) -> Result<Expr> {
+    check_nesting(&from.arrow(), &to.arrow())?;
     if !assignable(from, to) {
         return Err(Error::new(
             SqlState::DATATYPE_MISMATCH,

@@ -6,8 +6,6 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, RecordBatch};
 use arrow::compute::{CastOptions, cast, cast_with_options};
 use arrow::datatypes::{DataType, FieldRef, Schema};
-use datafusion::common::ParamValues;
-use datafusion::common::metadata::ScalarAndMetadata;
 use datafusion::common::tree_node::TreeNodeRecursion;
 use datafusion::datasource::source_as_provider;
 use datafusion::execution::session_state::SessionState;
@@ -24,6 +22,7 @@ use sightline_context::session_handle::SessionHandle;
 use sightline_macros::boxed;
 use sightline_passes::walk::WalkNested;
 use sightline_scan::table::Table;
+use sightline_types::codec::array::check_nesting;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
@@ -184,8 +183,7 @@ fn with_parameters(plan: LogicalPlan, parameters: Vec<ScalarValue>) -> Result<Lo
     if parameters.is_empty() {
         return Ok(plan);
     }
-    let values = parameters.into_iter().map(|value| ScalarAndMetadata { value, metadata: None }).collect();
-    crate::subquery::materialized_cte::with_parameters(plan, &ParamValues::List(values)).map_err(from_datafusion)
+    crate::parameters::bind_parameters(plan, parameters)
 }
 
 /// Columns of a `reg*` type leave as names, vectors as their items. `told` are the columns that the client was told of.
@@ -336,6 +334,7 @@ fn conform_array(array: &ArrayRef, ty: &SqlType) -> Result<ArrayRef> {
     if keep {
         return Ok(array.clone());
     }
+    check_nesting(array.data_type(), &wanted)?;
     if let (DataType::List(_), Some(item)) =
         (array.data_type(), sightline_passes::coerce::element_types::item_field(&wanted))
         && let Some(body) =

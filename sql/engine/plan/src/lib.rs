@@ -27,6 +27,7 @@ pub mod interrupt;
 pub mod links;
 mod memory;
 mod output_columns;
+mod parameters;
 mod pipeline;
 pub mod protect;
 mod provider;
@@ -193,6 +194,7 @@ fn plan_here(ctx: &Arc<QueryContext>, query: &ast::Query, declared: &[Option<Sql
         false => ResolvedNames::default(),
     };
     rewrite::name_ctids(ctx, &path, &mut query);
+    rewrite::cast_parameters(&mut query, declared);
     let learned = rewrite::rewrite(&mut query, &meanings);
     let count = learned.count.max(declared.len());
     let known = |n: usize| declared.get(n).cloned().flatten().or_else(|| learned.parameters.get(&(n + 1)).cloned());

@@ -10,9 +10,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use arrow::datatypes::FieldRef;
-use datafusion::common::metadata::ScalarAndMetadata;
 use datafusion::common::tree_node::TreeNodeRecursion;
-use datafusion::common::{DFSchema, ParamValues, ScalarValue};
+use datafusion::common::{DFSchema, ScalarValue};
 use datafusion::execution::SendableRecordBatchStream;
 use datafusion::logical_expr::planner::{PlannedRelation, RelationPlanner, RelationPlannerContext, RelationPlanning};
 use datafusion::logical_expr::{AggregateUDF, Expr, LogicalPlan, ScalarUDF};
@@ -199,8 +198,7 @@ impl CallScope {
     /// Those of the query.
     #[boxed]
     pub async fn run_plan(&self, plan: LogicalPlan, values: Vec<ScalarValue>) -> Result<SendableRecordBatchStream> {
-        let values = values.into_iter().map(|value| ScalarAndMetadata { value, metadata: None }).collect();
-        let plan = materialized_cte::with_parameters(plan, &ParamValues::List(values)).map_err(from_datafusion)?;
+        let plan = crate::parameters::bind_parameters(plan, values)?;
         Box::pin(execute::raw(&self.ctx, plan)).await
     }
 }

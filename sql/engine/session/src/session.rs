@@ -389,7 +389,6 @@ impl Session {
 
     fn begin_text(&self, statement: &Statement, text: &str) {
         let now_us = self.database.engine.clock().now_us();
-        self.note_array_bounds(text);
         let measured = Measured::new(statement);
         let mut running = self.registered.running.lock();
         *running = Running {

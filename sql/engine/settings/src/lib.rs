@@ -542,8 +542,7 @@ impl Settings {
     fn resolve(&mut self) {
         self.search_path = value::names(self.get("search_path").unwrap_or_default());
         let format = self.format();
-        let dropped_bounds = Some(self.style.dropped_bounds.take().unwrap_or_default());
-        self.style = Style { dropped_bounds, ..Style::new(&format) };
+        self.style = Style::new(&format);
         let key = format!("{format:?}");
         if *self.format_key != *key {
             self.format_key = key.into();

@@ -129,6 +129,7 @@ impl Database {
     /// Forgets what a restart would forget of these tenants.
     pub fn reset_tenants(&self, tenants: &[TenantId]) {
         self.sequences.forget_tenants(tenants);
+        self.transaction_ids.forget_tenants(tenants);
         self.tended.forget_tenants(tenants);
     }
 

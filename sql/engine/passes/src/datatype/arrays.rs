@@ -4,7 +4,7 @@
 use arrow::datatypes::DataType;
 use datafusion::common::{DFSchema, Result};
 use datafusion::functions_nested::make_array::make_array;
-use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr};
+use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr, RawDictionaryExpr};
 use datafusion::logical_expr::type_coercion::binary::type_union_resolution;
 use datafusion::logical_expr::{Expr, ExprSchemable, cast as cast_to, lit};
 use datafusion::scalar::ScalarValue;
@@ -15,6 +15,10 @@ use sightline_types::sql_type::SqlType;
 
 use super::numeric;
 use crate::coerce::element_types::said;
+
+/// The key of a dictionary around the cast that `ARRAY[x]::text[]` implies for `x`. If `x` is an array, it is a further dimension
+/// and must not become a text.
+pub const ELEMENT_CAST: &str = "element cast";
 
 /// The planner of array constructors and operators.
 #[derive(Debug)]
@@ -82,6 +86,20 @@ fn scalars(expr: RawBinaryExpr, left: &DataType, right: &DataType) -> Result<Pla
 }
 
 impl ExprPlanner for Arrays {
+    fn plan_dictionary_literal(
+        &self,
+        mut dictionary: RawDictionaryExpr,
+        schema: &DFSchema,
+    ) -> Result<PlannerResult<RawDictionaryExpr>> {
+        if dictionary.keys.first().and_then(|key| key.as_literal()?.try_as_str()?) != Some(ELEMENT_CAST) {
+            return Ok(PlannerResult::Original(dictionary));
+        }
+        Ok(PlannerResult::Planned(match dictionary.values.remove(0) {
+            Expr::Cast(cast) if cast.expr.get_type(schema).is_ok_and(|ty| is_list(&ty)) => *cast.expr,
+            other => other,
+        }))
+    }
+
     fn plan_binary_op(&self, expr: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
         let (Ok(left), Ok(right)) = (expr.left.get_type(schema), expr.right.get_type(schema)) else {
             return Ok(PlannerResult::Original(expr));

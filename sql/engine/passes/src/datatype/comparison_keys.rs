@@ -27,6 +27,7 @@ use crate::walk::{Walk, WalkNested};
 
 /// The name of the function that gives floats one zero and one NaN.
 pub const ONE_ZERO: &str = "one zero";
+const KEY_OF: &str = "key of ";
 
 /// Rewrites a plan fresh from the planner.
 pub fn add_comparison_keys(plan: LogicalPlan) -> Result<LogicalPlan> {
@@ -80,7 +81,15 @@ pub(crate) fn is_nested(field: &Field) -> bool {
 pub(crate) fn bytes(expr: Expr, field: &FieldRef) -> Expr {
     let of = field.clone();
     let body: Body = Arc::new(move |arrays| Ok(Arc::new(ordered_bytes(&arrays[0], &of)?) as ArrayRef));
-    call("key of ", DataType::Binary, expr, field, body)
+    call(KEY_OF, DataType::Binary, expr, field, body)
+}
+
+/// The expression that `key` is the comparison key of.
+pub fn find_keyed(key: &Expr) -> Option<&Expr> {
+    match key {
+        Expr::ScalarFunction(call) if call.func.name().starts_with(KEY_OF) => call.args.first(),
+        _ => None,
+    }
 }
 
 /// What an operator that goes by bytes must be given for values of the field, to match and order them as `=` and `<` do.

@@ -106,6 +106,11 @@ pub fn free(plan: &LogicalPlan) -> Result<Vec<(FieldRef, Column)>> {
 pub fn bound(plan: &LogicalPlan, outer: &[Outer], values: &[ScalarValue]) -> Result<LogicalPlan> {
     let typed = |n: usize| match &outer[n] {
         Outer::Column(field, _) if !field.metadata().is_empty() => Some(FieldMetadata::new_from_field(field)),
+        Outer::Parameter(Placeholder { field: Some(field), .. })
+            if !field.metadata().is_empty() && values[n].data_type() == *field.data_type() =>
+        {
+            Some(FieldMetadata::new_from_field(field))
+        }
         Outer::Column(..) | Outer::Parameter(_) => None,
     };
     replaced(plan.clone(), |e| outer.iter().position(|o| o.is(e)).map(|n| Expr::Literal(values[n].clone(), typed(n))))

@@ -15,6 +15,8 @@ use crate::traverse::over_node;
 use crate::walk::{Walk, WalkNested};
 
 pub(crate) const CITEXT: SqlType = ExtensionType::Citext.sql();
+/// It is accepted wherever a text is, because released SQL uses `ctid` so.
+pub(super) const TID: SqlType = ExtensionType::Tid.sql();
 
 /// The type to which all others are cast implicitly. Text comes first, since some types can be cast both ways.
 pub(super) fn find_common_type(types: &[SqlType]) -> Option<SqlType> {
@@ -38,13 +40,13 @@ pub(crate) fn unify<'a>(exprs: impl IntoIterator<Item = &'a mut Expr>, schema: &
     true
 }
 
-/// Casts each `citext` to `text`. Returns whether there was one.
-pub(super) fn convert_citexts<'a>(exprs: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
+/// Casts each `citext` and `tid` to `text`. Returns whether there was one.
+pub(super) fn convert_to_texts<'a>(exprs: impl IntoIterator<Item = &'a mut Expr>, schema: &DFSchema) -> bool {
     let mut changed = false;
     for expr in exprs.into_iter().filter(|expr| has_extension(expr, schema)) {
         match find_type(expr, schema) {
-            Some(CITEXT) => convert(expr, &CITEXT, &SqlType::Text),
-            Some(ref from @ SqlType::Array(ref item)) if **item == CITEXT => {
+            Some(ref from @ (CITEXT | TID)) => convert(expr, from, &SqlType::Text),
+            Some(ref from @ SqlType::Array(ref item)) if matches!(**item, CITEXT | TID) => {
                 convert(expr, from, &SqlType::Array(Box::new(SqlType::Text)));
             }
             _ => continue,
@@ -81,9 +83,9 @@ fn coerce_predicate(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Exp
     let changed = match &mut expr {
         Expr::InList(test) => unify(std::iter::once(test.expr.as_mut()).chain(&mut test.list), schema),
         Expr::Like(like) => {
-            let ignores_case = convert_citexts([like.expr.as_mut()], schema);
+            let ignores_case = convert_to_texts([like.expr.as_mut()], schema);
             like.case_insensitive |= ignores_case;
-            convert_citexts([like.pattern.as_mut()], schema) || ignores_case
+            convert_to_texts([like.pattern.as_mut()], schema) || ignores_case
         }
         Expr::InSubquery(test) => coerce_subquery(&mut test.expr, &mut test.subquery.subquery, schema)?,
         Expr::SetComparison(test) => coerce_subquery(&mut test.expr, &mut test.subquery.subquery, schema)?,

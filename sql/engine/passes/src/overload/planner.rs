@@ -17,7 +17,7 @@ use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{self, BinaryOperator, VisitMut};
 
 use super::call::{Bound, Placeholder};
-use super::coerce::{CITEXT, convert_citexts, find_common_type, unify};
+use super::coerce::{CITEXT, TID, convert_to_texts, find_common_type, unify};
 use super::extreme::find_extreme;
 use super::resolve::{
     choose, convert, convert_arguments, find_type, has_extension, is_text, refuse_function, refuse_operator,
@@ -96,9 +96,9 @@ impl ExprPlanner for OverloadPlanner {
                 false => Err(refuse_operator(&name, &types)),
             };
         }
-        let is_string = |ty: &SqlType| is_text(ty) || matches!(*ty, CITEXT | SqlType::Unknown);
+        let is_string = |ty: &SqlType| is_text(ty) || matches!(*ty, CITEXT | TID | SqlType::Unknown);
         let concatenates = expr.op == BinaryOperator::StringConcat && types.iter().any(is_string);
-        if !concatenates && types.iter().any(|ty| ty.extension().is_some() && *ty != CITEXT) {
+        if !concatenates && types.iter().any(|ty| ty.extension().is_some() && !matches!(*ty, CITEXT | TID)) {
             return Err(refuse_operator(&name, &types));
         }
         for (operand, ty) in [&mut expr.left, &mut expr.right].into_iter().zip(&types) {
@@ -173,11 +173,11 @@ impl OverloadPlanner {
             if types.first() == Some(&CITEXT) {
                 call.func = sightline_functions::scalar(&matcher).unwrap_or_else(|| call.func.clone());
             }
-            convert_citexts(&mut call.args, schema);
+            convert_to_texts(&mut call.args, schema);
         } else if !roles(&name).is_empty() {
             unify_elements(&mut call.args, &types, roles(&name));
         } else if Expr::ScalarFunction(call.clone()).get_type(schema).is_err()
-            && !convert_citexts(&mut call.args, schema)
+            && !convert_to_texts(&mut call.args, schema)
         {
             return Err(refuse_function(&name, &types));
         }
@@ -220,7 +220,7 @@ fn resolve_aggregate(function: &mut Arc<AggregateUDF>, arguments: &mut [Expr], s
         // an argument: PostgreSQL then sorts by the text that it has made of it.
         let count = 2 + usize::from(function.name() != "string_agg");
         let texts = Vec::from_iter(arguments.iter().take(count).cloned());
-        convert_citexts(arguments.iter_mut().filter(|argument| texts.contains(argument)), schema);
+        convert_to_texts(arguments.iter_mut().filter(|argument| texts.contains(argument)), schema);
     }
 }
 

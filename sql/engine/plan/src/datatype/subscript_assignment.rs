@@ -11,9 +11,11 @@ use arrow::compute::cast;
 use datafusion::logical_expr::ScalarUDF;
 use sightline_context::subscript_target::WITH_PART;
 use sightline_functions::array::assign::{with_element, with_slice};
+use sightline_functions::error::to_datafusion;
 use sightline_functions::json::with_member;
 use sightline_functions::numeric::cast_array;
 use sightline_passes::inline_udf::{Body, Kernel};
+use sightline_types::codec::array::check_nesting;
 use sightline_types::sql_type::SqlType;
 
 use super::composites::within;
@@ -60,6 +62,7 @@ fn replaced(old: &ArrayRef, ty: &SqlType, way: &[&str], subscripts: &[ArrayRef],
 
 /// Values of [`uncut`](sightline_context::subscript_target::uncut) as those of the type.
 pub(crate) fn fitted(new: &ArrayRef, ty: &SqlType) -> Computed {
+    check_nesting(new.data_type(), &ty.arrow()).map_err(to_datafusion)?;
     match (ty.base(), new.as_list_opt::<i32>()) {
         (ty @ (SqlType::Varchar(Some(n)) | SqlType::Char(Some(n))), _) => {
             fit(ty.clone(), *n, matches!(ty, SqlType::Char(_)))(std::slice::from_ref(new))

@@ -42,7 +42,7 @@ impl Parameterized {
                     return not_impl_err!("a parameter without a type");
                 };
                 let name = format!("${}", fields.len());
-                fields.push(Field::new(&name, field.data_type().clone(), true));
+                fields.push(Field::new(&name, field.data_type().clone(), true).with_metadata(field.metadata().clone()));
                 parameters.push(position);
                 Ok(Transformed::yes(Expr::Column(common::Column::new_unqualified(name))))
             })?);
@@ -74,9 +74,10 @@ impl Parameterized {
         if let Some(column) = node.downcast_ref::<Column>() {
             let width = self.schema.fields().len() - self.parameters.len();
             let Some(extra) = column.index().checked_sub(width) else { return Ok(Transformed::no(node)) };
+            let field = self.schema.field(column.index());
             return match self.parameters.get(extra).and_then(|position| values.get(*position)) {
-                Some(value) if value.data_type() == *self.schema.field(column.index()).data_type() => {
-                    Ok(Transformed::yes(Arc::new(Literal::new(value.clone()))))
+                Some(value) if value.data_type() == *field.data_type() => {
+                    Ok(Transformed::yes(build_literal(value.clone(), field)))
                 }
                 _ => not_impl_err!("a value of another type than its parameter"),
             };
@@ -88,8 +89,7 @@ impl Parameterized {
                 ColumnarValue::Array(array) => ScalarValue::try_from_array(&array, 0)?,
             };
             let field = node.return_field(&self.schema)?;
-            let metadata = (!field.metadata().is_empty()).then(|| FieldMetadata::from(field.as_ref()));
-            return Ok(Transformed::yes(Arc::new(Literal::new_with_metadata(value, metadata))));
+            return Ok(Transformed::yes(build_literal(value, &field)));
         }
         // A list builds its hash set when it is created.
         if let Some(list) = node.downcast_ref::<InListExpr>() {
@@ -98,4 +98,9 @@ impl Parameterized {
         }
         Ok(Transformed::no(node))
     }
+}
+
+/// A constant with the SQL type of a field.
+fn build_literal(value: ScalarValue, field: &Field) -> Expression {
+    Arc::new(Literal::new_with_metadata(value, (!field.metadata().is_empty()).then(|| FieldMetadata::from(field))))
 }

@@ -1,28 +1,33 @@
-//! The system column `ctid`: a row's `_row`, which no flush or compaction changes, in the text form of PostgreSQL's `tid`.
+//! The system column `ctid`: a row's `_row`, which no flush or compaction changes, as a `tid`.
 //!
-//! Blocks and offsets have a fixed number of digits, so that the texts have the order in which the rows came. Rows that the
+//! Blocks and offsets have a fixed number of digits, so that their texts too have the order in which the rows came. Rows that the
 //! transaction itself brings get their `_row` at its end: until then they are counted apart, behind all others.
 
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, StringViewArray};
+use arrow::array::{ArrayRef, AsArray, BinaryArray};
 use arrow::datatypes::{Int64Type, Schema, SchemaRef};
 use datafusion::catalog::{Session, TableProvider};
-use datafusion::common::{DFSchema, Result, TableReference, plan_err};
+use datafusion::common::{DFSchema, Result, ScalarValue, TableReference, plan_err};
 use datafusion::datasource::{provider_as_source, source_as_provider};
 use datafusion::execution::memory_pool::{MemoryConsumer, MemoryPool};
-use datafusion::logical_expr::{Expr, TableProviderFilterPushDown, TableSource, TableType, ident};
+use datafusion::logical_expr::{
+    BinaryExpr, Expr, Operator, TableProviderFilterPushDown, TableSource, TableType, ident,
+};
 use datafusion::physical_plan::ExecutionPlan;
+use datafusion::physical_plan::empty::EmptyExec;
 use datafusion::physical_plan::projection::ProjectionExec;
 use sightline_context::query::QueryContext;
+use sightline_functions::comparable::ordered_bytes;
 use sightline_functions::error::to_datafusion;
 use sightline_macros::async_impl;
+use sightline_passes::datatype::comparison_keys::find_keyed;
 use sightline_passes::inline_udf::Kernel;
 use sightline_scan::Place;
 use sightline_scan::table::Table;
 use sightline_storage::table::read::row_numbers;
+use sightline_types::extension::ExtensionType;
 use sightline_types::ids::TableId;
-use sightline_types::sql_type::SqlType;
 
 /// What the column's name begins with in a plan. A table is asked for with it by that name behind its own.
 pub(crate) const COLUMN: &str = "\u{2}ctid of ";
@@ -30,8 +35,10 @@ pub(crate) const COLUMN: &str = "\u{2}ctid of ";
 const FIRST_BLOCK: u64 = 1_000_000_000;
 /// Each transaction counts from another of the blocks from here to twice as far, so that what it was told names no row of the next.
 const FIRST_OWN_BLOCK: u64 = 2_000_000_000;
-const FIRST_OFFSET: u64 = 10_000;
-const BLOCK_ROWS: u64 = 50_000;
+/// Offsets stay below 32768, because some clients read them as signed, and below those of earlier releases, which start at 10000, so
+/// that a value that was saved then names no other row.
+const FIRST_OFFSET: u64 = 1_000;
+const BLOCK_ROWS: u64 = 9_000;
 
 /// The table and the column that such a name asks for.
 pub(crate) fn asked(name: &TableReference) -> Option<(TableReference, &str)> {
@@ -53,7 +60,7 @@ fn add_column(ctx: &QueryContext, source: &Arc<dyn TableSource>, column: &str) -
     // A plan that is kept would hold on to the snapshot.
     ctx.mark_uncacheable();
     let mut fields = table.schema().fields().to_vec();
-    fields.push(SqlType::Text.field_ref(column));
+    fields.push(ExtensionType::Tid.sql().field_ref(column));
     let schema = Arc::new(Schema::new(fields));
     let own_block = FIRST_OWN_BLOCK + ctx.now_us.cast_unsigned() % FIRST_OWN_BLOCK;
     Ok(provider_as_source(Arc::new(Identified {
@@ -105,19 +112,32 @@ impl Identified {
                         None => *stored[part].get(position as usize)?,
                     },
                 };
-                Some(text(row, snapshot.first_own_row(), own_block))
+                Some(encode_tid(row, snapshot.first_own_row(), own_block))
             };
             let places = places[0].as_primitive::<Int64Type>().iter().zip(places[1].as_primitive::<Int64Type>());
-            Ok(Arc::new(places.map(of).collect::<StringViewArray>()))
+            Ok(ExtensionType::Tid.wrap(places.map(of).collect::<BinaryArray>()))
         };
         let places = vec![ident(Place::PART), ident(Place::POSITION)];
-        Ok(Kernel::call("ctid", SqlType::Text.field_ref("ctid"), places, Arc::new(body)))
+        Ok(Kernel::call("ctid", ExtensionType::Tid.sql().field_ref("ctid"), places, Arc::new(body)))
     }
 }
 
-fn text(row: u64, first_own: u64, own_block: u64) -> String {
+fn encode_tid(row: u64, first_own: u64, own_block: u64) -> [u8; 6] {
     let (block, n) = row.checked_sub(first_own).map_or((FIRST_BLOCK, row), |own| (own_block, own));
-    format!("({},{})", block + n / BLOCK_ROWS, FIRST_OFFSET + n % BLOCK_ROWS)
+    let [_, _, bytes @ ..] = (((block + n / BLOCK_ROWS) << 16) | (FIRST_OFFSET + n % BLOCK_ROWS)).to_be_bytes();
+    bytes
+}
+
+/// Whether a condition limits `ctid` to the blocks before the first. Clients split a table into many such ranges by `relpages`,
+/// and each would scan all of it.
+fn excludes_all_rows(filter: &Expr) -> bool {
+    let Expr::BinaryExpr(BinaryExpr { left, op: Operator::Lt | Operator::LtEq | Operator::Eq, right }) = filter else {
+        return false;
+    };
+    let Expr::Literal(ScalarValue::Binary(Some(bound)), _) = right.as_ref() else { return false };
+    let (tid, first) = (ExtensionType::Tid, BinaryArray::from_iter_values([encode_tid(0, 1, 0)]));
+    matches!(find_keyed(left), Some(Expr::Column(column)) if column.name.starts_with(COLUMN))
+        && ordered_bytes(&tid.wrap(first), &tid.sql().field_ref("")).is_ok_and(|keys| bound.as_slice() < keys.value(0))
 }
 
 #[async_impl]
@@ -139,6 +159,9 @@ impl TableProvider for Identified {
     ) -> Result<Arc<dyn ExecutionPlan>> {
         let (width, last) = (self.table.snapshot().def.columns.len(), self.schema.fields().len() - 1);
         let wanted = projection.cloned().unwrap_or_else(|| (0..=last).collect());
+        if filters.iter().any(excludes_all_rows) {
+            return Ok(Arc::new(EmptyExec::new(Arc::new(self.schema.project(&wanted)?))));
+        }
         let read = wanted.iter().copied().filter(|n| *n < width).chain([width, width + 1]).collect();
         let rows = self.table.scan(state, Some(&read), filters, limit).await?;
         let schema = DFSchema::try_from(rows.schema())?;
@@ -153,8 +176,8 @@ impl TableProvider for Identified {
 
     fn supports_filters_pushdown(&self, filters: &[&Expr]) -> Result<Vec<TableProviderFilterPushDown>> {
         let of = |filter: &&Expr| match filter.column_refs().iter().any(|c| c.name.starts_with(COLUMN)) {
-            true => TableProviderFilterPushDown::Unsupported,
-            false => TableProviderFilterPushDown::Inexact,
+            true if !excludes_all_rows(filter) => TableProviderFilterPushDown::Unsupported,
+            _ => TableProviderFilterPushDown::Inexact,
         };
         Ok(filters.iter().map(of).collect())
     }

@@ -2,13 +2,16 @@
 //! (<https://www.postgresql.org/docs/15/arrays.html>).
 
 use datafusion::sql::sqlparser::ast::{
-    AccessExpr, ArrayElemTypeDef, BinaryOperator, CastKind, DataType, Expr, Function, FunctionArg, FunctionArgExpr,
-    FunctionArguments, Ident, ObjectName, ObjectNamePart, Subscript, Value,
+    AccessExpr, ArrayElemTypeDef, BinaryOperator, CastKind, DataType, DictionaryField, Expr, Function, FunctionArg,
+    FunctionArgExpr, FunctionArguments, Ident, ObjectName, ObjectNamePart, Subscript, Value,
 };
 use sightline_functions::array::any_all::over_array;
+use sightline_passes::datatype::arrays::ELEMENT_CAST;
 use sightline_syntax::inspect::call;
 use sightline_syntax::literal_array::find_packed_items;
+use sightline_syntax::type_names::sql_type;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::sql_type::SqlType;
 
 use super::calls::{plain_name, texts};
 use super::composites;
@@ -151,7 +154,14 @@ fn cast_elements(array: &mut Expr, to: &DataType) -> bool {
         match element {
             Expr::Array(_) => changed |= cast_elements(element, to),
             Expr::Cast { data_type, .. } if data_type == to => {}
+            Expr::Dictionary(fields) if fields.iter().any(|field| field.key.value == ELEMENT_CAST) => {}
             other => {
+                // Only to a string can a whole array be cast by mistake.
+                let needs_mark = !matches!(other, Expr::Value(v) if !matches!(v.value, Value::Placeholder(_)))
+                    && matches!(
+                        sql_type(to),
+                        Ok(SqlType::Text | SqlType::Varchar(_) | SqlType::Char(_) | SqlType::Name)
+                    );
                 *other = Expr::Cast {
                     kind: CastKind::Cast,
                     expr: Box::new(other.clone()),
@@ -160,6 +170,10 @@ fn cast_elements(array: &mut Expr, to: &DataType) -> bool {
                     format: None,
                 };
                 super::literals::reg_cast(other);
+                if needs_mark {
+                    let value = Box::new(other.clone());
+                    *other = Expr::Dictionary(vec![DictionaryField { key: ELEMENT_CAST.into(), value }]);
+                }
                 changed = true;
             }
         }

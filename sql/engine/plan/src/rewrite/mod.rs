@@ -5,6 +5,7 @@
 
 mod aggregate_placement;
 mod aggregates;
+mod array_bounds;
 mod arrays;
 mod asof_limits;
 mod calls;
@@ -74,6 +75,7 @@ use self::operators::{
     escape_cast, like, like_all, like_any, not, operator, operator_call, power_of_negative, regex_match, unary,
 };
 use self::queries::{array_subquery, fetch_as_limit, in_subquery};
+pub(crate) use self::values::cast_parameters;
 
 /// Functions that return sets: in a select list they become `unnest(…)` of DataFusion's list-returning ones.
 const SET_RETURNING: [&str; 9] = [
@@ -146,6 +148,7 @@ fn rewrite_by(mut pass: Pass, query: &mut Query, meanings: &ResolvedNames) -> Re
     if let Err(error) = expansion_limit::check(query) {
         return RewriteOutput { failed: Some(error), ..pass.learned };
     }
+    array_bounds::drop_unread_bounds(query);
     functional_dependency::add_dependent_keys(query, meanings);
     pass.learned.failed = search_cycle::rewritten(query, meanings).err();
     set_returning::by_columns(query);
@@ -169,6 +172,7 @@ pub(crate) fn rewrite_expr(expr: &mut Expr) -> RewriteOutput {
     if let Err(error) = expansion_limit::check(expr) {
         return RewriteOutput { failed: Some(error), ..pass.learned };
     }
+    array_bounds::drop_unread_bounds(expr);
     let _: ControlFlow<()> = walk::tree_mut(expr, &mut pass);
     pass.learned
 }

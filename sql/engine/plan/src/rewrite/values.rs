@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use datafusion::sql::sqlparser::ast::{self, CastKind, DataType, ExactNumberInfo, Expr, UnaryOperator, Value};
 use sightline_passes::coerce::unknown_literals::{AMONG, BESIDE};
 use sightline_passes::planner_bypass::has_names;
-use sightline_syntax::inspect::call;
+use sightline_syntax::inspect::{call, placeholder};
 use sightline_syntax::type_names::{encode_type_name, sql_type};
 use sightline_syntax::walk;
 use sightline_types::sql_type::{Precise, SqlType};
@@ -53,6 +53,39 @@ pub(super) fn typed(values: &mut ast::Values) {
                 *literal = arrays::plain(&cast).unwrap_or(cast);
             }
         }
+    }
+}
+
+/// Casts the parameters that share a column with an untyped literal to their declared types, which [`typed`] then sees.
+pub(crate) fn cast_parameters(query: &mut ast::Query, declared: &[Option<SqlType>]) {
+    if !declared.is_empty() {
+        let _: ControlFlow<()> = walk::tree_mut(query, &mut DeclaredTypes(declared));
+    }
+}
+
+struct DeclaredTypes<'a>(&'a [Option<SqlType>]);
+
+impl ast::VisitorMut for DeclaredTypes<'_> {
+    type Break = ();
+
+    fn pre_visit_query(&mut self, query: &mut ast::Query) -> ControlFlow<()> {
+        let ast::SetExpr::Values(values) = query.body.as_mut() else { return ControlFlow::Continue(()) };
+        for column in 0..values.rows.iter().map(|row| row.len()).min().unwrap_or(0) {
+            if !values.rows.iter().any(|row| is_untyped(&row[column])) {
+                continue;
+            }
+            for cell in values.rows.iter_mut().map(|row| &mut row[column]) {
+                // A cast with a modifier could cut the value.
+                if let Some(Some(ty)) = placeholder(cell).and_then(|n| self.0.get(n))
+                    && ty.typmod() < 0
+                    && !matches!(ty, SqlType::Text | SqlType::Unknown | SqlType::Void | SqlType::Reg(_))
+                {
+                    let (expr, data_type) = (Box::new(cell.clone()), encode_type_name(ty.base()));
+                    *cell = Expr::Cast { kind: CastKind::Cast, expr, data_type, array: false, format: None };
+                }
+            }
+        }
+        ControlFlow::Continue(())
     }
 }
 

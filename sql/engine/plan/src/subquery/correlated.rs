@@ -36,6 +36,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::query::QueryContext;
 use sightline_context::registry::{self, FunctionFamily};
 use sightline_functions::error::to_datafusion;
+use sightline_functions::input::only_scalar;
 use sightline_functions::scalars::collect_scalars;
 use sightline_macros::async_impl;
 use sightline_passes::datatype::intervals::is_interval;
@@ -632,7 +633,7 @@ impl AsyncScalarUDFImpl for Dependent {
         let reservation = MemoryConsumer::new("values of a subquery").register(&self.ctx.memory.pool());
         let mut unreserved = 0;
         for row in 0..args.number_rows {
-            let key = arrays.iter().map(|a| ScalarValue::try_from_array(a, row)).collect::<Result<Vec<_>>>()?;
+            let key = arrays.iter().map(|a| only_scalar(&a.slice(row, 1))).collect::<Result<Vec<_>>>()?;
             let value = match known.get(&key).filter(|_| !self.is_repeated) {
                 Some(value) => value.clone(),
                 None => {

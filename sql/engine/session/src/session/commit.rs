@@ -105,7 +105,7 @@ impl Session {
         }
         drop(order);
         self.settings = if done { kept } else { before };
-        self.drawn.end(done);
+        self.record_end(done, committed.as_ref().err());
         self.end_portals(done);
         committed
     }
@@ -142,7 +142,7 @@ impl Session {
     pub(super) async fn drop_transaction(&mut self) {
         if let Some(transaction) = self.transaction.take() {
             self.settings = transaction.settings_before.clone();
-            self.drawn.end(false);
+            self.record_end(false, None);
             self.end_locks();
             drop(self.take_said());
             transaction.rollback(&self.database.engine).await;

@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicBool;
 
 use sightline_context::catalog::by_oid::ByOid;
 use sightline_context::database::identity_of;
+use sightline_context::exported_snapshot::find_snapshot;
 use sightline_context::memory::{Owner, StatementMemory};
 use sightline_context::query::{LONG_BYTES, QueryContext, run_blocking};
 use sightline_context::resolve::TEMPORARY;
@@ -69,6 +70,10 @@ impl Session {
     fn context_with(&mut self, meta: Arc<MetaCatalog>, snapshot: Arc<TenantSnapshot>) -> Arc<QueryContext> {
         let (database, room) = (self.database.clone(), self.transaction().room());
         let now_us = self.transaction().started_us;
+        let has_written = self.transaction().has_ops();
+        self.registered.transaction.lock().note_statement(has_written);
+        let base = self.transaction().last_base().map(Arc::downgrade);
+        self.registered.snapshots.lock().base = base.unwrap_or_default();
         let memory = self.statement_memory(&meta);
         self.running_pool = Arc::downgrade(&memory.pool());
         Arc::new(QueryContext {
@@ -151,6 +156,25 @@ impl Session {
         warnings.into_iter().for_each(|warning| self.notice(warning));
         self.transaction().dump = Some(CachedDump { base: base.clone(), role, catalog: catalog.clone() });
         Ok(catalog)
+    }
+
+    /// SET TRANSACTION SNAPSHOT.
+    pub(crate) fn import_snapshot(&mut self, name: &str) -> Result<()> {
+        if self.transaction().used || self.transaction().depth() > 0 {
+            let text = "SET TRANSACTION SNAPSHOT must be called before any query";
+            return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, text));
+        }
+        if !self.keeps_snapshot() {
+            let text = "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ";
+            return Err(Error::unsupported(text));
+        }
+        // The identity may still be the one from before a SET ROLE.
+        self.seen_alone()?;
+        let snapshot = find_snapshot(&self.database, &self.identity, name)?;
+        let transaction = self.transaction();
+        transaction.see(snapshot);
+        (transaction.used, transaction.is_confirmed) = (true, true);
+        Ok(())
     }
 
     /// Whether all statements of a transaction see the same state.

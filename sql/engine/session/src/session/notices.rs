@@ -1,11 +1,8 @@
 //! What a client is told beside its answers: notices, and settings that it wants to know.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use sightline_context::answer::Notice;
-use sightline_types::codec::array::has_shifted_bounds;
-use sightline_types::error::SqlState;
 
 use super::Session;
 
@@ -33,24 +30,10 @@ impl Session {
         self.notices.push(notice);
     }
 
-    /// Looks for array literals that lose their bounds. A plan may be cached, so it cannot report them itself.
-    pub(super) fn note_array_bounds(&self, text: &str) {
-        if let Some(flag) = &self.settings.style().dropped_bounds
-            && text.contains("={")
-            && text.split('\'').any(has_shifted_bounds)
-        {
-            flag.store(true, Ordering::Relaxed);
-        }
-    }
-
     /// Notices since the last call.
     pub fn take_notices(&mut self) -> Vec<Notice> {
         let mut notices = std::mem::take(&mut self.notices);
         notices.append(&mut self.registered.notices.lock());
-        if self.settings.style().dropped_bounds.as_ref().is_some_and(|flag| flag.swap(false, Ordering::Relaxed)) {
-            let warning = Notice::warning(SqlState::new("01000"), "the lower bound of an array was changed to 1");
-            notices.push(warning.hint("Subscripts of arrays always start at 1. Shift those that read this one."));
-        }
         if notices.is_empty() {
             return notices;
         }

@@ -198,10 +198,11 @@ pub(super) async fn make(
         let upsert = Upsert { table: &table, insert: said, conflict };
         upsert.check(ctx)?;
         let few = rows.filter(|rows| rows.count() <= values::ROWS_MAX);
-        let (rows, lineage) = match plain::written(ctx, &table, &targets, few, &parameters).await? {
-            Some(written) => (at_hand(written), Vec::new()),
-            None => Box::pin(proposed(ctx, &table, (targets, &filled), whole(), types, parameters.clone())).await?,
-        };
+        let (rows, lineage) =
+            match plain::written(ctx, &table, &targets, few, values::find_storable(types, &parameters)).await? {
+                Some(written) => (at_hand(written), Vec::new()),
+                None => Box::pin(proposed(ctx, &table, (targets, &filled), whole(), types, parameters.clone())).await?,
+            };
         let written = Box::pin(upsert.run(ctx, rows, types, parameters, returning.as_mut())).await?;
         return DmlResult::new(ctx, allowed, add_lineage(written, lineage), returning).await;
     }
@@ -209,12 +210,20 @@ pub(super) async fn make(
     let returns = returning.is_some();
     let at_once = |rows: usize| !returns || rows <= values::ROWS_MAX;
     let rows = rows.filter(|rows| at_once(rows.count()));
-    let direct = match plain::written(ctx, &table, &targets, rows, &parameters).await? {
+    let direct = match plain::written(ctx, &table, &targets, rows, values::find_storable(types, &parameters)).await? {
         Some(written) => Some((written, rows.map_or(0, rows::Rows::count))),
         None => match rows_of(whole()) {
             Rows::Defaults => Some((values::defaults(ctx, &table)?, 1)),
             Rows::Values(rows) if at_once(rows.len()) => {
-                let written = Box::pin(values::direct(ctx, &table, &targets, named, rows, &parameters)).await?;
+                let written = Box::pin(values::direct(
+                    ctx,
+                    &table,
+                    &targets,
+                    named,
+                    rows,
+                    values::find_storable(types, &parameters),
+                ))
+                .await?;
                 written.map(|written| (written, rows.len()))
             }
             Rows::Values(_) | Rows::Query => None,
@@ -382,7 +391,12 @@ fn parameters_of_rows(ctx: &Arc<QueryContext>, insert: &Insert, declared: &[Opti
         for row in rows {
             for (n, item) in row.content.iter().enumerate() {
                 match placeholder(item) {
-                    Some(parameter) => learn(parameter, targets.get(n)),
+                    Some(parameter) => {
+                        if let (Some(Some(ty)), Some(position)) = (declared.get(parameter), targets.get(n)) {
+                            values::check_enum(ty, &table.columns[*position])?;
+                        }
+                        learn(parameter, targets.get(n));
+                    }
                     None => only_alone &= !has_parameter(item),
                 }
             }
@@ -506,7 +520,15 @@ async fn proposed(
     let direct = match rows_of(insert) {
         Rows::Defaults => Some(values::defaults(ctx, table)?),
         Rows::Values(rows) if rows.len() <= values::ROWS_MAX => {
-            Box::pin(values::direct(ctx, table, &targets, !insert.columns.is_empty(), rows, &parameters)).await?
+            Box::pin(values::direct(
+                ctx,
+                table,
+                &targets,
+                !insert.columns.is_empty(),
+                rows,
+                values::find_storable(types, &parameters),
+            ))
+            .await?
         }
         Rows::Values(_) | Rows::Query => None,
     };
@@ -704,6 +726,8 @@ fn without_defaults(
                 let ty = match is_text_literal(item) {
                     // Like PostgreSQL: a bare string takes the type of its column, row by row.
                     literal if users || (literal && !text) => Some(&column.ty),
+                    // A cast to `varchar` would drop the trailing spaces, which this column keeps.
+                    _ if column.ty == SqlType::Char(None) && parameter.is_some() => Some(&column.ty),
                     // The planner wants one type of all rows.
                     literal if literal || is_null(item) => parameter.as_ref(),
                     _ => own.as_ref(),

@@ -56,6 +56,9 @@ pub(super) fn set(session: &mut Session, set: &Set) -> Result<Answer> {
         session.notice(Notice::warning(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         return Ok(done("SET"));
     }
+    if let (Set::SNAPSHOT, Some([name])) = (set.name.as_str(), set.values.as_deref()) {
+        return session.import_snapshot(name).map(|()| done("SET"));
+    }
     if matches!(set.name.as_str(), "role" | "session_authorization") {
         return set_role(session, set);
     }

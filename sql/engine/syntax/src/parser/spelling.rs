@@ -359,10 +359,7 @@ fn joined_strings(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     let mut joined: Vec<TokenWithSpan> = Vec::with_capacity(tokens.len());
     // Where the last string stands in `joined`, if only blanks came since; and whether a line ended among them.
     let mut open: Option<(usize, bool)> = None;
-    for mut token in tokens {
-        if let Token::NationalStringLiteral(text) = &mut token.token {
-            token.token = Token::SingleQuotedString(std::mem::take(text));
-        }
+    for token in tokens {
         match (&token.token, open) {
             (Token::Whitespace(Whitespace::MultiLineComment(_)), _) => open = None,
             (Token::Whitespace(blank), Some((at, ended))) => {
@@ -370,18 +367,50 @@ fn joined_strings(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
                 open = Some((at, ended || ends));
             }
             (Token::SingleQuotedString(more), Some((at, true))) => {
-                if let Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text) = &mut joined[at].token {
+                if let Token::SingleQuotedString(text)
+                | Token::EscapedStringLiteral(text)
+                | Token::NationalStringLiteral(text) = &mut joined[at].token
+                {
                     text.push_str(more);
                 }
                 open = Some((at, false));
                 continue;
             }
-            (Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_), _) => open = Some((joined.len(), false)),
+            (Token::SingleQuotedString(_) | Token::EscapedStringLiteral(_) | Token::NationalStringLiteral(_), _) => {
+                open = Some((joined.len(), false))
+            }
             _ => open = None,
         }
         joined.push(token);
     }
-    joined
+    cast_national_strings(joined)
+}
+
+/// `N'a '` is a `character`, whose trailing spaces do not count. Without such spaces it stays untyped, because released SQL also
+/// writes dates and UUIDs in this way.
+fn cast_national_strings(tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
+    /// A plain string follows these, not an expression.
+    const OPTIONS: [Keyword; 6] =
+        [Keyword::DELIMITER, Keyword::ESCAPE, Keyword::IS, Keyword::NULL, Keyword::PASSWORD, Keyword::VALUE];
+    if !tokens.iter().any(|token| matches!(token.token, Token::NationalStringLiteral(_))) {
+        return tokens;
+    }
+    let mut cast = Vec::with_capacity(tokens.len());
+    for TokenWithSpan { token, span } in tokens {
+        let Token::NationalStringLiteral(text) = token else {
+            cast.push(TokenWithSpan { token, span });
+            continue;
+        };
+        let is_option = cast.iter().rfind(significant).is_some_and(|before| OPTIONS.contains(&keyword(before)));
+        let needs_cast = text.ends_with(' ') && !is_option;
+        cast.push(TokenWithSpan { token: Token::SingleQuotedString(text), span });
+        if needs_cast {
+            cast.extend(
+                [Token::DoubleColon, Token::make_word("bpchar", None)].map(|token| TokenWithSpan { token, span }),
+            );
+        }
+    }
+    cast
 }
 
 /// PostgreSQL's `TABLE t` as `SELECT * FROM t`: sqlparser reads it without its quotes, DataFusion not at all.

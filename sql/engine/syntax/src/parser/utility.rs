@@ -199,11 +199,20 @@ fn isolation(p: &mut Parser) -> Result<&'static str, ParserError> {
     p.expected("an isolation level", p.peek_token())
 }
 
+impl Set {
+    /// The name that stands for SET TRANSACTION SNAPSHOT.
+    pub const SNAPSHOT: &str = "TRANSACTION SNAPSHOT";
+}
+
 fn set(p: &mut Parser) -> Result<Body, ParserError> {
     expect(p, "SET")?;
     if words(p, &["TRANSACTION"]) {
         if words(p, &["SNAPSHOT"]) {
-            return Ok(unsupported(p, "SET TRANSACTION SNAPSHOT is not supported", None));
+            return Ok(Body::Set(Set {
+                name: Set::SNAPSHOT.to_string(),
+                values: Some(vec![string(p)?]),
+                local: false,
+            }));
         }
         return Ok(Body::Transaction(Transaction::Set(modes(p)?)));
     }

@@ -1,19 +1,22 @@
-//! Numbers of transactions and places in the log. The index of the log that a statement sees stands for both: it grows with
-//! each transaction that wrote. There is no standby, so nothing is ever replayed.
+//! Transaction IDs, and places in the log, for which the index that a statement sees stands. There is no standby, so nothing is
+//! ever replayed.
 
 use sightline_context::catalog::rows::Value;
+use sightline_context::exported_snapshot::export_snapshot;
 use sightline_context::query::QueryContext;
+use sightline_context::transaction_id::{TransactionStatus, assign_id, find_status, list_running};
 use sightline_types::error::{Error, Result, SqlState};
 
 use super::{Arg, Function, null, returns};
 
 pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("txid_current", &[], returns::int8, current),
-    Function::new("txid_current_if_assigned", &[], returns::int8, current),
+    Function::new("txid_current_if_assigned", &[], returns::int8, find_assigned),
     Function::new("pg_current_xact_id", &[], returns::int8, current),
-    Function::new("pg_current_xact_id_if_assigned", &[], returns::int8, current),
+    Function::new("pg_current_xact_id_if_assigned", &[], returns::int8, find_assigned),
     Function::new("txid_current_snapshot", &[], returns::text, snapshot),
     Function::new("pg_current_snapshot", &[], returns::text, snapshot),
+    Function::new("pg_export_snapshot", &[], returns::text, |ctx, _| Ok(export_snapshot(ctx).into())).volatile(),
     Function::new("txid_status", &[Arg::Int], returns::text, status),
     Function::new("pg_xact_status", &[Arg::Int], returns::text, status),
     Function::new("mxid_age", &[Arg::Oid], returns::int4, |_, _| Ok(0.into())),
@@ -29,30 +32,33 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("current_query", &[], returns::text, current_query),
 ];
 
-fn index(ctx: &QueryContext) -> i64 {
-    i64::try_from(ctx.snapshot.index.0).unwrap_or(i64::MAX)
-}
-
 fn current(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
-    Ok(index(ctx).into())
+    Ok(assign_id(ctx)?.cast_signed().into())
 }
 
-/// The first transaction that may still run, the first that has not begun, and those between that run: none.
+fn find_assigned(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let has_id = ctx.limits.0.transaction.lock().has_id();
+    if has_id { current(ctx, args) } else { Ok(Value::Null) }
+}
+
+/// The first transaction that may still run, the first that has not begun, and those between that run.
 fn snapshot(ctx: &QueryContext, _: &[Value]) -> Result<Value> {
-    let next = index(ctx).saturating_add(1);
-    Ok(format!("{next}:{next}:").into())
+    let (running, next) = list_running(ctx)?;
+    let listed = Vec::from_iter(running.iter().map(u64::to_string)).join(",");
+    Ok(format!("{}:{next}:{listed}", running.first().unwrap_or(&next)).into())
 }
 
-/// What is in the log has happened.
 fn status(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
-    match args[0].int() {
-        Some(id) if id > index(ctx) => {
-            let text = format!("transaction ID {id} is in the future");
-            Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, text))
-        }
-        Some(id) if id > 0 => Ok("committed".into()),
-        _ => Ok(Value::Null),
+    let Some(id) = args[0].int().and_then(|id| u64::try_from(id).ok()) else { return Ok(Value::Null) };
+    if id >= list_running(ctx)?.1 {
+        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("transaction ID {id} is in the future")));
     }
+    Ok(match find_status(ctx, id) {
+        TransactionStatus::InProgress => "in progress".into(),
+        TransactionStatus::Committed => "committed".into(),
+        TransactionStatus::Aborted => "aborted".into(),
+        TransactionStatus::Unknown => Value::Null,
+    })
 }
 
 /// As `pg_lsn` is written.

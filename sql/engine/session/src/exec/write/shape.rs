@@ -28,6 +28,7 @@ use sightline_functions::comparable::one_nan;
 use sightline_plan::{DomainChecks, assignment_cast, column_default, compile, evaluate, plan_expr};
 use sightline_storage::catalog::TableDef;
 use sightline_syntax::parser;
+use sightline_types::codec::array::check_nesting;
 use sightline_types::codec::{Cells, Style};
 use sightline_types::error::{Error, Object, Result, SqlState};
 use sightline_types::ids::{ColumnId, SequenceId, TableId};
@@ -470,7 +471,11 @@ pub(super) fn evaluated(expr: &dyn PhysicalExpr, batch: &RecordBatch) -> Result<
 
 /// The array in exactly this Arrow type.
 pub(super) fn in_type(array: ArrayRef, ty: &DataType) -> Result<ArrayRef> {
-    if array.data_type() == ty { Ok(array) } else { Ok(cast(&array, ty)?) }
+    if array.data_type() == ty {
+        return Ok(array);
+    }
+    check_nesting(array.data_type(), ty)?;
+    Ok(cast(&array, ty)?)
 }
 
 /// The first row where a CHECK is false; NULL is no failure.

@@ -219,6 +219,24 @@ fn input_value(text: &str, ty: &SqlType, style: &Style) -> Result<ScalarValue> {
     input::parse_text_styled(ty, text, style)
 }
 
+/// The parameters that may be stored without a cast: none if one is a `character` whose trailing spaces a cast may drop.
+pub(super) fn find_storable<'a>(types: &[SqlType], parameters: &'a [ScalarValue]) -> &'a [ScalarValue] {
+    let needs_cast = |(ty, value): (&SqlType, &ScalarValue)| matches!((ty, value), (SqlType::Char(None), ScalarValue::Utf8View(Some(text))) if text.ends_with(' '));
+    if types.iter().zip(parameters).any(needs_cast) { &[] } else { parameters }
+}
+
+/// Checks a declared type where [`fits`] cannot, because integers and all enums are held alike.
+pub(super) fn check_enum(declared: &SqlType, column: &ColumnDef) -> Result<()> {
+    let types = [declared.base(), column.ty.base()];
+    if types.iter().any(|ty| matches!(ty, SqlType::Enum(_)))
+        && types[0].oid() != types[1].oid()
+        && types[0].arrow() == types[1].arrow()
+    {
+        sightline_plan::assignment_cast(datafusion::logical_expr::Expr::default(), declared, &column.ty, &column.name)?;
+    }
+    Ok(())
+}
+
 /// True for a parameter that is already as its column wants it.
 pub(super) fn fits(value: &ScalarValue, ty: &SqlType) -> bool {
     if value.data_type() != ty.arrow() {
