@@ -118,7 +118,11 @@ class Postgres:
         # By password where there is one to test.
         hba = "".join(f"host all {role} 127.0.0.1/32 {how}\n" for role, how in [*((r, "scram-sha-256") for r in WITH_PASSWORD), ("all", "trust")])
         (self.data / "pg_hba.conf").write_text("local all all trust\n" + hba)
-        settings = f"-p {self.port} -k {self.folder} -c fsync=off -c timezone=UTC -c max_connections=50"
+        # Sightline offers TLS by default, and most clients take it.
+        key = self.data / "server.key"
+        must(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost", "-keyout", key, "-out", self.data / "server.crt"])
+        os.chown(key, self.data.stat().st_uid, -1)
+        settings = f"-p {self.port} -k {self.folder} -c fsync=off -c timezone=UTC -c max_connections=50 -c ssl=on"
         self.run("pg_ctl", "-D", self.data, "-l", self.folder / "log", "-o", settings, "-w", "start")
 
     @property
@@ -145,7 +149,7 @@ class Sightline:
         command = [binary, "serve", "--data-dir", folder / "sightline", "--pg-listen", f"127.0.0.1:{self.port}", "--http-listen", "127.0.0.1:0"]
         self.log = folder / "sightline.log"
         with open(self.log, "w") as log:
-            environment = os.environ | {"SIGHTLINE_LOG_LEVEL": "warn", "SIGHTLINE_TLS": "off"}
+            environment = os.environ | {"SIGHTLINE_LOG_LEVEL": "warn"}
             self.process = subprocess.Popen([str(c) for c in command], stdout=subprocess.PIPE, stderr=log, text=True, env=environment)
         if "ready" not in self.process.stdout.readline():
             sys.exit(f"{binary} did not start: {self.log.read_text()}")
@@ -164,7 +168,7 @@ def database(port, base, name):
 def environment_for(port, name):
     """Where libpq and its kin find a server."""
     return {k: v for k, v in os.environ.items() if not k.startswith("PG")} | {
-        "PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "sightline", "PGDATABASE": name, "PGSSLMODE": "disable",
+        "PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "sightline", "PGDATABASE": name,
         "NODE_PATH": str(PACKAGES / "node_modules"), "PYTHONDONTWRITEBYTECODE": "1", "SIGHTLINE_CLIENTS": str(HERE), "TZ": "UTC", "LC_ALL": "C.UTF-8",
     }
 
@@ -180,6 +184,8 @@ def record(client, port):
     corpus.prepare(port, "postgres")
     recorder = capture.Recorder(port, corpus.Server(port).learn)
     environment = environment_for(recorder.port, corpus.DATABASE) | tool.environment("postgres", port)
+    # The recorder reads the messages.
+    environment["PGSSLMODE"] = "disable"
     _, trouble = tools.call(tool.run, environment, tool.folder, tool.timeout)
     recorder.close()
     if trouble:
@@ -286,7 +292,7 @@ def main():
     arguments = parser.parse_args()
     if arguments.it:
         DRIVERS["tokio-postgres"] = lambda: [str(arguments.it), "--tokio-postgres"]
-    chosen = arguments.drivers or [*(BROWSERS if arguments.capture else DRIVERS), *TOOLS]
+    chosen = arguments.drivers or ([*BROWSERS, *(t for t in TOOLS if (HERE / t / "corpus.sql").exists())] if arguments.capture else [*DRIVERS, *TOOLS])
     if arguments.capture or not arguments.corpus:
         for client in chosen:
             if client in TOOLS:

@@ -96,3 +96,17 @@ def output(*command, given: str = "") -> str:
 def psql(script: str, *options) -> str:
     """What psql prints of a script, which ends at its first error."""
     return output("psql", "-XAt", "-v", "ON_ERROR_STOP=1", *options, given=script)
+
+
+def say_tables(name: str, schema: str, varying: str = "^$") -> None:
+    """Prints the columns and rows of each relation in a schema, without the values of columns whose name matches `varying`."""
+    listed = psql(f"""
+        SELECT table_name, string_agg(column_name || ' ' || udt_name || ' ' || is_nullable, ', ' ORDER BY ordinal_position),
+               string_agg(quote_ident(column_name), ', ' ORDER BY ordinal_position) FILTER (WHERE column_name !~ {quoted(varying)})
+        FROM information_schema.columns WHERE table_schema = {quoted(schema)} GROUP BY 1 ORDER BY 1""")
+    if not listed:
+        say(f"{name}, tables", f"error: {schema} has none")
+    for line in listed.splitlines():
+        table, columns, compared = line.split("|")
+        say(f"{name}, columns of {table}", columns)
+        check(f"{name}, rows of {table}", lambda: sorted(psql(f'SELECT {compared or 1} FROM {schema}."{table}"').splitlines()), str)

@@ -8,6 +8,7 @@ SIGHTLINE_PEER_PORT the port of the real PostgreSQL.
 import contextlib
 import dataclasses
 import fcntl
+import functools
 import os
 import signal
 import subprocess
@@ -35,6 +36,8 @@ class Tool:
     version: list
     apt: list = dataclasses.field(default_factory=list)
     pip: list = dataclasses.field(default_factory=list)
+    # False if one of its dependencies is published only as source.
+    wheels_only: bool = True
     npm: list = dataclasses.field(default_factory=list)
     # A virtual environment in the cache: a shared one, unless it needs one of its own.
     venv: str = "venv"
@@ -42,16 +45,27 @@ class Tool:
 
     def install(self):
         install_apt(self.apt)
-        install_pip(self.pip, self.venv)
+        install_pip(self.pip, self.venv, self.wheels_only)
         install_npm(self.npm)
 
     def environment(self, server, peer):
         """What its program is told beside the address of the server, `postgres` or `sightline`."""
         (OUT / server).mkdir(parents=True, exist_ok=True)
         return {
-            "PATH": f"{CACHE / self.venv}/bin:{NODE}/node_modules/.bin:{os.environ['PATH']}", "PYTHONPATH": str(HERE),
+            "PATH": f"{CACHE / self.venv}/bin:{NODE}/node_modules/.bin:{os.environ['PATH']}", "PYTHONPATH": link_modules().name,
             "SIGHTLINE_OUT": str(OUT / server), "SIGHTLINE_CACHE": str(CACHE), "SIGHTLINE_PEER_PORT": str(peer),
+            "DO_NOT_TRACK": "1",
         } | ({"NODE_PATH": str(NODE / "node_modules")} if self.npm else {})
+
+
+@functools.cache
+def link_modules():
+    """A folder with only the files of this one: Python would take a subfolder such as `duckdb` for an installed package."""
+    folder = tempfile.TemporaryDirectory(prefix="sightline-modules-")
+    for path in HERE.iterdir():
+        if path.is_file():
+            Path(folder.name, path.name).symlink_to(path)
+    return folder
 
 
 def find():
@@ -99,7 +113,7 @@ def install_apt(packages):
             must([*apt, "install", "-y", "--no-install-recommends", *missing])
 
 
-def install_pip(packages, venv="venv"):
+def install_pip(packages, venv="venv", wheels_only=True):
     """A file lists what was asked for before, since pip takes seconds to find that out."""
     python, listed = CACHE / venv / "bin/python", CACHE / venv / "installed.txt"
     with locked(venv):
@@ -107,7 +121,8 @@ def install_pip(packages, venv="venv"):
             must([sys.executable, "-m", "venv", CACHE / venv])
         have = set(listed.read_text().splitlines()) if listed.exists() else set()
         if not have.issuperset(packages):
-            must([python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *packages])
+            options = ["--only-binary=:all:"] if wheels_only else []
+            must([python, "-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", *options, *packages])
             listed.write_text("\n".join(sorted(have.union(packages))))
 
 

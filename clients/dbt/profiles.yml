@@ -9,4 +9,4 @@ shop:
       password: ""
       dbname: "{{ env_var('PGDATABASE') }}"
       schema: marts
-      threads: 1
+      threads: 4

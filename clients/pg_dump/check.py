@@ -42,9 +42,16 @@ def by_archive():
         output("pg_restore", "--single-transaction", "--clean", "--if-exists", "-d", "restored", archive.name)
 
 
+def by_directory():
+    with tempfile.TemporaryDirectory() as folder:
+        output("pg_dump", "--format=directory", "--jobs=4", "--file", folder)
+        output("pg_restore", "--jobs=4", "-d", "restored", folder)
+
+
 step("schema", lambda: objects("--schema-only"))
 step("data", lambda: objects("--data-only"))
 step("one table", lambda: objects("--table=people", "--column-inserts"))
 step("restore a script", lambda: restored(by_script))
 step("restore an archive", lambda: restored(by_archive))
+step("dump and restore with four jobs", lambda: restored(by_directory))
 step("restore from PostgreSQL", lambda: restored(lambda: by_script("-p", os.environ["SIGHTLINE_PEER_PORT"])))

@@ -153,7 +153,6 @@ public final class Browse {
         String url = "jdbc:postgresql://" + System.getenv("PGHOST") + ":" + System.getenv("PGPORT") + "/" + System.getenv("PGDATABASE");
         Properties p = new Properties();
         p.setProperty("user", System.getenv("PGUSER"));
-        p.setProperty("sslmode", "disable");
         try (Connection c = DriverManager.getConnection(url, p)) {
             metadata(c.getMetaData());
             results(c);

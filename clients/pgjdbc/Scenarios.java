@@ -609,7 +609,6 @@ public final class Scenarios {
         String database = System.getenv("PGDATABASE");
         Properties p = new Properties();
         p.setProperty("user", System.getenv("PGUSER"));
-        p.setProperty("sslmode", "disable");
         try (Connection c = DriverManager.getConnection("jdbc:postgresql://127.0.0.1:" + System.getenv("PGPORT") + "/" + database, p)) {
             run(c, "CREATE TABLE kinds (a integer, b text, c numeric(8,2), d timestamptz, e varchar(20), f char(3), g integer[])");
             run(c, "CREATE TABLE strict (a integer NOT NULL CHECK (a > 0))");

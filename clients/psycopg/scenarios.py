@@ -1,5 +1,6 @@
 """psycopg 3: every type as result and parameter in both formats, pipelines, cursors, COPY, errors, cancel, DDL between."""
 
+import concurrent.futures
 import datetime
 import decimal
 import os
@@ -374,11 +375,12 @@ def stopping(conn):
 
 
 def _cancel_safe(conn):
-    threading.Timer(0.3, conn.cancel_safe).start()
-    try:
-        conn.execute(ENDLESS)
-    except psycopg.errors.QueryCanceled:
-        return "cancelled"
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        request = pool.submit(lambda: (time.sleep(0.3), conn.cancel_safe()))
+        try:
+            conn.execute(ENDLESS)
+        except psycopg.errors.QueryCanceled:
+            return "cancelled", request.exception()
 
 
 def _timeout_in_block(conn):

@@ -5,7 +5,7 @@ const { DataTypes, Op, Sequelize } = require('sequelize');
 const { scenario } = require('../scenarios');
 
 const { PGHOST, PGPORT, PGUSER, PGDATABASE } = process.env;
-const db = new Sequelize(`postgres://${PGUSER}@${PGHOST}:${PGPORT}/${PGDATABASE}`, { logging: false, pool: { max: 1 }, define: { timestamps: false } });
+const db = new Sequelize(`postgres://${PGUSER}@${PGHOST}:${PGPORT}/${PGDATABASE}`, { logging: false, define: { timestamps: false } });
 const Author = db.define('author', {
   name: { type: DataTypes.STRING(40), unique: true, allowNull: false },
   tags: DataTypes.ARRAY(DataTypes.TEXT),

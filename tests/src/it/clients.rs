@@ -106,8 +106,7 @@ async fn node_postgres() -> Outcome {
     ask(node).await
 }
 
-/// A server for clients that ask for no encryption, as PostgreSQL's beside it has none.
-const ENVIRONMENT: &[(&str, &str)] = &[("SIGHTLINE_LOG_LEVEL", "warn"), ("SIGHTLINE_TLS", "off")];
+const ENVIRONMENT: &[(&str, &str)] = &[("SIGHTLINE_LOG_LEVEL", "warn")];
 
 /// The server's address in PGHOST and PGPORT, as libpq and its kin read them.
 fn at<'a>(client: &'a mut Command, server: &Server) -> &'a mut Command {

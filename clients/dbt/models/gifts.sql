@@ -1,0 +1,2 @@
+{{ config(materialized='incremental', unique_key='id') }}
+select id, total from {{ source('shop', 'orders') }} where note = 'gift'

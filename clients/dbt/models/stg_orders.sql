@@ -1,0 +1,1 @@
+select id, person, total from {{ source('shop', 'orders') }}

@@ -1,0 +1,1 @@
+select id, name, born from public.people

@@ -1,0 +1,2 @@
+{{ config(materialized='table') }}
+select id, unnest(tags) as tag from public.people
