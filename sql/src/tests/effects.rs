@@ -33,7 +33,7 @@ const SETUP: [&str; 6] = [
 /// Arguments with which a function succeeds. `{job}` is the id of the schedule.
 fn choose_arguments(name: &str) -> &'static str {
     match name {
-        "lastval" | "pg_advisory_unlock_all" | "pg_reload_conf" => "",
+        "lastval" | "pg_advisory_unlock_all" | "pg_export_snapshot" | "pg_reload_conf" => "",
         "cron_alter_job" => "{job}, '0 0 2 1 *'",
         "pg_notify" => "'channel', 'text'",
         "set_config" => "'application_name', 'test', false",

@@ -19,8 +19,8 @@ const REWRITTEN: [(&str, &str); 5] = [
     ("f", "jsonb_populate_record jsonb_populate_recordset jsonb_to_record jsonb_to_recordset to_jsonb"),
 ];
 
-/// The functions that PostgreSQL lacks and that are meant for users. Our others implement operators and casts.
-const OWN: [&str; 4] = ["first", "last", "split_percent", "time_bucket"];
+/// The functions that PostgreSQL's core lacks and that are meant for users. Our others implement operators and casts.
+const OWN: [&str; 7] = ["digest", "first", "hmac", "last", "split_percent", "time_bucket", "unaccent"];
 
 /// Forms to which the planner adds an argument, and how they are written.
 const RENAMED_FORMS: [(&str, &str); 1] =
