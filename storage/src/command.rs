@@ -1,6 +1,5 @@
 //! Every change of durable state, as one enum. A command is deterministic: no clock, no randomness, positions resolved
 //! against a snapshot at `base` before it is proposed.
-use sightline_types::extension::ExtensionType;
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
@@ -12,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use arrow::array::RecordBatch;
 use bytes::Bytes;
+use sightline_types::extension::ExtensionType;
 
 use crate::backup::ArchiveChange;
 use crate::catalog::{
@@ -252,8 +252,8 @@ impl Op {
     pub fn level(&self) -> u32 {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
+            _ if self.stores_extension_type(|ty| ty == ExtensionType::Tid) => CONCURRENT_DDL_LEVEL,
             Op::CreateTable(table) | Op::PutTable(table) if hashes_extension_type(table) => SAFEGUARDS_LEVEL,
-            _ if self.stores_extension_type(|ty| ty == ExtensionType::Tid) => SAFEGUARDS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::Lineage => PRIVACY_LEVEL,
             Op::AddParts { parts: add, .. } | Op::Publish { add, .. } | Op::Replace { add, .. }

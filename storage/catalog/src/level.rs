@@ -34,5 +34,5 @@ pub const GATEWAYS_LEVEL: u32 = 11;
 /// The level of suppressed addresses, revocable links, `tid` columns, and hash partitions of `citext` and network addresses.
 pub const SAFEGUARDS_LEVEL: u32 = 12;
 
-/// The level of reserved OIDs, which let transactions create objects side by side.
+/// The level of reserved OIDs, which let transactions create objects side by side, and of `tid` columns.
 pub const CONCURRENT_DDL_LEVEL: u32 = 13;

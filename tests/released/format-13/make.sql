@@ -10,3 +10,4 @@ CREATE VIEW moods AS SELECT name, mood, twice(id) FROM people JOIN visits ON per
 INSERT INTO people (name) VALUES ('李');
 INSERT INTO visits VALUES (1, 'glad');
 COMMIT;
+CREATE TABLE places AS SELECT '(7,3)'::tid AS place;
