@@ -212,8 +212,8 @@ class ClusterSqlTest(ClusterTest):
             self.assertGreater(int(successor.run("SELECT nextval('numbers')")), drawn)
             lost = f"SELECT reachable FROM sys.nodes WHERE node_id = {home.id}"
             self.wait_for_result(lost, "f")
-            firing = self.cluster.run("EXECUTE ALERT cluster_node_lost DRY RUN")
-            self.assertIn(home.peer, firing)
+            # The alert may run on another node, which notices the loss by itself.
+            wait_until(lambda: home.peer in self.cluster.run("EXECUTE ALERT cluster_node_lost DRY RUN"), "the alert")
             self.assert_fails("55000", successor.run, f"ALTER CLUSTER REMOVE NODE {self.cluster.other(home).id}")
             db.send("SELECT nextval('numbers')")
         finally:
