@@ -146,6 +146,12 @@ class ConcurrentDdl(LockTest):
         self.run_behind("SAVEPOINT s; CREATE TABLE y (a int)", "CREATE TABLE y AS SELECT 3 AS c", end="ROLLBACK TO s")
         self.assertEqual(self.first.run("CREATE VIEW z AS SELECT a, c FROM x, y; COMMIT; TABLE z"), "1|3")
 
+    def test_a_refused_operation_does_not_fail_the_rollback(self):
+        self.db.run("CREATE SCHEMA side; CREATE SEQUENCE side.t_pkey")
+        self.assertRegex(self.first.error("BEGIN; ALTER TABLE t SET SCHEMA side"), "^42P07")
+        self.db.run("CREATE TABLE later (n int)")
+        self.assertEqual(self.first.run("ROLLBACK; TABLE t"), "1|1")
+
     def test_a_block_with_ddl_sees_later_commits(self):
         self.second.run("BEGIN; CREATE TEMP TABLE scratch AS TABLE t")
         self.assertEqual(self.run_behind("UPDATE t SET n = 5", "UPDATE t SET n = n * 2 RETURNING n"), "10")

@@ -215,7 +215,8 @@ impl Transaction {
     /// Those of reading parts; 3D000 if the tenant is gone.
     pub(crate) async fn settle(&mut self, engine: &Engine, tenant: TenantId, keep: bool) -> Result<()> {
         self.settled = false;
-        if keep || self.ddl.is_pinned || (!self.ddl.is_active && self.found_in.is_empty()) {
+        // A failed block may end in an operation that cannot be applied, which must not fail its ROLLBACK.
+        if keep || self.failed || self.ddl.is_pinned || (!self.ddl.is_active && self.found_in.is_empty()) {
             return Ok(());
         }
         let fresh = engine.snapshot(tenant)?;
