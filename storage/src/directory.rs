@@ -55,7 +55,9 @@ pub(crate) const FORMAT_GATEWAYS: u32 = 11;
 pub(crate) const FORMAT_SAFEGUARDS: u32 = 12;
 /// The format with reserved OIDs in the log.
 pub(crate) const FORMAT_CONCURRENT_DDL: u32 = 13;
-const FORMAT_VERSION: u32 = FORMAT_CONCURRENT_DDL;
+/// The format with enforced foreign keys and collations.
+pub(crate) const FORMAT_CONSTRAINTS: u32 = 14;
+const FORMAT_VERSION: u32 = FORMAT_CONSTRAINTS;
 const FORMAT_NAME: &str = "sightline data directory, format";
 /// What a directory without a `FORMAT` may hold: the rest of a first start that was cut short.
 const OURS: [&str; 20] = [
