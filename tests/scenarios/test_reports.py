@@ -93,6 +93,13 @@ class Reports(ServerTest):
         self.assertEqual(re.findall(r"w(\d+)", text), [str(n) for n in range(1, 901)])
         self.assertEqual(warnings, ["no font has the characters 𠮷; add one to chart_font_dir"])
 
+    def test_pdf_has_european_letters(self) -> None:
+        letters = "".join(map(chr, range(0x100, 0x180))) + "șțέї₹₽"
+        self.db.run(f"CREATE REPORT letters AS TEXT $${letters}$$")
+        pdf, warnings = render(self.db, "letters", "pdf")
+        self.assertIn(letters, re.sub(r"\s", "", "".join(read_pages(pdf))))
+        self.assertEqual(warnings, [])
+
     def test_workbook_equals_the_query(self):
         self.db.run(SHOP)
         xlsx, _ = render(self.db, "monthly", "xlsx")

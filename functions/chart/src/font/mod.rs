@@ -1,8 +1,8 @@
 //! The type of all charts, and how wide a text is in it.
 //!
-//! A subset of Noto Sans CJK SC is part of the binary (`subset.sh` makes it, `OFL.txt` is its licence), so a picture is the same on
-//! every machine. It has neither kerning nor ligatures: a text is as wide as its glyphs are. Fonts of the system are never looked
-//! at; an operator may name a folder with more, for characters that this one has not.
+//! Subsets of two Noto fonts are part of the binary (`subset.sh` makes them, `OFL.txt` is their licence), so a picture is the same on
+//! every machine. They have neither kerning nor ligatures: a text is as wide as its glyphs are. Fonts of the system are never looked
+//! at; an operator may name a folder with more, for characters that these lack.
 
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
@@ -11,6 +11,8 @@ use resvg::usvg::fontdb::{Database, Source};
 use ttf_parser::Face;
 
 const EMBEDDED: &[u8] = include_bytes!("NotoSansCJKsc-subset.otf");
+/// The European letters and currency signs of Noto Sans, many of which the first font lacks.
+const EUROPEAN: &[u8] = include_bytes!("NotoSans-subset.ttf");
 pub(crate) const FAMILY: &str = "Noto Sans CJK SC";
 
 static FONTS: OnceLock<Fonts> = OnceLock::new();
@@ -24,7 +26,7 @@ struct Fonts {
 impl Fonts {
     fn new(more: Vec<&'static [u8]>) -> Fonts {
         let (mut faces, mut database) = (Vec::new(), Database::new());
-        for file in [EMBEDDED].into_iter().chain(more) {
+        for file in [EMBEDDED, EUROPEAN].into_iter().chain(more) {
             faces.extend(Face::parse(file, 0));
             database.load_font_source(Source::Binary(Arc::new(file)));
         }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the font of charts. Needs: apt-get install fonts-noto-cjk unicode-data; pip install fonttools.
-# It has Latin, Greek, Cyrillic, kana, common signs, all of GB 2312, the 5,401 common traditional characters of Big5,
+# Makes the fonts of charts. Needs: apt-get install fonts-noto-cjk fonts-noto-core unicode-data; pip install fonttools.
+# The first has Latin, Greek, Cyrillic, kana, common signs, all of GB 2312, the 5,401 common traditional characters of Big5,
 # and the Table of General Standard Chinese Characters, which adds those of personal and place names.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
@@ -19,3 +19,9 @@ pyftsubset /usr/share/fonts/opentype/noto/NotoSansCJK-Regular.ttc --font-number=
     --unicodes=20-7E,A0-24F,370-4FF,1E00-1EFF,2010-2044,20A0-20BF,2100-22FF,25A0-25FF,2713,3000-3029,3041-30FF,FF01-FF5E,FFE0-FFE6 \
     --layout-features= --no-hinting --notdef-outline --name-IDs='*' --drop-tables+=vhea,vmtx,VORG,BASE,GSUB,GPOS,GDEF \
     --output-file=NotoSansCJKsc-subset.otf
+
+# The second completes the European alphabets and the currency signs.
+pyftsubset /usr/share/fonts/truetype/noto/NotoSans-Regular.ttf \
+    --unicodes=20-7E,A0-24F,259,2BB-2BC,370-4FF,1E00-1EFF,2010-2044,20A0-20BF \
+    --layout-features= --no-hinting --notdef-outline --name-IDs='*' --drop-tables+=GSUB,GPOS,GDEF \
+    --output-file=NotoSans-subset.ttf
