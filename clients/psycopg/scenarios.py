@@ -374,9 +374,20 @@ def stopping(conn):
     scenario("cancel of nothing", lambda: (conn.cancel(), time.sleep(0.2), one(conn, "SELECT 2"))[2])
 
 
+def _cancel_once_active(conn: psycopg.Connection, pid: int) -> None:
+    query, deadline = "SELECT 1 FROM pg_stat_activity WHERE pid = %s AND state = 'active'", time.monotonic() + 30
+    try:
+        with psycopg.connect(autocommit=True) as observer:
+            while not observer.execute(query, [pid]).fetchone():
+                assert time.monotonic() < deadline, "the query did not start"
+                time.sleep(0.01)
+    finally:
+        conn.cancel_safe()
+
+
 def _cancel_safe(conn):
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        request = pool.submit(lambda: (time.sleep(0.3), conn.cancel_safe()))
+        request = pool.submit(_cancel_once_active, conn, conn.info.backend_pid)
         try:
             conn.execute(ENDLESS)
         except psycopg.errors.QueryCanceled:
