@@ -30,6 +30,7 @@ OWN = {
     *map(str, range(8100, 8110)),
     # Settings of ours.
     *("chart.output", "memory_limit", "statement_memory_limit", "tenant_memory_limit"),
+    *(f"pg_trgm.{measure}similarity_threshold" for measure in ("", "word_", "strict_word_")),
 }
 # Tools show users what these views list, so there the schemas `sys` and `cron` count as a difference.
 LISTING = re.compile(r"\b(from|join)\s+(information_schema\.|(pg_catalog\.)?pg_views\b)", re.I)

@@ -3,8 +3,9 @@
 
 use crate::audit::AuditBatch;
 use crate::cluster::{
-    ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, ClusterChange, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL,
-    ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL, Tenure,
+    ANALYSIS_LEVEL, API_LEVEL, CONCURRENT_DDL_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, ClusterChange,
+    DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, ERASURE_LEVEL, LEVEL, PRIVACY_LEVEL, Premise, SAFEGUARDS_LEVEL, SOURCES_LEVEL,
+    Tenure,
 };
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -252,6 +253,9 @@ impl Op {
     pub fn level(&self) -> u32 {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
+            _ if self.stores_extension_type(|ty| matches!(ty, ExtensionType::Hstore | ExtensionType::Money)) => {
+                CONSTRAINTS_LEVEL
+            }
             _ if self.stores_extension_type(|ty| ty == ExtensionType::Tid) => CONCURRENT_DDL_LEVEL,
             Op::CreateTable(table) | Op::PutTable(table) if hashes_extension_type(table) => SAFEGUARDS_LEVEL,
             Op::PutRecord(change) if change.key.kind > RecordKind::PrivacyBudget => ERASURE_LEVEL,

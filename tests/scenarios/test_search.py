@@ -15,6 +15,8 @@ VALUES = {
     "cidr[]": "{10.0.0.0/8,NULL}",
     "timetz": "09:00:00+08",
     "citext": "Ann",
+    "hstore": '"a"=>NULL, "键"=>"1"',
+    "money[]": '{"-$1,234.50",NULL}',
     "numrange": "[1.50,3)",
     "tstzrange": '["2026-01-01 00:00:00+00",)',
     "tsvector": "'a':1A '手机':2",

@@ -3,6 +3,7 @@
 //! The Arrow form is a struct with one binary field that is named after the type. DataFusion drops field metadata in CASE,
 //! aggregates and arrays, but it never changes a struct's fields, so a value cannot lose its type.
 
+pub mod hstore;
 mod modifier;
 
 use std::sync::{Arc, LazyLock, OnceLock};
@@ -36,10 +37,12 @@ pub enum ExtensionType {
     Geography,
     H3Index,
     Tid,
+    Hstore,
+    Money,
 }
 
 /// The type, its `pg_type.typname`, its OID and that of its array, in the order of the variants.
-const TYPES: [(ExtensionType, &str, u32, u32); 17] = [
+const TYPES: [(ExtensionType, &str, u32, u32); 19] = [
     (ExtensionType::Inet, "inet", 869, 1041),
     (ExtensionType::Cidr, "cidr", 650, 651),
     (ExtensionType::TimeTz, "timetz", 1266, 1270),
@@ -57,6 +60,8 @@ const TYPES: [(ExtensionType, &str, u32, u32); 17] = [
     (ExtensionType::Geography, "geography", 8106, 8107),
     (ExtensionType::H3Index, "h3index", 8108, 8109),
     (ExtensionType::Tid, "tid", 27, 1010),
+    (ExtensionType::Hstore, "hstore", 8110, 8111),
+    (ExtensionType::Money, "money", 790, 791),
 ];
 
 /// PostgreSQL releases assign no OIDs from here to 9999.

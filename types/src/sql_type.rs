@@ -404,7 +404,7 @@ impl SqlType {
             SqlType::Interval | SqlType::Uuid => 16,
             SqlType::Precise(p) => p.plain().typlen(),
             SqlType::Extension(ExtensionType::TimeTz, _) => 12,
-            SqlType::Extension(ExtensionType::H3Index, _) => 8,
+            SqlType::Extension(ExtensionType::H3Index | ExtensionType::Money, _) => 8,
             SqlType::Extension(ExtensionType::Tid, _) => 6,
             SqlType::Name => 64,
             SqlType::Unknown => -2,

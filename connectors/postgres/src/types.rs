@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use sightline_types::error::Result;
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::{Precise, SqlType};
 
 use crate::connection::Connection;
@@ -54,6 +55,8 @@ fn replace_catalog_type(ty: SqlType) -> SqlType {
     match ty {
         SqlType::Array(item) => SqlType::Array(Box::new(replace_catalog_type(*item))),
         SqlType::Oid => SqlType::BigInt,
+        // Its text and its number of decimals depend on the remote locale.
+        SqlType::Extension(ExtensionType::Money, _) => SqlType::Text,
         SqlType::Reg(_) | SqlType::Name | SqlType::InternalChar | SqlType::Unknown | SqlType::Void => SqlType::Text,
         ty => ty,
     }

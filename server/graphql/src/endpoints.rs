@@ -113,6 +113,7 @@ fn map_type(ty: &SqlType) -> &'static str {
         SqlType::Numeric(_) => DECIMAL,
         SqlType::Real | SqlType::Double => TypeRef::FLOAT,
         SqlType::Json | SqlType::Jsonb | SqlType::Array(_) | SqlType::Composite(_) => JSON_SCALAR,
+        SqlType::Extension(ty, _) if ty.name() == "hstore" => JSON_SCALAR,
         _ => TypeRef::STRING,
     }
 }

@@ -11,12 +11,15 @@ use bytes::Bytes;
 use imbl::OrdMap;
 
 use crate::level::{
-    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL, SAFEGUARDS_LEVEL,
-    SOURCES_LEVEL,
+    ANALYSIS_LEVEL, API_LEVEL, CONSOLE_LEVEL, CONSTRAINTS_LEVEL, DEFINITIONS_LEVEL, ENCRYPTION_LEVEL, PRIVACY_LEVEL,
+    SAFEGUARDS_LEVEL, SOURCES_LEVEL,
 };
 
 /// The kind of an API key. Its subject is the role.
 pub const API_KEY_KIND: &str = "api key";
+
+/// The kind that CREATE EXTENSION stores. Its subject is the schema.
+pub const EXTENSION_KIND: &str = "extension";
 
 /// The kind that makes its subject a partition. Its name is the OID of the parent.
 pub const PARTITION_KIND: &str = "partition bound";
@@ -94,6 +97,7 @@ impl Definition {
             kind if LEVEL_7_KINDS.contains(&kind) => SOURCES_LEVEL,
             kind if LEVEL_8_KINDS.contains(&kind) => ENCRYPTION_LEVEL,
             kind if LEVEL_12_KINDS.contains(&kind) => SAFEGUARDS_LEVEL,
+            EXTENSION_KIND => CONSTRAINTS_LEVEL,
             _ => PRIVACY_LEVEL,
         }
     }

@@ -45,6 +45,7 @@ impl Cells {
             Values::Struct(_, fields) if matches!(self.ty, SqlType::Composite(_)) => write_record(fields, row, out),
             // Shown as text, so its binary form is that text.
             Values::Struct(..) => self.write_text(row, &Style::default(), out),
+            Values::Shapes(shapes) => shapes.iter().for_each(|shape| shape.write_binary(row, out)),
             Values::Void => {}
         }
     }

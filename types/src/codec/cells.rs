@@ -52,6 +52,8 @@ pub(super) enum Values {
     Enum(Int32Array, Arc<EnumType>),
     /// A row `(a,b)`, with the names of its fields.
     Struct(Vec<String>, Vec<Cells>),
+    /// Records of different lengths: a column for each length, of which all but one are NULL in a row.
+    Shapes(Vec<Cells>),
     /// What a function without a result returns: not NULL, and nothing.
     Void,
 }
@@ -161,7 +163,11 @@ impl Values {
                     let ty = own(n).unwrap_or_else(|| SqlType::of_field(field));
                     Cells::new(column, &ty)
                 });
-                Values::Struct(names, columns.collect::<Result<_>>()?)
+                let columns = columns.collect::<Result<_>>()?;
+                match fields.first().is_some_and(|field| field.name().starts_with(super::SHAPE_PREFIX)) {
+                    true => Values::Shapes(columns),
+                    false => Values::Struct(names, columns),
+                }
             }
             _ => Values::Void,
         })

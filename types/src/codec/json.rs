@@ -4,6 +4,7 @@
 use super::cells::Values;
 use super::{Cells, DateForm, Style};
 use crate::error::Result;
+use crate::extension::{ExtensionType, hstore};
 use crate::function_error::from_function;
 use crate::json::{self, value};
 use crate::sql_type::SqlType;
@@ -37,6 +38,12 @@ impl Cells {
                 write_items(offsets[row] as usize..offsets[row + 1] as usize, items, style, b",", out);
             }
             Values::Struct(names, fields) => write_members(names, fields, row, style, b",", out),
+            Values::Shapes(shapes) => {
+                shapes.iter().filter(|shape| !shape.is_null(row)).for_each(|shape| shape.write_json(row, style, out))
+            }
+            Values::Extension(values, codec) if codec.ty == ExtensionType::Hstore => {
+                out.extend_from_slice(hstore::format_json(values.value(row), value::write_text).as_bytes());
+            }
             _ => self.write_scalar(row, style, out),
         }
     }
@@ -56,7 +63,7 @@ impl Cells {
 
     /// Whether the cells are rows or arrays, which have no place as a key.
     pub fn is_composite(&self) -> bool {
-        matches!(self.values, Values::List(..) | Values::Struct(..))
+        matches!(self.values, Values::List(..) | Values::Struct(..) | Values::Shapes(_))
     }
 
     /// Whether the cells are JSON themselves.

@@ -32,6 +32,7 @@ use std::borrow::Cow;
 pub use self::cells::Cells;
 use crate::encoding::{Encoding, Named};
 use crate::error::{Error, Result};
+use crate::extension::ExtensionType;
 use crate::function_error::from_function;
 use crate::sql_type::SqlType;
 use crate::zone::Zone;
@@ -41,6 +42,17 @@ pub const INCORRECT_BINARY: &str = "incorrect binary data format";
 
 /// The default of `default_text_search_config`.
 pub const DEFAULT_TEXT_SEARCH_CONFIG: &str = "pg_catalog.english";
+
+/// Begins the field names of a struct that holds records of different lengths. No user can write it.
+pub const SHAPE_PREFIX: &str = "\u{1}shape ";
+
+/// The settings of `pg_trgm`: the least similarity at which its operators are true.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct SimilarityThresholds {
+    pub whole: f64,
+    pub word: f64,
+    pub strict_word: f64,
+}
 
 /// Output settings of a session, as SET takes them.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,6 +65,7 @@ pub struct Format {
     pub client_encoding: String,
     pub array_nulls: bool,
     pub text_search_config: Cow<'static, str>,
+    pub similarity: SimilarityThresholds,
 }
 
 impl Default for Format {
@@ -66,6 +79,7 @@ impl Default for Format {
             client_encoding: "UTF8".into(),
             array_nulls: true,
             text_search_config: DEFAULT_TEXT_SEARCH_CONFIG.into(),
+            similarity: SimilarityThresholds { whole: 0.3, word: 0.6, strict_word: 0.5 },
         }
     }
 }
@@ -113,6 +127,7 @@ pub struct Style {
     pub encoding: Encoding,
     /// `default_text_search_config`.
     pub text_search_config: Cow<'static, str>,
+    pub similarity: SimilarityThresholds,
 }
 
 impl Style {
@@ -143,6 +158,7 @@ impl Style {
             array_nulls: format.array_nulls,
             now_us: None,
             text_search_config: format.text_search_config.clone(),
+            similarity: format.similarity,
             encoding: match Encoding::named(&format.client_encoding) {
                 Named::There(encoding) => encoding,
                 Named::Missing | Named::Unknown => Encoding::UTF8,
@@ -180,7 +196,7 @@ pub fn from_encoding(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>> {
 pub fn is_text(ty: &SqlType) -> bool {
     use crate::sql_type::SqlType as T;
     matches!(ty.base(), T::Text | T::Varchar(_) | T::Char(_) | T::Name | T::Json | T::Jsonb | T::Enum(_) | T::Unknown)
-        || ty.extension() == Some(crate::extension::ExtensionType::Citext)
+        || ty.extension() == Some(ExtensionType::Citext)
 }
 
 /// Which of these columns have a binary form that is a text in the client's encoding.
@@ -195,7 +211,7 @@ pub fn binary_texts<'a>(types: impl Iterator<Item = &'a SqlType>, encoding: Enco
     };
     types
         .map(|ty| {
-            if !encoding.is_utf8() && inside(ty) {
+            if !encoding.is_utf8() && (inside(ty) || ty.contains_extension_where(|ty| ty == ExtensionType::Hstore)) {
                 let text = format!("the binary form of type {ty} is not supported in encoding \"{}\"", encoding.name);
                 return Err(Error::unsupported(text).hint("Use SET client_encoding TO UTF8."));
             }

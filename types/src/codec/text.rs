@@ -6,6 +6,13 @@ use super::cells::Values;
 use super::{Cells, Style, array, datetime, float, interval, numeric, scalar};
 
 impl Cells {
+    /// The cell's text; none for NULL.
+    pub fn format_text(&self, row: usize, style: &Style) -> Option<String> {
+        let mut text = Vec::new();
+        self.write_text(row, style, &mut text);
+        String::from_utf8(text).ok().filter(|_| !self.is_null(row))
+    }
+
     /// Appends the cell's text; of a NULL nothing.
     pub fn write_text(&self, row: usize, style: &Style, out: &mut Vec<u8>) {
         if self.is_null(row) {
@@ -37,6 +44,7 @@ impl Cells {
             }
             Values::Enum(a, of) => out.extend_from_slice(of.label(a.value(row)).unwrap_or_default().as_bytes()),
             Values::Struct(_, fields) => write_struct(fields, row, style, out),
+            Values::Shapes(shapes) => shapes.iter().for_each(|shape| shape.write_text(row, style, out)),
             Values::Void => {}
         }
     }

@@ -1,7 +1,9 @@
-//! The extension types `inet`, `cidr`, `timetz`, `citext`, `tid` and the ranges, with their functions and operators.
+//! The extension types `inet`, `cidr`, `timetz`, `citext`, `hstore`, `money`, `tid` and the ranges, with their functions and operators.
 
 mod citext;
 mod delegate;
+mod hstore;
+mod money;
 mod network;
 mod range;
 mod tid;
@@ -13,6 +15,8 @@ use sightline_types::error::{Error, SqlState};
 
 pub fn register(registry: &mut Registry) {
     citext::register(registry);
+    hstore::register(registry);
+    money::register(registry);
     network::register(registry);
     range::register(registry);
     tid::register(registry);

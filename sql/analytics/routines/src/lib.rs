@@ -5,6 +5,7 @@
 
 mod aggregate;
 mod bind;
+mod crosstab;
 mod function;
 mod lower;
 mod relation;
@@ -39,4 +40,5 @@ pub fn register(registry: &mut Registry) {
     registry.add(NodeState::new(|_| Ok(wasm::ModuleCache::default())));
     registry.add(EffectFree(function::is_effect_free));
     registry.add(system::FUNCTIONS);
+    crosstab::register(registry);
 }

@@ -370,6 +370,7 @@ impl<'a> Analysis<'a> {
             1 => shown.clone(),
             _ => match shown.strip_prefix("pg_catalog.") {
                 Some(bare) => bare.to_string(),
+                None if shown.strip_prefix("public.").is_some_and(contrib::is_in_public) => return Ok(None),
                 None if !self.has_schema(name) => {
                     let schema = name.0.first().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
                     let message = format!("schema \"{schema}\" does not exist");
@@ -378,7 +379,8 @@ impl<'a> Analysis<'a> {
                 None => return Err(self.no_function(&shown, values, hint, name.span().start)),
             },
         };
-        if OWN.contains(&bare) && functions(&bare).is_empty() {
+        let is_defined = contrib::find_definition(&bare).is_some_and(|sql| sql.matches('$').count() == values.len());
+        if (OWN.contains(&bare) || is_defined) && functions(&bare).is_empty() {
             return Ok(None);
         }
         self.resolved(&shown, &bare, values, hint, &at)

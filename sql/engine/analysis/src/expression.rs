@@ -649,7 +649,7 @@ impl<'a> Analysis<'a> {
     /// Fails for a user's type, which may have the name of an extension type.
     fn find_built_in_type(&self, data_type: &DataType) -> Result<SqlType> {
         let ty = sql_type(data_type)?;
-        if ty.contains_extension() && sightline_context::user_types::sql_type_in(self.ctx, data_type)? != ty {
+        if ty.contains_extension() && sightline_context::user_types::find_value_type(self.ctx, data_type)? != ty {
             return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("type {ty} is not built in")));
         }
         Ok(ty)

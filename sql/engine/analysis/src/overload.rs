@@ -5,12 +5,17 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::types::{ANY, Bound, OPEN, Ty, UNKNOWN, can_take, category, preferred};
+use sightline_types::sql_type::SqlType;
+
+use crate::types::{ANY, Bound, OPEN, TEXT, Ty, UNKNOWN, can_take, category, preferred};
 
 const FUNCTIONS: &str = include_str!("functions.tsv");
 /// Signatures that PostgreSQL lacks, in the format of `functions.tsv`.
 const OWN_FUNCTIONS: &str = "count_if\ta-20,0,0,16\nround of float\tf-701,0,0,701 23";
 const OPERATORS: &str = include_str!("operators.tsv");
+/// The operators of `pg_trgm` between two texts: those that return a boolean, and those that return a `real`.
+const TRIGRAM_OPERATORS: [([&str; 5], SqlType); 2] =
+    [(["%", "<%", "%>", "<<%", "%>>"], SqlType::Boolean), (["<->", "<<->", "<->>", "<<<->", "<->>>"], SqlType::Real)];
 
 /// `pg_proc.prokind`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,7 +49,7 @@ struct Operator {
 /// Access lists are texts here.
 fn held(ty: Ty) -> Ty {
     match ty {
-        1033 => crate::types::TEXT,
+        1033 => TEXT,
         1034 => 1009,
         other => other,
     }
@@ -89,8 +94,15 @@ fn by_name<T>(text: &'static str, parse: fn(&str) -> Option<T>) -> HashMap<&'sta
 
 static BY_NAME: LazyLock<HashMap<&'static str, Vec<Function>>> =
     LazyLock::new(|| [FUNCTIONS, OWN_FUNCTIONS].into_iter().flat_map(|text| by_name(text, function)).collect());
-static OPERATORS_BY_NAME: LazyLock<HashMap<&'static str, Vec<Operator>>> =
-    LazyLock::new(|| by_name(OPERATORS, operator));
+static OPERATORS_BY_NAME: LazyLock<HashMap<&'static str, Vec<Operator>>> = LazyLock::new(|| {
+    let mut operators = by_name(OPERATORS, operator);
+    for (names, result) in TRIGRAM_OPERATORS {
+        for name in names {
+            operators.entry(name).or_default().push(Operator { left: TEXT, right: TEXT, result: result.oid() });
+        }
+    }
+    operators
+});
 
 /// The functions of a name.
 pub fn functions(name: &str) -> &'static [Function] {
@@ -99,7 +111,7 @@ pub fn functions(name: &str) -> &'static [Function] {
 
 /// Whether a function of this name has an argument of type `text`.
 pub fn takes_text(name: &str) -> bool {
-    functions(name).iter().any(|function| function.arguments.contains(&crate::types::TEXT))
+    functions(name).iter().any(|function| function.arguments.contains(&TEXT))
         || sightline_functions::contrib::is_in_public(name)
 }
 
@@ -212,6 +224,10 @@ pub fn choose_operator(name: &str, left: Option<Ty>, right: Ty) -> Found<(Vec<Ty
         results.dedup();
         return match results.as_slice() {
             [] => Found::None,
+            // The tables know only of `jsonb - text`, but the left side may be an `hstore`.
+            [one] if name == "-" && left == Some(OPEN) && *one == SqlType::Jsonb.oid() => {
+                Found::One((vec![OPEN; 2], OPEN))
+            }
             [one] if !crate::types::is_polymorphic(*one) => Found::One((vec![OPEN; given.len()], *one)),
             _ => Found::One((vec![OPEN; given.len()], OPEN)),
         };

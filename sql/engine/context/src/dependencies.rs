@@ -9,6 +9,7 @@ use sightline_syntax::words::fold;
 
 use crate::query::{QueryContext, Relation};
 use crate::registry;
+use crate::relation_call::crosstab;
 use crate::resolve::resolve_read;
 use crate::routine::{self, Lookup};
 
@@ -18,6 +19,7 @@ pub fn relations_of(ctx: &QueryContext, query: &ast::Query) -> Vec<u32> {
     oids.extend(routine::list_calls(ctx, &Lookup::Session, query).into_iter().map(|(_, oid)| oid));
     // Planning tells what is wrong with them.
     oids.extend(registry::expand_macros(ctx, &ctx.search_path(), &mut query.clone()).into_iter().flatten());
+    oids.extend(crosstab::list_queries(query).iter().flat_map(|inner| relations_of(ctx, inner)));
     oids.sort_unstable();
     oids.dedup();
     oids

@@ -91,7 +91,7 @@ fn collect_inputs<'a>(
         match (catalog.object(ObjectId(oid)), catalog.view(ViewId(oid))) {
             (Some(object), _) => pending.extend(list_reads(object)),
             (None, Some(view)) => {
-                pending.extend(&view.depends_on);
+                pending.extend(crate::routine::list_view_reads(catalog, view));
                 if sources == Sources::Exposed {
                     pending.extend(exposure::list_exposed(catalog, &view.query, &view.search_path));
                 }

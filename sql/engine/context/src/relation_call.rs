@@ -1,5 +1,7 @@
 //! A call of a relation function, `f((query), name => value, …)`, as syntax. `sightline-plan` plans it.
 
+pub mod crosstab;
+
 use sightline_syntax::words::name_parts;
 use sightline_types::error::{Error, SqlState};
 use sqlparser::ast::{Expr, FunctionArg, FunctionArgExpr, Ident, ObjectName, Query, TableFactor};
@@ -11,6 +13,7 @@ pub fn find_function(name: &ObjectName) -> Option<&'static str> {
     let parts = name_parts(name).ok()?;
     let written = match parts.as_slice() {
         [schema, name] if schema == "sys" || schema == "pg_catalog" => name.clone(),
+        [schema, name] if schema == "public" && name == crosstab::NAME => name.clone(),
         _ => parts.join("."),
     };
     let found = feature_function::list().iter().find(|function| function.is_relation() && function.name == written);

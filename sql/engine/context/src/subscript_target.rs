@@ -6,6 +6,7 @@ use sightline_syntax::inspect::{is_default, quoted_call};
 use sightline_syntax::parser::clause::subscripts::{Step, steps};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::sql_type::SqlType;
 
 use crate::user_types::cast_to;
@@ -18,7 +19,7 @@ pub struct Part<'a> {
     pub ty: SqlType,
     /// Those of arrays.
     pub subscripts: Vec<&'a Expr>,
-    /// Those of a `jsonb`, which come last.
+    /// Those of a `jsonb` or `hstore`, which come last.
     pub keys: Vec<&'a Expr>,
     /// The column's, or that of the last field.
     name: String,
@@ -71,6 +72,10 @@ impl<'a> Part<'a> {
             (Step::Index(key), SqlType::Jsonb) => {
                 self.keys.push(key);
                 ("k".to_string(), SqlType::Jsonb)
+            }
+            (Step::Index(key), SqlType::Extension(ExtensionType::Hstore, _)) => {
+                self.keys.push(key);
+                ("k".to_string(), SqlType::Text)
             }
             (_, SqlType::Jsonb) => return Err(mismatch("jsonb subscript does not support slices")),
             (_, ty) => {

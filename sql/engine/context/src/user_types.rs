@@ -13,6 +13,7 @@ use sightline_syntax::type_names::{encode_type_name, sql_type};
 use sightline_syntax::walk;
 use sightline_syntax::words::name_parts;
 use sightline_types::error::{Error, Result, SqlState};
+use sightline_types::extension::ExtensionType;
 use sightline_types::ids::SchemaId;
 use sightline_types::sql_type::{CompositeType, SqlType, TypeName};
 
@@ -47,6 +48,27 @@ pub fn sql_type_in(ctx: &QueryContext, ty: &DataType) -> Result<SqlType> {
         DataType::Custom(name, _) if e.code() == SqlState::UNDEFINED_OBJECT => no_schema(ctx, name).unwrap_or(e),
         _ => e,
     })
+}
+
+/// Released SQL may mean the rows of a relation by `money` or `hstore`. A relation with a column of such a type is newer than that.
+fn hides_built_in(rows: &SqlType) -> bool {
+    let is_recent = |ty| matches!(ty, ExtensionType::Hstore | ExtensionType::Money);
+    rows.user().and_then(|id| ExtensionType::from_name(&id.name)).is_some_and(is_recent)
+        && !rows.contains_extension_where(is_recent)
+}
+
+/// As [`sql_type_in`], where the row type of a relation may hide a built-in type: in a cast or a function's signature.
+///
+/// # Errors
+/// The same.
+pub fn find_value_type(ctx: &QueryContext, ty: &DataType) -> Result<SqlType> {
+    let found = sql_type_in(ctx, ty)?;
+    if !found.contains_extension() {
+        return Ok(found);
+    }
+    let mut ty = ty.clone();
+    Resolver { ctx, path: &ctx.relation_path(), used: Vec::new(), relations: true }.resolve(&mut ty);
+    sql_type(&ty)
 }
 
 fn innermost(ty: &DataType) -> &DataType {
@@ -110,8 +132,11 @@ impl Resolver<'_> {
                     return;
                 }
                 let Ok(name_parts) = name_parts(name) else { return };
-                // A user's type hides an extension type, but the row type of a relation does not.
-                if let Some(found) = self.found(&name_parts).filter(|found| built_in.is_none() || !found.is_of_rows()) {
+                // A user's type hides an extension type, but the row type of a relation mostly does not.
+                if let Some(found) = self
+                    .found(&name_parts)
+                    .filter(|found| built_in.is_none() || !found.is_of_rows() || hides_built_in(found))
+                {
                     *ty = encode_type_name(&found);
                 }
             }

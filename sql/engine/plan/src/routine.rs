@@ -132,6 +132,12 @@ impl CallScope {
         CallScope { ctx: ctx.clone(), parameters: Vec::new(), names: NameScope::session(ctx) }
     }
 
+    /// The scope of a query that a built-in function takes as a string. It runs as the body of a function does.
+    pub(crate) fn enter_built_in(ctx: &Arc<QueryContext>, outer: &NameScope) -> CallScope {
+        let names = NameScope { depth: outer.depth + 1, readers: outer.readers.enter_function(ctx), ..outer.clone() };
+        CallScope { ctx: ctx.clone(), parameters: Vec::new(), names }
+    }
+
     /// The same scope for planning while the statement runs, in a context that may have more transient relations.
     #[must_use]
     pub fn with_context(&self, ctx: Arc<QueryContext>) -> CallScope {

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use hashbrown::HashMap;
 use sightline_credentials::login::Scope;
-use sightline_types::codec::{DEFAULT_TEXT_SEARCH_CONFIG, Format, Style};
+use sightline_types::codec::{DEFAULT_TEXT_SEARCH_CONFIG, Format, SimilarityThresholds, Style};
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::RoleId;
 use sightline_types::keywords::quote_ignoring_keywords;
@@ -507,6 +507,7 @@ impl Settings {
     /// The output settings.
     pub fn format(&self) -> Format {
         let text = |name: &str| self.get(name).unwrap_or_default().to_string();
+        let number = |name: &str| self.get(name).and_then(|value| value.parse().ok()).unwrap_or_default();
         Format {
             time_zone: text("TimeZone"),
             date_style: text("DateStyle"),
@@ -515,6 +516,11 @@ impl Settings {
             bytea_output: text("bytea_output"),
             client_encoding: text("client_encoding"),
             array_nulls: self.is_on("array_nulls"),
+            similarity: SimilarityThresholds {
+                whole: number("pg_trgm.similarity_threshold"),
+                word: number("pg_trgm.word_similarity_threshold"),
+                strict_word: number("pg_trgm.strict_word_similarity_threshold"),
+            },
             text_search_config: match self.get("default_text_search_config") {
                 // A style is cloned for each statement, which allocates nothing for the default.
                 None | Some(DEFAULT_TEXT_SEARCH_CONFIG) => DEFAULT_TEXT_SEARCH_CONFIG.into(),

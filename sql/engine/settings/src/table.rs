@@ -42,6 +42,10 @@ const fn timeout(name: &'static str, description: &'static str) -> Setting {
     user(name, Kind::Integer(0, INT, Unit::Milliseconds), "0", CLIENT, description)
 }
 
+const fn threshold(name: &'static str, default: &'static str, description: &'static str) -> Setting {
+    user(name, Kind::Real(0.0, 1.0, Unit::None), default, "Customized Options", description)
+}
+
 const fn superuser(setting: Setting) -> Setting {
     Setting { context: Context::Superuser, ..setting }
 }
@@ -73,6 +77,17 @@ pub(super) static SETTINGS: &[Setting] = &[
         sightline_types::codec::DEFAULT_TEXT_SEARCH_CONFIG,
         LOCALE,
         "Sets default text search configuration.",
+    ),
+    threshold("pg_trgm.similarity_threshold", "0.3", "The least similarity at which the operator % is true."),
+    threshold(
+        "pg_trgm.word_similarity_threshold",
+        "0.6",
+        "The least word similarity at which the operators <% and %> are true.",
+    ),
+    threshold(
+        "pg_trgm.strict_word_similarity_threshold",
+        "0.5",
+        "The least strict word similarity at which the operators <<% and %>> are true.",
     ),
     reported(user(
         "default_transaction_read_only",

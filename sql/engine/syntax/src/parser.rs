@@ -75,7 +75,7 @@ use self::copy::Copy;
 use self::cursor::{Declare, Fetch};
 use self::definition::{AlterTable, CommentOn, CreateTable, CreateView, Drop, Rename, SchemaStatement, Truncate};
 pub use self::depth::{SET_OPERATORS_MAX, bush, list_union_arms, too_deep};
-use self::extension::CreateExtension;
+use self::extension::{CreateExtension, DropExtension};
 use self::feature::FeatureStatement;
 use self::function::FunctionStatement;
 use self::grant::AccessStatement;
@@ -180,6 +180,7 @@ pub enum Body {
     Discard(utility::Discard),
     /// CREATE EXTENSION.
     Extension(CreateExtension),
+    DropExtension(DropExtension),
     /// LOCK TABLE.
     Lock(Lock),
     /// NOTIFY, LISTEN, UNLISTEN.
@@ -287,6 +288,7 @@ impl Body {
             Body::Reset(_) => "RESET",
             Body::Discard(_) => "DISCARD",
             Body::Extension(_) => "CREATE EXTENSION",
+            Body::DropExtension(_) => "DROP EXTENSION",
             Body::Lock(_) => "LOCK TABLE",
             Body::Notify(notify) => notify.command(),
             Body::Prepare { .. } => "PREPARE",
@@ -548,6 +550,7 @@ fn body(p: &mut Parser, text: &str, offset: usize) -> Result<Body, ParserError> 
         ("REASSIGN", _) => grant::reassign_owned(p),
         ("CREATE", _) => definition::create(p),
         ("ALTER", _) => definition::alter(p),
+        ("DROP", "EXTENSION") => extension::parse_drop(p),
         ("DROP", _) => definition::drop(p),
         ("COMMENT", _) => definition::comment(p),
         ("EXPLAIN", _) => utility::explain(p, text, offset),

@@ -164,6 +164,11 @@ fn list_search_path(scope: &CallScope, routine: &Routine) -> Vec<String> {
     if let Some(path) = &routine.attributes.search_path {
         return path.clone();
     }
+    extend_search_path(scope, || routine.list_fallback_schemas(&scope.ctx.snapshot.catalog))
+}
+
+/// The search path of the calling query, then the session's. `list_fallback` serves if neither names a schema.
+pub(crate) fn extend_search_path(scope: &CallScope, list_fallback: impl FnOnce() -> Vec<String>) -> Vec<String> {
     // A session must not decide what names mean to a function that runs as the owner of a chart.
     let is_session = scope.caller().role == scope.ctx.identity.role;
     let mut path = scope.search_path().to_vec();
@@ -171,7 +176,7 @@ fn list_search_path(scope: &CallScope, routine: &Routine) -> Vec<String> {
     path.extend(more.collect::<Vec<_>>());
     let catalog = &scope.ctx.snapshot.catalog;
     if !path.iter().any(|schema| catalog.schemas.get(schema).is_some_and(|def| !is_temporary(&def.name))) {
-        path.extend(routine.list_fallback_schemas(catalog));
+        path.extend(list_fallback());
     }
     path
 }
@@ -181,6 +186,20 @@ fn check_usage(scope: &CallScope, schema: SchemaId) -> Result<()> {
     def.map_or(Ok(()), |def| authorize(scope.caller(), Action::UseSchema(def)).map(drop))
 }
 
+/// The path without the schemas that the caller may not use.
+pub(crate) fn keep_usable(scope: &CallScope, mut path: Vec<String>) -> Vec<String> {
+    let schemas = &scope.ctx.snapshot.catalog.schemas;
+    path.retain(|name| schemas.get(name).is_none_or(|def| check_usage(scope, def.id).is_ok()));
+    path
+}
+
+/// Checks that the caller may use the schemas of a query's relations, and those in `called`.
+pub(crate) fn check_schemas(scope: &CallScope, names: &QueryContext, query: &Query, called: Vec<u32>) -> Result<()> {
+    let read = named_relations(names, query).into_iter().filter_map(|(_, oid)| objects::relation(&scope.ctx, oid));
+    let mut schemas = read.map(|relation| relation.schema()).chain(called.into_iter().map(SchemaId));
+    schemas.try_for_each(|schema| check_usage(scope, schema))
+}
+
 impl Body {
     pub(crate) fn prepare(scope: &CallScope, routine: &Routine, call: &BoundCall) -> Result<Body> {
         let (ctx, is_string) = (&scope.ctx, matches!(routine.body, RoutineBody::Text(_)));
@@ -188,9 +207,7 @@ impl Body {
         // Its calls are bound here, so the planner has none to look for.
         let mut view = ViewDef { depends_on: Vec::new(), ..routine.to_view(String::new()) };
         if is_string {
-            let schemas = &ctx.snapshot.catalog.schemas;
-            view.search_path = list_search_path(scope, routine);
-            view.search_path.retain(|name| schemas.get(name).is_none_or(|def| check_usage(scope, def.id).is_ok()));
+            view.search_path = keep_usable(scope, list_search_path(scope, routine));
         }
         let lookup = if is_string { Lookup::Session } else { Lookup::Recorded(routine.reads.clone()) };
         let names = Arc::new(ctx.of_view(&view)?);
@@ -198,9 +215,7 @@ impl Body {
         let declared = inputs.iter().map(|ty| Some(ty.base().clone())).collect::<Vec<_>>();
         let called = bind_query(&names, &lookup, &mut query, &declared)?;
         if is_string {
-            let read = named_relations(&names, &query).into_iter().filter_map(|(_, oid)| objects::relation(ctx, oid));
-            let mut schemas = read.map(|relation| relation.schema()).chain(called.into_iter().map(SchemaId));
-            schemas.try_for_each(|schema| check_usage(scope, schema))?;
+            check_schemas(scope, &names, &query, called)?;
         }
         Ok(Body { view, query, inputs, result })
     }

@@ -13,7 +13,7 @@ use sightline_context::routine::{
     BoundCall, CallForm, Lookup, Polymorphism, Routine, find_type, format_type, has_routines, is_polymorphic,
     list_candidates, visit_call_names,
 };
-use sightline_context::user_types::sql_type_in;
+use sightline_context::user_types::find_value_type;
 use sightline_syntax::parser::VARIADIC;
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
@@ -297,7 +297,7 @@ impl<'a> Analysis<'a> {
         let Some(expr) = value.expr.map(bare).filter(|_| matches!(value.ty, OPEN | RECORD)) else { return value.ty };
         let ty =
             match expr {
-                Expr::Cast { data_type, .. } => sql_type_in(self.ctx, data_type).ok(),
+                Expr::Cast { data_type, .. } => find_value_type(self.ctx, data_type).ok(),
                 Expr::Function(call) => self.routines.calls.0.get(&locate(&call.name)).and_then(|call| {
                     call.types.resolve_result(self.ctx, &call.routine).ok().filter(|ty| !ty.is_record())
                 }),

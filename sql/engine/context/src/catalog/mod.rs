@@ -6,6 +6,7 @@ pub mod deparse;
 pub mod dump;
 pub mod fixed;
 pub mod history;
+pub mod hstore;
 pub mod indexes;
 pub mod internal;
 pub mod names;

@@ -6,7 +6,7 @@ pub use sightline_syntax::words::split_name as split;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::keywords::quote_ident;
 
-use super::{objects, pg_proc, pg_type, system_index};
+use super::{hstore, objects, pg_proc, pg_type, system_index};
 use crate::query::QueryContext;
 use crate::user_types::sql_type_in;
 
@@ -85,7 +85,9 @@ pub fn regtype_in(ctx: &QueryContext, text: &str) -> Result<u32> {
     }
     let mut parser = Parser::new(&PostgreSqlDialect {}).try_with_sql(text).map_err(|e| unknown().source(e))?;
     let ty = parser.parse_data_type().map_err(|e| unknown().source(e))?;
-    Ok(sql_type_in(ctx, &ty)?.oid())
+    let oid = sql_type_in(ctx, &ty)?.oid();
+    let is_unlisted = hstore::list_oids().contains(&oid) && hstore::find_schema(&ctx.snapshot.catalog).is_none();
+    if is_unlisted { Err(unknown()) } else { Ok(oid) }
 }
 
 /// How a type's OID is printed.

@@ -13,7 +13,7 @@ use sightline_types::sql_type::{Precise, SqlType, TypeName};
 
 use super::relation::{self, INFORMATION_SCHEMA_OID, Relation};
 use super::rows::{Rows, Value};
-use super::{access, names, objects};
+use super::{access, hstore, names, objects};
 use crate::query::QueryContext;
 use crate::user_types::user_type;
 
@@ -115,7 +115,7 @@ pub(crate) fn oid_by_name(name: &str) -> Option<u32> {
     if name == "char" {
         return None;
     }
-    by_name(name).filter(|t| !t.is_hidden()).map(|t| t.oid)
+    by_name(name).filter(|t| !t.is_hidden() && !hstore::list_oids().contains(&t.oid)).map(|t| t.oid)
 }
 
 /// The built-in type with this `typname`.
@@ -153,6 +153,9 @@ pub fn format_in(ctx: &QueryContext, oid: u32, typmod: Option<i32>) -> Option<St
         return match TypeName::relation_of_rows(oid) {
             Some((relation, false)) => Some(names::regclass_out(ctx, relation)),
             Some((relation, true)) => Some(format!("{}[]", names::regclass_out(ctx, relation))),
+            None if let Some(schema) = find_qualifier(ctx, oid) => {
+                Some(format!("{}.{}", quote_ident(schema), format(oid, typmod)?))
+            }
             None => format(oid, typmod).or_else(|| of_system_rows(oid)),
         };
     };
@@ -163,6 +166,12 @@ pub fn format_in(ctx: &QueryContext, oid: u32, typmod: Option<i32>) -> Option<St
         name = format!("{}.{name}", quote_ident(&schema.name));
     }
     Some(if def.id.0 == oid { name } else { format!("{name}[]") })
+}
+
+/// The schema of an extension's type, if the search path lacks it.
+fn find_qualifier(ctx: &QueryContext, oid: u32) -> Option<&str> {
+    let extension = hstore::list_oids().contains(&oid).then(|| hstore::find_extension(&ctx.snapshot.catalog))??;
+    objects::schema_name(ctx, extension.subject).filter(|schema| !ctx.search_path().iter().any(|known| known == schema))
 }
 
 /// The type of the rows of a relation of the system, or of their arrays.
@@ -413,7 +422,11 @@ impl Entry {
 pub fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, COLUMNS);
     for t in all() {
-        rows.push(Entry::built_in(t).values());
+        if !hstore::list_oids().contains(&t.oid) {
+            rows.push(Entry::built_in(t).values());
+        } else if let Some(schema) = hstore::find_schema(&ctx.snapshot.catalog) {
+            rows.push(Entry { schema: schema.0, ..Entry::built_in(t) }.values());
+        }
     }
     for object in objects::relations(ctx) {
         let (oid, array) = object.row_type();

@@ -4,6 +4,7 @@ use sightline_storage::catalog::{TypeDef, ViewDef};
 use sightline_syntax::column_names::column_name;
 use sightline_syntax::parser::{self, char_position};
 use sightline_syntax::words::fold;
+use sightline_types::extension::ExtensionType;
 use sightline_types::keywords::quote_ident;
 use sightline_types::sql_type::SqlType;
 use sqlparser::ast::{SelectItem, SetExpr};
@@ -31,7 +32,11 @@ pub fn types(ctx: &QueryContext, path: &[String], text: &str) -> String {
         let def = all.values().filter(|def| def.name == name).min_by_key(|def| rank(def))?;
         Some((span, names::regtype_out(ctx, def.id.0)))
     };
-    let own = cast_to(text).into_iter().filter(|(_, name)| pg_type::by_name(name).is_none());
+    // A user's type on the path hides an extension type.
+    let is_hidden = |name: &str| {
+        ExtensionType::from_name(name).is_some() && all.values().any(|def| def.name == name && rank(def) < usize::MAX)
+    };
+    let own = cast_to(text).into_iter().filter(|(_, name)| pg_type::by_name(name).is_none() || is_hidden(name));
     replaced(text, own.filter_map(shown).collect())
 }
 

@@ -14,7 +14,7 @@ use super::is_published;
 use super::job_errors::list_quoted;
 use super::mentions::{Tokens, list_all_tables, list_mentioned};
 use crate::registry::{self, ExtensionPoint, SystemRelation};
-use crate::routine::{Routine, RoutineBody, list_possible_reads};
+use crate::routine::{Routine, RoutineBody, list_possible_reads, list_view_reads};
 
 /// The stored values that a system relation or a function can show, also by quoting them in an error message. The lists of names
 /// are the columns that can hold them.
@@ -106,7 +106,7 @@ pub(super) fn list_indirect_reads(catalog: &TenantCatalog, def: &ObjectDef) -> V
             }
             (None, Some(view)) => {
                 found.extend(list_exposed(catalog, &view.query, &view.search_path));
-                pending.extend(&view.depends_on);
+                pending.extend(list_view_reads(catalog, view));
             }
             (None, None) => {
                 found.extend(list_exposed_by_routine(catalog, oid));

@@ -18,7 +18,7 @@ use super::exposure::list_indirect_reads;
 use super::job_errors::list_quoted;
 use super::{Derivation, Origins, is_published, list_tables_behind};
 use crate::query::QueryContext;
-use crate::routine::list_possible_reads;
+use crate::routine::{list_possible_reads, list_view_reads};
 use crate::stored::{decode_value, encode_value};
 
 /// What a source column affects. The names are stored.
@@ -143,8 +143,9 @@ fn has_replaced_input(old: &TenantCatalog, new: &TenantCatalog, def: &ObjectDef)
             return true;
         }
         if seen.insert(oid) {
-            pending
-                .extend(old.view(ViewId(oid)).map_or_else(|| list_possible_reads(old, oid), |v| v.depends_on.clone()));
+            pending.extend(
+                old.view(ViewId(oid)).map_or_else(|| list_possible_reads(old, oid), |v| list_view_reads(old, v)),
+            );
         }
     }
     false

@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use sightline_storage::catalog::{SchemaDef, TenantCatalog};
+use sightline_storage::catalog::{SchemaDef, TenantCatalog, ViewDef};
 use sightline_syntax::parser;
 use sightline_syntax::walk;
 use sightline_syntax::words::{fold, name_parts};
@@ -16,8 +16,9 @@ use crate::authorize::{Action, authorize};
 use crate::catalog::type_by_name;
 use crate::query::{QueryContext, Relation};
 use crate::registry::{self, ExtensionPoint};
+use crate::relation_call::crosstab;
 use crate::resolve::resolve_relation;
-use crate::user_types::{row_type, sql_type_in};
+use crate::user_types::{find_value_type, row_type};
 
 /// These look like calls, but are syntax.
 const KEYWORDS: [&str; 7] = ["array", "coalesce", "greatest", "grouping", "least", "nullif", "row"];
@@ -121,7 +122,7 @@ pub fn resolve_type(ctx: &QueryContext, ty: &DataType) -> Result<u32> {
         DataType::Array(ArrayElemTypeDef::SquareBracket(element, _)) => (element.as_ref(), true),
         other => (other, false),
     };
-    sql_type_in(ctx, ty).map(|ty| ty.oid()).or_else(|error| {
+    find_value_type(ctx, ty).map(|ty| ty.oid()).or_else(|error| {
         let DataType::Custom(name, _) = element else { return Err(error) };
         let pseudo = name.0.last().and_then(|part| part.as_ident()).and_then(|name| type_by_name(&fold(name)));
         if let Some(oid) = pseudo.filter(|oid| !is_array && (is_polymorphic(*oid) || *oid == RECORD)) {
@@ -206,17 +207,37 @@ pub fn list_possible_reads(catalog: &TenantCatalog, oid: u32) -> Vec<u32> {
     let RoutineBody::Text(text) = &routine.body else { return oids };
     for statement in parser::parse(text).unwrap_or_default() {
         let parser::Body::Query(query) = &statement.body else { continue };
-        oids.extend(list_possible_calls(catalog, query.as_ref()));
-        let _: ControlFlow<()> = walk::relations(query.as_ref(), |name| {
-            let (schemas, name) = list_possible_schemas(catalog, name);
-            for key in schemas.into_iter().map(|schema| (schema, name.clone())) {
-                oids.extend(catalog.tables.get(&key).map(|table| table.id.0));
-                oids.extend(catalog.views.get(&key).map(|view| view.id.0));
-            }
-            oids.extend(catalog.objects.values().filter(|def| def.name == name).map(|def| def.id.0));
-            ControlFlow::Continue(())
-        });
+        oids.extend(list_possible_names(catalog, query));
+        oids.extend(list_crosstab_reads(catalog, query));
     }
+    oids
+}
+
+/// What a view depends on, and what its calls of `crosstab` may read: their names are looked up only when they run.
+pub fn list_view_reads(catalog: &TenantCatalog, view: &ViewDef) -> Vec<u32> {
+    // A Unicode escape can spell the name too.
+    let text = view.query.to_ascii_lowercase();
+    let query =
+        (text.contains(crosstab::NAME) || text.contains("u&")).then(|| parser::query(&view.query).ok()).flatten();
+    view.depends_on.iter().copied().chain(query.iter().flat_map(|query| list_crosstab_reads(catalog, query))).collect()
+}
+
+fn list_crosstab_reads(catalog: &TenantCatalog, query: &Query) -> Vec<u32> {
+    crosstab::list_queries(query).iter().flat_map(|inner| list_possible_names(catalog, inner)).collect()
+}
+
+/// The relations and routines that a query may name under any search path.
+fn list_possible_names(catalog: &TenantCatalog, query: &Query) -> Vec<u32> {
+    let mut oids = list_possible_calls(catalog, query);
+    let _: ControlFlow<()> = walk::relations(query, |name| {
+        let (schemas, name) = list_possible_schemas(catalog, name);
+        for key in schemas.into_iter().map(|schema| (schema, name.clone())) {
+            oids.extend(catalog.tables.get(&key).map(|table| table.id.0));
+            oids.extend(catalog.views.get(&key).map(|view| view.id.0));
+        }
+        oids.extend(catalog.objects.values().filter(|def| def.name == name).map(|def| def.id.0));
+        ControlFlow::Continue(())
+    });
     oids
 }
 

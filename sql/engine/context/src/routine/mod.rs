@@ -21,7 +21,7 @@ use sightline_types::sql_type::{SqlType, TypeName};
 pub use self::call::{BoundCall, CallForm, Polymorphism, is_polymorphic};
 pub use self::lookup::{
     CallResolver, Lookup, ResolveCalls, find_signature, is_visible, list_calls, list_candidates, list_possible_reads,
-    refuse_calls, resolve_type, visit_call_names,
+    list_view_reads, refuse_calls, resolve_type, visit_call_names,
 };
 use crate::authorize::privileges::{Object, has};
 use crate::authorize::{Action, Allowed, authorize};

@@ -93,6 +93,10 @@ fn merges_columns(tables: &ast::TableWithJoins) -> bool {
 
 /// The stand-in for a planned call. A call that the planner must still resolve or inspect is returned as it is.
 pub(crate) fn defer_aggregate(call: Expr, number: &Expr, schema: &DFSchema) -> Result<Expr> {
+    // The sum of an extension type is a function of an aggregate.
+    if matches!(call, Expr::ScalarFunction(_)) {
+        return Ok(call);
+    }
     let needs_planner = call.exists(|expr| {
         Ok(matches!(
             expr,

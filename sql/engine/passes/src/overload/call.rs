@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, new_null_array};
+use arrow::array::{Array, ArrayRef, AsArray, BinaryBuilder, ListBuilder, StringViewBuilder, new_null_array};
 use arrow::buffer::NullBuffer;
 use arrow::datatypes::{ArrowPrimitiveType, DataType, FieldRef};
 use datafusion::common::Result as PlanResult;
@@ -89,6 +89,11 @@ impl<'a> Call<'a> {
         self.array(n).as_list::<i32>().value(self.position(n, row))
     }
 
+    /// The call without its other arguments, for a function whose result is NULL only if the first is.
+    pub fn keep_first(&self) -> Call<'a> {
+        Call::new(self.arguments[..1].to_vec(), self.rows, self.style)
+    }
+
     /// The rows in which an argument is NULL.
     fn find_nulls(&self) -> Option<NullBuffer> {
         if self.arguments.iter().any(|argument| argument.is_constant && argument.values.is_null(0)) {
@@ -115,6 +120,25 @@ impl<'a> Call<'a> {
         let array = A::from_iter(values);
         check_size(array.get_buffer_memory_size())?;
         Ok(Arc::new(array))
+    }
+
+    /// As [`map`](Call::map), for `text[]`.
+    ///
+    /// # Errors
+    /// As [`map`](Call::map).
+    pub fn map_text_arrays<T: AsRef<str>>(
+        &self,
+        mut compute: impl FnMut(usize) -> Result<Vec<Option<T>>>,
+    ) -> Result<ArrayRef> {
+        let (nulls, mut lists, mut bytes) = (self.find_nulls(), ListBuilder::new(StringViewBuilder::new()), 0);
+        for row in 0..self.rows {
+            let texts = nulls.as_ref().is_none_or(|nulls| nulls.is_valid(row)).then(|| compute(row)).transpose()?;
+            let measure = |text: &Option<T>| size_of::<u128>() + text.as_ref().map_or(0, |text| text.as_ref().len());
+            bytes += texts.iter().flatten().map(measure).sum::<usize>();
+            check_size(bytes)?;
+            lists.append_option(texts);
+        }
+        Ok(Arc::new(lists.finish()))
     }
 
     /// As [`map`](Call::map), for an extension type. `compute` writes the stored bytes, or returns false for NULL.

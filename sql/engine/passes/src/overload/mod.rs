@@ -7,6 +7,7 @@ mod call;
 pub(crate) mod cast;
 pub mod coerce;
 mod extreme;
+pub mod hstore;
 pub mod planner;
 mod quantified;
 pub(crate) mod resolve;
@@ -56,6 +57,12 @@ pub struct Overload {
     is_stable: bool,
     description: &'static str,
 }
+
+/// The operator behind `value[key]`.
+pub const SUBSCRIPT: &str = "[]";
+/// A type with these two unary operators is summed as the number that the first makes of it. The second converts the total back.
+pub const TO_SUMMAND: &str = "to summand";
+pub const FROM_SUM: &str = "from sum";
 
 /// The name under which all casts are listed.
 const CAST: &str = "::";
@@ -133,6 +140,7 @@ impl Overload {
     pub fn signature(&self) -> String {
         let types = Vec::from_iter(self.arguments.iter().map(SqlType::to_string));
         match (self.kind, self.result()) {
+            (Kind::Operator, _) if types.len() == 1 => format!("{} {}", types[0], self.name),
             (Kind::Operator, _) => types.join(&format!(" {} ", self.name)),
             (Kind::Cast(_), Some(result)) => format!("{} to {result}", types.join(", ")),
             _ => format!("{}({})", self.name, types.join(", ")),

@@ -7,8 +7,12 @@ use std::sync::Arc;
 
 use datafusion::common::{DFSchema, Result};
 use datafusion::logical_expr::expr::ScalarFunction;
-use datafusion::logical_expr::planner::{ExprPlanner, PlannerResult, RawBinaryExpr, RawDictionaryExpr};
-use datafusion::logical_expr::{AggregateUDF, Expr, ExprSchemable, Operator, WindowFunctionDefinition, binary_expr};
+use datafusion::logical_expr::planner::{
+    ExprPlanner, PlannerResult, RawBinaryExpr, RawDictionaryExpr, RawFieldAccessExpr,
+};
+use datafusion::logical_expr::{
+    AggregateUDF, Expr, ExprSchemable, GetFieldAccess, Operator, WindowFunctionDefinition, binary_expr,
+};
 use sightline_functions::array::any_all::over_array;
 use sightline_syntax::walk;
 use sightline_syntax::words::fold;
@@ -22,7 +26,7 @@ use super::extreme::find_extreme;
 use super::resolve::{
     choose, convert, convert_arguments, find_type, has_extension, is_text, refuse_function, refuse_operator,
 };
-use super::{Implementation, Kind, list_named, quantified};
+use super::{FROM_SUM, Implementation, Kind, Overload, SUBSCRIPT, TO_SUMMAND, hstore, list_named, quantified};
 use crate::coerce::cast_semantics::text_out;
 use crate::coerce::element_types::elementwise;
 use crate::coerce::unknown_literals::{Role, roles};
@@ -44,7 +48,7 @@ pub fn mark_calls(tree: &mut impl VisitMut, takes_text: fn(&str) -> bool) {
             || name == quantified::FUNCTION
             || CHOICES.contains(&name)
             || PRINTERS.contains(&name)
-            || matches!(name, "min" | "max" | "string_agg" | "ordered_string_agg")
+            || matches!(name, "array_subscript" | "min" | "max" | "string_agg" | "ordered_string_agg")
             || !roles(name).is_empty()
             || takes_text(name)
     };
@@ -67,22 +71,30 @@ pub struct OverloadPlanner(pub Format);
 
 impl ExprPlanner for OverloadPlanner {
     fn plan_binary_op(&self, mut expr: RawBinaryExpr, schema: &DFSchema) -> Result<PlannerResult<RawBinaryExpr>> {
-        if !has_extension(&expr.left, schema) && !has_extension(&expr.right, schema) {
+        let has_extension = has_extension(&expr.left, schema) || has_extension(&expr.right, schema);
+        if !has_extension && !may_take_texts(&expr.op) {
             return Ok(PlannerResult::Original(expr));
         }
         let Some(types) = find_type(&expr.left, schema).zip(find_type(&expr.right, schema)).map(<[_; 2]>::from) else {
             return Ok(PlannerResult::Original(expr));
         };
+        if !has_extension && !types.iter().all(|ty| is_text(ty) || *ty == SqlType::Unknown) {
+            return Ok(PlannerResult::Original(expr));
+        }
         let name = match &expr.op {
             BinaryOperator::PGCustomBinaryOperator(parts) => parts.last().cloned().unwrap_or_default(),
             other => other.to_string(),
         };
         if let Some(overload) = choose(Kind::Operator, &name, &types)
+            && (has_extension || overload.arguments.iter().all(is_text))
             && let Some(function) = Bound::new(overload, &self.0)
         {
             let mut operands = vec![expr.left, expr.right];
             convert_arguments(&mut operands, &types, overload);
             return Ok(PlannerResult::Planned(function.call(operands)));
+        }
+        if !has_extension {
+            return Ok(PlannerResult::Original(expr));
         }
         let has_array = types.iter().any(|ty| matches!(ty, SqlType::Array(_)));
         let comparison = find_comparison(&expr.op);
@@ -109,6 +121,21 @@ impl ExprPlanner for OverloadPlanner {
         Ok(PlannerResult::Original(expr))
     }
 
+    fn plan_field_access(
+        &self,
+        access: RawFieldAccessExpr,
+        schema: &DFSchema,
+    ) -> Result<PlannerResult<RawFieldAccessExpr>> {
+        let key = match &access.field_access {
+            GetFieldAccess::NamedStructField { name } => Expr::Literal(name.clone(), None),
+            GetFieldAccess::ListIndex { key } => key.as_ref().clone(),
+            GetFieldAccess::ListRange { .. } => return Ok(PlannerResult::Original(access)),
+        };
+        Ok(self
+            .plan_subscript(&access.expr, &key, schema)
+            .map_or(PlannerResult::Original(access), PlannerResult::Planned))
+    }
+
     fn plan_dictionary_literal(
         &self,
         mut dictionary: RawDictionaryExpr,
@@ -119,6 +146,9 @@ impl ExprPlanner for OverloadPlanner {
         }
         let mut expr = dictionary.values.remove(0);
         let call = if let Expr::Alias(alias) = &mut expr { alias.expr.as_mut() } else { &mut expr };
+        if let Some(total) = self.plan_sum(call, schema) {
+            return Ok(PlannerResult::Planned(total));
+        }
         match call {
             Expr::ScalarFunction(function) => {
                 if let Some(resolved) = self.resolve_function(function, schema)? {
@@ -143,16 +173,52 @@ impl ExprPlanner for OverloadPlanner {
 }
 
 impl OverloadPlanner {
+    /// Any key is cast to the type that the operator takes.
+    fn plan_subscript(&self, value: &Expr, key: &Expr, schema: &DFSchema) -> Option<Expr> {
+        let ty = has_extension(value, schema).then(|| find_type(value, schema))??;
+        let overload = list_named(SUBSCRIPT).find(|overload| overload.arguments[0] == ty)?;
+        self.call_overload(overload, vec![value.clone(), key.clone()], schema)
+    }
+
+    /// Plans `sum` of a type that has [`TO_SUMMAND`].
+    fn plan_sum(&self, call: &mut Expr, schema: &DFSchema) -> Option<Expr> {
+        let summand = match call {
+            Expr::AggregateFunction(call) if call.func.name() == "sum" => call.params.args.first_mut(),
+            Expr::WindowFunction(call) if call.fun.name() == "sum" => call.params.args.first_mut(),
+            _ => None,
+        };
+        let summand = summand.filter(|summand| has_extension(summand, schema))?;
+        let ty = find_type(summand, schema)?;
+        let to_summand = list_named(TO_SUMMAND).find(|overload| overload.arguments[0] == ty)?;
+        let from_sum = list_named(FROM_SUM).find(|overload| overload.result() == Some(&ty))?;
+        *summand = self.call_overload(to_summand, vec![summand.clone()], schema)?;
+        self.call_overload(from_sum, vec![call.clone()], schema)
+    }
+
+    fn call_overload(&self, overload: &Overload, mut arguments: Vec<Expr>, schema: &DFSchema) -> Option<Expr> {
+        let types = find_types(&arguments, schema)?;
+        convert_arguments(&mut arguments, &types, overload);
+        Some(Bound::new(overload, &self.0)?.call(arguments))
+    }
+
     /// Returns the call of an overload, or else coerces the arguments in place.
     fn resolve_function(&self, call: &mut ScalarFunction, schema: &DFSchema) -> Result<Option<Expr>> {
         let is_placeholder = call.func.inner().is::<Placeholder>();
-        if !is_placeholder && !call.args.iter().any(|argument| has_extension(argument, schema)) {
+        let is_row = |argument: &Expr| matches!(find_type(argument, schema), Some(SqlType::Composite(_)));
+        let prints_row = PRINTERS.contains(&call.func.name()) && call.args.iter().any(is_row);
+        if !is_placeholder && !prints_row && !call.args.iter().any(|argument| has_extension(argument, schema)) {
             return Ok(None);
         }
         let Some(types) = find_types(&call.args, schema) else { return Ok(None) };
         let name = call.func.name().to_string();
         if name == quantified::FUNCTION {
             return quantified::resolve_quantified(std::mem::take(&mut call.args), &types, &self.0).map(Some);
+        }
+        if let ("array_subscript", [value, key]) = (name.as_str(), &call.args[..]) {
+            return Ok(self.plan_subscript(value, key, schema));
+        }
+        if let ("hstore", [SqlType::Composite(_)]) = (name.as_str(), &types[..]) {
+            return Ok(Some(hstore::plan_row_conversion(std::mem::take(&mut call.args), &self.0)));
         }
         if let Some(overload) = choose(Kind::Function, &name, &types)
             && let Some(function) = Bound::new(overload, &self.0)
@@ -166,7 +232,8 @@ impl OverloadPlanner {
         if CHOICES.contains(&name.as_str()) {
             unify(&mut call.args, schema);
         } else if PRINTERS.contains(&name.as_str()) {
-            for (argument, ty) in call.args.iter_mut().zip(&types).filter(|(_, ty)| ty.contains_extension()) {
+            let needs_text = |ty: &SqlType| ty.contains_extension() || matches!(ty, SqlType::Composite(_));
+            for (argument, ty) in call.args.iter_mut().zip(&types).filter(|(_, ty)| needs_text(ty)) {
                 *argument = self.print(std::mem::take(argument), ty, name == "array_to_string")?;
             }
         } else if let Some(matcher) = find_array_matcher(&name) {
@@ -197,6 +264,12 @@ impl OverloadPlanner {
             _ => Ok(Kernel::call(&format!("{ty}_out"), text, vec![value], text_out(ty.clone(), &self.0))),
         }
     }
+}
+
+/// Whether the operator may have an overload for two texts. It spares the common ones the search for their operands' types.
+fn may_take_texts(op: &BinaryOperator) -> bool {
+    use BinaryOperator::{Custom, LtDashGt, Modulo, PGCustomBinaryOperator};
+    matches!(op, Modulo | LtDashGt | Custom(_) | PGCustomBinaryOperator(_))
 }
 
 fn find_types(arguments: &[Expr], schema: &DFSchema) -> Option<Vec<SqlType>> {

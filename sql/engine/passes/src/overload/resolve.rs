@@ -85,8 +85,8 @@ pub(crate) fn measure_cast(from: &SqlType, to: &SqlType) -> Option<usize> {
 /// The overload that needs the cheapest casts; the first among equals.
 pub(super) fn choose(kind: Kind, name: &str, given: &[SqlType]) -> Option<&'static Overload> {
     let measure = |(from, to): (&SqlType, &SqlType)| match from {
-        // A literal beside a value is most likely of that value's type.
-        SqlType::Unknown if to.extension().is_some() && given.contains(to) => Some(0),
+        // A literal beside a value is most likely of that value's type. To a function it is as likely a text.
+        SqlType::Unknown if to.extension().is_some() && given.contains(to) => Some(usize::from(kind == Kind::Function)),
         SqlType::Unknown => Some(if *to == SqlType::Text { 1 } else { 2 }),
         _ => measure_cast(from, to),
     };

@@ -29,6 +29,8 @@ use super::composites::within;
 use super::domains::{DomainChecks, has_domain};
 
 const PREFIX: &str = "rows of ";
+/// The function that reads an `hstore`. Each of its strings is the text of a value, even of a JSON value.
+pub(crate) const FROM_HSTORE: &str = "populate_record";
 
 /// The name for a call of one of these functions.
 pub(crate) fn name(called: &str, ty: Option<&SqlType>) -> String {
@@ -195,7 +197,7 @@ impl Populate {
             let mut text = text.map(str::trim).filter(|text| *text != "null");
             nested.push(text.take_if(|text| has_parts && !text.starts_with('"')));
             let text = match text {
-                Some(text) if !sightline_passes::datatype::json::is_json(ty.base()) => {
+                Some(text) if self.called() == FROM_HSTORE || !sightline_passes::datatype::json::is_json(ty.base()) => {
                     json::bare(text).map_err(|e| *e)?
                 }
                 text => text.map(Into::into),

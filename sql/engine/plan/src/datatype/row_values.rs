@@ -34,6 +34,7 @@ use sightline_functions::input::only_scalar;
 use sightline_functions::numeric::{NUMERIC, cast_array};
 use sightline_passes::inline_udf::Kernel;
 use sightline_syntax::column_names::{hide, is_hidden, unhide};
+use sightline_types::codec::SHAPE_PREFIX;
 use sightline_types::error::{Error, SqlState};
 use sightline_types::sql_type::SqlType;
 
@@ -677,6 +678,12 @@ pub(crate) fn rewrite_row_null_tests(plan: LogicalPlan) -> Result<LogicalPlan> {
 }
 
 fn all_fields(rows: &StructArray, null: bool) -> ArrayRef {
+    if rows.fields().first().is_some_and(|field| field.name().starts_with(SHAPE_PREFIX)) {
+        // All shapes but one are NULL, so only that one can give another answer than a NULL does.
+        let tests = Vec::from_iter(rows.columns().iter().map(|shape| all_fields(shape.as_struct(), null)));
+        let differs = |n: usize| rows.is_valid(n) && tests.iter().any(|test| test.as_boolean().value(n) != null);
+        return Arc::new(BooleanArray::new((0..rows.len()).map(|n| differs(n) != null).collect(), None));
+    }
     let fields = rows.columns().iter().map(|c| c.logical_nulls()).collect::<Vec<_>>();
     let is_null = |n: usize, nulls: &Option<arrow::buffer::NullBuffer>| nulls.as_ref().is_some_and(|b| b.is_null(n));
     let row = |n: usize| match rows.is_null(n) {

@@ -15,6 +15,7 @@ use sightline_functions::error::to_datafusion;
 use sightline_functions::json::with_member;
 use sightline_functions::numeric::cast_array;
 use sightline_passes::inline_udf::{Body, Kernel};
+use sightline_passes::overload::hstore::assign_key;
 use sightline_types::codec::array::check_nesting;
 use sightline_types::sql_type::SqlType;
 
@@ -39,6 +40,7 @@ fn replaced(old: &ArrayRef, ty: &SqlType, way: &[&str], subscripts: &[ArrayRef],
     let Some((step, way)) = way.split_first() else { return fitted(new, ty) };
     match (ty.base(), *step) {
         (SqlType::Jsonb, "k") => with_member(old, subscripts, new),
+        (SqlType::Extension(..), "k") => assign_key(old, &subscripts[0], new),
         (SqlType::Array(item), "i") => {
             with_element(old.as_list(), &subscripts[0], &|old| replaced(old, item, way, &subscripts[1..], new))
         }

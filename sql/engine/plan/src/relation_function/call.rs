@@ -27,6 +27,7 @@ use super::exec::evaluate_constant;
 use super::node::plan_processor;
 use super::{CallPlanner, Feed, OTHER_ARGUMENTS, Processor, RelationFunction, cast_to};
 use crate::assignment_cast::{assignable, compile_folded};
+use crate::routine::CallScope;
 use crate::{pipeline, rewrite};
 
 /// The rows that an expansion or a processor reads.
@@ -58,6 +59,8 @@ pub struct RelationCall<'a> {
     /// That of the session, or of the view that has the call.
     pub search_path: &'a [String],
     pub readers: &'a Readers,
+    /// The column list of the call's alias.
+    pub columns: &'a [ast::TableAliasColumnDef],
     planner: &'a CallPlanner,
     function: &'static RelationFunction,
     arguments: Vec<(String, &'a ast::Expr)>,
@@ -69,6 +72,7 @@ impl<'a> RelationCall<'a> {
         planner: &'a CallPlanner,
         function: &'static RelationFunction,
         given: &'a [FunctionArg],
+        columns: &'a [ast::TableAliasColumnDef],
         context: &'a mut dyn RelationPlannerContext,
     ) -> Result<RelationCall<'a>> {
         let refuse =
@@ -100,7 +104,7 @@ impl<'a> RelationCall<'a> {
         }
         let (ctx, scope) = (&planner.ctx, &planner.scope);
         let (search_path, readers) = (scope.search_path.as_slice(), &scope.readers);
-        let call = RelationCall { ctx, search_path, readers, planner, function, arguments, context };
+        let call = RelationCall { ctx, search_path, readers, columns, planner, function, arguments, context };
         match function.parameters[..function.required].iter().find(|parameter| !call.has(parameter)) {
             Some(missing) => Err(refuse(format!("needs the argument \"{missing}\""))),
             None => Ok(call),
@@ -136,7 +140,13 @@ impl<'a> RelationCall<'a> {
         self.planner.scope.depth > 0 || self.planner.scope.callers.is_inside_routine()
     }
 
-    fn find_argument(&self, name: &str) -> Option<&'a ast::Expr> {
+    /// Where to plan a query that is passed as a string.
+    pub fn enter_function(&self) -> CallScope {
+        CallScope::enter_built_in(self.ctx, &self.planner.scope)
+    }
+
+    /// An argument as syntax.
+    pub fn find_argument(&self, name: &str) -> Option<&'a ast::Expr> {
         self.arguments.iter().find(|(known, _)| *known == name).map(|(_, value)| *value)
     }
 

@@ -110,7 +110,8 @@ impl RelationPlanner for CallPlanner {
         }
         let function = registry::entries::<RelationFunction>().iter().find(|function| function.name == name);
         let function = function.ok_or_else(|| to_datafusion(Error::internal(format!("{name} has no planner"))))?;
-        let mut call = RelationCall::bind(self, function, arguments, context).map_err(to_datafusion)?;
+        let columns = alias.as_ref().map_or(&[][..], |alias| &alias.columns);
+        let mut call = RelationCall::bind(self, function, arguments, columns, context).map_err(to_datafusion)?;
         let plan = (function.plan)(&mut call).map_err(to_datafusion)?;
         let alias = alias.clone().unwrap_or_else(|| chart_call::alias(name.rsplit('.').next().unwrap_or(name)));
         if !alias.columns.is_empty() {

@@ -122,7 +122,7 @@ pub(super) fn cast_by_name(f: &Function) -> Option<Expr> {
         "timestamptz" => DataType::Timestamp(None, TimezoneInfo::Tz),
         "uuid" => DataType::Uuid,
         "bytea" => DataType::Bytea,
-        name @ ("inet" | "cidr" | "citext" | "geometry" | "geography" | "tsquery" | "tsvector") => {
+        name @ ("inet" | "cidr" | "citext" | "geometry" | "geography" | "money" | "tsquery" | "tsvector") => {
             sightline_syntax::type_names::encode_type_name(&SqlType::parse(name)?)
         }
         name @ ("bpchar" | "name" | "oid" | "regclass" | "regtype") => {

@@ -1,7 +1,7 @@
 //! Values of composite types (<https://www.postgresql.org/docs/15/rowtypes.html>): `ROW(1, 'x')::t` and `(v).a`,
 //! in terms of calls that `datatype/composites.rs` knows.
 
-use datafusion::sql::sqlparser::ast::{AccessExpr, CastKind, Expr, Value};
+use datafusion::sql::sqlparser::ast::{AccessExpr, BinaryOperator, CastKind, Expr, Value};
 use sightline_context::user_types::cast_to;
 use sightline_syntax::inspect::{call, values};
 use sightline_syntax::type_names::sql_type;
@@ -11,6 +11,7 @@ use sightline_types::sql_type::{CompositeType, SqlType};
 
 use super::json_records;
 use crate::datatype::composites::{FIELD_OF, ROW_OF};
+use crate::datatype::json_populate::FROM_HSTORE;
 
 /// The composite type that a type is; of a domain its base.
 fn composite(ty: &SqlType) -> Option<&CompositeType> {
@@ -38,7 +39,19 @@ pub(super) fn plain(expr: &Expr) -> Result<Option<Expr>> {
             Ok(field_access(root, access_chain).or_else(|| field_of_element(root, access_chain)))
         }
         Expr::Function(f) => json_records::record_call(f),
+        Expr::BinaryOp { left, op, right } if is_replacement(op) => {
+            plain(&call(FROM_HSTORE, vec![(**left).clone(), (**right).clone()]))
+        }
         _ => Ok(None),
+    }
+}
+
+/// Whether it is the operator of `row #= hstore`.
+fn is_replacement(op: &BinaryOperator) -> bool {
+    match op {
+        BinaryOperator::Custom(name) => name == "#=",
+        BinaryOperator::PGCustomBinaryOperator(parts) => parts.last().is_some_and(|name| name == "#="),
+        _ => false,
     }
 }
 

@@ -101,6 +101,11 @@ pub(super) fn function_factor(factor: &mut TableFactor) {
             let of = |name: &str| vec![call(&function, exprs.clone()), text(name)];
             columns.iter().map(|(name, _)| quoted_call(FIELD_OF_EACH, of(name))).collect()
         }
+        _ if sightline_functions::contrib::find_definition(&function).is_some() => {
+            let mut value = call(&function, exprs);
+            super::rewrite_expr(&mut value);
+            vec![value]
+        }
         _ => vec![call(&function, exprs)],
     };
     let columns = match (set, records) {

@@ -1,6 +1,6 @@
 //! `json_to_record(j) AS x(a integer, b text)` and `json_populate_record(NULL::t, j)`: a column list or a base says what is read out
 //! of a JSON object (<https://www.postgresql.org/docs/15/functions-json.html#FUNCTIONS-JSON-PROCESSING>). Both become calls of
-//! [`json_populate`].
+//! [`json_populate`], as do `populate_record` and `#=` of `hstore`.
 
 use std::sync::Arc;
 
@@ -36,7 +36,10 @@ struct Call {
 
 impl Call {
     fn of(function: String, args: &[FunctionArg]) -> Option<Call> {
-        let (family, what) = function.split_once('_').filter(|(family, _)| matches!(*family, "json" | "jsonb"))?;
+        let (family, what) = match function.as_str() {
+            json_populate::FROM_HSTORE => ("hstore", json_populate::FROM_HSTORE),
+            other => other.split_once('_').filter(|(family, _)| matches!(*family, "json" | "jsonb"))?,
+        };
         let (mut base, json) = match (what, unnamed(args)?.as_slice()) {
             ("to_record" | "to_recordset", [json]) => (None, *json),
             ("populate_record" | "populate_recordset", [base, json] | [base, json, _]) => (Some(*base), *json),
@@ -49,7 +52,11 @@ impl Call {
                 base = Some(expr.as_ref()).filter(|e| !matches!(e, Expr::Value(v) if v.value == Value::Null));
             }
         }
-        let json = cast_to(json.clone(), if family == "json" { &SqlType::Json } else { &SqlType::Jsonb });
+        let json = match family {
+            "json" => cast_to(json.clone(), &SqlType::Json),
+            "jsonb" => cast_to(json.clone(), &SqlType::Jsonb),
+            _ => quoted_call("hstore_to_json", vec![json.clone()]),
+        };
         Some(Call { function, base: base.cloned(), ty, json })
     }
 

@@ -78,7 +78,7 @@ use self::queries::{array_subquery, fetch_as_limit, in_subquery};
 pub(crate) use self::values::cast_parameters;
 
 /// Functions that return sets: in a select list they become `unnest(…)` of DataFusion's list-returning ones.
-const SET_RETURNING: [&str; 9] = [
+const SET_RETURNING: [&str; 11] = [
     "generate_series",
     "generate_subscripts",
     "h3_cell_to_children",
@@ -87,7 +87,9 @@ const SET_RETURNING: [&str; 9] = [
     "pg_partition_ancestors",
     "regexp_matches",
     "regexp_split_to_table",
+    "skeys",
     "string_to_table",
+    "svals",
 ];
 
 /// What the pass learned beside the rewritten query.

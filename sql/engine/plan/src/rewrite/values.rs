@@ -1,6 +1,7 @@
 //! `VALUES ('2024-01-01'::date), ('2024-02-01')`: a literal without a type takes that of its column, which the other rows
 //! tell (<https://www.postgresql.org/docs/15/typeconv-union-case.html>).
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use datafusion::sql::sqlparser::ast::{self, CastKind, DataType, ExactNumberInfo, Expr, UnaryOperator, Value};
@@ -9,6 +10,7 @@ use sightline_passes::planner_bypass::has_names;
 use sightline_syntax::inspect::{call, placeholder};
 use sightline_syntax::type_names::{encode_type_name, sql_type};
 use sightline_syntax::walk;
+use sightline_types::codec::SHAPE_PREFIX;
 use sightline_types::sql_type::{Precise, SqlType};
 
 use super::arrays;
@@ -24,6 +26,7 @@ pub(super) fn typed(values: &mut ast::Values) {
         return;
     }
     for column in 0..width {
+        merge_row_shapes(values, column);
         without_modifiers(values, column);
         as_floats(values, column);
         among(values, column);
@@ -253,4 +256,38 @@ fn is_number(expr: &Expr) -> bool {
         }
         other => is_fraction(other),
     }
+}
+
+/// Arrow has one struct type for a column. So if its rows differ in length, each becomes a struct with a field for every length.
+fn merge_row_shapes(values: &mut ast::Values, column: usize) {
+    let count_fields = |cell: &Expr| sightline_syntax::inspect::values(cell).map(|fields| fields.len());
+    let mut samples = BTreeMap::new();
+    for cell in values.rows.iter().map(|row| &row[column]) {
+        if let Some(length) = count_fields(cell) {
+            samples.entry(length).or_insert_with(|| cell.clone());
+        }
+    }
+    if !(2..=KINDS_MAX).contains(&samples.len()) {
+        return;
+    }
+    for cell in values.rows.iter_mut().map(|row| &mut row[column]) {
+        let own = count_fields(cell);
+        if own.is_none() && !matches!(cell, Expr::Value(v) if v.value == Value::Null) {
+            continue;
+        }
+        let fields = samples.iter().flat_map(|(length, sample)| {
+            let name = Expr::value(Value::SingleQuotedString(format!("{SHAPE_PREFIX}{length}")));
+            [name, if Some(*length) == own { cell.clone() } else { build_optional(sample.clone(), false) }]
+        });
+        let merged = call("named_struct", fields.collect());
+        // Every cell passes through CASE, so that the planner finds them all equally nullable.
+        *cell = build_optional(merged, own.is_some());
+    }
+}
+
+/// The value, or a NULL of its type.
+fn build_optional(result: Expr, is_present: bool) -> Expr {
+    let branch = ast::CaseWhen { condition: Expr::value(Value::Boolean(is_present)), result };
+    let token = ast::helpers::attached_token::AttachedToken::empty;
+    Expr::Case { case_token: token(), end_token: token(), operand: None, conditions: vec![branch], else_result: None }
 }

@@ -223,15 +223,19 @@ impl What {
         };
         let args = &call.params.args;
         let literal = |n: usize| args.get(n).is_none_or(|e| matches!(e, Expr::Literal(..)));
+        // DataFusion's functions lose the metadata of an array's elements, which tells `jsonb[]` from `text[]`.
+        let loses_type = args.first().is_some_and(
+            |value| matches!(value.get_type(schema), Ok(DataType::List(item)) if !item.metadata().is_empty()),
+        );
         Ok(match udwf.name() {
-            "first_value" if marked => Some(What::First),
-            "last_value" if marked => Some(What::Last),
+            "first_value" if marked || loses_type => Some(What::First),
+            "last_value" if marked || loses_type => Some(What::Last),
             "nth_value" => Some(What::Nth),
             name @ ("lag" | "lead") => {
                 let same = args.len() < 3 || args[0].get_type(schema)? == args[2].get_type(schema)?;
                 // DataFusion takes an offset of NULL for none; PostgreSQL answers NULL.
                 let far = !matches!(args.get(1), Some(Expr::Literal(by, _)) if by.is_null());
-                let simple = literal(1) && literal(2) && same && far;
+                let simple = literal(1) && literal(2) && same && far && !loses_type;
                 (!simple).then_some(if name == "lag" { What::Lag } else { What::Lead })
             }
             "ntile" => Some(What::Ntile),

@@ -74,7 +74,7 @@ pub(super) fn classify_statement(body: &Body) -> StatementClass {
         Body::Truncate(_) => StatementClass { scopes: UPDATE.scopes, ..DEFINITION },
         Body::Function(_) => StatementClass { weight: Weight::Query, ..UTILITY },
         Body::Maintain(Maintain::DropPartition { .. }) => StatementClass { audit: Audit::Always("ddl"), ..UTILITY },
-        Body::Maintain(_) | Body::Extension(_) => UTILITY,
+        Body::Maintain(_) => UTILITY,
         Body::CreateTable(table) if table.query.is_some() || table.execute.is_some() => {
             StatementClass { weight: Weight::Query, ..DEFINITION }
         }
@@ -90,6 +90,8 @@ pub(super) fn classify_statement(body: &Body) -> StatementClass {
         | Body::CreateDomain(_)
         | Body::AlterDomain(_)
         | Body::Schema(_)
+        | Body::Extension(_)
+        | Body::DropExtension(_)
         | Body::Index(_)
         | Body::Comment(_) => DEFINITION,
         Body::Access(_) => StatementClass { audit: Audit::Change("grant"), ..DEFINITION },

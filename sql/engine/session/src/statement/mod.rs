@@ -151,7 +151,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Drop(drop) if matches!(drop.kind, Kind::Type | Kind::Domain) => user_type::drop(session, drop),
         Body::Drop(drop) => table::drop(session, drop),
         Body::CreateType(create) => user_type::create(session, create),
-        Body::AlterType(alter) => user_type::alter(session, alter),
+        Body::AlterType(alter) => Box::pin(user_type::alter(session, alter)).await,
         Body::CreateDomain(create) => user_type::domain::create(session, create),
         Body::AlterDomain(alter) => Box::pin(user_type::domain::alter(session, alter)).await,
         Body::Index(statement) => Box::pin(index::run(session, statement)).await,
@@ -173,6 +173,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Reset(name) => set::reset(session, name.as_deref()),
         Body::Discard(discard) => self::discard(session, *discard),
         Body::Extension(extension) => extension::create(session, extension),
+        Body::DropExtension(drop) => extension::drop(session, drop),
         Body::Lock(lock) => Box::pin(lock::table(session, lock)).await,
         Body::Notify(notify) => notify::run(session, notify),
         Body::Prepare { name, types, statement } => {

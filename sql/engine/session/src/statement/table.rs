@@ -1,6 +1,7 @@
 //! Tables: CREATE, CREATE AS, ALTER, RENAME, DROP, TRUNCATE.
 
 mod alter;
+pub(super) mod attributes;
 mod constraints;
 mod create;
 pub mod dependents;

@@ -104,7 +104,7 @@ fn new_type(session: &mut Session, name: &ast::ObjectName, body: TypeBody) -> Re
     Ok((allowed, TypeDef { id: TypeId(0), array: TypeId(0), schema, name: key.1, owner, comment: None, body }))
 }
 
-pub(super) fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> {
+pub(super) async fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> {
     let ctx = session.context()?;
     let old = named(&ctx, &alter.name, Kind::Type)?;
     let allowed = authorize(&ctx.identity, Action::ChangeType(&old))?;
@@ -138,6 +138,9 @@ pub(super) fn alter(session: &mut Session, alter: &AlterType) -> Result<Answer> 
         }
     }
     session.apply(allowed, vec![Op::PutType(def.clone())])?;
+    if matches!(def.body, TypeBody::Composite(_)) {
+        table::attributes::follow_attributes(session, &ctx, &old, &alter.actions).await?;
+    }
     if let [TypeAction::RenameValue(from, to)] = alter.actions.as_slice() {
         let after = session.context()?;
         let ops = run_blocking(true, || stored_sql::follow_label(&ctx, &after.snapshot.catalog, &def, (from, to)))?;
@@ -176,7 +179,7 @@ fn add_label(labels: &mut Vec<(i32, String)>, label: &str, next_to: Option<(bool
     Ok(())
 }
 
-/// What ALTER TYPE does with a composite type's fields, as long as no column holds values of it.
+/// What ALTER TYPE does with a composite type's fields.
 fn alter_attribute(
     session: &mut Session,
     ctx: &Arc<QueryContext>,
@@ -194,10 +197,9 @@ fn alter_attribute(
         let text = format!("column \"{name}\" of relation \"{shown}\" does not exist");
         Error::new(SqlState::UNDEFINED_COLUMN, text)
     };
-    // Also to rename an attribute: parts know the fields of their rows by name.
     let tables = ctx.snapshot.catalog.tables.values();
     let used = tables.flat_map(|t| t.columns.iter().map(move |c| (t, c))).find(|(_, c)| c.ty.users().contains(&id));
-    if let Some((table, column)) = used {
+    if let (TypeAction::AlterAttribute(..), Some((table, column))) = (action, used) {
         let text = format!("cannot alter type \"{shown}\" because column \"{}.{}\" uses it", table.name, column.name);
         return Err(Error::unsupported(text));
     }

@@ -109,7 +109,7 @@ impl Dialect for Bounded {
             Token::PGSquareRoot => return Some(prefixed(p, UnaryOperator::PGSquareRoot)),
             Token::PGCubeRoot => return Some(prefixed(p, UnaryOperator::PGCubeRoot)),
             Token::Tilde => return Some(prefixed(p, UnaryOperator::BitwiseNot)),
-            _ => return None,
+            _ => return super::operators::parse_prefix(p),
         };
         let is_typed = matches!(word.keyword, Keyword::NoKeyword | Keyword::NAME)
             && matches!(p.peek_nth_token_ref(1).token, Token::SingleQuotedString(_));

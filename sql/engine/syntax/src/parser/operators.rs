@@ -1,6 +1,7 @@
-//! Uses of PostgreSQL's operators that sqlparser cannot read: `<+>`, and ANY or ALL behind an operator that is no comparison.
+//! Uses of PostgreSQL's operators that sqlparser cannot read: `<+>`, `%%`, `%#`, and ANY or ALL behind an operator that is no comparison.
 
 use sqlparser::ast::{BinaryOperator, Expr, FunctionArguments};
+use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
@@ -10,6 +11,18 @@ use crate::inspect::call;
 /// Whether the next tokens are `<+>`, which the tokenizer splits.
 pub(super) fn is_at_l1_distance(p: &Parser) -> bool {
     [Token::Lt, Token::Plus, Token::Gt].iter().enumerate().all(|(n, token)| p.peek_nth_token_ref(n).token == *token)
+}
+
+/// Parses a prefix operator of `hstore` as a call of its function.
+pub(super) fn parse_prefix(p: &mut Parser) -> Option<Result<Expr, ParserError>> {
+    let function = match &p.peek_token_ref().token {
+        Token::CustomBinaryOperator(name) if name == "%%" => "hstore_to_array",
+        Token::CustomBinaryOperator(name) if name == "%#" => "hstore_to_matrix",
+        _ => return None,
+    };
+    p.advance_token();
+    let operand = p.parse_subexpr(PostgreSqlDialect {}.prec_value(Precedence::PgOther));
+    Some(operand.map(|operand| call(function, vec![operand])))
 }
 
 /// Parses the operator and its right side, if it is one of these.
@@ -31,6 +44,8 @@ pub(super) fn parse_infix(p: &mut Parser, left: &Expr, precedence: u8) -> Option
         Token::AtArrow => BinaryOperator::AtArrow,
         Token::ArrowAt => BinaryOperator::ArrowAt,
         Token::AtAt => BinaryOperator::AtAt,
+        Token::Mod => BinaryOperator::Modulo,
+        Token::Question => BinaryOperator::Question,
         Token::CustomBinaryOperator(name) => BinaryOperator::Custom(name.clone()),
         _ => return None,
     };

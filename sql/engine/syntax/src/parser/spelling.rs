@@ -140,7 +140,17 @@ fn record_aliases(mut tokens: Vec<TokenWithSpan>) -> Vec<TokenWithSpan> {
     for at in (0..tokens.len()).rev() {
         let Token::Word(word) = &tokens[at].token else { continue };
         let is_json = word.value.get(..4).is_some_and(|start| start.eq_ignore_ascii_case("json"));
-        if !is_json || !["_to_record", "_populate_record"].iter().any(|f| word.value.to_lowercase().contains(f)) {
+        let reads_json =
+            is_json && ["_to_record", "_populate_record"].iter().any(|f| word.value.to_lowercase().contains(f));
+        // A WITH query named so has a column where the function has a string.
+        let is_crosstab = word.value.eq_ignore_ascii_case("crosstab")
+            && tokens[at..].iter().filter(significant).nth(2).is_some_and(|first| {
+                matches!(
+                    first.token,
+                    Token::SingleQuotedString(_) | Token::DollarQuotedString(_) | Token::EscapedStringLiteral(_)
+                )
+            });
+        if !reads_json && !is_crosstab {
             continue;
         }
         let mut depth = 0;

@@ -57,6 +57,7 @@ pub enum Arg {
     Oids,
     /// A list of texts.
     Texts,
+    Real,
 }
 
 /// One function: its name, arguments, what it answers, and how.
@@ -129,6 +130,9 @@ pub mod returns {
     }
     pub fn int8() -> SqlType {
         SqlType::BigInt
+    }
+    pub fn float4() -> SqlType {
+        SqlType::Real
     }
     pub fn float8() -> SqlType {
         SqlType::Double
@@ -374,6 +378,7 @@ fn coerced(arg: Arg, given: &DataType) -> DataType {
     match arg {
         Arg::Text => DataType::Utf8View,
         Arg::Int => DataType::Int64,
+        Arg::Real => DataType::Float32,
         Arg::Bool => DataType::Boolean,
         Arg::Named if text => DataType::Utf8View,
         Arg::Oid | Arg::Named => DataType::UInt32,

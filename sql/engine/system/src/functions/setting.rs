@@ -19,7 +19,15 @@ pub(super) const FUNCTIONS: &[Function] = &[
     Function::new("set_config", &[Arg::Text, Arg::Text, Arg::Bool], returns::text, set_config)
         .called_on_null()
         .volatile(),
+    Function::new("set_limit", &[Arg::Real], returns::float4, set_similarity_threshold).volatile(),
+    Function::new("show_limit", &[], returns::float4, |ctx, _| Ok(Value::Float(ctx.settings.style().similarity.whole))),
 ];
+
+fn set_similarity_threshold(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
+    let Value::Float(threshold) = args[0] else { return Ok(Value::Null) };
+    set_config(ctx, &["pg_trgm.similarity_threshold".into(), (threshold as f32).to_string().into(), false.into()])?;
+    Ok(Value::Float(threshold))
+}
 
 fn current_setting(ctx: &QueryContext, args: &[Value]) -> Result<Value> {
     let name = args[0].text().unwrap_or_default();

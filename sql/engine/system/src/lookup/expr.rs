@@ -200,7 +200,7 @@ impl Binder<'_> {
                 Arg::Int | Arg::Oid => Kind::Int,
                 Arg::Bool => Kind::Bool,
                 Arg::Named => self.kind(given)?,
-                Arg::Oids | Arg::Texts => return None,
+                Arg::Oids | Arg::Texts | Arg::Real => return None,
             };
             self.expr(given, kind)
         });

@@ -9,6 +9,7 @@ use arrow::array::RecordBatch;
 use arrow::compute::concat_batches;
 use sightline_analysis::meanings;
 use sightline_context::catalog::dump::DumpCatalog;
+use sightline_context::catalog::hstore;
 use sightline_context::catalog::objects::{self, Object};
 use sightline_context::catalog::relation::Relation;
 use sightline_context::catalog::rows::Rows;
@@ -50,6 +51,11 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
     // No dump is to make a view of a chart, an alert or a schedule.
     for (class, oid) in sys_members().chain(by_oid::object_views(ctx).iter().map(|view| (PG_CLASS, view.id.0))) {
         all.add((class, oid, 0), "e", [(PG_EXTENSION, SYS, 0)]);
+    }
+    if let Some(extension) = hstore::find_extension(&ctx.snapshot.catalog) {
+        let own = (PG_EXTENSION, extension.id, 0);
+        all.add(own, "n", [(PG_NAMESPACE, extension.subject, 0)]);
+        hstore::list_oids().into_iter().for_each(|oid| all.add((PG_TYPE, oid, 0), "e", [own]));
     }
     for (class, oid) in PLPGSQL_MEMBERS {
         all.add((class, oid, 0), "e", [(PG_EXTENSION, PLPGSQL, 0)]);

@@ -1,6 +1,7 @@
 //! `pg_extension` and what else tells of extensions: those of PostgreSQL that are built in here, and `sys`.
 
 use arrow::array::RecordBatch;
+use sightline_context::catalog::hstore;
 use sightline_context::catalog::relation::{self, CRON_OID, Relation, SYS_OID};
 use sightline_context::catalog::rows::Rows;
 use sightline_context::query::QueryContext;
@@ -59,10 +60,28 @@ pub(crate) const EXTENSIONS: [Extension; 3] = [
     },
 ];
 
-pub(super) fn build(_ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+/// Unlike the others, it is installed only by CREATE EXTENSION, which gives it an OID and a schema.
+const HSTORE: Extension = Extension {
+    oid: 0,
+    schema: PUBLIC_SCHEMA,
+    name: hstore::NAME,
+    version: "1.8",
+    comment: "maps from text keys to text values",
+};
+
+/// Each extension, and whether it is installed.
+fn list_extensions(ctx: &QueryContext) -> impl Iterator<Item = (Extension, bool)> {
+    let hstore = match hstore::find_extension(&ctx.snapshot.catalog) {
+        Some(stored) => (Extension { oid: stored.id, schema: SchemaId(stored.subject), ..HSTORE }, true),
+        None => (HSTORE, false),
+    };
+    EXTENSIONS.into_iter().map(|extension| (extension, true)).chain([hstore])
+}
+
+pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["oid", "extname", "extowner", "extnamespace", "extrelocatable", "extversion"];
     let mut rows = Rows::new(relation, names);
-    for extension in EXTENSIONS {
+    for (extension, _) in list_extensions(ctx).filter(|(_, is_installed)| *is_installed) {
         rows.push([
             extension.oid.into(),
             extension.name.into(),
@@ -75,23 +94,28 @@ pub(super) fn build(_ctx: &QueryContext, relation: &'static Relation) -> Result<
     rows.finish()
 }
 
-pub(super) fn build_available(_ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+pub(super) fn build_available(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(relation, ["name", "default_version", "installed_version", "comment"]);
-    for extension in EXTENSIONS {
+    for (extension, is_installed) in list_extensions(ctx) {
         let version = extension.version.into();
-        rows.push([extension.name.into(), version, extension.version.into(), extension.comment.into()]);
+        rows.push([
+            extension.name.into(),
+            version,
+            is_installed.then_some(extension.version).into(),
+            extension.comment.into(),
+        ]);
     }
     rows.finish()
 }
 
-pub(super) fn build_versions(_ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
+pub(super) fn build_versions(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let names = ["name", "version", "installed", "superuser", "trusted", "relocatable", "comment"];
     let mut rows = Rows::new(relation, names);
-    for extension in EXTENSIONS {
+    for (extension, is_installed) in list_extensions(ctx) {
         rows.push([
             extension.name.into(),
             extension.version.into(),
-            true.into(),
+            is_installed.into(),
             true.into(),
             false.into(),
             true.into(),

@@ -29,6 +29,7 @@ const METHODS: [Method; 8] = [
 ];
 
 const VECTOR: For = For::Extension(ExtensionType::Vector);
+const HSTORE: For = For::Extension(ExtensionType::Hstore);
 const TSVECTOR: For = For::Extension(ExtensionType::TsVector);
 
 /// The access method of this name.
@@ -42,8 +43,15 @@ pub(super) fn find(name: &str) -> Result<&'static Method> {
         .ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist")))
 }
 
-/// Classes that are no type's default.
-const OTHERS: [(&str, &str, For); 20] = [
+/// The classes that [`CLASSES`] lacks.
+const OTHERS: [(&str, &str, For); 27] = [
+    ("gin", "gin_trgm_ops", For::Text),
+    ("gist", "gist_trgm_ops", For::Text),
+    ("gin", "gin_hstore_ops", HSTORE),
+    ("gist", "gist_hstore_ops", HSTORE),
+    ("btree", "btree_hstore_ops", HSTORE),
+    ("hash", "hash_hstore_ops", HSTORE),
+    ("btree", "money_ops", For::Extension(ExtensionType::Money)),
     ("btree", "vector_ops", VECTOR),
     ("hnsw", "vector_l2_ops", VECTOR),
     ("hnsw", "vector_ip_ops", VECTOR),
@@ -69,7 +77,9 @@ const OTHERS: [(&str, &str, For); 20] = [
 /// Whether `btree_gin` and `btree_gist`, which are always available, have a class for the type.
 fn is_plain_scalar(kind: For) -> bool {
     match kind {
-        For::Extension(ty) => matches!(ty, ExtensionType::Inet | ExtensionType::Cidr | ExtensionType::TimeTz),
+        For::Extension(ty) => {
+            matches!(ty, ExtensionType::Inet | ExtensionType::Cidr | ExtensionType::TimeTz | ExtensionType::Money)
+        }
         other => !matches!(other, For::None | For::Jsonb | For::Array | For::Record | For::Range),
     }
 }
@@ -77,7 +87,7 @@ fn is_plain_scalar(kind: For) -> bool {
 /// Whether the method has a default class for the type.
 fn has_default(method: &str, kind: For) -> bool {
     match method {
-        "gin" | "gist" if kind == TSVECTOR || is_plain_scalar(kind) => true,
+        "gin" | "gist" if matches!(kind, TSVECTOR | HSTORE) || is_plain_scalar(kind) => true,
         "ivfflat" => kind == VECTOR,
         "btree" | "hash" => kind != For::None,
         "gin" => matches!(kind, For::Array | For::Jsonb),
@@ -105,7 +115,8 @@ pub(crate) fn check_type(method: &str, ty: &SqlType, class: Option<&str>) -> Res
             "You must specify an operator class for the index or define a default operator class for the data type.",
         ));
     };
-    let bare = class.strip_prefix("pg_catalog.").unwrap_or(class);
+    // A dump names the schema into which the extension of a class was installed.
+    let bare = class.rsplit('.').next().unwrap_or(class);
     // Those of `btree_gist` are named like `gist_int4_ops`.
     let plain = bare.strip_prefix("gist_").filter(|_| method == "gist").unwrap_or(bare);
     let of = CLASSES.iter().find(|(name, of)| *name == plain && has_default(method, *of)).map(|(_, of)| *of);
@@ -115,7 +126,7 @@ pub(crate) fn check_type(method: &str, ty: &SqlType, class: Option<&str>) -> Res
             let text = format!("operator class \"{class}\" does not exist for access method \"{method}\"");
             Err(Error::new(SqlState::UNDEFINED_OBJECT, text))
         }
-        Some(of) if of == kind => Ok(()),
+        Some(of) if of == kind || (of, kind) == (For::Text, For::Extension(ExtensionType::Citext)) => Ok(()),
         Some(_) => {
             let text = format!("operator class \"{class}\" does not accept data type {}", shown(ty));
             Err(Error::new(SqlState::DATATYPE_MISMATCH, text))

@@ -20,6 +20,7 @@ use sightline_syntax::words::ident;
 use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::ColumnId;
 
+use super::attributes::AttributeChange;
 use super::{name_all_rows, typed};
 use crate::exec::write::{TableWriter, Written};
 use crate::session::{PendingWrite, Session};
@@ -32,6 +33,8 @@ pub(super) struct Rewrite {
     pub(super) wanted: bool,
     /// Columns whose type was changed, and what makes their new values, if that is not the old ones.
     pub(super) retyped: Vec<(ColumnId, Option<ast::Expr>)>,
+    /// The composite type whose attributes were changed.
+    pub(super) reshaped: Option<AttributeChange>,
 }
 
 impl Rewrite {
@@ -63,7 +66,13 @@ impl Rewrite {
         let mut writer = TableWriter::with_policies(&changed, &table, copied.iter().map(|(n, _)| *n).collect(), &[])?;
         let mut rows = run_plan(ctx, planned, Vec::new()).await?;
         while let Some(batch) = rows.try_next().await? {
-            writer.write(typed(batch, &columns)?).await.map_err(|e| broken(e, &table))?;
+            let batch = match &self.reshaped {
+                Some(change) if !copied.is_empty() => {
+                    change.convert_batch(&batch, copied.iter().map(|(n, _)| &table.columns[*n]))?
+                }
+                _ => typed(batch, &columns)?,
+            };
+            writer.write(batch).await.map_err(|e| broken(e, &table))?;
         }
         let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation: held } } =
             writer.finish_unchecked().await?;
