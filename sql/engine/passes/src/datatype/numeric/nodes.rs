@@ -154,8 +154,13 @@ fn rows(node: Values) -> Result<LogicalPlan> {
         if !is_exact(field.data_type()) {
             continue;
         }
-        let bare = values.iter().map(|row| uncast(&row[n])).collect::<Vec<_>>();
-        let types = bare.iter().map(|e| e.get_type(&none)).collect::<Result<Vec<_>>>()?;
+        let list_types = |exprs: &[&Expr]| exprs.iter().map(|e| e.get_type(&none)).collect::<Result<Vec<_>>>();
+        let mut bare = values.iter().map(|row| uncast(&row[n])).collect::<Vec<_>>();
+        if !list_types(&bare)?.iter().any(is_exact) {
+            // The casts are the user's own, as in `5::numeric`.
+            bare = values.iter().map(|row| &row[n]).collect();
+        }
+        let types = list_types(&bare)?;
         let Some(to) = unify::common(&types) else { continue };
         let converted = bare.into_iter().zip(&types).map(|(e, from)| unify::converted(e.clone(), from, &to));
         let converted = converted.collect::<Result<Vec<_>>>()?;
