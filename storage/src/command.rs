@@ -203,6 +203,8 @@ pub enum Op {
         next_row: u64,
         rows: u64,
     },
+    /// Changes no row. It protects the enforced foreign keys that reference the table.
+    GuardKeys(TableId, KeyGuard),
     /// A flush: the hot rows of `(from, to]` are now in these parts. Accepted iff `from` is still where the table is
     /// flushed to, no truncate came between, and so many of the rows are deleted as the flush knows of.
     Publish {
@@ -223,6 +225,17 @@ pub enum Op {
         /// Which rows of `add` are deleted, by the entries that did it.
         deleted: Vec<PartDeletes>,
     },
+}
+
+/// What a command says about the keys of a referenced table.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeyGuard {
+    /// It removes some.
+    Removed,
+    /// It relies on the keys as of this entry. `Stale` if one may have been removed since.
+    KeptSince(Index),
+    /// It deletes rows, and knows the foreign keys to this version of the table. `Stale` if there may be others.
+    Version(u32),
 }
 
 impl Op {
@@ -253,6 +266,10 @@ impl Op {
     pub fn level(&self) -> u32 {
         match self {
             Op::CreateObject(object) | Op::PutObject(object) => find_kind_level(object.kind),
+            Op::CreateTable(table) | Op::PutTable(table) if table.has_collations() => CONSTRAINTS_LEVEL,
+            Op::CreateType(def) | Op::PutType(def) if def.collation().is_some() => CONSTRAINTS_LEVEL,
+            Op::GuardKeys(..) => CONSTRAINTS_LEVEL,
+            Op::CreateTable(table) | Op::PutTable(table) if has_checked_keys(table) => CONSTRAINTS_LEVEL,
             _ if self.stores_extension_type(|ty| matches!(ty, ExtensionType::Hstore | ExtensionType::Money)) => {
                 CONSTRAINTS_LEVEL
             }
@@ -284,6 +301,10 @@ impl Op {
             _ => 1,
         }
     }
+}
+
+fn has_checked_keys(table: &TableDef) -> bool {
+    table.foreign_keys.iter().any(|key| key.enforced.is_some()) || table.indexes.iter().any(|index| index.deferrable)
 }
 
 fn hashes_extension_type(table: &TableDef) -> bool {
@@ -376,5 +397,10 @@ mod tests {
         assert_eq!(record(RecordKind::PrivacyBudget).level(), 9);
         assert_eq!([RecordKind::Erasure, RecordKind::Purge].map(|kind| record(kind).level()), [10; 2]);
         assert_eq!([MASTER_KIND, ROTATION_KIND, "any other"].map(|kind| definition(kind).level()), [8, 8, 9]);
+        let mut collated =
+            TableDef::new_internal(TableId(0), "t", [("a", sightline_types::sql_type::SqlType::Text)], 0);
+        collated.columns[0].collation = Some(950);
+        let collations = [definition("collation"), definition("view collations"), Op::PutTable(collated)];
+        assert_eq!(collations.map(|op| op.level()), [14; 3]);
     }
 }

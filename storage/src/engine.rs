@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use arrow::array::ArrayRef;
+use arrow::array::{ArrayRef, RecordBatch};
 use object_store::ObjectStore;
 use parking_lot::Mutex;
 use sightline_macros::boxed;
@@ -484,6 +484,20 @@ impl Engine {
         columns: &[ColumnDef],
     ) -> Result<Matches> {
         self.finder.find_rows(table, search, keys, columns).await
+    }
+
+    /// Reads some columns of a few committed rows by their places. Returns none if there is no such row.
+    ///
+    /// # Errors
+    /// As for [`may_have_keys`](Engine::may_have_keys).
+    #[boxed]
+    pub async fn read_rows(
+        &self,
+        table: &TableSnapshot,
+        rows: &Deletes,
+        columns: &[ColumnDef],
+    ) -> Result<Option<RecordBatch>> {
+        self.finder.read_rows(table, rows, columns).await
     }
 
     /// Moves all hot rows of the table to parts now.

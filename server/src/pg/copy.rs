@@ -40,6 +40,7 @@ impl Connection {
         received?;
         let copy = copy?;
         let done = attend(&mut self.reader, &self.link, copy.finish()).await?;
+        attend(&mut self.reader, &self.link, self.session.end_copy()).await?;
         done.notice.into_iter().for_each(|notice| self.session.notice(notice));
         self.complete(format!("COPY {}", done.rows))
     }

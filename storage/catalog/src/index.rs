@@ -32,6 +32,10 @@ pub struct IndexDef {
     pub nulls_not_distinct: bool,
     /// Set for the index of a constraint; it is unique then, over columns only, and without predicate.
     pub constraint: Option<KeyConstraint>,
+    /// The constraint is checked at the end of a statement or, if deferred, of a transaction.
+    pub deferrable: bool,
+    /// INITIALLY DEFERRED.
+    pub deferred: bool,
     /// The access method as said: `btree`, `hash`, `gin` …; see [`TableDef::has_skip_index`].
     pub method: String,
     /// WITH (…): shown, and nothing else.
@@ -58,7 +62,7 @@ pub struct IndexColumn {
     pub nulls_first: bool,
     /// The operator class as said, if one was: shown, and nothing else.
     pub opclass: Option<String>,
-    /// COLLATE as said, if it was: shown, and nothing else.
+    /// The name after COLLATE, as SQL. It is only shown: an index orders by bytes, and serves no other order.
     pub collation: Option<String>,
 }
 
@@ -75,7 +79,7 @@ pub enum IndexKey {
     },
 }
 
-/// One foreign key: shown, NOT enforced.
+/// One foreign key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ForeignKeyDef {
     pub name: String,
@@ -94,7 +98,15 @@ pub struct ForeignKeyDef {
     pub deferred: bool,
     /// False for NOT VALID until VALIDATE CONSTRAINT.
     pub validated: bool,
+    /// ENFORCED or NOT ENFORCED. A key that says neither is not enforced.
+    pub enforced: Option<bool>,
     pub comment: Option<String>,
+}
+
+impl ForeignKeyDef {
+    pub fn is_enforced(&self) -> bool {
+        self.enforced == Some(true)
+    }
 }
 
 impl IndexDef {
@@ -109,6 +121,8 @@ impl IndexDef {
             unique: false,
             nulls_not_distinct: false,
             constraint: None,
+            deferrable: false,
+            deferred: false,
             method: "btree".to_string(),
             options: Vec::new(),
             clustered: false,
@@ -191,7 +205,7 @@ impl TableDef {
     pub fn referable(&self, columns: &[ColumnId]) -> Option<&IndexDef> {
         let same = |keys: &[ColumnId]| keys.len() == columns.len() && columns.iter().all(|c| keys.contains(c));
         let fits = |i: &&IndexDef| i.unique && i.predicate.is_none() && i.key_columns().is_some_and(|keys| same(&keys));
-        self.indexes.iter().filter(fits).min_by_key(|i| i.id)
+        self.indexes.iter().filter(|i| !i.deferrable).filter(fits).min_by_key(|i| i.id)
     }
 
     /// True if the same rows keep to the keys of both definitions.

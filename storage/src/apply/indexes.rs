@@ -27,7 +27,20 @@ impl Stage<'_> {
                 key.references = def.id;
             }
         }
+        if let Some(key) = def.retention_us.and_then(|_| self.find_referencing(&def)) {
+            let (table, key) = (&def.name, &key.name);
+            let message = format!(
+                "table \"{table}\" cannot have a retention and be referenced by enforced foreign key \"{key}\""
+            );
+            return mistake(SqlState::FEATURE_NOT_SUPPORTED, message);
+        }
         Ok(def)
+    }
+
+    /// An enforced foreign key that references the table.
+    pub(super) fn find_referencing<'a>(&'a self, def: &'a TableDef) -> Option<&'a ForeignKeyDef> {
+        let mut keys = self.catalog().referring(def.id).map(|(_, key)| key).chain(&def.foreign_keys);
+        keys.find(|key| key.references == def.id && key.is_enforced())
     }
 
     /// Names of indexes are names of relations; names of constraints are unique in their table.

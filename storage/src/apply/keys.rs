@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use prost::Message;
 
 use super::stage::{Reject, Stage, stale};
-use crate::command::Outcome;
+use crate::command::{KeyGuard, Outcome};
 use crate::format::state::KeysMessage;
 use crate::ids::{GroupId, Index, TableId};
 use crate::keys::all_keys;
@@ -117,6 +117,25 @@ impl KeysBefore<'_> {
 }
 
 impl Stage<'_> {
+    /// A removal is remembered like the write of one more key, which stands for all removals from the table.
+    pub(super) fn guard_keys(&mut self, id: TableId, guard: KeyGuard) -> Result<(), Reject> {
+        let (index, removal) = (self.index, !all_keys(self.base.tenant, id));
+        let Some(table) = self.base.tables.get(&id) else { return stale() };
+        let holds = match guard {
+            KeyGuard::Removed => {
+                self.table_mut(id).into_iter().for_each(|table| table.keyed = index);
+                self.keys.push(removal);
+                true
+            }
+            KeyGuard::KeptSince(since) => {
+                let before = self.keys_before.filter(|_| since < table.keyed);
+                table.since <= since && before.is_none_or(|before| before.check(since, [removal]).is_ok())
+            }
+            KeyGuard::Version(version) => table.def.version == version || self.find_referencing(&table.def).is_none(),
+        };
+        if holds { Ok(()) } else { stale() }
+    }
+
     /// The keys are new to the table if nobody wrote them after the state in which they were looked for. Those that the
     /// command itself wrote before do not count: whoever made it saw them.
     pub(super) fn new_keys(&mut self, id: TableId, since: Index, keys: Option<&[u64]>) -> Result<(), Reject> {

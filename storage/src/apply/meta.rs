@@ -123,6 +123,7 @@ impl MetaStage {
             | Op::Truncate(_)
             | Op::NoNewRows { .. }
             | Op::NewKeys { .. }
+            | Op::GuardKeys(..)
             | Op::SameRows { .. }
             | Op::Delete { .. }
             | Op::Publish { .. }

@@ -301,6 +301,7 @@ impl<'a> Stage<'a> {
             Op::Truncate(id) => self.truncate(*id),
             Op::NoNewRows { table, next_row } => self.no_new_rows(*table, *next_row),
             Op::NewKeys { table, since, keys } => self.new_keys(*table, *since, keys.as_deref()),
+            Op::GuardKeys(table, guard) => self.guard_keys(*table, *guard),
             Op::SameRows { table, next_row, rows } => self.same_rows(*table, *next_row, *rows),
             Op::Delete { table, rows } => self.delete_rows(*table, rows),
             Op::Publish { table, from, to, add, deleted } => self.publish(*table, (*from, *to), add, deleted),

@@ -254,11 +254,11 @@ impl Archive {
     }
 }
 
-/// Whether replay needs the operation. The check of new keys depends on other tenants. Archiving the archiver's own
+/// Whether replay needs the operation. Checks of keys depend on other tenants. Archiving the archiver's own
 /// progress would keep an idle tenant busy forever.
 fn is_replayed(op: &LogOp) -> bool {
     match op {
-        LogOp::Other(Op::NewKeys { .. } | Op::Archive(_)) => false,
+        LogOp::Other(Op::NewKeys { .. } | Op::GuardKeys(..) | Op::Archive(_)) => false,
         LogOp::Other(Op::PutRecord(change)) => change.key.kind != RecordKind::Backup,
         _ => true,
     }

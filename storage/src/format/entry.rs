@@ -20,7 +20,7 @@ use super::user_type::TypeMessage;
 use super::{decode, required};
 use crate::audit::AuditBatch;
 use crate::cluster::{LogEntry, Members};
-use crate::command::Op;
+use crate::command::{KeyGuard, Op};
 use crate::entry::{AppendRef, Entry, LogCommand, LogOp, RowsBatch};
 use crate::error::Result;
 use crate::ids::{GroupId, Index, ObjectId, RoleId, SchemaId, SequenceId, TableId, TenantId, TypeId, ViewId};
@@ -89,7 +89,7 @@ struct CommandMessage {
 struct OpMessage {
     #[prost(
         oneof = "OpKind",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98, 99"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 34, 38, 47, 48, 49, 50, 51, 60, 70, 71, 72, 73, 74, 75, 80, 90, 91, 92, 93, 95, 96, 97, 98, 99, 100, 101, 102"
     )]
     kind: Option<OpKind>,
 }
@@ -201,6 +201,28 @@ enum OpKind {
     ResetHistory(Empty),
     #[prost(message, tag = "99")]
     UseOids(OidsMessage),
+    #[prost(uint32, tag = "100")]
+    KeysRemoved(u32),
+    #[prost(message, tag = "101")]
+    KeysKept(KeysKeptMessage),
+    #[prost(message, tag = "102")]
+    KeysVersion(KeysVersionMessage),
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct KeysKeptMessage {
+    #[prost(uint32, tag = "1")]
+    table: u32,
+    #[prost(uint64, tag = "2")]
+    since: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+struct KeysVersionMessage {
+    #[prost(uint32, tag = "1")]
+    table: u32,
+    #[prost(uint32, tag = "2")]
+    version: u32,
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]
@@ -532,6 +554,11 @@ fn op_kind(op: &LogOp) -> Result<OpKind> {
         Op::Archive(change) => OpKind::Archive(change.into()),
         Op::AlignOid(group) => OpKind::AlignOid(group.0),
         Op::LoadTenant(image) => OpKind::LoadTenant(image.clone()),
+        Op::GuardKeys(TableId(table), guard) => match *guard {
+            KeyGuard::Removed => OpKind::KeysRemoved(*table),
+            KeyGuard::KeptSince(Index(since)) => OpKind::KeysKept(KeysKeptMessage { table: *table, since }),
+            KeyGuard::Version(version) => OpKind::KeysVersion(KeysVersionMessage { table: *table, version }),
+        },
         Op::UseOids { first, count } => OpKind::UseOids(OidsMessage { first: *first, count: *count }),
         Op::ResetHistory => OpKind::ResetHistory(Empty {}),
         Op::CreateObject(s) => OpKind::CreateObject(s.into()),
@@ -638,6 +665,9 @@ fn log_op(kind: OpKind) -> Result<LogOp> {
         }
         OpKind::Truncate(id) => Op::Truncate(TableId(id)),
         OpKind::NoNewRows(n) => Op::NoNewRows { table: TableId(n.table), next_row: n.next_row },
+        OpKind::KeysRemoved(table) => Op::GuardKeys(TableId(table), KeyGuard::Removed),
+        OpKind::KeysKept(k) => Op::GuardKeys(TableId(k.table), KeyGuard::KeptSince(Index(k.since))),
+        OpKind::KeysVersion(k) => Op::GuardKeys(TableId(k.table), KeyGuard::Version(k.version)),
         OpKind::SameRows(s) => Op::SameRows { table: TableId(s.table), next_row: s.next_row, rows: s.rows },
         OpKind::NewKeys(n) => {
             Op::NewKeys { table: TableId(n.table), since: Index(n.since), keys: (!n.any).then_some(n.keys) }

@@ -187,6 +187,11 @@ impl HotRows {
         }))
     }
 
+    /// The stored row with this number.
+    pub(crate) fn find_row(&self, number: u64) -> Option<RecordBatch> {
+        self.all().find_map(|chunk| Some(chunk.rows.slice(chunk.numbers().binary_search(&number).ok()?, 1)))
+    }
+
     fn for_reading(chunks: impl Iterator<Item = Chunk>) -> HotRows {
         let chunks = chunks.map(Arc::new).collect::<Vec<_>>();
         HotRows {

@@ -20,10 +20,10 @@ use sightline_campaigns::erasure::erase_messages;
 use sightline_context::query::QueryContext;
 use sightline_endpoints::idempotency::RESPONSES_TABLE;
 use sightline_endpoints::task::erasure::erase_results;
-use sightline_session::exec::write::{OrphanPartsGuard, TableWriter};
+use sightline_session::exec::write::{OrphanPartsGuard, TableWriter, invalidate_broken_keys};
 use sightline_session::statement::table::typed;
 use sightline_storage::cluster::Tenure;
-use sightline_storage::command::{Command, Op, Outcome};
+use sightline_storage::command::{Command, KeyGuard, Op, Outcome};
 use sightline_storage::snapshot::TenantSnapshot;
 use sightline_storage::table::Deletes;
 use sightline_types::error::{Error, Result, SqlState};
@@ -203,6 +203,11 @@ impl Pass {
         add_rows(&mut all, &change.deleted);
         // Deleting a version that is already deleted would be a conflict.
         let rows = subtract_rows(&all, &deleted_earlier);
+        // An open transaction must not add a reference to an erased row.
+        let mut keys = catalog.referring(id).map(|(_, key)| key).chain(&table.def.foreign_keys);
+        if !rows.is_empty() && keys.any(|key| key.references == id && key.is_enforced()) {
+            self.ops.push(Op::GuardKeys(id, KeyGuard::Removed));
+        }
         let delete = Vec::from_iter((!rows.is_empty()).then_some(Op::Delete { table: id, rows }));
         let rewritten = change.nulled.iter().map(|(rows, columns)| (subtract_rows(rows, &deleted_earlier), columns));
         let rewritten = Vec::from_iter(rewritten.filter(|(rows, _)| !rows.is_empty()));
@@ -240,6 +245,7 @@ impl Pass {
     pub(crate) async fn commit(mut self, tenure: &Tenure) -> Result<bool> {
         let ctx = self.ctx.clone();
         let (engine, mut before) = (&ctx.database.engine, ctx.snapshot.clone());
+        let broken = invalidate_broken_keys(&ctx, &self.ops).await?;
         // From here on the command may be in the log, even if this future is dropped.
         self.written_parts.drain(..).for_each(OrphanPartsGuard::claim);
         for _ in 0..MOVES_MAX {
@@ -250,9 +256,12 @@ impl Pass {
             if self.ops.is_empty() && !has_records {
                 return Ok(true);
             }
-            let ops = [self.ops.clone(), records].concat();
+            let ops = [self.ops.clone(), broken.clone(), records].concat();
             let mut command = Command::new(Some(before.tenant), engine.clock().now_us(), ctx.snapshot.index, ops);
-            command.catalog_version = redefines.then_some(now.catalog.version);
+            command.catalog_version = match broken.is_empty() {
+                true => redefines.then_some(now.catalog.version),
+                false => Some(ctx.snapshot.catalog.version),
+            };
             match engine.propose(command.within(Some(tenure))).await {
                 Ok(Outcome::Applied(_)) => return Ok(true),
                 Ok(Outcome::Stale) if has_records => continue,

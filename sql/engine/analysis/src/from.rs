@@ -420,9 +420,11 @@ impl<'a> Analysis<'a> {
             }
         };
         let key = match &found {
-            Relation::Table(def) => def.primary_key().and_then(|k| k.key_columns()).and_then(|ids| {
-                ids.iter().map(|id| def.columns.iter().position(|c| c.id == *id)).collect::<Option<Vec<_>>>()
-            }),
+            Relation::Table(def) => {
+                def.primary_key().filter(|k| !k.deferrable).and_then(|k| k.key_columns()).and_then(|ids| {
+                    ids.iter().map(|id| def.columns.iter().position(|c| c.id == *id)).collect::<Option<Vec<_>>>()
+                })
+            }
             Relation::View(_) | Relation::Sequence(_) | Relation::System(..) => None,
         };
         let oid = match &found {

@@ -57,6 +57,9 @@ pub struct PartitionKey {
     pub parts: Vec<KeyPart>,
     /// The table's `partition_by` follows its partitions, since the user gave none.
     pub derives_layout: bool,
+    /// The OID of each part's collation; empty if all have the default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub collations: Vec<Option<u32>>,
 }
 
 impl Stored for PartitionKey {
@@ -115,6 +118,10 @@ impl PartitionKey {
     /// XX001 if the definition is damaged.
     pub fn of(catalog: &TenantCatalog, table: TableId) -> Result<Option<PartitionKey>> {
         PartitionKey::find(&catalog.definitions, table.0, "")
+    }
+
+    pub fn find_collation(&self, part: usize) -> Option<u32> {
+        self.collations.get(part).copied().flatten()
     }
 
     /// Whether values of this type are hashed as text: padding must not count, and a dump renumbers the labels of an enum.
@@ -295,6 +302,7 @@ pub fn is_same_index((parent, above): (&TableDef, &IndexDef), (child, below): (&
         (keys.collect::<Vec<_>>(), index.include.iter().map(name).collect::<Vec<_>>())
     };
     (above.unique, above.nulls_not_distinct) == (below.unique, below.nulls_not_distinct)
+        && (above.deferrable, above.deferred) == (below.deferrable, below.deferred)
         && (&above.method, &above.predicate) == (&below.method, &below.predicate)
         && (above.constraint.is_none() || below.constraint.is_some())
         && describe(parent, above) == describe(child, below)

@@ -21,6 +21,7 @@ mod class;
 mod commit;
 mod configuration;
 mod connect;
+mod constraints;
 mod context;
 mod ddl;
 mod end;
@@ -727,27 +728,6 @@ impl Session {
                 self.notice(Notice::warning(e.code(), e.message()));
             }
         }
-    }
-
-    /// Takes what COPYs have left into the transaction. If that fails outside a block, there is none afterwards.
-    async fn collect_arrived(&mut self) -> Result<()> {
-        let taken = self.take_arrived();
-        if taken.is_err() && !self.in_block() {
-            self.roll_back().await;
-        }
-        taken
-    }
-
-    fn take_arrived(&mut self) -> Result<()> {
-        let mut arrived = std::mem::take(&mut *self.inbox.arrived.lock()).into_iter();
-        while let Some(PendingWrite { ops, bytes, reservation }) = arrived.next() {
-            if let Err(e) = self.transaction().push(ops, bytes, reservation) {
-                // What was not taken stays where a rollback finds it.
-                self.inbox.arrived.lock().extend(arrived);
-                return Err(e);
-            }
-        }
-        Ok(())
     }
 
     /// Takes the operations of a statement into its transaction.

@@ -198,6 +198,13 @@ pub(super) static SETTINGS: &[Setting] = &[
         "Lets other nodes of a cluster run parts of large queries.",
     ),
     user(
+        "enforce_foreign_keys",
+        Kind::Bool,
+        "off",
+        CLIENT,
+        "Enforces new foreign keys that say neither ENFORCED nor NOT ENFORCED.",
+    ),
+    user(
         "extra_float_digits",
         Kind::Integer(-15, 3, Unit::None),
         "1",
@@ -212,6 +219,13 @@ pub(super) static SETTINGS: &[Setting] = &[
         "Forces use of parallel query facilities.",
     ),
     user("row_security", Kind::Bool, "on", CLIENT, "Enable row security."),
+    superuser(user(
+        "session_replication_role",
+        Kind::Enum(&["origin", "replica", "local"]),
+        "origin",
+        CLIENT,
+        "With replica, the session's writes are not checked against foreign keys.",
+    )),
     timeout(
         "idle_in_transaction_session_timeout",
         "Sets the maximum allowed idle time between queries, when in a transaction.",

@@ -211,6 +211,7 @@ pub enum Body {
     Transaction(Transaction),
     /// Accepted, does nothing: the command tag and what it would be in PostgreSQL.
     Nothing(&'static str),
+    SetConstraints(key::SetConstraints),
     /// Understood but not done (0A000): message and hint.
     Unsupported(String, Option<&'static str>),
 }
@@ -303,6 +304,7 @@ impl Body {
             Body::Close(_) => "CLOSE CURSOR",
             Body::Transaction(_) => "BEGIN",
             Body::Nothing(tag) => tag,
+            Body::SetConstraints(_) => "SET CONSTRAINTS",
             Body::Unsupported(..) => "this statement",
         }
     }

@@ -4,6 +4,7 @@
 use datafusion::sql::sqlparser::ast;
 use sightline_analysis::{printed, printed_condition};
 use sightline_context::catalog::{indexes, names, objects};
+use sightline_context::collation::{Collation, DEFAULT, find_stored};
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::{
     CheckDef, ForeignKeyDef, IndexColumn, IndexDef, IndexKey, TableDef, TypeBody, TypeDef,
@@ -24,7 +25,7 @@ pub(crate) fn definition(ctx: &QueryContext, table: &TableDef, index: &IndexDef,
     };
     let only = if sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id) { "ONLY " } else { "" };
     let unique = if index.unique { "UNIQUE " } else { "" };
-    let keys = index.columns.iter().map(|c| format!("{}{}", key(table, c, pretty), order(table, index, c)));
+    let keys = index.columns.iter().map(|c| format!("{}{}", key(table, c, pretty), order(ctx, table, index, c)));
     let mut text = format!(
         "CREATE {unique}INDEX {} ON {only}{of} USING {} ({})",
         quote_ident(&index.name),
@@ -106,14 +107,24 @@ fn names_and_types(table: &TableDef) -> Vec<(String, SqlType)> {
     table.columns.iter().map(|c| (c.name.clone(), c.ty.clone())).collect()
 }
 
+/// The collation that a part of an index names, or else that of its column.
+pub(crate) fn find_collation(ctx: &QueryContext, table: &TableDef, column: &IndexColumn) -> Option<u32> {
+    let named = column.collation.as_ref().and_then(|name| find_stored(&ctx.snapshot.catalog, name));
+    named.or_else(|| find_column_collation(table, column))
+}
+
+fn find_column_collation(table: &TableDef, column: &IndexColumn) -> Option<u32> {
+    table.column_by_id(column.column()?)?.collation
+}
+
 /// COLLATE, operator class and order, as far as they are not the default.
-fn order(table: &TableDef, index: &IndexDef, column: &IndexColumn) -> String {
+fn order(ctx: &QueryContext, table: &TableDef, index: &IndexDef, column: &IndexColumn) -> String {
     let mut text = String::new();
-    if let Some(collation) = &column.collation {
-        let bare = collation.trim_start_matches("pg_catalog.").trim_matches('"');
-        if bare != "default" {
-            text.push_str(&format!(" COLLATE {}", quote_ident(bare)));
-        }
+    if let Some(oid) = find_collation(ctx, table, column)
+        && oid != find_column_collation(table, column).unwrap_or(DEFAULT)
+        && let Ok(collation) = Collation::get(&ctx.snapshot.catalog, oid)
+    {
+        text.push_str(&format!(" COLLATE {}", collation.format_name(ctx)));
     }
     let ty = match &column.key {
         IndexKey::Column(id) => table.column_by_id(*id).map(|c| c.ty.clone()).unwrap_or(SqlType::Unknown),
@@ -149,9 +160,18 @@ pub(crate) fn constraint(table: &TableDef, index: &IndexDef) -> String {
         (false, true) => "UNIQUE NULLS NOT DISTINCT",
     };
     let keys = columns(table, &index.key_columns().unwrap_or_default());
+    let timing = describe_timing(index.deferrable, index.deferred);
     match index.include.as_slice() {
-        [] => format!("{kind} ({keys})"),
-        include => format!("{kind} ({keys}) INCLUDE ({})", columns(table, include)),
+        [] => format!("{kind} ({keys}){timing}"),
+        include => format!("{kind} ({keys}) INCLUDE ({}){timing}", columns(table, include)),
+    }
+}
+
+fn describe_timing(is_deferrable: bool, is_deferred: bool) -> &'static str {
+    match (is_deferrable, is_deferred) {
+        (_, true) => " DEFERRABLE INITIALLY DEFERRED",
+        (true, false) => " DEFERRABLE",
+        (false, false) => "",
     }
 }
 
@@ -172,14 +192,16 @@ pub(crate) fn foreign_key(ctx: &QueryContext, table: &TableDef, key: &ForeignKey
     if !key.set_columns.is_empty() {
         text.push_str(&format!(" ({})", columns(table, &key.set_columns)));
     }
-    for (said, words) in
-        [(key.deferrable, " DEFERRABLE"), (key.deferred, " INITIALLY DEFERRED"), (!key.validated, " NOT VALID")]
-    {
-        if said {
-            text.push_str(words);
-        }
+    text.push_str(describe_timing(key.deferrable, key.deferred));
+    // A dump may be restored where keys are not enforced by default.
+    let is_default = ctx.settings.is_on("enforce_foreign_keys");
+    match key.enforced {
+        Some(true) if !is_default || ctx.settings.takes_dump() => text.push_str(" ENFORCED"),
+        Some(false) => return text + " NOT ENFORCED",
+        None if is_default => return text + " NOT ENFORCED",
+        Some(true) | None => {}
     }
-    text
+    if key.validated { text } else { text + " NOT VALID" }
 }
 
 /// An action's words; none for the default.

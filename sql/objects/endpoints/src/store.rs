@@ -130,7 +130,13 @@ impl ChunkTable {
             .and_then(|rows| rows.sort([col("number").sort(true, false)])?.project([col("value")])?.build());
         let planned = Planned {
             plan: plan.map_err(from_datafusion)?,
-            columns: Arc::new([Column { name: "value".to_string(), ty: SqlType::Bytea, table: 0, number: 0 }]),
+            columns: Arc::new([Column {
+                name: "value".to_string(),
+                ty: SqlType::Bytea,
+                table: 0,
+                number: 0,
+                collation: None,
+            }]),
             parameters: Vec::new(),
             allowed: authorize(&ctx.identity, Action::OwnSession)?,
             optimized: None,
@@ -171,6 +177,8 @@ impl ChunkTable {
             unique: true,
             nulls_not_distinct: false,
             constraint: None,
+            deferrable: false,
+            deferred: false,
             method: "btree".to_string(),
             options: Vec::new(),
             clustered: false,

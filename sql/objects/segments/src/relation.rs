@@ -5,6 +5,7 @@ use std::sync::Arc;
 use sightline_context::answer::Notice;
 use sightline_context::authorize::Allowed;
 use sightline_context::catalog::history;
+use sightline_context::collation::{inherit_collation, is_collatable};
 use sightline_context::object::{Object, as_owner};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::CHANGES;
@@ -71,6 +72,10 @@ pub(crate) fn prepare(
         return Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, text).hint("Drop it, and create it anew."));
     }
     let (mut after, mut ops) = (TableDef { comment: table.comment, ..TableDef::clone(before) }, Vec::new());
+    if before.columns.iter().zip(&table.columns).any(|(was, now)| was.collation != now.collation) {
+        after.columns.iter_mut().zip(&table.columns).for_each(|(column, now)| column.collation = now.collation);
+        after.version = before.version + 1;
+    }
     if let Some(changes) = catalog.hidden_table(&changes).filter(|_| history_us != before.history.length_us) {
         (after.history, after.version) = (before.history.lasting(history_us, ctx.now_us), before.version + 1);
         ops.push(Op::PutTable(TableDef {
@@ -119,12 +124,18 @@ fn table(ctx: &QueryContext, object: &Object, columns: &[Column]) -> Result<Tabl
     if names.len() > columns.len() {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "too many column names were specified"));
     }
-    let columns =
-        columns.iter().enumerate().map(|(place, c)| (names.get(place).unwrap_or(&c.name).clone(), stored_type(c)));
-    let table = match def.kind {
+    let named = columns.iter().enumerate().map(|(place, column)| (names.get(place).unwrap_or(&column.name), column));
+    let columns = named.clone().map(|(name, column)| (name.clone(), stored_type(column)));
+    let mut table = match def.kind {
         ObjectKind::Segment => segment_table(ctx, object, columns.collect())?,
         _ => TableDef { kind: TableKind::MaterializedView, ..of_columns(&def.name, columns)? },
     };
+    for (name, column) in named.filter(|(_, column)| column.collation.is_some()) {
+        if let Some(stored) = table.columns.iter_mut().find(|stored| stored.name == *name && is_collatable(&stored.ty))
+        {
+            stored.collation = inherit_collation(ctx, column)?;
+        }
+    }
     Ok(TableDef {
         id: def.table(),
         schema: def.schema,
@@ -191,6 +202,8 @@ pub(crate) fn primary_key(table: &TableDef, keys: usize, segment: ObjectId) -> I
         unique: true,
         nulls_not_distinct: false,
         constraint: Some(KeyConstraint::Primary),
+        deferrable: false,
+        deferred: false,
         method: "btree".to_string(),
         options: Vec::new(),
         clustered: false,

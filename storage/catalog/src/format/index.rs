@@ -37,6 +37,10 @@ pub(super) struct IndexMessage {
     comment: Option<String>,
     #[prost(string, optional, tag = "13")]
     constraint_comment: Option<String>,
+    #[prost(bool, tag = "14")]
+    deferrable: bool,
+    #[prost(bool, tag = "15")]
+    deferred: bool,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -97,6 +101,8 @@ pub(super) struct ForeignKeyMessage {
     validated: bool,
     #[prost(string, optional, tag = "12")]
     comment: Option<String>,
+    #[prost(bool, optional, tag = "13")]
+    enforced: Option<bool>,
 }
 
 fn numbers(columns: &[ColumnId]) -> Vec<u32> {
@@ -161,6 +167,8 @@ impl From<&IndexDef> for IndexMessage {
                 Some(KeyConstraint::Primary) => 1,
                 Some(KeyConstraint::Unique) => 2,
             },
+            deferrable: i.deferrable,
+            deferred: i.deferred,
             method: i.method.clone(),
             options: i.options.iter().map(option).collect(),
             clustered: i.clustered,
@@ -189,6 +197,8 @@ impl TryFrom<IndexMessage> for IndexDef {
             unique: i.unique,
             nulls_not_distinct: i.nulls_not_distinct,
             constraint: required(constraint, "an index")?,
+            deferrable: i.deferrable,
+            deferred: i.deferred,
             method: i.method,
             options: i.options.into_iter().map(|o| (o.name, o.value)).collect(),
             clustered: i.clustered,
@@ -234,6 +244,7 @@ impl From<&ForeignKeyDef> for ForeignKeyMessage {
             deferrable: f.deferrable,
             deferred: f.deferred,
             validated: f.validated,
+            enforced: f.enforced,
             comment: f.comment.clone(),
         }
     }
@@ -255,6 +266,7 @@ impl TryFrom<ForeignKeyMessage> for ForeignKeyDef {
             deferrable: f.deferrable,
             deferred: f.deferred,
             validated: f.validated,
+            enforced: f.enforced,
             comment: f.comment,
         })
     }

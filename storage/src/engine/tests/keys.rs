@@ -48,6 +48,7 @@ fn foreign(references: TableId) -> ForeignKeyDef {
         match_full: true,
         deferrable: true,
         deferred: true,
+        enforced: None,
         validated: true,
         comment: Some("a comment".to_string()),
     }

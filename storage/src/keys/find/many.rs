@@ -46,6 +46,26 @@ impl Pieces {
 }
 
 impl Finder {
+    /// See [`Engine::read_rows`](crate::engine::Engine::read_rows).
+    pub(crate) async fn read_rows(
+        &self,
+        table: &TableSnapshot,
+        rows: &Deletes,
+        columns: &[ColumnDef],
+    ) -> Result<Option<RecordBatch>> {
+        let mut pieces = Pieces::new(columns);
+        for stored in rows.hot.iter().filter_map(|number| table.rows.find_row(number)) {
+            pieces.push(columns.iter().map(|column| column_of(column, &stored)).collect::<Result<Vec<_>>>()?);
+        }
+        for part in table.parts.iter() {
+            let Some(positions) = rows.parts.get(&part.meta.path) else { continue };
+            for position in positions {
+                pieces.push(self.values(part, columns, position).await?);
+            }
+        }
+        pieces.finish(columns)
+    }
+
     /// See [`Engine::find_rows_by_keys`](crate::engine::Engine::find_rows_by_keys).
     pub(crate) async fn find_rows(
         &self,

@@ -100,7 +100,7 @@ pub struct RowRequest<'a> {
     pub table: TableId,
     /// FOR SHARE.
     pub shared: bool,
-    /// The hashes of new unique keys.
+    /// The hashes of new unique keys, or of referenced ones.
     pub keys: &'a [u64],
     /// False if it only waits for others and takes nothing.
     pub holds: bool,
@@ -195,7 +195,7 @@ impl State {
             by_table.remove(&table);
         }
         *keys -= claim.keys.len();
-        for key in claim.keys {
+        for key in claim.keys.into_iter().filter(|_| !claim.shared) {
             released.insert(key, mark);
             release_order.push_back((key, mark));
         }
@@ -224,13 +224,13 @@ impl State {
                 });
             }
         }
+        let find_key = |claim: &Claim| request.keys.iter().copied().find(|key| claim.keys.contains(key));
         let find_row = |claim: &Claim| rows?.find_common(claim.rows.as_ref()?);
         for claim in claims.iter().filter(|claim| claim.pid != pid && !(claim.shared && request.shared)) {
-            let find_key = || request.keys.iter().copied().find(|key| claim.keys.contains(key));
-            let Some(row) = find_row(claim).or_else(find_key) else { continue };
+            let Some(row) = find_row(claim).or_else(|| find_key(claim)) else { continue };
             let holder = Request { pid, shared: true, lasts: LockScope::Session, ..claim.to_request(table) };
             // A session that shares the row already must not queue behind those that wait for it.
-            let queues = !request.shared && own().all(|claim| find_row(claim).is_none());
+            let queues = !request.shared && own().all(|claim| find_row(claim).is_none() && !claim.keys.contains(&row));
             let queue = queues.then(|| Request { pid, key: Key::Row(table.1, row), ..claim.to_request(table) });
             return Some(Step::Refused(Obstacle::Locked { holder, queue }));
         }
@@ -251,7 +251,8 @@ impl State {
         let own = own.collect::<Vec<_>>();
         let held = own.iter().map(|claim| claim.keys.len()).sum::<usize>();
         let room = KEYS_MAX.saturating_sub(held).min(NODE_KEYS_MAX.saturating_sub(self.claims.keys));
-        let keys = request.keys.iter().copied().filter(|key| own.iter().all(|claim| !claim.keys.contains(key)));
+        let is_held = |key: &u64| own.iter().any(|claim| (request.shared || !claim.shared) && claim.keys.contains(key));
+        let keys = request.keys.iter().copied().filter(|key| !is_held(key));
         let keys = keys.take(room).collect::<HashSet<_>>();
         if rows.is_some() || !keys.is_empty() {
             let claim = Claim { ticket: self.ticket(), pid, shared: request.shared, rows: rows.cloned(), keys };

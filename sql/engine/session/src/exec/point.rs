@@ -112,7 +112,7 @@ impl Point {
         if is_audited || is_protected(ctx, &table) || ctx.snapshot.catalog.find_parent(table.id).is_some() {
             return None;
         }
-        let index = table.unique_indexes().find(|index| {
+        let index = table.unique_indexes().filter(|index| !index.deferrable).find(|index| {
             let asked = |id: &_| {
                 let name = table.column_by_id(*id).map(|c| c.name.as_str());
                 shape.equal.iter().filter(|(column, _)| Some(column.as_str()) == name).count() == 1
@@ -254,7 +254,10 @@ fn shown(table: &TableDef, shape: &Shape<'_>) -> Option<(Vec<ColumnDef>, Vec<Col
     let column = |column: &ColumnDef, name: &str| {
         let ty = SqlType::of_field(&column.ty.field(&column.name, !column.not_null));
         let number = i16::try_from(column.id.0).ok()?;
-        Some((column.clone(), Column { name: name.to_string(), ty, table: table.id.0, number }))
+        Some((
+            column.clone(),
+            Column { name: name.to_string(), ty, table: table.id.0, number, collation: column.collation },
+        ))
     };
     let mut all = Vec::new();
     for item in shape.items()? {

@@ -14,6 +14,7 @@ pub(crate) mod unique;
 
 use sightline_context::meter::{Metric, Size, estimate_batch_bytes};
 use sightline_context::protect::policy::Command;
+pub use sightline_integrity::changes::KeyChanges;
 use sightline_macros::boxed;
 use std::sync::Arc;
 
@@ -39,6 +40,7 @@ use self::distinct::Distinct;
 use self::expect::{Screen, divert_rows, finish_screen, open_screen};
 pub(crate) use self::shape::{Shape, StoredRows, has_more_checks};
 use self::unique::Known;
+pub use crate::integrity::ddl::invalidate_broken_keys;
 use crate::session::PendingWrite;
 
 /// Rows up to which a write goes through the log, and so the hot tier.
@@ -80,6 +82,14 @@ pub struct TableWriter {
 pub struct Written {
     pub rows: u64,
     pub arrived: PendingWrite,
+    pub keys: KeyChanges,
+}
+
+impl Written {
+    /// A write that removes no referenced key.
+    pub fn new(rows: u64, arrived: PendingWrite) -> Written {
+        Written { rows, arrived, keys: KeyChanges::default() }
+    }
 }
 
 impl TableWriter {
@@ -345,7 +355,8 @@ impl TableWriter {
         let (distinct, is_exclusive) = (self.distinct.take().map(Distinct::look), self.is_exclusive);
         let (ctx, table, engine) = (self.ctx.clone(), self.table.clone(), self.database.engine.clone());
         let screen = self.screen.take();
-        let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation } } = self.finish_unchecked().await?;
+        let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation }, .. } =
+            self.finish_unchecked().await?;
         let unclaimed = OrphanPartsGuard::new(&engine, &new);
         let mut ops = deletes;
         ops.extend(new.iter().cloned());
@@ -354,13 +365,14 @@ impl TableWriter {
                 Some(distinct) => distinct.end().await?,
                 None => Vec::new(),
             };
-            let known = Known { changed: changed.as_deref(), held: &held, distinct: &distinct, is_exclusive };
+            let known =
+                Known { changed: changed.as_deref(), held: &held, distinct: &distinct, is_exclusive, is_final: false };
             unique::guarded(&ctx.with_pending_snapshot(), &table, ops, known).await
         };
         match guarded.await {
             Ok(ops) => {
                 unclaimed.claim();
-                finish_screen(&ctx, screen, Written { rows, arrived: PendingWrite { ops, bytes, reservation } }).await
+                finish_screen(&ctx, screen, Written::new(rows, PendingWrite { ops, bytes, reservation })).await
             }
             Err(e) => {
                 unclaimed.claim();
@@ -378,17 +390,11 @@ impl TableWriter {
         let (table, version) = (self.table.id, self.table.version);
         if let Some(bulk) = self.bulk.take() {
             let parts = bulk.finish().await?;
-            return Ok(Written {
-                rows: self.rows,
-                arrived: PendingWrite {
-                    ops: vec![Op::AddParts { table, version, parts }],
-                    bytes: 0,
-                    reservation: None,
-                },
-            });
+            let ops = vec![Op::AddParts { table, version, parts }];
+            return Ok(Written::new(self.rows, PendingWrite { ops, ..PendingWrite::default() }));
         }
         let rows = match self.gathered.len() {
-            0 => return Ok(Written { rows: 0, arrived: PendingWrite::default() }),
+            0 => return Ok(Written::new(0, PendingWrite::default())),
             1 => self.gathered.remove(0),
             _ => concat_batches(&self.schema, &self.gathered)?,
         };
@@ -396,7 +402,7 @@ impl TableWriter {
         check_partitions(&self.table, &rows)?;
         let bytes = used_by_rows(&rows);
         let ops = vec![Op::Append { table, version, rows }];
-        Ok(Written { rows: self.rows, arrived: PendingWrite { ops, bytes, reservation: Some(self.reservation) } })
+        Ok(Written::new(self.rows, PendingWrite { ops, bytes, reservation: Some(self.reservation) }))
     }
 }
 
@@ -420,7 +426,7 @@ pub(crate) fn append(ctx: &QueryContext, table: &TableDef, rows: RecordBatch) ->
     let reservation = consumer(table).register(&ctx.memory.writes());
     reserve(&reservation, rows.get_array_memory_size() as u64)?;
     let ops = vec![Op::Append { table: table.id, version: table.version, rows }];
-    Ok(Written { rows: count, arrived: PendingWrite { ops, bytes, reservation: Some(reservation) } })
+    Ok(Written::new(count, PendingWrite { ops, bytes, reservation: Some(reservation) }))
 }
 
 /// Turns what [`append`] has made for a partition into rows of its root.

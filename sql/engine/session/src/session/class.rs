@@ -62,7 +62,7 @@ pub(super) fn classify_statement(body: &Body) -> StatementClass {
         | Body::Deallocate(_)
         | Body::Close(_)
         | Body::Transaction(_) => StatementClass { weight: Weight::Free, ..QUERY },
-        Body::Prepare { .. } | Body::Nothing(_) | Body::Unsupported(..) => REQUEST,
+        Body::Prepare { .. } | Body::Nothing(_) | Body::SetConstraints(_) | Body::Unsupported(..) => REQUEST,
         Body::Lock(lock) if lock.shared => REQUEST,
         Body::Lock(_) => StatementClass { scopes: UPDATE.scopes, ..UTILITY },
         Body::Notify(Notify::Unlisten(_)) => StatementClass { scopes: READING_SCOPES, ..REQUEST },

@@ -1,5 +1,6 @@
 //! How a transaction ends: with all that belongs to it besides its operations.
 
+use sightline_integrity::ledger::Due;
 use sightline_macros::boxed;
 use sightline_storage::command::Op;
 use sightline_types::error::{Error, Result, SqlState};
@@ -39,6 +40,9 @@ impl Session {
     pub(super) async fn commit(&mut self) -> Result<Committed> {
         // What WITH HOLD keeps is read before tables are emptied ON COMMIT.
         let mut ready = self.take_arrived();
+        if ready.is_ok() {
+            ready = self.enforce_constraints(Due::All).await;
+        }
         if ready.is_ok() && self.has_new_claims() {
             ready = self.limits().race(Box::pin(self.lock_definitions())).await.flatten();
         }
@@ -65,7 +69,8 @@ impl Session {
                 return Err(e);
             }
         }
-        let asking = match self.transaction.as_ref().is_some_and(Transaction::is_counted) {
+        self.transaction.iter_mut().for_each(|t| t.holds_rows |= t.ledger.is_guarded());
+        let asking = match self.transaction.as_ref().is_some_and(Transaction::may_check_again) {
             true => match self.write_context() {
                 Ok(ctx) => Some(ctx),
                 Err(e) => {

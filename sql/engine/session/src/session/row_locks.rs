@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use sightline_context::advisory::rows::{Obstacle, Priority, RowRequest, RowSet};
 use sightline_context::query::{QueryContext, acquire_lock};
+use sightline_integrity::locks::{list_removed, read_locks};
 use sightline_storage::command::Op;
-use sightline_storage::snapshot::TenantSnapshot;
+use sightline_storage::snapshot::{TableSnapshot, TenantSnapshot};
 use sightline_storage::table::Deletes;
 use sightline_types::error::Result;
 use sightline_types::ids::TableId;
@@ -15,6 +16,7 @@ use tokio::time::Instant;
 
 use super::Session;
 use super::transaction::serialization_failure;
+use crate::exec::write::Written;
 
 /// A statement with more new keys than this does not lock them. They are checked at commit.
 const KEYS_MAX: usize = 1024;
@@ -44,12 +46,25 @@ impl Attempt {
         self.lock(RowRequest { table, shared, ..self.request }, RowSet::new(&self.base, table, rows)).await
     }
 
-    /// Locks the rows that operations delete, and the keys that they add.
+    /// Locks rows exclusively, and against new references to them.
     ///
     /// # Errors
     /// Those of reading parts.
-    pub(crate) async fn lock_changes(&self, ops: &[Op]) -> Result<Option<Conflict>> {
-        for op in ops {
+    pub(crate) async fn lock_with_keys(&self, stored: &TableSnapshot, rows: &Deletes) -> Result<Option<Conflict>> {
+        let (table, keys) = (stored.def.id, read_locks(&self.ctx, stored, rows).await?);
+        self.lock(
+            RowRequest { table, keys: &keys, can_retry: false, ..self.request },
+            RowSet::new(&self.base, table, rows),
+        )
+        .await
+    }
+
+    /// Locks the rows that a write deletes, and the keys that it adds or takes from under a foreign key.
+    ///
+    /// # Errors
+    /// Those of reading parts.
+    pub(crate) async fn lock_changes(&self, written: &Written) -> Result<Option<Conflict>> {
+        for op in &written.arrived.ops {
             let conflict = match op {
                 Op::Delete { table, rows } => self.lock_rows(*table, rows, false).await?,
                 Op::NewKeys { table, keys: Some(keys), .. } if keys.len() <= KEYS_MAX => {
@@ -57,6 +72,13 @@ impl Attempt {
                 }
                 _ => None,
             };
+            if conflict.is_some() {
+                return Ok(conflict);
+            }
+        }
+        for (table, keys) in list_removed(&self.ctx, &written.keys) {
+            // References are looked for in a later snapshot, so a lock that was just released is no reason to run again.
+            let conflict = self.lock(RowRequest { table, keys: &keys, can_retry: false, ..self.request }, None).await?;
             if conflict.is_some() {
                 return Ok(conflict);
             }

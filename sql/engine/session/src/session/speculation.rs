@@ -76,7 +76,10 @@ impl Session {
         let result = self.limited(prepared, parameters).await;
         let saw_meta = self.identity_as_of.as_ref().is_some_and(|(seen, ..)| Arc::ptr_eq(seen, &meta));
         let has_appended = result.is_ok() && self.transaction.as_ref().is_some_and(Transaction::only_appends);
-        let holds = if has_appended && saw_meta {
+        // The check of a foreign key moves on to a later snapshot.
+        let base = self.transaction().last_base();
+        let saw_one_catalog = base.is_some_and(|base| Arc::ptr_eq(&base.catalog, &snapshot.catalog));
+        let holds = if has_appended && saw_meta && saw_one_catalog {
             self.transaction().speculation = Some(Speculation { barrier, meta, session: self.limits() });
             Ok(true)
         } else {

@@ -11,7 +11,7 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::database::Database;
 use sightline_context::resolve::{TEMPORARY, is_temporary};
 use sightline_macros::boxed;
-use sightline_storage::catalog::{SchemaDef, TenantCatalog};
+use sightline_storage::catalog::{SchemaDef, TableDef, TenantCatalog};
 use sightline_storage::cluster::Tenure;
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
@@ -22,6 +22,7 @@ use sightline_types::ids::{SchemaId, TenantId};
 
 use super::Session;
 use super::transaction::serialization_failure;
+use crate::integrity::ddl::check_unreferenced;
 
 /// How often the dropping of a session's relations is tried against others who change the same catalog.
 const TRIES_MAX: usize = 100;
@@ -90,6 +91,9 @@ impl Session {
             match what {
                 OnCommit::Drop => self.apply(allowed, vec![Op::DropTable(table.id)])?,
                 OnCommit::DeleteRows if self.transaction().writes(table.id) => {
+                    let is_emptied =
+                        |other: &TableDef| self.temporary.on_commit.iter().any(|(name, _)| *name == other.name);
+                    check_unreferenced(&ctx, table, "ON COMMIT DELETE ROWS", is_emptied)?;
                     self.apply(allowed, vec![Op::Truncate(table.id)])?;
                 }
                 OnCommit::DeleteRows | OnCommit::PreserveRows => {}

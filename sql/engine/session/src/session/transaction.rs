@@ -15,8 +15,9 @@ use sightline_context::database::Database;
 use sightline_context::notify::Mark;
 use sightline_context::query::QueryContext;
 use sightline_context::settings::Settings;
+use sightline_integrity::ledger::{self, Ledger};
 use sightline_storage::catalog::{TableKind, TenantCatalog};
-use sightline_storage::cluster::Tenure;
+use sightline_storage::cluster::{CONSTRAINTS_LEVEL, Tenure};
 use sightline_storage::command::{Command, Op, Outcome};
 use sightline_storage::engine::Engine;
 use sightline_storage::records::RecordKind;
@@ -35,8 +36,8 @@ use crate::exec::write::unique::overtaken::renewed;
 const BUFFER_BYTES_MAX: u64 = 100 << 20;
 /// With more operations than this they are joined when others have committed.
 const STEPS_MAX: usize = 32;
-/// How often a COMMIT looks again for rows that maintenance has moved.
-const MOVES_MAX: usize = 8;
+/// How often a COMMIT is proposed, if maintenance moves its rows or others outdate its checks.
+const PROPOSALS_MAX: usize = 16;
 /// Stands for the catalog in the queue of commits.
 const CATALOG_TURN: TableId = TableId(0);
 
@@ -66,6 +67,7 @@ pub struct Transaction {
     /// The dump catalog, once it has been built.
     pub(super) dump: Option<super::context::CachedDump>,
     pub ops: Vec<Op>,
+    pub(crate) ledger: Ledger,
     /// By how many operations joining has shortened `ops`.
     joined: usize,
     /// For operations that delete rows, by their position in `ops`, the state in which the rows were found.
@@ -100,6 +102,7 @@ struct Position {
     reservations: usize,
     ddl: DdlState,
     footprint: usize,
+    ledger: ledger::Mark,
 }
 
 #[derive(Debug)]
@@ -137,6 +140,7 @@ impl Transaction {
             speculation: None,
             dump: None,
             ops: Vec::new(),
+            ledger: Ledger::default(),
             joined: 0,
             found_in: BTreeMap::new(),
             settled: false,
@@ -171,11 +175,7 @@ impl Transaction {
         if done == self.ops.len() {
             return Ok(from);
         }
-        // What is to hold at the end is looked at there: others may have brought rows meanwhile.
-        let seen = self.ops[done..]
-            .iter()
-            .filter(|op| !matches!(op, Op::NewKeys { .. } | Op::NoNewRows { .. } | Op::Audit(_)));
-        let (overlay, _) = from.with_ops(&seen.cloned().collect::<Vec<_>>(), self.started_us)?;
+        let (overlay, _) = from.with_ops(&list_visible(&self.ops[done..]), self.started_us)?;
         if std::mem::take(&mut self.ddl.is_untraced) {
             self.footprint.extend(list_claims(&from.catalog, &overlay.catalog));
         }
@@ -285,6 +285,7 @@ impl Transaction {
         if let Some(base) = &self.base {
             let deletes = ops.iter().enumerate().filter(|(_, op)| matches!(op, Op::Delete { .. }));
             self.found_in.extend(deletes.map(|(n, _)| (self.ops.len() + n, base.clone())));
+            self.ledger.note_deletes(base, &ops);
         }
         self.ops.extend(ops);
         self.reservations.extend(reservation);
@@ -471,6 +472,7 @@ impl Transaction {
             reservations: self.reservations.len(),
             ddl: self.ddl,
             footprint: self.footprint.len(),
+            ledger: self.ledger.mark(),
         }
     }
 
@@ -480,6 +482,7 @@ impl Transaction {
         (self.bytes, self.ddl, self.overlay) = (position.bytes, position.ddl, None);
         self.reservations.truncate(position.reservations);
         self.footprint.truncate(position.footprint);
+        self.ledger.return_to(position.ledger);
         self.dropped_partitions.clear();
         discard_parts(engine, &undone).await;
     }
@@ -491,8 +494,13 @@ impl Transaction {
             .ok_or_else(|| Error::new(SqlState::new("3B001"), format!("savepoint \"{name}\" does not exist")))
     }
 
+    /// Whether COMMIT needs a context for queries, should others commit first.
+    pub(crate) fn may_check_again(&self) -> bool {
+        self.ledger.is_guarded() || self.is_counted()
+    }
+
     /// True if rows were held against all rows of their table, and hold only as long as no other comes to it.
-    pub(crate) fn is_counted(&self) -> bool {
+    fn is_counted(&self) -> bool {
         self.ops.iter().any(|op| matches!(op, Op::NewKeys { keys: None, .. }))
     }
 
@@ -505,11 +513,10 @@ impl Transaction {
         self.ops.iter().filter_map(table).collect()
     }
 
-    /// Proposes all of it as one command. With a statement to ask for it, a load that [`is_counted`](Transaction::is_counted) is
-    /// held against the rows that came meanwhile, and proposed again.
+    /// Proposes all of it as one command. Given a context, it repeats the checks that others have outdated, and proposes again.
     ///
     /// # Errors
-    /// 23505 if one of those rows has a key of the load; what an operation does wrong, and errors of the disk; 57P01 or 08007
+    /// 23503 or 23505 from such a check; what an operation does wrong, and errors of the disk; 57P01 or 08007
     /// if the tenure closes. Losing a race is no error.
     pub(crate) async fn commit(
         mut self,
@@ -528,20 +535,26 @@ impl Transaction {
         };
         // Kept only to be deleted if nothing comes of it: parts are few, rows are shared.
         let parts = self.ops.iter().filter(|op| matches!(op, Op::AddParts { .. })).cloned().collect::<Vec<_>>();
-        let tables = self.tables();
+        let mut tables = self.tables();
+        tables.append(&mut self.ledger.list_tables());
         // A command with definitions is for one version of the catalog, so of two at once one would be in vain.
         let has_ddl = self.ddl.is_active;
         let _catalog_turn = if has_ddl { database.loads.take(tenant, CATALOG_TURN, true).await } else { None };
-        // Others commit behind a load that is being held against what came last.
-        let mut turns = database.loads.take_all(tenant, &tables, false).await;
+        // It waits for a commit that is checking again. Keeping the turn would make all later commits queue too.
+        drop(database.loads.take_all(tenant, &tables, false).await);
+        let mut turns = Vec::new();
         let mut outcome = Ok(Outcome::Moved);
         let needs_catalog = self.speculation.is_some();
-        for _ in 0..MOVES_MAX {
+        for proposals in 0..PROPOSALS_MAX {
             let speculation = self.speculation.take();
-            let ops = match self.found_in.is_empty() && asking.is_none() && speculation.is_none() && !has_ddl {
+            let mut ops = match self.found_in.is_empty() && asking.is_none() && speculation.is_none() && !has_ddl {
                 true => std::mem::take(&mut self.ops),
                 false => self.ops.clone(),
             };
+            let guards = self.ledger.list_guards();
+            if !guards.is_empty() && engine.meta().supports(CONSTRAINTS_LEVEL) {
+                ops.splice(..0, guards);
+            }
             let mut command = Command::new(Some(tenant), engine.clock().now_us(), base.index, ops).within(Some(tenure));
             command.catalog_version = needs_catalog.then_some(base.catalog.version);
             command.premise = speculation.as_ref().map(Speculation::premise);
@@ -561,10 +574,12 @@ impl Transaction {
                     let now = engine.snapshot(tenant)?;
                     self.find_again(engine, &now).await?;
                 }
-                (Ok(Outcome::Stale), Some(ctx)) => {
-                    drop(std::mem::take(&mut turns));
-                    turns = database.loads.take_all(tenant, &tables, true).await;
-                    match Box::pin(renewed(ctx, &mut self.ops)).await {
+                (Ok(Outcome::Stale), Some(ctx)) if !needs_catalog => {
+                    // A removed key outdates all open writers of the referencing table, and they need not wait for each other.
+                    if turns.is_empty() && (proposals > 0 || self.is_counted() || !self.found_in.is_empty()) {
+                        turns = database.loads.take_all(tenant, &tables, true).await;
+                    }
+                    match Box::pin(self.check_again(ctx)).await {
                         Ok(true) => {}
                         Ok(false) => break,
                         Err(e) => {
@@ -593,6 +608,22 @@ impl Transaction {
         }
     }
 
+    /// Repeats its checks on the latest state. Returns false if it has lost anyway.
+    async fn check_again(&mut self, ctx: &Arc<QueryContext>) -> Result<bool> {
+        if self.ledger.is_guarded() {
+            let engine = &ctx.database.engine;
+            let now = engine.snapshot(ctx.identity.tenant)?;
+            self.find_again(engine, &now).await?;
+            let ops = Vec::from_iter(self.ledger.list_versions().chain(list_visible(&self.ops)));
+            let Ok((view, _)) = now.with_ops(&ops, self.started_us) else { return Ok(false) };
+            let ctx = ctx.with_snapshot(Arc::new(view), None);
+            if !ctx.limits.race(Box::pin(self.ledger.renew(&ctx, &now))).await?? {
+                return Ok(false);
+            }
+        }
+        renewed(ctx, &mut self.ops).await
+    }
+
     /// Forgets all of it.
     pub(crate) async fn rollback(self, engine: &Engine) {
         discard_parts(engine, &self.ops).await;
@@ -603,6 +634,11 @@ impl Transaction {
 pub(crate) fn serialization_failure() -> Error {
     Error::new(SqlState::SERIALIZATION_FAILURE, "could not serialize access due to concurrent update")
         .hint("The transaction might succeed if retried.")
+}
+
+/// The operations without those that matter only at COMMIT: others may have brought rows meanwhile.
+fn list_visible(ops: &[Op]) -> Vec<Op> {
+    ops.iter().filter(|op| !matches!(op, Op::NewKeys { .. } | Op::NoNewRows { .. } | Op::Audit(_))).cloned().collect()
 }
 
 fn is_definition(op: &Op) -> bool {

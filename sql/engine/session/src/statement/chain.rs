@@ -9,6 +9,7 @@ use futures::TryStreamExt;
 use sightline_analysis::{check_change, check_insert, check_merge, check_query};
 use sightline_context::query::QueryContext;
 use sightline_context::transient_relation::TransientRelation;
+use sightline_integrity::ledger::Due;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_syntax::parser::chain::{Chain, Link};
 use sightline_syntax::parser::{Body, Statement};
@@ -17,7 +18,7 @@ use sightline_types::error::{Error, Result, SqlState};
 use sightline_types::ids::TableId;
 use sightline_types::sql_type::SqlType;
 
-use super::made::{DmlResult, Parameters, finish, learn, learned};
+use super::made::{DmlResult, Parameters, learn, learned};
 use super::returning::Returned;
 use super::{change, insert, merge, query};
 use crate::answer::Answer;
@@ -49,22 +50,27 @@ pub(super) async fn run(
     let (all, last) = loop {
         let (attempt, mut all) = (attempts.begin(session).await?, Vec::new());
         let last = make(&attempt.ctx, chain, (&prepared.parameters, parameters.clone()), &mut all).await?;
-        let own = if let Last::Made(made, _) = &last { made.written.arrived.ops.as_slice() } else { &[] };
-        let unclaimed = OrphanPartsGuard::new(&session.database.engine, own);
-        let ops = all.iter().flat_map(|(made, _)| &made.written.arrived.ops).chain(own).cloned().collect::<Vec<_>>();
-        let Some(conflict) = attempt.lock_changes(&ops).await? else {
+        let own = if let Last::Made(made, _) = &last { Some(&made.written) } else { None };
+        let unclaimed = OrphanPartsGuard::new(&session.database.engine, own.map_or(&[], |own| &own.arrived.ops));
+        let mut conflict = None;
+        for written in Vec::from_iter(all.iter().map(|(made, _)| &made.written).chain(own)) {
+            if conflict.is_none() {
+                conflict = attempt.lock_changes(written).await?;
+            }
+        }
+        let Some(conflict) = conflict else {
             unclaimed.claim();
             break (all, last);
         };
-        drop((ops, all, last, unclaimed));
+        drop((all, last, unclaimed));
         Box::pin(attempts.wait(session, attempt, conflict)).await?;
     };
     for (made, unclaimed) in all {
         unclaimed.claim();
-        finish(session, made.allowed, made.written).await?;
+        session.stage_write(made.allowed, made.written).await?;
     }
     match last {
-        Last::Rows(returned) => Ok(returned.answer("SELECT")),
+        Last::Rows(returned) => session.enforce_constraints(Due::Immediate).await.map(|()| returned.answer("SELECT")),
         Last::Made(made, tag) => made.answer(session, tag).await,
     }
 }

@@ -26,6 +26,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::partition::find_root;
 use sightline_context::protect::policy::Command;
 use sightline_context::query::QueryContext;
+use sightline_integrity::changes::KeyTracker;
 use sightline_macros::boxed;
 use sightline_plan::{Planned, plan_query, run as run_plan};
 use sightline_scan::Places;
@@ -38,7 +39,7 @@ use sightline_types::column::Column;
 use sightline_types::error::{Error, Result};
 use sightline_types::sql_type::SqlType;
 
-pub(super) use self::target::{Target, all_of, valued};
+pub(crate) use self::target::{Target, all_of, valued};
 use super::made::{DmlResult, Parameters, learn, learned};
 use super::reads::Reads;
 use super::returning::{Bound, Returned, Returning};
@@ -106,19 +107,42 @@ pub async fn make(ctx: &Arc<QueryContext>, change: &Change, (types, parameters):
     }
     let target = Target::find(ctx, change)?;
     let query = target.query(ctx)?;
-    let allowed = leave(ctx, &target)?;
+    // The target lists no commands if the tenant has no policies, but expectations still need to know of the UPDATE.
+    let commands = if target.commands.is_empty() { &[Command::Update] } else { target.commands.as_slice() };
+    make_rows(ctx, leave(ctx, &target)?, (&target, query), commands, (types, parameters)).await
+}
+
+/// As [`make`] for the action of a foreign key, which needs no privilege and obeys no policy.
+#[boxed]
+pub(crate) async fn make_action(
+    ctx: &Arc<QueryContext>,
+    target: &Target<'_>,
+    parameters: Parameters<'_>,
+) -> Result<DmlResult> {
+    make_rows(ctx, authorize(&ctx.identity, Action::OwnSession)?, (target, target.query(ctx)?), &[], parameters).await
+}
+
+/// New rows must pass the policies of `commands`.
+async fn make_rows(
+    ctx: &Arc<QueryContext>,
+    allowed: Allowed,
+    (target, query): (&Target<'_>, Query),
+    commands: &[Command],
+    (types, parameters): Parameters<'_>,
+) -> Result<DmlResult> {
+    let keys = match target.change.assignments {
+        Some(_) => KeyTracker::for_update(ctx, &target.table, &target.assigned()?),
+        None => KeyTracker::for_delete(ctx, &target.table),
+    };
+    let query = target.add_old_keys(ctx, query, &keys)?;
     let planned = query::plan(ctx, &query, types)?;
-    match change.assignments {
-        Some(_) => {
-            let lineage = trace_update(ctx, &target.table, &query, &planned);
-            let (written, returning) = update(ctx, &target, planned, parameters).await?;
-            DmlResult::new(ctx, allowed, insert::add_lineage(written, lineage), returning).await
-        }
-        None => {
-            let (written, returned) = delete(ctx, &target, planned, parameters).await?;
-            Ok(DmlResult { allowed, written, returned })
-        }
+    if target.change.assignments.is_none() {
+        let (written, returned) = delete(ctx, target, keys, planned, parameters).await?;
+        return Ok(DmlResult { allowed, written, returned });
     }
+    let lineage = if commands.is_empty() { Vec::new() } else { trace_update(ctx, &target.table, &query, &planned) };
+    let (written, returning) = update(ctx, target, commands, keys, planned, parameters).await?;
+    DmlResult::new(ctx, allowed, insert::add_lineage(written, lineage), returning).await
 }
 
 /// Returns the operations that record where the new values come from. Most statements read only their target, and are not traced.
@@ -156,7 +180,7 @@ pub(crate) fn describe(ctx: &Arc<QueryContext>, change: &Change, declared: &[Opt
         (Some(items), Some(_)) => {
             let mut known = declared.to_vec();
             learn(&mut known, planned.parameters.clone());
-            let returning = returning(ctx, &target, items, &planned, Bound::Types(&known))?;
+            let returning = returning(ctx, &target, items, (&planned, 0), Bound::Types(&known))?;
             learn(&mut known, returning.parameters()?);
             Ok((learned(known), Some(returning.columns().clone())))
         }
@@ -166,38 +190,51 @@ pub(crate) fn describe(ctx: &Arc<QueryContext>, change: &Change, declared: &[Opt
 async fn delete(
     ctx: &Arc<QueryContext>,
     target: &Target<'_>,
+    mut keys: KeyTracker,
     planned: Planned,
     parameters: Vec<ScalarValue>,
 ) -> Result<(Written, Option<Returned>)> {
-    let columns: Arc<[Column]> = planned.columns[PLACES..].into();
+    let columns: Arc<[Column]> = planned.columns[PLACES..planned.columns.len() - keys.width()].into();
+    let shown = Vec::from_iter(0..columns.len());
     let mut returned = target.change.returning.as_ref().map(|_| Returned::new(ctx, columns));
     let mut places = target.places(ctx)?;
     let mut rows = run_plan(ctx, planned, parameters).await?;
     while let Some(batch) = rows.try_next().await? {
         let new = places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
+        let values = values(&batch, &new)?;
+        keys.note_deleted(&values.columns()[shown.len()..])?;
         if let Some(returned) = &mut returned {
-            returned.push(values(&batch, &new)?)?;
+            returned.push(values.project(&shown)?)?;
         }
     }
     let (rows, deletes, bytes) = deleted(find_root(&ctx.snapshot, &target.table), places)?;
-    Ok((Written { rows, arrived: PendingWrite { ops: deletes, bytes, reservation: None } }, returned))
+    Ok((
+        Written { rows, arrived: PendingWrite { ops: deletes, bytes, reservation: None }, keys: keys.finish() },
+        returned,
+    ))
 }
 
 async fn update(
     ctx: &Arc<QueryContext>,
     target: &Target<'_>,
+    commands: &[Command],
+    mut keys: KeyTracker,
     planned: Planned,
     parameters: Vec<ScalarValue>,
 ) -> Result<(Written, Option<Returning>)> {
     let table = &target.table;
     let mut returning = match &target.change.returning {
-        Some(items) => Some(returning(ctx, target, items, &planned, Bound::Values(&planned.parameters, &parameters))?),
+        Some(items) => Some(returning(
+            ctx,
+            target,
+            items,
+            (&planned, keys.width()),
+            Bound::Values(&planned.parameters, &parameters),
+        )?),
         None => None,
     };
     let columns = insert::source_columns(&planned);
     let width = table.columns.len();
-    // The target lists no commands if the tenant has no policies, but expectations still need to know of the UPDATE.
-    let commands = if target.commands.is_empty() { &[Command::Update] } else { target.commands.as_slice() };
     let mut writer = TableWriter::with_policies(ctx, table, (0..width).collect(), commands)?;
     writer.replaces(target.assigned()?);
     let mut places = target.places(ctx)?;
@@ -205,9 +242,11 @@ async fn update(
     while let Some(batch) = rows.try_next().await? {
         let new = places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
         let values = values(&batch, &new)?;
-        let others = values.columns()[width..].to_vec();
+        let mut others = values.columns()[width..].to_vec();
+        let old = others.split_off(others.len() - keys.width());
         let values = values.project(&(0..width).collect::<Vec<_>>())?;
         let rows = writer.shaped(table::typed(values, &columns[PLACES..PLACES + width])?)?;
+        keys.note_replaced(&old, &rows)?;
         if let Some(returning) = &mut returning {
             returning.take(&rows, &others)?;
         }
@@ -219,7 +258,7 @@ async fn update(
         return Err(Error::internal(format!("{rows} rows were replaced by {}", written.rows)));
     }
     written.arrived.bytes += held;
-    Ok((written, returning))
+    Ok((Written { keys: keys.finish(), ..written }, returning))
 }
 
 /// RETURNING of an UPDATE: over the new rows, and what the query says of the other relations.
@@ -227,13 +266,14 @@ fn returning(
     ctx: &Arc<QueryContext>,
     target: &Target<'_>,
     items: &[SelectItem],
-    planned: &Planned,
+    (planned, old_keys): (&Planned, usize),
     parameters: Bound<'_>,
 ) -> Result<Returning> {
     let schema = planned.plan.schema();
-    let others = schema.iter().skip(PLACES + target.table.columns.len());
+    let others = schema.iter().take(schema.fields().len() - old_keys).skip(PLACES + target.table.columns.len());
     let others = others.map(|(qualifier, field)| (qualifier.cloned(), field.clone())).collect::<Vec<_>>();
-    Returning::plan(ctx, items, &target.table, target.name(), &others, parameters)
+    let sources = planned.columns.get(PLACES + target.table.columns.len()..).unwrap_or_default();
+    Returning::plan_joined(ctx, items, &target.table, target.name(), (&others, sources), parameters)
 }
 
 /// The rows that were not there before, without the places.

@@ -19,9 +19,13 @@ use datafusion::sql::sqlparser::ast;
 use sightline_context::answer::{Notice, RowStream};
 use sightline_context::authorize::{Action, Allowed, authorize};
 use sightline_context::catalog::is_system_view;
+use sightline_context::conflict_queue::Turn;
 use sightline_context::progress::{Progress, Shown as ShownProgress};
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::resolve_relation;
+use sightline_integrity::constraint::Constraints;
+use sightline_integrity::ledger::{Due, checks_references};
+use sightline_integrity::locks::share_keys;
 use sightline_macros::boxed;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
@@ -38,7 +42,7 @@ use sightline_types::sql_type::SqlType;
 use self::rejects::Rejects;
 use super::{insert, names};
 use crate::answer::Answer;
-use crate::exec::write::{TableWriter, Written, abandon};
+use crate::exec::write::{KeyChanges, TableWriter, Written, abandon};
 use crate::session::locks::TableShare;
 use crate::session::spans::CommitTimer;
 use crate::session::transaction::{Committed, Transaction, serialization_failure};
@@ -159,7 +163,7 @@ async fn outgoing(ctx: &Arc<QueryContext>, source: &ast::Query, copy: &Copy) -> 
         ctx.limits.push_notice_once(notice);
     }
     let send_chunks = |chunks: RowStream| -> Outgoing {
-        let column = Column { name: "chunk".into(), ty: SqlType::Bytea, table: 0, number: 0 };
+        let column = Column { name: "chunk".into(), ty: SqlType::Bytea, table: 0, number: 0, collation: None };
         ([column].into(), CopyOptions::of(CopyFormat::Raw), chunks)
     };
     if let Some(encoder) = export::find_encoder(copy) {
@@ -297,6 +301,7 @@ fn described(table: &TableDef, targets: &[usize]) -> Arc<[Column]> {
             ty: column.ty.clone(),
             table: table.id.0,
             number: i16::try_from(column.id.0).unwrap_or(i16::MAX),
+            collation: column.collation,
         }
     };
     targets.iter().map(column).collect()
@@ -431,7 +436,7 @@ impl CopyIn {
         let _timing = ctx.limits.meter().start_timing();
         let _share = self.share.take();
         // Data cannot be sent again: so the keys of a COPY by itself are looked at in its turn, and as late as can be.
-        let _turn = match end {
+        let turn = match end {
             End::Own => {
                 let keyed = self.writer.has_keys();
                 let root = ctx.snapshot.catalog.find_root(TableId(self.relid));
@@ -448,7 +453,7 @@ impl CopyIn {
         let rows = written.rows;
         match end {
             End::Block(inbox) => [Some(written), rejected].into_iter().flatten().for_each(|w| inbox.put(w.arrived)),
-            End::Own => commit(&ctx, allowed, written, rejected).await?,
+            End::Own => commit(&ctx, allowed, written, rejected, turn).await?,
         }
         Ok(Copied { rows, notice })
     }
@@ -507,20 +512,39 @@ impl std::fmt::Debug for CopyIn {
     }
 }
 
+/// Checks the foreign keys and deferrable constraints of a COPY that is a transaction of its own.
+async fn check_keys(ctx: &QueryContext, transaction: &mut Transaction, turn: &mut Option<Turn>) -> Result<()> {
+    let (constraints, ledger) = (Constraints::load(&ctx.snapshot), &mut transaction.ledger);
+    ledger.note_write(&constraints, &transaction.ops, KeyChanges::default(), checks_references(&ctx.settings));
+    if !ledger.has_work(Due::All) {
+        return Ok(());
+    }
+    share_keys(ctx, &ledger.select_due(ctx, Due::All).await?, 0, turn).await?;
+    let (base, view) = transaction.before_and_after(&ctx.database.engine, ctx.identity.tenant)?;
+    transaction.ledger.verify(&ctx.with_snapshot(view, None), &base).await
+}
+
 /// Commits a COPY that is a transaction of its own.
-async fn commit(ctx: &Arc<QueryContext>, _allowed: Allowed, written: Written, rejected: Option<Written>) -> Result<()> {
+async fn commit(
+    ctx: &Arc<QueryContext>,
+    _allowed: Allowed,
+    written: Written,
+    rejected: Option<Written>,
+    mut turn: Option<Turn>,
+) -> Result<()> {
     let engine = &ctx.database.engine;
     let mut transaction = Transaction::new(ctx.now_us, false, &ctx.settings);
     let all = std::iter::once(written).chain(rejected).map(|w| w.arrived).collect::<Vec<_>>();
     let ops = all.iter().flat_map(|write| write.ops.iter().cloned()).collect::<Vec<_>>();
     for PendingWrite { ops: ops_of_one, bytes, reservation } in all {
         if let Err(e) = transaction.push(ops_of_one, bytes, reservation) {
-            abandon(engine, &Written { rows: 0, arrived: PendingWrite { ops, bytes: 0, reservation: None } }).await;
+            abandon(engine, &Written::new(0, PendingWrite { ops, bytes: 0, reservation: None })).await;
             return Err(e);
         }
     }
     drop(ops);
-    if let Err(e) = ctx.limits.meter().admit_commit(&transaction.ops) {
+    let checked = ctx.limits.race(Box::pin(check_keys(ctx, &mut transaction, &mut turn))).await.flatten();
+    if let Err(e) = checked.and_then(|()| ctx.limits.meter().admit_commit(&transaction.ops)) {
         transaction.rollback(engine).await;
         return Err(e);
     }
@@ -530,7 +554,7 @@ async fn commit(ctx: &Arc<QueryContext>, _allowed: Allowed, written: Written, re
         transaction.rollback(engine).await;
         return Err(e);
     }
-    let asking = Some(ctx).filter(|_| transaction.is_counted());
+    let asking = Some(ctx).filter(|_| transaction.may_check_again());
     let timer = CommitTimer::start(&ctx.database, &ctx.limits.0);
     let committed = transaction.commit(&ctx.database, ctx.limits.tenure(), ctx.identity.tenant, asking).await;
     timer.finish(&ctx.database, &committed);

@@ -503,7 +503,7 @@ pub(super) fn check_width(width: usize, targets: &[usize], named: bool) -> Resul
 }
 
 /// Rows that were made to be written.
-fn at_hand(Written { rows: _, arrived: PendingWrite { ops, bytes: _, reservation: memory } }: Written) -> Proposed {
+fn at_hand(Written { arrived: PendingWrite { ops, reservation: memory, .. }, .. }: Written) -> Proposed {
     let rows = ops.into_iter().filter_map(|op| if let Op::Append { rows, .. } = op { Some(rows) } else { None });
     (rows.collect(), memory)
 }

@@ -32,7 +32,7 @@ use sightline_storage::snapshot::TableSnapshot;
 use sightline_storage::table::Deletes;
 use sightline_storage::table::memory::{compacted, held_bytes};
 use sightline_syntax::parser::Body;
-use sightline_syntax::parser::lock::Lock;
+use sightline_syntax::parser::lock::{Lock, says_no_key};
 use sightline_syntax::words::fold;
 use sightline_types::column::Column;
 use sightline_types::error::{Error, Result, SqlState};
@@ -98,6 +98,7 @@ struct Source<'a> {
     stored: Arc<TableSnapshot>,
     /// The first of the two columns with the places. Without them the whole table is locked.
     places: Option<usize>,
+    locks_keys: bool,
 }
 
 /// Runs the query once. Under SKIP LOCKED it reads up to `spare` more rows than its LIMIT.
@@ -118,7 +119,8 @@ async fn lock_query(
         let stored = ctx.snapshot.tables.get(&ctx.snapshot.catalog.find_root(locked.table.id));
         let (Some(stored), first) = (stored, planned.columns.len()) else { continue };
         let places = cursor_positions::add(&mut planned, Some(&fold(&locked.name))).map(|_| first);
-        sources.push(Source { locked, stored: stored.clone(), places });
+        let locks_keys = !locked.shared && !says_no_key(&prepared.statement.text);
+        sources.push(Source { locked, stored: stored.clone(), places, locks_keys });
     }
     let origin = matches!(prepared.statement.body, Body::Declare(_)).then(|| {
         let tables = sources.iter().filter(|source| source.places.is_some()).map(|source| source.stored.def.id);
@@ -181,7 +183,7 @@ async fn lock_range<'a>(
     range: Range<usize>,
 ) -> Result<Option<(&'a Locked, Conflict)>> {
     let batch = batch.slice(range.start, range.len());
-    for Source { locked, stored, places } in sources {
+    for Source { locked, stored, places, locks_keys } in sources {
         let rows = match places {
             Some(first) => {
                 let mut places = Places::new(stored.clone(), std::iter::empty());
@@ -190,7 +192,11 @@ async fn lock_range<'a>(
             }
             None => list_all_rows(stored),
         };
-        if let Some(conflict) = attempt.lock_rows(stored.def.id, &rows, locked.shared).await? {
+        let conflict = match locks_keys {
+            true => attempt.lock_with_keys(stored, &rows).await?,
+            false => attempt.lock_rows(stored.def.id, &rows, locked.shared).await?,
+        };
+        if let Some(conflict) = conflict {
             return Ok(Some((*locked, conflict)));
         }
     }

@@ -3,6 +3,7 @@
 use datafusion::scalar::ScalarValue;
 use sightline_context::authorize::Allowed;
 use sightline_context::query::QueryContext;
+use sightline_integrity::ledger::Due;
 use sightline_macros::boxed;
 use sightline_types::error::Result;
 use sightline_types::sql_type::SqlType;
@@ -10,9 +11,9 @@ use sightline_types::sql_type::SqlType;
 use super::done;
 use super::returning::{Returned, Returning};
 use crate::answer::Answer;
-use crate::exec::write::{OrphanPartsGuard, Written, abandon};
+use crate::exec::write::{OrphanPartsGuard, Written};
+use crate::session::Session;
 use crate::session::row_locks::{Attempt, Attempts};
-use crate::session::{PendingWrite, Session};
 
 /// Operations, and rows to return.
 pub struct DmlResult {
@@ -22,7 +23,7 @@ pub struct DmlResult {
 }
 
 /// The types of a statement's parameters, and their values.
-pub(super) type Parameters<'a> = (&'a [SqlType], Vec<ScalarValue>);
+pub(crate) type Parameters<'a> = (&'a [SqlType], Vec<ScalarValue>);
 
 impl DmlResult {
     /// Ends the list of rows to return.
@@ -54,14 +55,14 @@ impl DmlResult {
     ///
     /// # Errors
     /// 40001, 40P01, 55P03.
-    pub(super) async fn lock(
+    pub(crate) async fn lock(
         self,
         session: &mut Session,
         attempts: &mut Attempts,
         attempt: Attempt,
     ) -> Result<Option<DmlResult>> {
         let unclaimed = OrphanPartsGuard::new(&session.database.engine, &self.written.arrived.ops);
-        let Some(conflict) = attempt.lock_changes(&self.written.arrived.ops).await? else {
+        let Some(conflict) = attempt.lock_changes(&self.written).await? else {
             unclaimed.claim();
             return Ok(Some(self));
         };
@@ -73,7 +74,7 @@ impl DmlResult {
     /// Hands over what was written, and answers how much or what it returns.
     ///
     /// # Errors
-    /// 25006, 53400.
+    /// 23503, 25006, 53400.
     pub(super) async fn answer(self, session: &mut Session, tag: &'static str) -> Result<Answer> {
         let rows = self.written.rows;
         finish(session, self.allowed, self.written).await?;
@@ -84,18 +85,13 @@ impl DmlResult {
     }
 }
 
-/// Hands what was written to the transaction.
+/// Hands what was written to the transaction, and checks its keys.
 ///
 /// # Errors
 /// As for [`DmlResult::answer`].
 pub(super) async fn finish(session: &mut Session, allowed: Allowed, written: Written) -> Result<()> {
-    let parts = written.arrived.ops.clone();
-    let taken = session.apply_rows(allowed, written.arrived);
-    if taken.is_err() {
-        let engine = session.database.engine.clone();
-        abandon(&engine, &Written { rows: 0, arrived: PendingWrite { ops: parts, bytes: 0, reservation: None } }).await;
-    }
-    taken
+    session.stage_write(allowed, written).await?;
+    session.enforce_constraints(Due::Immediate).await
 }
 
 /// Learns types of parameters. A part of a statement that does not name one takes it for text: another may know better.

@@ -18,6 +18,7 @@ use sightline_types::ids::TableId;
 use super::table::in_schema;
 use super::{changes_node, done, names, no_block};
 use crate::answer::Answer;
+use crate::integrity::ddl::check_unreferenced;
 use crate::session::Session;
 
 /// The options of VACUUM that are true or false.
@@ -71,6 +72,7 @@ pub(super) async fn run(session: &mut Session, text: &str, maintain: &Maintain) 
             };
             authorize(&ctx.identity, Action::ChangeTable(&table))?;
             ctx.set_pending_commit(PendingCommit::Own);
+            check_unreferenced(&ctx, &table, "DROP PARTITION", |_| false)?;
             if !ctx.database.engine.drop_partition(ctx.identity.tenant, table.id, partition).await? {
                 let text = format!("partition \"{partition}\" of relation \"{}\" does not exist", table.name);
                 if !*if_exists {

@@ -8,6 +8,7 @@
 mod steps;
 
 use sightline_context::protect::policy::Command;
+use sightline_integrity::changes::KeyTracker;
 use sightline_plan::protect::check::{RowCheck, Subject};
 use std::sync::Arc;
 
@@ -130,7 +131,7 @@ async fn merged(
     };
     let mut shapes = steps.steps.iter().map(shape).collect::<Result<Vec<_>>>()?;
     let mut places = steps.target().places(ctx)?;
-    let mut removed = 0;
+    let (mut removed, mut keys) = (0, KeyTracker::new(ctx, table));
     let mut rows = run_plan(ctx, planned, parameters).await?;
     while let Some(batch) = rows.try_next().await? {
         let chosen = cast(batch.column(ACTION), &DataType::Int64)?;
@@ -148,9 +149,11 @@ async fn merged(
                 }
             }
             check.as_ref().map_or(Ok(()), |check| check.check(&batch.columns()[steps.stored.clone()]))?;
+            let old = keys.pick(&batch.columns()[steps.stored.clone()]);
             let values = projected(&batch, step.columns.clone())?;
             let rows = match step.kind {
                 Kind::Delete => {
+                    keys.note_deleted(&old)?;
                     removed += batch.num_rows() as u64;
                     if returning.is_none() {
                         continue;
@@ -166,16 +169,19 @@ async fn merged(
             if let Some(returning) = &mut returning {
                 returning.take(&rows, &others)?;
             }
-            if step.kind != Kind::Delete {
-                writer.write_shaped(rows).await?;
+            match step.kind {
+                Kind::Insert => keys.note_inserted(&rows)?,
+                Kind::Update => keys.note_replaced(&old, &rows)?,
+                Kind::Delete | Kind::Nothing => continue,
             }
+            writer.write_shaped(rows).await?;
         }
     }
     let (_, deletes, held) = change::deleted(find_root(&ctx.snapshot, table), places)?;
     let mut written = writer.finish_after(deletes).await?;
     written.rows += removed;
     written.arrived.bytes += held;
-    Ok((written, returning))
+    Ok((Written { keys: keys.finish(), ..written }, returning))
 }
 
 fn projected(batch: &RecordBatch, columns: std::ops::Range<usize>) -> Result<RecordBatch> {

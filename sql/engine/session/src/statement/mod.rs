@@ -4,7 +4,7 @@
 pub(crate) mod chain;
 pub mod change;
 mod cluster;
-mod collation;
+pub(crate) mod collation;
 mod comment;
 pub mod copy;
 pub(crate) mod cursor;
@@ -48,7 +48,8 @@ use sightline_context::authorize::{Action, authorize};
 use sightline_context::derived::record_former_lineage;
 use sightline_context::notify::Change;
 use sightline_context::query::QueryContext;
-use sightline_syntax::parser::definition::Kind;
+use sightline_integrity::ledger::Due;
+use sightline_syntax::parser::definition::{AlterAction, Kind};
 use sightline_syntax::parser::feature::routine::RoutineStatement;
 use sightline_syntax::parser::object::Verb;
 use sightline_syntax::parser::{Body, utility};
@@ -60,6 +61,7 @@ pub use self::role::create_default_roles;
 pub use self::tenant::{BeforeTenantDrop, change_meta};
 use crate::answer::Answer;
 use crate::hooks::{ObjectStatements, report_catalog_change};
+use crate::integrity::{ddl, timing};
 use crate::session::{Prepared, Session};
 
 /// Runs a statement that is not about the transaction itself. What is rare is boxed, here and on the way of a plain INSERT: a future is
@@ -121,6 +123,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
     }
     let before = if removes_names { Some(session.write_context()?.snapshot.catalog.clone()) } else { None };
     let replaced = may_replace_query(body).then(|| session.write_context()).transpose()?;
+    let without_keys = if may_change_keys(body) { Some(session.write_context()?.snapshot.clone()) } else { None };
     let answer = match body {
         Body::Query(_) if let Some(text) = &prepared.shared => crate::exec::shared::run(session, text).await,
         Body::Query(query) => query::run(session, prepared, query, parameters).await,
@@ -187,6 +190,7 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
         Body::Declare(declare) => Box::pin(cursor::declare(session, prepared, declare, parameters)).await,
         Body::Fetch(fetch) => Box::pin(cursor::fetch(session, fetch)).await,
         Body::Close(name) => cursor::close(session, name.as_deref()),
+        Body::SetConstraints(statement) => timing::set_constraints(session, statement),
         Body::Nothing(tag) => Ok(done(*tag)),
         Body::Unsupported(message, hint) => {
             let error = Error::unsupported(message.clone());
@@ -202,10 +206,22 @@ async fn dispatch(session: &mut Session, prepared: &Prepared, parameters: Vec<Sc
     if !dropped.is_empty() {
         Box::pin(table::partition::delete_dropped(session, dropped)).await?;
     }
+    if let Some(before) = without_keys {
+        Box::pin(ddl::admit_keys(session, &before)).await?;
+    }
+    session.enforce_constraints(Due::Immediate).await?;
     if let Some(before) = before.filter(|catalog| !catalog.objects.is_empty()) {
         report_catalog_change(session, &before);
     }
     Ok(answer)
+}
+
+fn may_change_keys(body: &Body) -> bool {
+    match body {
+        Body::CreateTable(table) => !table.keys.is_empty(),
+        Body::AlterTable(alter) => !alter.actions.iter().all(|action| matches!(action, AlterAction::Column(..))),
+        _ => false,
+    }
 }
 
 /// Whether a statement can change what a segment or materialized view is computed from, where dead letters come from, or which

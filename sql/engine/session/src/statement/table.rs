@@ -2,6 +2,7 @@
 
 mod alter;
 pub(super) mod attributes;
+pub(super) mod collations;
 mod constraints;
 mod create;
 pub mod dependents;
@@ -45,22 +46,27 @@ pub(super) use self::constraints::{cluster_on, drop_broken, tell};
 pub use self::create::exists;
 pub(super) use self::create::{column_type, create, create_as, default_text, is_system_column};
 pub(super) use self::dependents::{check_views, dependent_views};
+pub(crate) use self::foreign_keys::check_key_types;
 pub(super) use self::keys::{free_name, joined};
+pub(crate) use self::partition::invalidate_writes;
 pub(super) use self::readers::{follow_column, pin_published};
 pub(super) use self::renamed::{describe_followers, describe_rewritten, followers};
 use super::{done, names, sequence};
 use crate::answer::Answer;
+use crate::integrity::ddl::add_referencing;
 use crate::session::Session;
 
 /// TRUNCATE. RESTART IDENTITY sets the sequences that columns own to their start, as part of the transaction.
 pub(super) async fn truncate(session: &mut Session, truncate: &Truncate) -> Result<Answer> {
     partition::lock_partitions(session, &truncate.names).await?;
     let ctx = session.write_context()?;
-    for name in &truncate.names {
-        let table = names::table(&ctx, name)?;
+    let find =
+        |listed: &[ast::ObjectName]| listed.iter().map(|name| names::table(&ctx, name)).collect::<Result<Vec<_>>>();
+    let (mut tables, only) = (find(&truncate.names)?, find(&truncate.only)?);
+    add_referencing(session, &mut tables, truncate.cascade).await?;
+    for table in tables {
         let allowed = authorize(&ctx.identity, Action::Truncate(&table))?;
-        if truncate.only.contains(name) && sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id)
-        {
+        if only.contains(&table) && sightline_context::partition::is_partitioned(&ctx.snapshot.catalog, table.id) {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot truncate only a partitioned table")
                 .hint("Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions directly."));
         }

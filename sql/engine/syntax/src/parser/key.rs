@@ -21,7 +21,11 @@ pub struct KeyClause {
     pub deferrable: bool,
     /// INITIALLY DEFERRED.
     pub deferred: bool,
+    /// Whether it says anything about deferral.
+    pub has_timing: bool,
     pub not_valid: bool,
+    /// ENFORCED or NOT ENFORCED.
+    pub enforced: Option<bool>,
     /// Where it begins in the text; not told to users.
     place: Location,
     /// The same as a character position from 1 (see [`find_places`]).
@@ -55,13 +59,42 @@ pub enum KeyRule {
 
 impl KeyClause {
     fn new(name: Option<String>, columns: Vec<String>, rule: KeyRule, place: Location) -> KeyClause {
-        KeyClause { name, columns, rule, deferrable: false, deferred: false, not_valid: false, place, position: 0 }
+        KeyClause {
+            name,
+            columns,
+            rule,
+            deferrable: false,
+            deferred: false,
+            has_timing: false,
+            not_valid: false,
+            enforced: None,
+            place,
+            position: 0,
+        }
     }
 
     /// Whether it is a PRIMARY KEY.
     pub fn is_primary(&self) -> bool {
         matches!(self.rule, KeyRule::Unique { primary: true, .. })
     }
+}
+
+/// SET CONSTRAINTS.
+#[derive(Clone, Debug)]
+pub struct SetConstraints {
+    /// Empty for ALL.
+    pub names: Vec<ast::ObjectName>,
+    pub deferred: bool,
+}
+
+/// What follows SET CONSTRAINTS.
+pub(super) fn parse_set_constraints(p: &mut Parser) -> Result<Body, ParserError> {
+    let names = if words(p, &["ALL"]) { Vec::new() } else { p.parse_comma_separated(object)? };
+    let deferred = words(p, &["DEFERRED"]);
+    if !deferred {
+        expect(p, "IMMEDIATE")?;
+    }
+    Ok(Body::SetConstraints(SetConstraints { names, deferred }))
 }
 
 /// Notes where the keys of a statement stand in its text.
@@ -301,10 +334,17 @@ fn attributes(p: &mut Parser, key: &mut KeyClause) -> Result<(), ParserError> {
             deferrable = deferrable.or(Some(true));
         } else if words(p, &["NOT", "VALID"]) {
             key.not_valid = true;
-        } else if !words(p, &["INITIALLY", "IMMEDIATE"]) && !words(p, &["NO", "INHERIT"]) {
+        } else if key.enforced.is_none() && words(p, &["ENFORCED"]) {
+            key.enforced = Some(true);
+        } else if key.enforced.is_none() && words(p, &["NOT", "ENFORCED"]) {
+            key.enforced = Some(false);
+        } else if words(p, &["INITIALLY", "IMMEDIATE"]) {
+            key.has_timing = true;
+        } else if !words(p, &["NO", "INHERIT"]) {
             break;
         }
     }
+    key.has_timing |= deferrable.is_some();
     key.deferrable = deferrable.unwrap_or(false);
     if key.deferred && !key.deferrable {
         return p.expected("DEFERRABLE with INITIALLY DEFERRED", p.peek_token());

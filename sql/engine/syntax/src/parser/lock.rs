@@ -2,8 +2,10 @@
 //! (<https://www.postgresql.org/docs/15/sql-select.html#SQL-FOR-UPDATE-SHARE>) that sqlparser does not know.
 
 use sqlparser::ast;
+use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
-use sqlparser::tokenizer::{Token, TokenWithSpan};
+use sqlparser::tokenizer::{Token, TokenWithSpan, Tokenizer};
 
 use super::Body;
 use super::tokens::{expect, object, words};
@@ -58,6 +60,15 @@ pub(super) fn command(query: &ast::Query) -> &'static str {
         Some(ast::LockType::Update) => "SELECT FOR UPDATE",
         Some(ast::LockType::Share) => "SELECT FOR SHARE",
     }
+}
+
+/// Whether a statement has `FOR NO KEY UPDATE`, which its tree cannot show.
+pub fn says_no_key(text: &str) -> bool {
+    let tokens = Tokenizer::new(&PostgreSqlDialect {}, text).tokenize().unwrap_or_default();
+    let words = Vec::from_iter(
+        tokens.iter().filter_map(|token| if let Token::Word(word) = token { Some(word.keyword) } else { None }),
+    );
+    words.windows(4).any(|words| words == [Keyword::FOR, Keyword::NO, Keyword::KEY, Keyword::UPDATE])
 }
 
 /// `FOR NO KEY UPDATE` as `FOR UPDATE`, and `FOR KEY SHARE` as `FOR SHARE`: they lock more than they need to.

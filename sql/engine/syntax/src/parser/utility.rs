@@ -219,8 +219,8 @@ fn set(p: &mut Parser) -> Result<Body, ParserError> {
     if words(p, &["SESSION", "CHARACTERISTICS", "AS", "TRANSACTION"]) {
         return Ok(Body::Transaction(Transaction::SetSession(modes(p)?)));
     }
-    if is_word(p, 0, "CONSTRAINTS") {
-        return nothing(p, "SET CONSTRAINTS");
+    if words(p, &["CONSTRAINTS"]) {
+        return super::key::parse_set_constraints(p);
     }
     let after_scope = |p: &Parser| !matches!(p.peek_nth_token_ref(1).token, Token::Eq) && !is_word(p, 1, "TO");
     let mut local = false;

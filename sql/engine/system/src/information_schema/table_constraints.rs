@@ -36,11 +36,12 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                 KeyConstraint::Primary => ("PRIMARY KEY", None),
                 KeyConstraint::Unique => ("UNIQUE", Some(yes_no(!i.nulls_not_distinct))),
             };
-            Some((i.name.clone(), kind, (false, false), distinct))
+            Some((i.name.clone(), kind, (i.deferrable, i.deferred), distinct))
         });
         let foreign = table.foreign_keys.iter();
         let foreign = foreign.map(|f| (f.name.clone(), "FOREIGN KEY", (f.deferrable, f.deferred), None));
         for (name, kind, (deferrable, deferred), distinct) in checks.chain(keys).chain(foreign).chain(not_nulls) {
+            let is_enforced = table.foreign_keys.iter().all(|key| key.name != name || key.is_enforced());
             let catalog = || Value::from(&ctx.identity.tenant_name);
             rows.push([
                 catalog(),
@@ -52,7 +53,7 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
                 kind.into(),
                 yes_no(deferrable).into(),
                 yes_no(deferred).into(),
-                "YES".into(),
+                yes_no(is_enforced).into(),
                 distinct.into(),
             ]);
         }

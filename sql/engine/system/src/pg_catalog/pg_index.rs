@@ -12,9 +12,6 @@ use sightline_types::sql_type::SqlType;
 use super::{pg_am, pg_opclass};
 use crate::indexdef;
 
-/// `pg_collation.oid` of `C` and of `POSIX`.
-const C: [(&str, u32); 2] = [("C", 950), ("POSIX", 951)];
-
 pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<RecordBatch> {
     let mut rows = Rows::new(
         relation,
@@ -49,13 +46,13 @@ pub(super) fn build(ctx: &QueryContext, relation: &'static Relation) -> Result<R
             index.unique.into(),
             index.nulls_not_distinct.into(),
             index.is_primary().into(),
-            true.into(),
+            (!index.deferrable).into(),
             index.clustered.into(),
             true.into(),
             true.into(),
             true.into(),
             columns(index).into(),
-            collations(table, index).into(),
+            collations(ctx, table, index).into(),
             classes(table, index).into(),
             options(index).into(),
             expressions(table, index).into(),
@@ -97,12 +94,11 @@ fn columns(index: &IndexDef) -> Vec<u16> {
     keys.chain(index.include.iter().map(|id| id.0)).collect()
 }
 
-fn collations(table: &TableDef, index: &IndexDef) -> Vec<u32> {
+fn collations(ctx: &QueryContext, table: &TableDef, index: &IndexDef) -> Vec<u32> {
     let of = |ty: &SqlType| pg_type::by_oid(ty.oid()).map_or(0, |t| t.collation);
     let collation = |c: &IndexColumn| {
-        let named = c.collation.as_deref().map(|name| name.trim_start_matches("pg_catalog.").trim_matches('"'));
-        if let Some((_, oid)) = named.and_then(|name| C.iter().find(|(known, _)| *known == name)) {
-            return *oid;
+        if let Some(oid) = indexdef::find_collation(ctx, table, c) {
+            return oid;
         }
         match &c.key {
             IndexKey::Column(id) => table.column_by_id(*id).map_or(0, |c| of(&c.ty)),

@@ -7,20 +7,22 @@ use std::sync::{Arc, Weak};
 
 use arrow::array::{Array, ArrayRef, BinaryArray, RecordBatch, UInt32Array};
 use arrow::compute::take_record_batch;
-use arrow::datatypes::SchemaRef;
+use arrow::datatypes::{Field, SchemaRef};
 use datafusion::common::DFSchema;
+use datafusion::logical_expr::ExprSchemable;
 use datafusion::physical_plan::PhysicalExpr;
 use parking_lot::Mutex;
+use sightline_context::collation::Collation;
 use sightline_context::error::from_datafusion;
 use sightline_context::partition::{
     Bound, KeyPart, Limit, Partition, PartitionKey, Strategy, build_constraint, find_parent, find_root, is_in_tree,
     is_partitioned, list_ancestors, list_partitions, match_indexes,
 };
 use sightline_context::query::QueryContext;
-use sightline_functions::comparable::ordered_bytes;
+use sightline_functions::comparable::{comparable, ordered_bytes};
 use sightline_functions::postgres::partition_hash::hash_partition_keys;
-use sightline_plan::assignment_cast::plan_assignment;
-use sightline_plan::compile;
+use sightline_functions::text::collation::{Collator, Folding, Purpose};
+use sightline_plan::{assignment_cast, compile, plan_table_expr};
 use sightline_storage::catalog::{IndexDef, IndexKey, TableDef, TenantCatalog};
 use sightline_storage::command::Op;
 use sightline_storage::snapshot::TenantSnapshot;
@@ -46,15 +48,13 @@ pub(crate) fn parse_values<'a>(ty: &SqlType, texts: impl IntoIterator<Item = &'a
     builder.finish()
 }
 
-fn encode_values(values: &ArrayRef, ty: &SqlType) -> Result<BinaryArray> {
-    ordered_bytes(values, &ty.base().field("key", true)).map_err(from_datafusion)
-}
-
 /// The partitions of one table, ready for lookups. Numbers are positions in `partitions`.
 pub(crate) struct Level {
     pub(crate) table: Arc<TableDef>,
     pub(crate) key: PartitionKey,
     pub(crate) types: Vec<SqlType>,
+    /// For each part of a range key that has the order of a language.
+    collators: Vec<Option<Collator>>,
     pub(crate) partitions: Vec<Partition>,
     default: Option<usize>,
     /// In ascending order.
@@ -73,9 +73,14 @@ impl Level {
     pub(crate) fn load(snapshot: &TenantSnapshot, table: &Arc<TableDef>) -> Result<Option<Level>> {
         let Some(key) = PartitionKey::of(&snapshot.catalog, table.id)? else { return Ok(None) };
         let partitions = list_partitions(snapshot, table.id)?;
+        let open_collator = |part| match key.find_collation(part) {
+            Some(oid) if key.strategy == Strategy::Range => Collation::get(&snapshot.catalog, oid)?.open_collator(),
+            _ => Ok(None),
+        };
         let mut level = Level {
             table: table.clone(),
             types: key.parts.iter().map(|part| part.find_type(table)).collect(),
+            collators: (0..key.parts.len()).map(open_collator).collect::<Result<_>>()?,
             key,
             partitions: Vec::new(),
             default: None,
@@ -106,19 +111,33 @@ impl Level {
         Ok(Some(level))
     }
 
+    /// The values of one part of the key, as bytes in their order.
+    fn encode_values(&self, part: usize, values: &ArrayRef) -> Result<BinaryArray> {
+        let field = self.types[part].base().field("key", true);
+        let Some(collator) = &self.collators[part] else {
+            return ordered_bytes(values, &field).map_err(from_datafusion);
+        };
+        let keys =
+            comparable(values, &field).and_then(|texts| collator.encode_keys(&texts, Folding::None, Purpose::Compare));
+        keys.and_then(|keys| ordered_bytes(&keys, &Field::new("key", keys.data_type().clone(), true)))
+            .map_err(from_datafusion)
+    }
+
     pub(crate) fn encode_limits(&self, limits: &[Limit]) -> Result<Limits> {
-        let encode = |(limit, ty): (&Limit, &SqlType)| {
+        let encode = |(part, (limit, ty)): (usize, (&Limit, &SqlType))| {
             Ok(match limit {
                 Limit::Min => Limit::Min,
-                Limit::Value(text) => Limit::Value(encode_values(&parse_values(ty, [text])?, ty)?.value(0).to_vec()),
+                Limit::Value(text) => {
+                    Limit::Value(self.encode_values(part, &parse_values(ty, [text])?)?.value(0).to_vec())
+                }
                 Limit::Max => Limit::Max,
             })
         };
-        limits.iter().zip(&self.types).map(encode).collect()
+        limits.iter().zip(&self.types).enumerate().map(encode).collect()
     }
 
     fn encode_list(&self, listed: &[Option<String>]) -> Result<BinaryArray> {
-        encode_values(&parse_values(&self.types[0], listed.iter().flatten())?, &self.types[0])
+        self.encode_values(0, &parse_values(&self.types[0], listed.iter().flatten())?)
     }
 
     pub(crate) fn find_default(&self) -> Option<&Partition> {
@@ -155,7 +174,8 @@ impl Level {
             };
             return Ok(hash_partition_keys(keys, rows).map_err(from_datafusion)?.into_iter().map(find).collect());
         }
-        let keys = keys.iter().zip(&self.types).map(|(key, ty)| encode_values(key, ty)).collect::<Result<Vec<_>>>()?;
+        let keys =
+            keys.iter().enumerate().map(|(part, key)| self.encode_values(part, key)).collect::<Result<Vec<_>>>()?;
         let find = |row: usize| match self.key.strategy {
             _ if keys.iter().any(|key| key.is_null(row)) => self.null,
             Strategy::List => self.values.get(keys[0].value(row)).copied(),
@@ -239,7 +259,7 @@ pub(crate) fn move_index(index: &IndexDef, from: &TableDef, to: &TableDef) -> In
     moved
 }
 
-pub(super) fn move_column(id: ColumnId, from: &TableDef, to: &TableDef) -> ColumnId {
+pub(crate) fn move_column(id: ColumnId, from: &TableDef, to: &TableDef) -> ColumnId {
     from.column_by_id(id).and_then(|column| to.column(&column.name)).map_or(id, |column| column.id)
 }
 
@@ -330,7 +350,9 @@ impl Router {
                 None => {
                     let schema = DFSchema::try_from(rows.schema()).map_err(from_datafusion)?;
                     let value = parser::parse_expr(&level.key.list_values(&level.table)[n])?;
-                    let expr = compile(&self.ctx, plan_assignment(&self.ctx, &value, &schema, ("key", &ty))?, &schema)?;
+                    let planned = plan_table_expr(&self.ctx, &value, &schema, &level.table)?;
+                    let from = SqlType::of_field(&planned.to_field(&schema).map_err(from_datafusion)?.1);
+                    let expr = compile(&self.ctx, assignment_cast(planned, &from, &ty, "key")?, &schema)?;
                     self.compiled.lock().insert((level.table.id, n), expr.clone());
                     expr
                 }

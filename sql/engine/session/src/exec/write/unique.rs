@@ -48,6 +48,8 @@ pub(crate) struct Known<'a> {
     pub(crate) distinct: &'a [IndexId],
     /// Other writers wait for the commit, so it need not list its keys.
     pub(crate) is_exclusive: bool,
+    /// Their transaction has ended. Until then, deferrable keys are left to [`integrity`](crate::integrity).
+    pub(crate) is_final: bool,
 }
 
 /// Refuses rows that break a unique index, and answers the operations with a guard against those who write meanwhile. `ops`
@@ -69,7 +71,9 @@ pub(crate) async fn guarded(
         return Ok(ops);
     }
     let new = New::of(ctx, table, &ops, indexes);
-    for index in new.indexes.iter().filter(|index| !known.held.contains(&index.id)) {
+    for index in
+        new.indexes.iter().filter(|index| !known.held.contains(&index.id) && (known.is_final || !index.deferrable))
+    {
         let (comes_twice, is_there) = new.suspected(index).await?;
         if comes_twice && !known.distinct.contains(&index.id) {
             refuse(new.looking()?, table, index, &twice(table, index)).await?;
@@ -96,7 +100,7 @@ pub(crate) async fn taken(ctx: &Arc<QueryContext>, rows: Vec<Op>) -> Result<()> 
     for ((id, version), ops) in by_table {
         let table = ctx.snapshot.tables.get(&id).map(|t| t.def.clone());
         if let Some(table) = table.filter(|t| t.version == version) {
-            guarded(ctx, &table, ops, Known::default()).await?;
+            guarded(ctx, &table, ops, Known { is_final: true, ..Known::default() }).await?;
         }
     }
     Ok(())

@@ -4,6 +4,7 @@ use sightline_context::masking::{plan_masks, refuse_masked};
 use sightline_context::protect::may_protect;
 use sightline_context::protect::policy::Command;
 use sightline_context::protect::privacy::check_unbound;
+use sightline_integrity::changes::KeyTracker;
 use std::sync::Arc;
 
 use datafusion::sql::sqlparser::ast::{
@@ -105,6 +106,21 @@ impl<'a> Target<'a> {
             None => items.extend(self.returned()),
         }
         self.query_of(items)
+    }
+
+    /// Appends to a query's columns the stored values that the tracker needs.
+    pub(crate) fn add_old_keys(
+        &self,
+        ctx: &QueryContext,
+        mut query: ast::Query,
+        keys: &KeyTracker,
+    ) -> Result<ast::Query> {
+        if let (SetExpr::Select(select), 1..) = (query.body.as_mut(), keys.width()) {
+            let name =
+                |(n, expr)| SelectItem::ExprWithAlias { expr, alias: Ident::with_quote('"', format!("\u{2}old {n}")) };
+            select.projection.extend(keys.pick(&self.list_stored(ctx)?.0).into_iter().enumerate().map(name));
+        }
+        Ok(query)
     }
 
     /// These items for each row to be changed.

@@ -27,13 +27,13 @@ pub(super) struct Arbiter {
 /// What the clause looks at: for DO UPDATE one, for DO NOTHING any number.
 ///
 /// # Errors
-/// 42704, 42809 for a constraint that is none of the table's, or has no index; 42P10 if no index fits.
+/// 42704, 42809 for a constraint that is none of the table's, or has no index; 42P10 if no index fits; 55000 for a deferrable one.
 pub(super) fn arbiters(table: &TableDef, conflict: &Conflict<'_>) -> Result<Vec<Arbiter>> {
     match &conflict.target {
-        Target::All => Ok(table.unique_indexes().map(|index| of(&[index])).collect()),
+        Target::All => table.unique_indexes().map(|index| choose(&[index])).collect(),
         Target::Constraint(name) => {
             let name = name.0.last().and_then(|p| p.as_ident()).map(fold).unwrap_or_default();
-            Ok(vec![of(&[constraint(table, &name)?])])
+            Ok(vec![choose(&[constraint(table, &name)?])?])
         }
         Target::Keys { keys, filter } => {
             let wanted = Wanted::new(table, keys, *filter);
@@ -42,9 +42,17 @@ pub(super) fn arbiters(table: &TableDef, conflict: &Conflict<'_>) -> Result<Vec<
                 let text = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
                 return Err(Error::new(SqlState::INVALID_COLUMN_REFERENCE, text));
             }
-            Ok(vec![of(&found)])
+            Ok(vec![choose(&found)?])
         }
     }
+}
+
+fn choose(indexes: &[&IndexDef]) -> Result<Arbiter> {
+    if indexes.iter().any(|index| index.deferrable) {
+        let text = "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters";
+        return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text));
+    }
+    Ok(of(indexes))
 }
 
 pub(super) fn of(indexes: &[&IndexDef]) -> Arbiter {

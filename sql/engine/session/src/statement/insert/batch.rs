@@ -30,7 +30,6 @@ use self::check::build_skip;
 use super::upsert::Upsert;
 use crate::exec::write::{TableWriter, Written};
 use crate::session::Session;
-use crate::statement::made;
 use crate::statement::reads::{Reads, assigned};
 
 /// What the stored row is called in a merge.
@@ -121,7 +120,7 @@ impl BatchWriter {
             self.writer.finish().await?
         };
         let count = written.rows;
-        made::finish(session, self.allowed, written).await?;
+        session.try_write(self.allowed, written).await?;
         Ok(count)
     }
 

@@ -21,7 +21,7 @@ use super::{check_width, leave, target, targets};
 use crate::exec::write::TableWriter;
 use crate::session::Session;
 use crate::session::row_locks::Attempts;
-use crate::statement::made::{self, DmlResult};
+use crate::statement::made::DmlResult;
 use crate::statement::{change, table};
 
 /// Checks an INSERT for rows of this width. Its own query is ignored.
@@ -108,6 +108,6 @@ async fn make_insert(
 
 async fn finish(session: &mut Session, made: DmlResult) -> Result<u64> {
     let rows = made.written.rows;
-    made::finish(session, made.allowed, made.written).await?;
+    session.try_write(made.allowed, made.written).await?;
     Ok(rows)
 }

@@ -12,6 +12,7 @@ mod lookup;
 
 use sightline_context::masking::{list_masked, refuse_masked};
 use sightline_context::protect::policy::Command;
+use sightline_integrity::changes::KeyTracker;
 use sightline_plan::protect::check::{RowCheck, Subject};
 use std::collections::{BTreeMap, HashSet};
 use std::ops::ControlFlow;
@@ -187,7 +188,7 @@ impl Held<'_> {
         }
         let mut writer = self.writer()?;
         arbiters.iter().filter_map(|arbiter| arbiter.index.as_ref()).for_each(|index| writer.held_against(index.id));
-        self.insert(&left, &mut writer, returning).await?;
+        self.insert(&left, &mut writer, None, returning).await?;
         writer.finish().await
     }
 
@@ -207,11 +208,12 @@ impl Held<'_> {
         if let Some(index) = arbiter.index.as_ref().filter(|index| !may_change(&target.table, index, &set)) {
             writer.held_against(index.id);
         }
+        let mut keys = KeyTracker::new(self.ctx, &target.table);
         if self.may_be_there(arbiter).await? {
             self.check_conflicting(arbiter).await?;
-            let planned = query::plan(self.ctx, &self.changed(&target)?, types)?;
-            let rows = (planned, parameters);
-            order = self.replace(rows, &mut places, &mut writer, returning.as_deref_mut()).await?;
+            let query = target.add_old_keys(self.ctx, self.changed(&target)?, &keys)?;
+            let rows = (query::plan(self.ctx, &query, types)?, parameters);
+            order = self.replace(rows, &mut places, &mut writer, &mut keys, returning.as_deref_mut()).await?;
         }
         let changed = order.iter().copied().collect::<RoaringBitmap>();
         let found = match self.upsert.conflict.selection {
@@ -220,7 +222,7 @@ impl Held<'_> {
             None => changed.clone(),
         };
         self.refuse_repeated(arbiter, &found, &changed).await?;
-        let inserted = self.insert(&found, &mut writer, returning.as_deref_mut()).await?;
+        let inserted = self.insert(&found, &mut writer, Some(&mut keys), returning.as_deref_mut()).await?;
         if let Some(returning) = returning {
             order.extend(inserted);
             returning.in_order(&order)?;
@@ -228,7 +230,7 @@ impl Held<'_> {
         let (_, deletes, held) = deleted(find_root(&self.ctx.snapshot, &target.table), places)?;
         let mut written = writer.finish_after(deletes).await?;
         written.arrived.bytes += held;
-        Ok(written)
+        Ok(Written { keys: keys.finish(), ..written })
     }
 
     /// Refuses to update rows that the policies exclude. No expression of the statement has seen them at this point.
@@ -259,6 +261,7 @@ impl Held<'_> {
         (planned, parameters): (Planned, Vec<ScalarValue>),
         places: &mut Places,
         writer: &mut TableWriter,
+        keys: &mut KeyTracker,
         mut returning: Option<&mut Returning>,
     ) -> Result<Vec<u32>> {
         let columns = source_columns(&planned);
@@ -273,6 +276,7 @@ impl Held<'_> {
             order.extend(numbers(&batch, PLACES + width));
             let values = batch.project(&(PLACES..PLACES + width).collect::<Vec<_>>())?;
             let rows = writer.shaped(table::typed(values, &columns[PLACES..PLACES + width])?)?;
+            keys.note_replaced(&batch.columns()[PLACES + width + 1..], &rows)?;
             if let Some(returning) = &mut returning {
                 returning.take(&rows, &[])?;
             }
@@ -331,6 +335,7 @@ impl Held<'_> {
         &self,
         left: &RoaringBitmap,
         writer: &mut TableWriter,
+        mut keys: Option<&mut KeyTracker>,
         mut returning: Option<&mut Returning>,
     ) -> Result<Vec<u32>> {
         let width = self.upsert.table.columns.len();
@@ -343,6 +348,7 @@ impl Held<'_> {
             }
             inserted.extend(numbers(&rows, width));
             let rows = RecordBatch::try_new(self.upsert.table.arrow_schema(), rows.columns()[..width].to_vec())?;
+            keys.iter_mut().try_for_each(|keys| keys.note_inserted(&rows))?;
             if let Some(returning) = &mut returning {
                 returning.take(&rows, &[])?;
             }

@@ -1,6 +1,7 @@
 //! The query of a MERGE, and what becomes of its rows.
 
 use sightline_context::protect::policy::{self, Command};
+use sightline_integrity::changes::KeyTracker;
 use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
@@ -55,7 +56,7 @@ pub(super) struct Steps<'a> {
     pub(super) table: Arc<TableDef>,
     pub(super) query: ast::Query,
     pub(super) steps: Vec<Step>,
-    /// The columns of the target's row, if row policies must check it.
+    /// The columns of the target's row, if row policies or foreign keys need it.
     pub(super) stored: Range<usize>,
     /// The first column behind all values: what RETURNING may want beside the target's columns.
     pub(super) others: usize,
@@ -111,7 +112,7 @@ impl<'a> Steps<'a> {
             steps.push(Step { kind, columns: from..items.len(), targets });
         }
         let stored = items.len();
-        if policy::is_active(ctx, &table, &ctx.identity) {
+        if policy::is_active(ctx, &table, &ctx.identity) || KeyTracker::new(ctx, &table).width() > 0 {
             items.extend(target.list_stored(ctx)?.0);
         }
         let others = items.len();
@@ -155,7 +156,8 @@ impl<'a> Steps<'a> {
                 other => written.push(other.clone()),
             }
         }
-        Returning::plan(ctx, &written, &self.table, target.name(), &others, parameters).map(Some)
+        let sources = planned.columns.get(self.others..).unwrap_or_default();
+        Returning::plan_joined(ctx, &written, &self.table, target.name(), (&others, sources), parameters).map(Some)
     }
 }
 

@@ -138,6 +138,12 @@ pub(super) fn rename(ctx: &QueryContext, table: &mut TableDef, old: &str, new: &
 /// 42704, 42809.
 pub(super) fn validate(table: &mut TableDef, name: &str) -> Result<()> {
     if let Some(key) = table.foreign_keys.iter_mut().find(|f| f.name == name) {
+        if key.enforced == Some(false) {
+            return Err(Error::new(
+                SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE,
+                "cannot validate NOT ENFORCED constraint",
+            ));
+        }
         key.validated = true;
         return Ok(());
     }
@@ -155,7 +161,7 @@ fn wrong(table: &TableDef, name: &str, kind: &str) -> Error {
     Error::new(SqlState::WRONG_OBJECT_TYPE, text)
 }
 
-/// ALTER CONSTRAINT: when a foreign key is looked at.
+/// ALTER CONSTRAINT: whether and when a foreign key is checked.
 ///
 /// # Errors
 /// 42704, 42809.
@@ -163,7 +169,12 @@ pub(super) fn alter(table: &mut TableDef, clause: &KeyClause) -> Result<()> {
     let name = clause.name.as_deref().unwrap_or_default();
     match table.foreign_keys.iter_mut().find(|f| f.name == name) {
         Some(key) => {
-            (key.deferrable, key.deferred) = (clause.deferrable, clause.deferred);
+            if clause.has_timing || clause.enforced.is_none() {
+                (key.deferrable, key.deferred) = (clause.deferrable, clause.deferred);
+            }
+            if let Some(is_enforced) = clause.enforced.filter(|_| clause.enforced != key.enforced) {
+                (key.enforced, key.validated) = (clause.enforced, is_enforced && !clause.not_valid);
+            }
             Ok(())
         }
         None => Err(wrong(table, name, "foreign key constraint")),

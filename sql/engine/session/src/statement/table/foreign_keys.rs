@@ -1,4 +1,4 @@
-//! Foreign keys: said, checked as definitions, stored and shown, but not held against rows
+//! The definitions of foreign keys. [`integrity`](crate::integrity) enforces them
 //! (<https://www.postgresql.org/docs/15/ddl-constraints.html#DDL-CONSTRAINTS-FK>).
 
 use std::sync::Arc;
@@ -10,7 +10,8 @@ use sightline_context::catalog::indexes;
 use sightline_context::query::{QueryContext, Relation};
 use sightline_context::resolve::{is_temporary, resolve_relation};
 use sightline_storage::catalog::index::INDEX_COLUMNS_MAX;
-use sightline_storage::catalog::{ForeignKeyDef, TableDef};
+use sightline_storage::catalog::{ColumnDef, ForeignKeyDef, IndexDef, TableDef};
+use sightline_storage::cluster::CONSTRAINTS_LEVEL;
 use sightline_syntax::parser::key::{KeyClause, KeyRule};
 use sightline_syntax::words::fold;
 use sightline_types::error::{Error, Result, SqlState};
@@ -19,7 +20,7 @@ use sightline_types::sql_type::SqlType;
 
 use super::keys::{free_name, joined, not_taken};
 use crate::session::Session;
-use crate::statement::names;
+use crate::statement::{names, require_level};
 
 /// PostgreSQL's `invalid_foreign_key`.
 const INVALID_FOREIGN_KEY: SqlState = SqlState::new("42830");
@@ -58,8 +59,15 @@ pub(super) fn add(
         authorize(&ctx.identity, Action::Refer(&referenced, &theirs))?;
     }
     let set = set_columns.iter().map(|name| set_column(table, &clause.columns, name)).collect::<Result<_>>()?;
-    if !columns.is_empty() && referenced.referable(&theirs).is_none() {
+    if referenced.referable(&theirs).is_none() {
         let name = &referenced.name;
+        let fits =
+            |index: &IndexDef| index.columns.len() == theirs.len() && theirs.iter().all(|id| index.has_column(*id));
+        if referenced.indexes.iter().any(|index| index.deferrable && fits(index)) {
+            let kind = if columns.is_empty() { "primary key" } else { "unique constraint" };
+            let text = format!("cannot use a deferrable {kind} for referenced table \"{name}\"");
+            return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, text));
+        }
         let text = format!("there is no unique constraint matching given keys for referenced table \"{name}\"");
         return Err(Error::new(INVALID_FOREIGN_KEY, text));
     }
@@ -80,19 +88,17 @@ pub(super) fn add(
     };
     for (own, theirs) in own.iter().zip(&theirs) {
         let (Some(own), Some(theirs)) = (table.column_by_id(*own), referenced.column_by_id(*theirs)) else { continue };
-        if !comparable(&own.ty, &theirs.ty) {
-            let text = format!("foreign key constraint \"{name}\" cannot be implemented");
-            return Err(Error::new(SqlState::DATATYPE_MISMATCH, text).detail(format!(
-                "Key columns \"{}\" and \"{}\" are of incompatible types: {} and {}.",
-                own.name, theirs.name, own.ty, theirs.ty
-            )));
-        }
+        check_key_types(&name, own, theirs)?;
     }
-    let text = format!("foreign key constraint \"{name}\" is not enforced");
-    session.notice(
-        Notice::warning(SqlState::new("01000"), text)
-            .detail("It is stored and shown, but rows are not checked against it, and its actions do not run."),
-    );
+    let enforced = clause.enforced.or(ctx.settings.is_on("enforce_foreign_keys").then_some(true));
+    match enforced {
+        Some(_) => require_level(ctx, CONSTRAINTS_LEVEL, "ENFORCED or NOT ENFORCED")?,
+        None => session.notice(
+            Notice::warning(SqlState::new("01000"), format!("foreign key constraint \"{name}\" is not enforced"))
+                .detail("It is stored and shown, but rows are not checked against it, and its actions do not run.")
+                .hint("Add ENFORCED or NOT ENFORCED, or turn on enforce_foreign_keys."),
+        ),
+    }
     table.foreign_keys.push(ForeignKeyDef {
         name,
         columns: own,
@@ -104,10 +110,24 @@ pub(super) fn add(
         match_full: *match_full,
         deferrable: clause.deferrable,
         deferred: clause.deferred,
-        validated: !clause.not_valid,
+        validated: !clause.not_valid && enforced != Some(false),
+        enforced,
         comment: None,
     });
     Ok(())
+}
+
+/// # Errors
+/// 42804 if a column of the foreign key cannot be compared with the one that it references.
+pub(crate) fn check_key_types(name: &str, own: &ColumnDef, theirs: &ColumnDef) -> Result<()> {
+    if comparable(&own.ty, &theirs.ty) {
+        return Ok(());
+    }
+    let text = format!("foreign key constraint \"{name}\" cannot be implemented");
+    Err(Error::new(SqlState::DATATYPE_MISMATCH, text).detail(format!(
+        "Key columns \"{}\" and \"{}\" are of incompatible types: {} and {}.",
+        own.name, theirs.name, own.ty, theirs.ty
+    )))
 }
 
 /// The table that a foreign key refers to; the one that is being made or altered is as it will be.

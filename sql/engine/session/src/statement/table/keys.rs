@@ -7,6 +7,7 @@ use sightline_context::answer::Notice;
 use sightline_context::query::QueryContext;
 use sightline_storage::catalog::index::INDEX_COLUMNS_MAX;
 use sightline_storage::catalog::{ColumnDef, IndexColumn, IndexDef, KeyConstraint, TableDef};
+use sightline_storage::cluster::CONSTRAINTS_LEVEL;
 use sightline_syntax::parser::NAME_BYTES_MAX;
 use sightline_syntax::parser::key::{KeyClause, KeyRule};
 use sightline_types::error::{Error, Result, SqlState};
@@ -15,7 +16,7 @@ use sightline_types::ids::TableId;
 use super::create::{exists_beside, is_system_column};
 use super::foreign_keys;
 use crate::session::Session;
-use crate::statement::{index, names};
+use crate::statement::{index, names, require_level};
 
 /// What new keys ask of the rows that are there.
 #[derive(Debug, Default)]
@@ -114,6 +115,7 @@ pub(super) fn add(
     unique.sort_by_key(|c| !c.is_primary());
     let mut drafts: Vec<(IndexDef, &KeyClause)> = Vec::new();
     for clause in unique {
+        check_attributes(ctx, clause)?;
         if let KeyRule::Unique { index: Some(index), .. } = &clause.rule {
             use_index(session, ctx, table, clause, index, &mut asked)?;
             continue;
@@ -121,7 +123,10 @@ pub(super) fn add(
         let draft = draft(table, clause)?;
         // Two that say the same are one index, under the first name that was given.
         let same = drafts.iter_mut().find(|(d, _)| {
-            d.columns == draft.columns && d.include == draft.include && d.nulls_not_distinct == draft.nulls_not_distinct
+            d.columns == draft.columns
+                && d.include == draft.include
+                && d.nulls_not_distinct == draft.nulls_not_distinct
+                && (d.deferrable, d.deferred) == (draft.deferrable, draft.deferred)
         });
         match same {
             Some((earlier, _)) if earlier.name.is_empty() => earlier.name = draft.name,
@@ -190,7 +195,6 @@ fn draft(table: &TableDef, clause: &KeyClause) -> Result<IndexDef> {
     let KeyRule::Unique { primary, nulls_not_distinct, include, options, .. } = &clause.rule else {
         return Err(Error::internal("a foreign key is no index"));
     };
-    attributes(clause)?;
     let (constraint, kind, words) = match primary {
         true => (KeyConstraint::Primary, "primary key", "PRIMARY KEY"),
         false => (KeyConstraint::Unique, "unique", "UNIQUE"),
@@ -206,6 +210,8 @@ fn draft(table: &TableDef, clause: &KeyClause) -> Result<IndexDef> {
         unique: true,
         nulls_not_distinct: *nulls_not_distinct,
         constraint: Some(constraint),
+        deferrable: clause.deferrable,
+        deferred: clause.deferred,
         options: index::options(options, "btree")?,
         ..IndexDef::new(clause.name.as_deref().map(names::new_name).transpose()?.unwrap_or_default())
     };
@@ -227,14 +233,13 @@ fn draft(table: &TableDef, clause: &KeyClause) -> Result<IndexDef> {
     Ok(index)
 }
 
-/// Keys that are held against rows at the end of a transaction only are not ours.
-fn attributes(clause: &KeyClause) -> Result<()> {
-    if !clause.deferrable {
-        return Ok(());
+fn check_attributes(ctx: &QueryContext, clause: &KeyClause) -> Result<()> {
+    if let Some(is_enforced) = clause.enforced {
+        let (kind, not) =
+            (if clause.is_primary() { "PRIMARY KEY" } else { "UNIQUE" }, if is_enforced { "" } else { "NOT " });
+        return Err(placed(Error::unsupported(format!("{kind} constraints cannot be marked {not}ENFORCED")), clause));
     }
-    let e = Error::unsupported("deferrable unique and primary key constraints are not supported")
-        .hint("Leave out DEFERRABLE: keys hold after each statement.");
-    Err(placed(e, clause))
+    if clause.deferrable { require_level(ctx, CONSTRAINTS_LEVEL, "a deferrable key") } else { Ok(()) }
 }
 
 fn key_column<'a>(table: &'a TableDef, name: &str) -> Result<&'a ColumnDef> {
@@ -259,7 +264,6 @@ fn use_index(
     let refuse = |code, text: String| placed(Error::new(code, text), clause);
     let state = SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE;
     let why = "Cannot create a primary key or unique constraint using such an index.";
-    attributes(clause)?;
     let Some(at) = table.indexes.iter().position(|i| i.name == name) else {
         return Err(match ctx.snapshot.catalog.index_named(table.schema, name) {
             Some(_) => refuse(state, format!("index \"{name}\" does not belong to table \"{}\"", table.name)),
@@ -299,7 +303,12 @@ fn use_index(
     let index = &mut table.indexes[at];
     index.name = new;
     index.constraint = Some(if clause.is_primary() { KeyConstraint::Primary } else { KeyConstraint::Unique });
-    let index = index.clone();
+    (index.deferrable, index.deferred) = (clause.deferrable, clause.deferred);
+    let (index, what) = (index.clone(), format!("index {name}"));
+    if index.deferrable {
+        // A foreign key cannot rest on it any more.
+        super::drop_broken(session, ctx, table, &what, &what, false)?;
+    }
     if index.is_primary() {
         not_null(table, &index, asked);
     }

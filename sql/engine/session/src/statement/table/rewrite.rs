@@ -12,6 +12,7 @@ use datafusion::sql::sqlparser::ast;
 use futures::TryStreamExt;
 use sightline_context::authorize::Allowed;
 use sightline_context::query::QueryContext;
+use sightline_integrity::changes::KeyTracker;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_storage::catalog::TableDef;
 use sightline_storage::command::Op;
@@ -23,8 +24,9 @@ use sightline_types::ids::ColumnId;
 use super::attributes::AttributeChange;
 use super::{name_all_rows, typed};
 use crate::exec::write::{TableWriter, Written};
+use crate::integrity::ddl::revalidate_keys;
 use crate::session::{PendingWrite, Session};
-use crate::statement::{insert, made};
+use crate::statement::insert;
 
 /// What becomes of the rows of a table.
 #[derive(Debug, Default)]
@@ -74,11 +76,16 @@ impl Rewrite {
             };
             writer.write(batch).await.map_err(|e| broken(e, &table))?;
         }
-        let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation: held } } =
+        let Written { rows, arrived: PendingWrite { ops: new, bytes, reservation: held }, .. } =
             writer.finish_unchecked().await?;
         let guard = Op::SameRows { table: old.id, next_row: before.next_row(), rows: before.rows() };
         let ops = [guard, Op::Truncate(old.id)].into_iter().chain(new).collect();
-        made::finish(session, allowed, Written { rows, arrived: PendingWrite { ops, bytes, reservation: held } }).await
+        revalidate_keys(session, &changed, &table, &Vec::from_iter(self.retyped.iter().map(|(id, _)| *id)));
+        // The rows are not new, so their other keys need no check.
+        let keys = KeyTracker::new(&changed, &table).finish();
+        session
+            .stage_write(allowed, Written { rows, arrived: PendingWrite { ops, bytes, reservation: held }, keys })
+            .await
     }
 
     /// What a column's new values are made of, as SQL over the old table; none for a new column.

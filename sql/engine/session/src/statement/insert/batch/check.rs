@@ -7,6 +7,7 @@ use roaring::RoaringBitmap;
 use sightline_context::login::Scope;
 use sightline_context::masking::list_masked;
 use sightline_context::query::run_blocking;
+use sightline_integrity::verify::find_orphans;
 use sightline_macros::boxed;
 use sightline_plan::column_default;
 use sightline_syntax::parser::conflict::{Conflict, Target};
@@ -90,7 +91,8 @@ impl BatchWriter {
                 return Ok(refuse_rows(duplicates.into_iter().take(faults_max), refuse));
             }
         }
-        Ok(Verdict::Valid(rows))
+        let orphans = Box::pin(find_orphans(&self.ctx, &self.table, &rows, faults_max)).await?;
+        Ok(if orphans.is_empty() { Verdict::Valid(rows) } else { Verdict::Invalid(orphans) })
     }
 
     /// Whether a row that is valid by itself can become invalid in a merge, or can replace a stored value with a default.

@@ -12,7 +12,7 @@ use sightline_context::protect::privacy::TablePrivacy;
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::is_temporary;
 use sightline_context::stored::Stored;
-use sightline_storage::catalog::{TableDef, TableKind};
+use sightline_storage::catalog::{ForeignKeyDef, TableDef, TableKind};
 use sightline_storage::command::Op;
 use sightline_syntax::parser::partition::BoundClause;
 use sightline_types::error::{Error, Result, SqlState};
@@ -23,9 +23,9 @@ use super::create::update_layout;
 use super::inherit::inherit_indexes;
 use super::rows::{copy_rows, delete_rows};
 use super::{find_current, invalidate_writes, refuse_options};
-use crate::exec::write::route::Level;
+use crate::exec::write::route::{Level, move_column};
 use crate::session::Session;
-use crate::statement::table::{any_row, no_new_rows};
+use crate::statement::table::{any_row, free_name, no_new_rows};
 use crate::statement::{made, names};
 
 /// The partitions of a table, or an error with this code and a message that begins with `noun`.
@@ -91,8 +91,11 @@ pub(in crate::statement::table) async fn attach(
     let after = session.context()?;
     // Writes in progress must not reach the table's own storage.
     let mut ops = vec![Op::SameRows { table: child.id, next_row: stored.next_row(), rows: stored.rows() }];
-    let current = find_current(&after, child.id)?;
-    ops.extend([Op::Truncate(child.id), Op::PutTable(TableDef { version: current.version + 1, ..(*current).clone() })]);
+    let mut current = TableDef::clone(&*find_current(&after, child.id)?);
+    for key in list_inherited_keys(&after, &current) {
+        current.foreign_keys.retain(|own| *own != ForeignKeyDef { name: own.name.clone(), ..key.clone() });
+    }
+    ops.extend([Op::Truncate(child.id), Op::PutTable(TableDef { version: current.version + 1, ..current })]);
     session.apply(allowed, ops)?;
     if stored.rows() > 0 {
         let written = copy_rows(&before, &session.context()?, child.id).await.map_err(|e| match e.code() {
@@ -122,6 +125,10 @@ fn check_columns(parent: &TableDef, child: &TableDef) -> Result<()> {
             None => return mismatch(format!("child table is missing column \"{name}\"")),
             Some(own) if own.ty != column.ty => {
                 return mismatch(format!("child table \"{}\" has different type for column \"{name}\"", child.name));
+            }
+            Some(own) if own.collation != column.collation => {
+                let text = format!("child table \"{}\" has different collation for column \"{name}\"", child.name);
+                return Err(Error::new(SqlState::new("42P21"), text));
             }
             Some(own) if column.not_null && !own.not_null => {
                 return mismatch(format!("column \"{name}\" in child table must be marked NOT NULL"));
@@ -209,10 +216,29 @@ pub(in crate::statement::table) async fn detach(
     let mut ops = no_new_rows(&before, parent.id);
     ops.extend([Op::DropDefinition(bound.id), invalidate_writes(&before, parent.id)?]);
     // Time travel and incremental refreshes must not go back to when it stored nothing.
-    ops.extend([Op::Truncate(child.id), Op::PutTable(TableDef { version: child.version + 1, ..(*child).clone() })]);
+    let mut detached = TableDef { version: child.version + 1, ..(*child).clone() };
+    for mut key in list_inherited_keys(&before, &child) {
+        if detached.has_constraint(&key.name) {
+            key.name = free_name(&before, &detached, None, "fkey", (false, true));
+        }
+        detached.foreign_keys.push(key);
+    }
+    ops.extend([Op::Truncate(child.id), Op::PutTable(detached)]);
     session.apply(allowed, ops)?;
     update_layout(session, allowed, child.id)?;
     delete_rows(session, allowed, catalog.find_root(parent.id), &build_constraint(&before.snapshot, child.id)?).await?;
     let written = copy_rows(&before, &session.context()?, child.id).await?;
     made::finish(session, allowed, written).await
+}
+
+/// The enforced foreign keys of the tables above a partition, in its own columns.
+fn list_inherited_keys(ctx: &QueryContext, partition: &TableDef) -> Vec<ForeignKeyDef> {
+    let mut keys = Vec::new();
+    for above in list_ancestors(&ctx.snapshot, partition.id) {
+        for mut key in above.foreign_keys.iter().filter(|key| key.is_enforced()).cloned() {
+            key.columns.iter_mut().chain(&mut key.set_columns).for_each(|id| *id = move_column(*id, above, partition));
+            keys.push(key);
+        }
+    }
+    keys
 }

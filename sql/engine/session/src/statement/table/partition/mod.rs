@@ -54,8 +54,8 @@ fn find_current(ctx: &QueryContext, table: TableId) -> Result<Arc<TableDef>> {
     found.ok_or_else(|| Error::internal("a table of a partition tree is missing"))
 }
 
-/// Raises the version of a table's root, so that rows which were checked against the old tree cannot commit.
-fn invalidate_writes(ctx: &QueryContext, table: TableId) -> Result<Op> {
+/// Raises the version of a table's root, so that rows which were checked against its old tree or keys cannot commit.
+pub(crate) fn invalidate_writes(ctx: &QueryContext, table: TableId) -> Result<Op> {
     let root = find_current(ctx, ctx.snapshot.catalog.find_root(table))?;
     Ok(Op::PutTable(TableDef { version: root.version + 1, ..TableDef::clone(&root) }))
 }

@@ -8,6 +8,7 @@ use sightline_context::error::from_datafusion;
 use sightline_context::partition::{build_constraint, list_descendants};
 use sightline_context::query::QueryContext;
 use sightline_context::resolve::{plain_name, target_name};
+use sightline_integrity::changes::KeyTracker;
 use sightline_plan::{plan_query, run as run_plan};
 use sightline_scan::{Place, Places};
 use sightline_storage::catalog::TableDef;
@@ -30,12 +31,17 @@ pub(super) async fn delete_rows(session: &mut Session, allowed: Allowed, root: T
         return Ok(());
     }
     let [part, position, table] = [Place::PART, Place::POSITION, target_name(root).as_str()].map(ident);
-    let query = parser::query(&format!("SELECT {part}, {position} FROM {table} WHERE {condition}"))?;
+    let mut keys = KeyTracker::for_delete(&ctx, &stored.def);
+    let old =
+        String::from_iter(keys.pick(&stored.def.columns).iter().map(|column| format!(", {}", ident(&column.name))));
+    let query = parser::query(&format!("SELECT {part}, {position}{old} FROM {table} WHERE {condition}"))?;
     let mut places = Places::new(stored.clone(), std::iter::empty());
     let mut rows = run_plan(&ctx, plan_query(&ctx, &query, &[])?, Vec::new()).await?;
     while let Some(batch) = rows.try_next().await? {
         places.take(batch.column(0), batch.column(1)).map_err(from_datafusion)?;
+        keys.note_deleted(&batch.columns()[change::PLACES..])?;
     }
+    session.transaction().ledger.note_detached(keys.finish());
     let (_, ops, bytes) = change::deleted(&stored.def, places)?;
     session.apply_rows(allowed, PendingWrite { ops, bytes, reservation: None })
 }
