@@ -103,6 +103,15 @@ fn rewrite(mut expr: Expr, schema: &DFSchema) -> Result<Transformed<Expr>> {
             expr = match ty {
                 // A name of an object is looked up by its own function.
                 SqlType::Reg(_) => literal,
+                // In VALUES it must keep the Arrow type of a neighbour that is made of literals, such as `'a' || 'b'`.
+                SqlType::Text
+                    if !call.args[0].any_column_refs()
+                        && !call.args[0].contains_outer()
+                        && call.args[0].get_type(schema).is_ok_and(|ty| ty == DataType::Utf8)
+                        && let Some(value) = literal.as_literal() =>
+                {
+                    Expr::Literal(value.cast_to(&DataType::Utf8)?, None)
+                }
                 SqlType::Numeric(_) => cast_to(literal, &SqlType::Numeric(None)),
                 SqlType::Char(_) => cast_to(literal, &SqlType::Char(None)),
                 SqlType::Extension(ty, _) => cast_to(literal, &ty.sql()),
@@ -220,6 +229,12 @@ impl ScalarUDFImpl for Mark {
 
     fn return_field_from_args(&self, args: ReturnFieldArgs) -> Result<FieldRef> {
         let Some((first, rest)) = args.arg_fields.split_first() else { return exec_err!("a mark of nothing") };
+        if self.name == BESIDE && first.data_type().is_null() {
+            return Ok(SqlType::Text.field_ref(""));
+        }
+        if self.name == BESIDE && rest.iter().any(|literal| literal.is_nullable()) {
+            return Ok(Arc::new(Field::clone(first).with_nullable(true)));
+        }
         Ok(common_field(rest).filter(|_| self.name == AMONG).unwrap_or_else(|| first.clone()))
     }
 
@@ -291,7 +306,7 @@ fn over_array(name: &str, args: &mut [Expr], schema: &DFSchema) -> bool {
 }
 
 /// Before the optimiser, only EXCEPT and INTERSECT are such joins.
-pub(crate) fn is_set_operation(join: &Join) -> bool {
+pub fn is_set_operation(join: &Join) -> bool {
     matches!(join.join_type, JoinType::LeftAnti | JoinType::LeftSemi)
         && join.null_equality == NullEquality::NullEqualsNull
 }
